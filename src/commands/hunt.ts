@@ -15,6 +15,7 @@ import {
 } from "../harness/reproduce/hunt/hunt-target.ts";
 import { huntJson, outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
 import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";
+import { stockText } from "../harness/reproduce/shrink/stock.ts";
 import { loadPlanFile, randomSeed } from "../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { withShards } from "../harness/worker/fan-out.ts";
@@ -123,5 +124,6 @@ function reproductionLines(
     `repeat   ${shellLine("faultline", [...args, ...line.words(PLUGIN_OPTIONS)])}`,
     ...(folder === "" ? [] : [`first    ${folder}`]),
     ...(shrunk === null ? [] : [`shrunk   ${join(folder, SHRUNK_FILE)}`]),
+    ...(shrunk?.stock === undefined ? [] : [`stock    ${stockText(shrunk.stock)}`]),
   ];
 }

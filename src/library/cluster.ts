@@ -13,6 +13,7 @@ import {
   refuseBuilds,
   spareCount,
   usesFailpoints,
+  usesInstruments,
 } from "../harness/run/extra-targets.ts";
 import { clusterPlanText, holdCluster, type ManagedCluster } from "../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText } from "../harness/run/plan-file.ts";
@@ -138,7 +139,9 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
 }
 
 function launchNeedsOf({ plan, registry }: LoadedPlan): readonly unknown[] {
-  return [memberFlags, diskNeeds, spareCount, otherTargets, usesFailpoints].map((needsOf) => needsOf(plan, registry));
+  return [memberFlags, diskNeeds, spareCount, otherTargets, usesFailpoints, usesInstruments].map((needsOf) =>
+    needsOf(plan, registry),
+  );
 }
 
 function testCluster(

@@ -2,15 +2,18 @@
  * Starts etcd-ts with a deliberate bug: `main.js NAME [server flags]`. The name `healthy` adds no bug.
  * Neither does `tiny-knobs`, which has tiny size thresholds (etcd/knobs.ts) from the seed in FAULTLINE_KNOBS. If
  * FAULTLINE_DISK is set, it names the file through which the harness controls disk faults (faulty-disk.ts). If
- * GOFAIL_HTTP is set, the server has failpoints (failpoints.ts), which GOFAIL_FAILPOINTS can arm at the start.
+ * GOFAIL_HTTP is set, the server has failpoints (failpoints.ts), which GOFAIL_FAILPOINTS can arm at the start. If
+ * FAULTLINE_CONTROL is set, it names the file through which the harness controls the clocks (controlled-clock.ts).
  */
-import { openSync, readFileSync, writeSync } from "node:fs";
+import { openSync, readFileSync, readSync, writeSync } from "node:fs";
+import { CLOCK, CONTROL_VARIABLE } from "../base/control-file.ts";
 import { namedPrng } from "../base/named-prng.ts";
 import { nodeClock } from "../env/node/clock.ts";
 import { tinyKnobs } from "../etcd/knobs.ts";
 import { serve } from "../etcd/server/process.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import { mutantOf } from "./catalogue.ts";
+import { type ClockControl, controlledClock } from "./controlled-clock.ts";
 import { delayedOf } from "./delayed.ts";
 import { withFailpoints } from "./failpoints.ts";
 import { type DiskFaults, faultyDisk } from "./faulty-disk.ts";
@@ -23,6 +26,9 @@ const NUMBER_LENGTH = 16;
 const NO_FAULTS: DiskFaults = { syncDelayMs: 0, forgetful: false };
 
 const [name = "", ...flags] = process.argv.slice(2);
+const controlFile = process.env[CONTROL_VARIABLE];
+// The whole server takes its time from `nodeClock`, so replacing the methods reaches every user.
+if (controlFile !== undefined) Object.assign(nodeClock, controlledClock({ ...nodeClock }, clockControl(controlFile)));
 const own = hooksOf(name);
 const started = typeof own === "string" ? own : withFaultHooks(own);
 if (typeof started === "string") {
@@ -52,6 +58,22 @@ function withFaultHooks(own: MutationHooks): MutationHooks | string {
   if (address === "") return hooks;
   const reach = serveFailpoints(address, atStart);
   return typeof reach === "string" ? reach : withFailpoints(hooks, reach);
+}
+
+function clockControl(path: string): ClockControl {
+  const file = openSync(path, "r+");
+  const start = new DataView(new ArrayBuffer(CLOCK.bytes));
+  return {
+    read() {
+      readSync(file, start, 0, CLOCK.bytes, 0);
+      return start;
+    },
+    acknowledge(version) {
+      start.setUint32(CLOCK.seen, version, true);
+      writeSync(file, start, CLOCK.seen, 4, CLOCK.seen);
+    },
+    hostNs: () => Number(process.hrtime.bigint()),
+  };
 }
 
 function cpuMicros(): number {

@@ -13,8 +13,9 @@ import { lacksWorkload } from "../plan/checks.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { type Lifetime, lifetimesOf } from "./lease-lifetimes.ts";
+import { MemberClocks } from "./member-clocks.ts";
 import { anomaly } from "./record-finding.ts";
-import { Terms } from "./terms.ts";
+import type { Terms } from "./terms.ts";
 
 /** A new leader extends every lease by its election timeout, which etcd limits to 50 s. */
 const EXTENSION_MAX_SECONDS = 50;
@@ -33,6 +34,8 @@ export interface EarlyExpiry {
   readonly lease: string;
   /** The violated grant or keepalive: preferably the last one before the loss. */
   readonly acknowledged: LeaseRecord;
+  /** Until when it guaranteed that the lease is alive. */
+  readonly untilNs: number;
   /** The first response that reported the lease as not found. */
   readonly gone: LeaseRecord;
 }
@@ -47,26 +50,27 @@ export const LEASE: CheckKind = {
   whyNotApplicable: (plan) => lacksWorkload(plan, "leases"),
   check(run, { leases: planned }) {
     const sharesIds = traitsOf(run.header).profile === "kubernetes";
-    return checkLease(run.leases, { planned, terms: new Terms(run), events: run.events, sharesIds });
+    return checkLease(run.leases, { planned, clocks: new MemberClocks(run), events: run.events, sharesIds });
   },
 };
 
 interface LeaseCheckOptions {
   readonly planned: number;
-  readonly terms?: Terms;
+  readonly clocks?: MemberClocks;
   readonly events?: readonly RunEvent[];
   /** Whether grants may return the same id. kube-apiserver never renews or revokes a lease, so it does not mind. */
   readonly sharesIds?: boolean;
 }
 
 /**
- * Times are the client's; the store's clock is assumed to run at the same rate. Inconclusive if fewer leases were
- * granted than planned, or no keepalive was acknowledged.
+ * Times are the client's; `clocks` relates the store's to them. Inconclusive if fewer leases were granted than
+ * planned, or no keepalive was acknowledged.
  */
 export function checkLease(
   records: readonly LeaseRecord[],
-  { planned, terms = new Terms(), events, sharesIds = false }: LeaseCheckOptions,
+  { planned, clocks = new MemberClocks(), events, sharesIds = false }: LeaseCheckOptions,
 ): CheckResult {
+  const { terms } = clocks;
   const findings = new Findings(events);
   const lifetimes = allLifetimes(records);
   let [expired, early] = [0, 0];
@@ -74,12 +78,12 @@ export function checkLease(
     const { records: own, mayRestart } = lifetime;
     const gone = endOf(own, terms);
     if (gone !== undefined && !mayBeRevoked(own, gone)) expired++;
-    const broken = earlyExpiry(lifetime, terms);
+    const broken = earlyExpiry(lifetime, clocks);
     if (broken !== null) early++;
     const found = [
       broken !== null ? prematureFinding(broken) : !mayRestart && revival(own, gone, terms),
-      broken === null && !sharesIds && duplicateGrant(lifetime),
-      !mayRestart && ttlAnomaly(own, terms, lifetimes.length),
+      broken === null && !sharesIds && duplicateGrant(lifetime, clocks),
+      !mayRestart && ttlAnomaly(own, clocks, lifetimes.length),
     ];
     for (const finding of found) if (finding) findings.addFinding(finding);
   }
@@ -93,19 +97,17 @@ export function checkLease(
 }
 
 /** The leases that expired early, in order of expiry. */
-export function earlyExpiries(records: readonly LeaseRecord[], terms: Terms = new Terms()): readonly EarlyExpiry[] {
+export function earlyExpiries(
+  records: readonly LeaseRecord[],
+  clocks: MemberClocks = new MemberClocks(),
+): readonly EarlyExpiry[] {
   return allLifetimes(records)
-    .flatMap((lifetime) => earlyExpiry(lifetime, terms) ?? [])
+    .flatMap((lifetime) => earlyExpiry(lifetime, clocks) ?? [])
     .sort((a, b) => a.gone.endNs - b.gone.endNs);
 }
 
 function allLifetimes(records: readonly LeaseRecord[]): readonly Lifetime[] {
   return [...groupBy(records, ({ lease }) => lease).values()].flatMap(lifetimesOf);
-}
-
-/** The time until which an acknowledged grant or keepalive guarantees that the lease is alive. */
-export function untilNs(record: LeaseRecord): number {
-  return record.startNs + ttlOf(record) * 1e9;
 }
 
 /** Whether the response shows that the lease existed. */
@@ -152,25 +154,25 @@ function mayBeRevoked(own: readonly LeaseRecord[], { endNs }: LeaseRecord): bool
  * response must come later than the start of every acknowledged grant or keepalive plus its TTL, however the requests
  * overlapped. If the id may have been granted again unnoticed, only the renewals before that request count.
  */
-function earlyExpiry({ records: own, mayRestart }: Lifetime, terms: Terms): EarlyExpiry | null {
+function earlyExpiry({ records: own, mayRestart }: Lifetime, { terms, untilNs }: MemberClocks): EarlyExpiry | null {
   const gone = endOf(own, terms);
   if (gone === undefined || mayBeRevoked(own, gone)) return null;
   const renewals = own.filter((record) => isRenewal(record) && (!mayRestart || record.endNs < gone.startNs));
   const broken = renewals.filter((record) => gone.endNs < untilNs(record));
   const before = broken.filter(({ endNs }) => endNs <= gone.endNs);
   const acknowledged = best(before.length > 0 ? before : broken, untilNs);
-  return acknowledged === undefined ? null : { lease: gone.lease, acknowledged, gone };
+  return acknowledged === undefined ? null : { lease: gone.lease, acknowledged, untilNs: untilNs(acknowledged), gone };
 }
 
-function prematureFinding({ lease, acknowledged, gone }: EarlyExpiry): Finding {
+function prematureFinding({ lease, acknowledged, untilNs, gone }: EarlyExpiry): Finding {
   const text =
-    `lease ${lease} was gone at ${formatTimestamp(gone.endNs)} (${gone.member}), ${formatRoughDuration(untilNs(acknowledged) - gone.endNs)} early: ` +
+    `lease ${lease} was gone at ${formatTimestamp(gone.endNs)} (${gone.member}), ${formatRoughDuration(untilNs - gone.endNs)} early: ` +
     `${acknowledged.member} acknowledged its ${acknowledged.action} called at ${formatTimestamp(acknowledged.startNs)} with a TTL of ${ttlOf(acknowledged)} s`;
   return premature(text, gone, acknowledged);
 }
 
 /** A grant succeeds only if the id is free, so it shows the end of the lifetime before it. */
-function duplicateGrant({ records, next }: Lifetime): Finding | undefined {
+function duplicateGrant({ records, next }: Lifetime, { untilNs }: MemberClocks): Finding | undefined {
   if (next === undefined || mayBeRevoked(records, next)) return undefined;
   const held = records.findLast((one) => isRenewal(one) && next.endNs < untilNs(one) && one.endNs < untilNs(next));
   if (held === undefined) return undefined;
@@ -203,7 +205,11 @@ function revival(own: readonly LeaseRecord[], gone: LeaseRecord | undefined, ter
  * A keepalive returns the granted TTL. Under one leader, the remaining TTL is at most that, and at least what the
  * renewals before it guarantee, rounded down. A new leader may extend it, or not know of the last renewal.
  */
-function ttlAnomaly(own: readonly LeaseRecord[], terms: Terms, leases: number): Finding | undefined {
+function ttlAnomaly(
+  own: readonly LeaseRecord[],
+  { terms, untilNs }: MemberClocks,
+  leases: number,
+): Finding | undefined {
   const grant = own.find((record) => record.action === "grant" && isAlive(record));
   if (grant === undefined) return undefined;
   const granted = ttlOf(grant);

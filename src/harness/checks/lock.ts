@@ -9,7 +9,8 @@ import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
-import { isRenewal, untilNs } from "./lease.ts";
+import { isRenewal } from "./lease.ts";
+import { MemberClocks } from "./member-clocks.ts";
 import { anomaly } from "./record-finding.ts";
 
 export const LOCK: CheckKind = {
@@ -21,7 +22,7 @@ export const LOCK: CheckKind = {
   whenEmpty: "No granted lock's wait queue could be read",
   whyNotApplicable: (plan) =>
     lacksWorkload(plan, "locks") && lacksWorkload(plan, "campaigns") && "requires the locks or the campaigns workload",
-  check: ({ locks = [], leases, events }) => checkLocks(locks, leases, events),
+  check: (run) => checkLocks(run.locks ?? [], run.leases, run.events, new MemberClocks(run)),
 };
 
 /** The requests of one lease, which makes one attempt to take a lock or to lead. */
@@ -35,17 +36,18 @@ interface Attempt {
 
 /**
  * A lock or an election is a queue of keys, each attached to a requester's lease, and is held by the oldest key. Times
- * are the client's; the store's clock is assumed to run at the same rate. Nothing is reported for a queue that could
- * not be read, or for losing a lease that may have expired.
+ * are the client's; `clocks` relates the store's to them. Nothing is reported for a queue that could not be
+ * read, or for losing a lease that may have expired.
  */
 export function checkLocks(
   records: readonly LockRecord[],
   leases: readonly LeaseRecord[],
   events: readonly RunEvent[] = [],
+  clocks: MemberClocks = new MemberClocks(),
 ): CheckResult {
   const aliveNs = new Map<string, number>();
   for (const one of leases.filter(isRenewal))
-    aliveNs.set(one.lease, Math.max(aliveNs.get(one.lease) ?? 0, untilNs(one)));
+    aliveNs.set(one.lease, Math.max(aliveNs.get(one.lease) ?? 0, clocks.untilNs(one)));
   const findings = new Findings(events);
   for (const queue of groupBy(records, ({ name }) => name).values()) {
     const attempts = new Map<string, Attempt>();

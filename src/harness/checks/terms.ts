@@ -4,7 +4,7 @@ import type { RunRecords } from "../history/run-history.ts";
 import type { LeaseRecord } from "../model/history.ts";
 
 /** How long after an election its term may first show in the run. */
-const DETECTION_NS = 5e9;
+export const DETECTION_NS = 5e9;
 
 type Seen = { readonly term: number; readonly atNs: number };
 
@@ -13,6 +13,8 @@ export class Terms {
   readonly firstSeen: readonly Seen[];
   /** The same for each member's response headers. */
   readonly #members = new Map<string, Seen[]>();
+  /** The members that were seen to lead. Null if the leader of some term is unknown. */
+  readonly #leaders: ReadonlySet<string> | null;
 
   constructor({ identities = [], events = [] }: Partial<Pick<RunRecords, "identities" | "events">> = {}) {
     const headers = identities.map(({ member, term, endNs }) => ({ member, term, atNs: endNs, kind: "header" }));
@@ -25,6 +27,13 @@ export class Terms {
       if (seen.term > (own.at(-1)?.term ?? 0)) own.push(seen);
     }
     this.firstSeen = all;
+    const leaders = new Map(events.flatMap((one) => (one.kind === "leader" ? [[one.term, one.member] as const] : [])));
+    const terms = (all.at(-1)?.term ?? 0) - (all[0]?.term ?? 0) + 1;
+    this.#leaders = leaders.size === terms ? new Set(leaders.values()) : null;
+  }
+
+  mayHaveLed(member: string): boolean {
+    return this.#leaders?.has(member) ?? true;
   }
 
   /** Whether one leader is known to have led from `startNs` to `endNs`. */

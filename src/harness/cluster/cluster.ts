@@ -7,6 +7,7 @@ import type { ServerBuild } from "../targets/target.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { MemberFailpoints } from "./failpoints.ts";
+import type { MemberInstruments } from "./instruments.ts";
 import type { HttpResponse } from "./member-http.ts";
 import type { Scrape } from "./scrape.ts";
 
@@ -156,6 +157,8 @@ export interface LaunchedCluster extends Cluster {
   readonly disks: MemberDisks;
   /** Absent unless one of the plan's faults has `usesFailpoints`. */
   readonly failpoints?: MemberFailpoints | undefined;
+  /** Absent unless one of the plan's faults has `usesInstruments`. */
+  readonly instruments?: MemberInstruments | undefined;
   readonly spares: readonly SpareMember[];
   /** The processes of each role as a cluster of their own, by the role's name. This cluster is one of them. */
   readonly roles?: ReadonlyMap<string, LaunchedCluster>;

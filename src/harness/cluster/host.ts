@@ -3,6 +3,7 @@ import type { ProcessExit } from "../host/managed-process.ts";
 import { LaunchError, type MemberExit } from "./cluster.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { MemberFailpoints } from "./failpoints.ts";
+import type { MemberInstruments } from "./instruments.ts";
 import type { ProxyControl } from "./proxies.ts";
 import { exitText } from "./ready.ts";
 import type { Instance } from "./roles/role.ts";
@@ -22,6 +23,7 @@ export interface Host {
   readonly control: ProxyControl;
   readonly disks: MemberDisks;
   readonly failpoints?: MemberFailpoints | undefined;
+  readonly instruments?: MemberInstruments | undefined;
   /** See `LaunchedCluster.helperPids`. Default: none. */
   readonly helperPids?: readonly number[];
   whyNoDiskFault(fault: DiskFaultType): string | null;

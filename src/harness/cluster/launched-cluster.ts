@@ -44,6 +44,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   readonly logins: Logins | undefined;
   readonly disks: H["disks"];
   readonly failpoints: LaunchedCluster["failpoints"];
+  readonly instruments: LaunchedCluster["instruments"];
   readonly spares: readonly SpareMember[];
   readonly #role: LaunchRole;
   readonly #options: ClusterOptions;
@@ -71,6 +72,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     this.logins = options.logins;
     this.disks = host.disks;
     this.failpoints = host.failpoints;
+    this.instruments = host.instruments;
     this.spares = all
       .filter(({ isSpare }) => isSpare)
       .map((spare) => ({ ...addressesOf(spare), peerUrl: spare.peerUrl }));

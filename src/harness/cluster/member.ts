@@ -46,6 +46,7 @@ export class Member implements RoleMember, SpareMember {
       clock: nodeClock,
       acceptPanic: host.failpoints?.acceptPanic.bind(host.failpoints, name),
       restarts: role.application?.restarts,
+      acceptKill: () => host.instruments?.of(name).acceptKill() === true,
       started: (pid) => host.events.started(name, pid),
       exited: (exit) => host.events.exited(exit),
     });

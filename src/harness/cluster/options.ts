@@ -26,6 +26,8 @@ export interface ClusterOptions extends Pick<Plan, "env" | "peerTls"> {
   readonly disks?: DiskNeeds;
   /** Whether members serve their failpoints. Default: false. */
   readonly failpoints?: boolean;
+  /** Whether members get a control file for their clocks and lock sites. Default: false. */
+  readonly instruments?: boolean;
   /** If given, authentication is enabled with these users. */
   readonly logins?: Logins | undefined;
   /** The client URL that each member of a built-in target advertises. Default: that of its client proxy. */

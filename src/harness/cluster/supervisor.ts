@@ -74,6 +74,8 @@ interface SupervisorOptions {
   readonly acceptPanic?: ((signature: string | null) => boolean) | undefined;
   /** Decides whether an exit that was not requested is followed by a restart, in place of the rules for servers. */
   readonly restarts?: ((exit: ProcessExit) => boolean) | undefined;
+  /** Called at each SIGKILL, and returns true if a fault made the process send it. The exit is then planned. */
+  readonly acceptKill?: () => boolean;
   readonly started: (pid: number) => void;
   readonly exited: (exit: MemberExit) => void;
 }
@@ -210,7 +212,7 @@ export class Supervisor {
   }
 
   async #report(exit: ProcessExit): Promise<void> {
-    const { member, process, clock, acceptPanic, restarts, exited } = this.#options;
+    const { member, process, clock, acceptPanic, acceptKill, restarts, exited } = this.#options;
     // A crash during a requested shutdown still counts as a crash, except in the final `stop`.
     const isServerCrash = restarts === undefined && isCrash(exit);
     const expected = this.#stopped || (isServerCrash ? this.crashAllowed : this.#exitRequested || this.removalExpected);
@@ -218,7 +220,8 @@ export class Supervisor {
     if (!expected || restarts !== undefined) await process.flushLog?.();
     // etcd-ts ends a failpoint's panic with SIGKILL, so with failpoints every exit may have a signature.
     const reason = this.#reasons.ended(process.logFile, isServerCrash || acceptPanic !== undefined);
-    const planned = acceptPanic?.(reason) === true || expected;
+    const isArmedKill = exit.signal === "SIGKILL" && acceptKill?.() === true;
+    const planned = acceptPanic?.(reason) === true || isArmedKill || expected;
     const crashed = !planned && (await this.#isFailure(exit, reason));
     this.#crashed = crashed;
     exited({ member, ...exit, planned, crashed });

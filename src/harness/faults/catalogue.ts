@@ -6,17 +6,20 @@ import type { FaultKind } from "./fault.ts";
 import { ADMIN } from "./kinds/admin.ts";
 import { BRIDGE } from "./kinds/bridge.ts";
 import { CHANGE_USERS } from "./kinds/change-users.ts";
+import { CLOCK } from "./kinds/clock.ts";
 import { COMPACT } from "./kinds/compact.ts";
 import { COMPACT_WATCH } from "./kinds/compact-watch.ts";
 import { CORRUPT } from "./kinds/corrupt.ts";
 import { CUT_CLIENTS } from "./kinds/cut-clients.ts";
 import { CUT_LINK } from "./kinds/cut-link.ts";
 import { DEFRAGMENT } from "./kinds/defragment.ts";
+import { DELAY_LOCKS } from "./kinds/delay-locks.ts";
 import { DISK } from "./kinds/disk.ts";
 import { FAILPOINT } from "./kinds/failpoint.ts";
 import { FALL_BEHIND } from "./kinds/fall-behind.ts";
 import { GROW } from "./kinds/grow.ts";
 import { KILL } from "./kinds/kill.ts";
+import { KILL_AT_LOCK } from "./kinds/kill-at-lock.ts";
 import { LATENCY } from "./kinds/latency.ts";
 import { LOSE_RESPONSE } from "./kinds/lose-response.ts";
 import { MOVE_LEADER } from "./kinds/move-leader.ts";
@@ -72,7 +75,14 @@ const KINDS: readonly FaultKind[] = [
 ];
 
 /** A nemesis injects these only if its `kinds` names them, so that the seeds of earlier releases keep their faults. */
-const LATER_KINDS: readonly FaultKind[] = [CUT_LINK, PACKET_LOSS, needsEtcdApi(ADMIN)];
+const LATER_KINDS: readonly FaultKind[] = [
+  CUT_LINK,
+  PACKET_LOSS,
+  needsEtcdApi(ADMIN),
+  CLOCK,
+  DELAY_LOCKS,
+  KILL_AT_LOCK,
+];
 
 /** Every built-in fault, including a nemesis that chooses among the others. */
 export const FAULT_KINDS: readonly FaultKind[] = withFaults(KINDS, LATER_KINDS);

@@ -30,6 +30,8 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   spares?(settings: Partial<Settings>): number;
   /** Whether the fault needs `cluster.failpoints`. `settings` may be empty, as for `memberFlags`. */
   usesFailpoints?(settings: Partial<Settings>): boolean;
+  /** Whether the fault needs `cluster.instruments`. `settings` may be empty, as for `memberFlags`. */
+  usesInstruments?(settings: Partial<Settings>): boolean;
   /** Called before the run. Returns why the fault is impossible with these builds, or null if it is possible. */
   refuse?(settings: Settings, builds: ClusterBuilds): string | null;
   /**
@@ -77,6 +79,8 @@ export interface FaultContext {
   recordRefusal(member: string, reason: string | null): void;
   /** Records that members reported different hashes, for the `hashes` check. */
   recordDivergence(members: MemberHashes, text: string): void;
+  /** Records the lock sites at which the fault has acted. */
+  recordSites(sites: readonly string[]): void;
   /** Records round-trip times to the members, in nanoseconds. */
   recordRoundTrips(when: "before" | "during" | "after", roundTripsNs: RoundTrips): void;
 }

@@ -169,6 +169,7 @@ export class Injection {
           }),
         recordDivergence: (members, text) =>
           record({ atNs: nowNs(), kind: "observed", check: "hashes", members, text }),
+        recordSites: (sites) => record({ atNs: nowNs(), kind: "lock-sites", fault: name, sites }),
         recordRoundTrips: (when, membersNs) =>
           record({ atNs: nowNs(), kind: "round-trips", fault: name, when, membersNs }),
       };

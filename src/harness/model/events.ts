@@ -64,6 +64,8 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "fault-healed"; readonly fault: string }
   /** Measurements of the fault's effect, recorded when it ends or some time later. */
   | { readonly kind: "fault-measured"; readonly fault: string; readonly figures: readonly FaultMetric[] }
+  /** The lock sites at which a fault made members sleep, or killed one. */
+  | { readonly kind: "lock-sites"; readonly fault: string; readonly sites: readonly string[] }
   /** Round-trip time to each member over the links that the fault affects; null for a member that did not respond. */
   | {
       readonly kind: "round-trips";

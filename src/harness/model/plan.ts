@@ -105,6 +105,8 @@ export interface GoEtcdTarget extends HasTraits {
   readonly source: EtcdSource;
   /** The server is built with gofail's failpoints. */
   readonly failpoints?: true;
+  /** The release is built with hooks in Go's clocks and mutexes. */
+  readonly instrumented?: true;
 }
 
 /** A store that a target file describes. The file's commands are not stored, because they may hold passwords. */

@@ -68,6 +68,7 @@ export function guardFault(kind: FaultKind): FaultKind {
     "diskNeeds",
     "spares",
     "usesFailpoints",
+    "usesInstruments",
     "refuse",
   ] as const;
   return {

@@ -46,10 +46,17 @@ export function usesFailpoints({ faults }: Plan, registry: Registry): boolean {
   return faults.some(({ fault }) => kindOf(fault.kind, registry)?.usesFailpoints?.(fault) === true);
 }
 
-/** Throws `RunError` if the plan asks for failpoints or peer TLS, and its runtime or one of its builds lacks them. */
+/** Whether one of the plan's faults controls the members' clocks or lock sites. */
+export function usesInstruments({ faults }: Plan, registry: Registry): boolean {
+  return faults.some(({ fault }) => kindOf(fault.kind, registry)?.usesInstruments?.(fault) === true);
+}
+
+/** Throws `RunError` if the runtime or a build lacks the failpoints, instruments or peer TLS that the plan needs. */
 export function refuseSetup(plan: Plan, registry: Registry, target: LaunchedTarget): void {
   if (plan.runtime !== "process" && usesFailpoints(plan, registry))
     throw new RunError("failpoints are served on 127.0.0.1 only: run this plan with --runtime process", "usage");
+  if (plan.runtime !== "process" && usesInstruments(plan, registry))
+    throw new RunError("faults on clocks and lock sites need --runtime process", "usage");
   if (plan.peerTls !== true) return;
   if (plan.runtime !== "process") throw new RunError("peerTls: run this plan with --runtime process", "usage");
   for (const one of [target, ...otherTargets(plan, registry).values()])

@@ -10,6 +10,7 @@ import {
   refuseTargets,
   spareCount,
   usesFailpoints,
+  usesInstruments,
 } from "./extra-targets.ts";
 import type { LoadedPlan } from "./plan-file.ts";
 import { findRuntime } from "./runtime.ts";
@@ -58,6 +59,7 @@ export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
     flags: { ...memberFlags(plan, registry), ...(profile && { "--enable-pprof": true }) },
     disks: diskNeeds(plan, registry),
     failpoints: usesFailpoints(plan, registry),
+    instruments: usesInstruments(plan, registry),
     spares: spareCount(plan, registry),
     logins: users > 0 ? makeLogins(users) : undefined,
     keep,

@@ -22,6 +22,8 @@ export interface RuntimeOptions
   readonly disks?: DiskNeeds;
   /** Whether the plan's faults use failpoints. */
   readonly failpoints?: boolean;
+  /** Whether the plan's faults control clocks or lock sites. */
+  readonly instruments?: boolean;
   /** The number of members that faults may add. */
   readonly spares?: number;
   /** The users that the harness logs in as. Absent if authentication is disabled. */

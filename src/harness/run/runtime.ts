@@ -29,7 +29,8 @@ export async function findRuntime(options: RuntimeOptions, reportsDir: string): 
 async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
   const { environment, log, signal, registry } = options;
   const { megabytes, ...needs } = options.disks ?? {};
-  const context = { environment, log, signal, diskHooks: needs.injectable === true || options.failpoints === true };
+  const diskHooks = [needs.injectable, options.failpoints, options.instruments].includes(true);
+  const context = { environment, log, signal, diskHooks };
   const described = isFileTarget(options.target) ? await findRoles(options.target, context, "process") : null;
   const { target, others } = await findServers(options, async (one) =>
     described !== null && one === options.target

@@ -25,8 +25,8 @@ import { variedFlags } from "./variations.ts";
 const VERSION_TIMEOUT_MS = 20_000;
 const MUTANT_PREFIX = "mutant:";
 /**
- * The mutant without a bug. Only the mutants' program has disk hooks and failpoints, so `ts` runs as this one when it
- * needs them.
+ * The mutant without a bug. Only the mutants' program has disk hooks, failpoints and a controlled clock, so `ts` runs
+ * as this one when it needs them.
  */
 export const HEALTHY = "healthy";
 
@@ -98,7 +98,7 @@ function etcdTsFlags(member: MemberSettings): readonly string[] {
 function ownBuild(mutant: string | null): Partial<ServerBuild> {
   return {
     ...ANY_PACKAGE,
-    capabilities: [...ANY_PACKAGE.capabilities, "disk-hooks", "catch-up-entries", "failpoints", "peer-tls"],
+    capabilities: [...ANY_PACKAGE.capabilities, "disk-hooks", "catch-up-entries", "failpoints", "clock", "peer-tls"],
     variations: { flags: variedFlags(7, 0), ...(mutant === "tiny-knobs" && { seedVariable: "FAULTLINE_KNOBS" }) },
     async image(context, builder) {
       const variant = variantOf(mutant, context);

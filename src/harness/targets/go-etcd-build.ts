@@ -3,13 +3,17 @@ import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, wri
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { makeDirectories } from "../../env/node/directories.ts";
-import { runCommand } from "../host/exec.ts";
+import { type CommandOptions, runCommand } from "../host/exec.ts";
 import { enableFailpoints, type Go } from "./go-etcd-failpoints.ts";
+import { writeOverlay } from "./go-overlay.ts";
 import { TargetError } from "./target.ts";
 
 const MODULE = "go.etcd.io/etcd/server/v3";
-/** Matches the versions that can be built from source. Before 3.5 the server was not a separate Go module. */
-const BUILDABLE = /^3\.([5-9]|\d\d+)\./;
+/** Matches the versions that can be built from source. 3.4 is the first with a go.mod. */
+const BUILDABLE = /^3\.([4-9]|\d\d+)\./;
+/** Go cannot download 3.4 by its version, because the path of its module lacks "/v3". It is cloned from here. */
+const REPOSITORY = "https://github.com/etcd-io/etcd";
+const CHECKOUT = "checkout";
 const BUILD_TIMEOUT_MS = 20 * 60_000;
 const BUILD_PREFIX = ".building-";
 /** A build folder older than this was left by a killed process. */
@@ -42,16 +46,22 @@ export function cacheFolder(environment: NodeJS.ProcessEnv): string {
   return join(base, "faultline", "etcd");
 }
 
+/** What a build adds to a release. */
+export interface BuildVariant {
+  /** Whether to switch on the module's failpoints. Default: false. */
+  readonly failpoints?: boolean;
+  /** Whether to add the hooks of go-overlay.ts. Default: false. */
+  readonly instrumented?: boolean;
+}
+
 /** A program in one of etcd's Go modules. */
-interface GoProgram {
+interface GoProgram extends BuildVariant {
   /** The executable's file name. */
   readonly name: string;
   readonly module: string;
   readonly version: string;
-  /** The import path of its main package, or the source of one. */
-  readonly main: { readonly path: string } | { readonly source: string };
-  /** Whether to switch on the module's failpoints. Default: false. */
-  readonly failpoints?: boolean;
+  /** The import path of its main package, the source of one, or a Git repository with one at its root. */
+  readonly main: { readonly path: string } | { readonly source: string } | { readonly repository: string };
   /** Builds with cgo and these build tags. Default: without cgo. */
   readonly cgoTags?: readonly string[];
   /** The error message if there is no Go toolchain. */
@@ -63,13 +73,15 @@ export async function buildEtcd(
   version: string,
   folder: string,
   options: BuildOptions,
-  failpoints = false,
+  { failpoints = false, instrumented = false }: BuildVariant = {},
 ): Promise<void> {
   const advice = "install that release and name it with --target etcd=BINARY";
   if (!BUILDABLE.test(version)) throw new TargetError(`etcd ${version} is too old to be built here: ${advice}`);
   const withoutGo = `etcd ${version} is not on this machine and there is no Go toolchain to build it: install Go, or ${advice}`;
+  const repository = options.environment["FAULTLINE_ETCD_REPOSITORY"] || REPOSITORY;
+  const main = version.startsWith("3.4.") ? { repository } : { source: MAIN };
   await buildGoProgram(
-    { name: "etcd", module: MODULE, version, main: { source: MAIN }, failpoints, withoutGo },
+    { name: "etcd", module: MODULE, version, main, failpoints, instrumented, withoutGo },
     folder,
     options,
   );
@@ -91,25 +103,36 @@ export async function buildGoProgram(program: GoProgram, folder: string, options
     GO111MODULE: "on",
     GOWORK: "off",
   };
+  const command = { environment, folder: work, signal: options.signal, timeoutMs: BUILD_TIMEOUT_MS };
+  const root = "repository" in main ? join(work, CHECKOUT) : work;
   const go: Go = async (...args) => {
-    const command = { environment, folder: work, signal: options.signal, timeoutMs: BUILD_TIMEOUT_MS };
-    const output = await runCommand(["go", ...args], command);
+    const output = await runCommand(["go", ...args], { ...command, folder: root });
     if (output === null) throw new TargetError(program.withoutGo);
     return output;
   };
   try {
     if ("source" in main) writeFileSync(join(work, "main.go"), main.source);
-    await go("mod", "init", `faultline/${name}`);
+    if ("repository" in main) await clone(main.repository, `v${version}`, command);
+    else await go("mod", "init", `faultline/${name}`);
     options.log(`building ${name} ${version} from its Go module: this takes a minute or more, and is cached`);
-    await go("get", `${module}@v${version}`);
+    if (root === work) await go("get", `${module}@v${version}`);
+    const flags = program.instrumented === true ? [await writeOverlay(join(work, "overlay"), go)] : [];
     const copy = program.failpoints === true ? await enableFailpoints(module, work, go) : null;
-    const tags = program.cgoTags === undefined ? [] : [`-tags=${program.cgoTags.join(",")}`];
-    await go("build", "-mod=mod", "-trimpath", ...tags, "-ldflags=-s -w", "-o", name, "path" in main ? main.path : ".");
+    if (program.cgoTags !== undefined) flags.push(`-tags=${program.cgoTags.join(",")}`);
+    flags.push("-ldflags=-s -w", "-o", root === work ? name : join("..", name));
+    await go("build", "-mod=mod", "-trimpath", ...flags, "path" in main ? main.path : ".");
     if (copy !== null) rmSync(copy, { recursive: true });
+    for (const used of [CHECKOUT, "overlay"]) rmSync(join(work, used), { recursive: true, force: true });
     moveInto(work, folder, name);
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
+}
+
+async function clone(repository: string, tag: string, options: CommandOptions): Promise<void> {
+  const command = ["git", "clone", "--quiet", "--depth=1", `--branch=${tag}`, "--", repository, CHECKOUT];
+  if ((await runCommand(command, options)) === null)
+    throw new TargetError(`install git to build ${tag} of ${repository}`);
 }
 
 function moveInto(work: string, folder: string, name: string): void {

@@ -1,11 +1,15 @@
-/** The targets `etcd`, `etcd=BINARY` and `etcd@VERSION`: Go etcd, with `+failpoints` if it is built with gofail. */
+/**
+ * The targets `etcd`, `etcd=BINARY` and `etcd@VERSION`: Go etcd, with `+failpoints` if it is built with gofail, and
+ * `+instrumented` for a release with the hooks of go-overlay.ts.
+ */
 
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { CommandFailure, runCommand } from "../host/exec.ts";
 import type { KnownIssue } from "../model/known-issues.ts";
 import type { EtcdSource, GoEtcdTarget } from "../model/plan.ts";
-import { buildEtcd, cacheFolder } from "./go-etcd-build.ts";
+import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
+import { overlayDigest } from "./go-overlay.ts";
 import {
   type BuildName,
   type ContainerImage,
@@ -22,6 +26,7 @@ import { variedFlags } from "./variations.ts";
  */
 const RELEASE = /^\d{1,3}\.\d{1,3}\.\d{1,3}(-(alpha|beta|rc)\.\d{1,3})?$/;
 const WITH_FAILPOINTS = "+failpoints";
+const INSTRUMENTED = "+instrumented";
 /** Earlier releases lack many of the points, and the flags that trigger them. */
 const HAS_FAILPOINTS = /^3\.([6-9]|\d\d+)\./;
 const VERSION_TIMEOUT_MS = 20_000;
@@ -41,17 +46,15 @@ export interface GoEtcd {
 export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   name: "etcd",
   description: "Go etcd: the one on the PATH, a given binary, or a release, which is built on first use.",
-  forms: ["etcd", "etcd=BINARY", "etcd@3.7.3", "etcd@3.7.5+failpoints"],
+  forms: ["etcd", "etcd=BINARY", "etcd@3.7.3", "etcd@3.7.5+failpoints", "etcd@3.7.5+instrumented"],
   parse(text) {
-    if (!text.endsWith(WITH_FAILPOINTS)) return parsePlain(text);
-    const plain = parsePlain(text.slice(0, -WITH_FAILPOINTS.length));
-    if (plain === null || (plain.source.kind === "version" && !HAS_FAILPOINTS.test(plain.source.version))) return null;
-    return { ...plain, failpoints: true };
+    const target = parseVariant(text);
+    return target === null || whyImpossible(target) !== null ? null : target;
   },
   whyInvalid(text) {
-    if (text.endsWith(WITH_FAILPOINTS) && parsePlain(text.slice(0, -WITH_FAILPOINTS.length)) !== null)
-      return `"${text}": failpoints need etcd 3.6 or newer`;
-    const [, minor, suffix = ""] = /^etcd@v?(\d+\.\d+)(?:\.x)?(\+failpoints)?$/.exec(text) ?? [];
+    const target = parseVariant(text);
+    if (target !== null) return `"${text}": ${whyImpossible(target)}`;
+    const [, minor, suffix = ""] = /^etcd@v?(\d+\.\d+)(?:\.x)?(\+[a-z+]+)?$/.exec(text) ?? [];
     return minor === undefined ? null : `"${text}" lacks the patch version, as in etcd@${minor}.0${suffix}`;
   },
   guess(text) {
@@ -59,17 +62,18 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     if (version !== undefined) return `etcd@${version}`;
     return /^[^=:]*\/[^=:]*$/.test(text) ? `etcd=${text}` : null;
   },
-  format({ source, failpoints }) {
-    const suffix = failpoints ? WITH_FAILPOINTS : "";
+  format(target) {
+    const { source, failpoints } = target;
+    const suffix = suffixOf(target);
     if ("version" in source) return `etcd@${source.version}${suffix}`;
     return source.binary === "etcd" && !failpoints ? "etcd" : `etcd=${source.binary}${suffix}`;
   },
-  async resolve({ source, failpoints }, context) {
-    const etcd = await findGoEtcd(source, context, failpoints);
-    return { command: [etcd.binary], ...nameOf(etcd, failpoints) };
+  async resolve(target, context) {
+    const etcd = await findGoEtcd(target.source, context, target);
+    return { command: [etcd.binary], ...nameOf(etcd, target) };
   },
   describe(target, identity) {
-    const { source, failpoints } = target;
+    const { source, failpoints, instrumented } = target;
     const version = identity?.version ?? (source.kind === "version" ? source.version : undefined);
     const [, minor = 0, patch = 0] = (version ?? "").split(".").map(Number);
     const capabilities: ServerCapability[] = [
@@ -81,9 +85,11 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     ];
     if (minor >= 6) capabilities.push("catch-up-entries");
     if (failpoints) capabilities.push("failpoints");
+    if (instrumented) capabilities.push("clock", "lock-sites");
     return {
       dataFormat: "Go etcd",
       ...(version === undefined ? {} : { version }),
+      ...(instrumented && { stock: { kind: "etcd", source } }),
       capabilities,
       knownIssues: knownIssuesOf(minor, patch),
       variations: { ...(minor >= 5 && { assertions: { ETCD_VERIFY: "all" } }), flags: variedFlags(minor, patch) },
@@ -91,6 +97,29 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     };
   },
 };
+
+/** Parses a target and its suffixes, whether or not they can be combined. */
+function parseVariant(text: string): GoEtcdTarget | null {
+  for (const [suffix, variant] of [
+    [WITH_FAILPOINTS, { failpoints: true }],
+    [INSTRUMENTED, { instrumented: true }],
+  ] as const) {
+    if (!text.endsWith(suffix)) continue;
+    const rest = parseVariant(text.slice(0, -suffix.length));
+    return rest && { ...rest, ...variant };
+  }
+  return parsePlain(text);
+}
+
+function whyImpossible({ source, failpoints, instrumented }: GoEtcdTarget): string | null {
+  if (source.kind === "binary")
+    return instrumented ? `only a release can be instrumented, as in etcd@3.7.5${INSTRUMENTED}` : null;
+  return failpoints && !HAS_FAILPOINTS.test(source.version) ? "failpoints need etcd 3.6 or newer" : null;
+}
+
+function suffixOf({ failpoints, instrumented }: BuildVariant): string {
+  return `${failpoints ? WITH_FAILPOINTS : ""}${instrumented ? INSTRUMENTED : ""}`;
+}
 
 function parsePlain(text: string): GoEtcdTarget | null {
   const argument = text.slice("etcd=".length);
@@ -121,22 +150,23 @@ function knownIssuesOf(minor: number, patch: number): readonly KnownIssue[] {
  * binary.
  */
 async function findImage(
-  { source, failpoints }: GoEtcdTarget,
+  target: GoEtcdTarget,
   context: ResolveContext,
   builder: ImageBuilder,
 ): Promise<ContainerImage> {
-  if (source.kind === "version" && !failpoints) {
+  const { source } = target;
+  if (source.kind === "version" && suffixOf(target) === "") {
     const { version } = source;
     const image = await builder.fromRelease(version);
     const identity = { version, commit: null, dirty: false };
     if (image !== null) return { image, label: `etcd ${version} (official image)`, identity };
   }
-  const etcd = await findGoEtcd(source, context, failpoints);
-  return { image: await builder.fromBinary(etcd.binary, etcd.version), ...nameOf(etcd, failpoints) };
+  const etcd = await findGoEtcd(source, context, target);
+  return { image: await builder.fromBinary(etcd.binary, etcd.version), ...nameOf(etcd, target) };
 }
 
-function nameOf({ version, compiler, commit }: GoEtcd, failpoints = false): BuildName {
-  const label = `etcd ${version}${failpoints ? WITH_FAILPOINTS : ""} (${compiler})`;
+function nameOf({ version, compiler, commit }: GoEtcd, variant: BuildVariant): BuildName {
+  const label = `etcd ${version}${suffixOf(variant)} (${compiler})`;
   return { label, identity: { version, commit: commit ?? null, dirty: false } };
 }
 
@@ -144,11 +174,15 @@ function nameOf({ version, compiler, commit }: GoEtcd, failpoints = false): Buil
  * Finds the binary and reads its version. A release comes from the user's cache or from the PATH, or else is built into
  * the cache, which takes minutes. Rejects with `TargetError`, or with the signal's reason.
  */
-export async function findGoEtcd(source: EtcdSource, context: ResolveContext, failpoints = false): Promise<GoEtcd> {
+export async function findGoEtcd(
+  source: EtcdSource,
+  context: ResolveContext,
+  variant: BuildVariant = {},
+): Promise<GoEtcd> {
   try {
     return await (source.kind === "binary"
       ? findBinary(source.binary, context)
-      : findRelease(source.version, failpoints, context));
+      : findRelease(source.version, variant, context));
   } catch (error) {
     context.signal.throwIfAborted();
     if (error instanceof CommandFailure) throw new TargetError(error.message);
@@ -167,13 +201,14 @@ async function findBinary(name: string, context: ResolveContext): Promise<GoEtcd
   return etcd;
 }
 
-async function findRelease(version: string, failpoints: boolean, context: ResolveContext): Promise<GoEtcd> {
-  const folder = join(cacheFolder(context.environment), `${version}${failpoints ? WITH_FAILPOINTS : ""}`);
+async function findRelease(version: string, variant: BuildVariant, context: ResolveContext): Promise<GoEtcd> {
+  const suffix = suffixOf(variant) + (variant.instrumented ? `-${overlayDigest()}` : "");
+  const folder = join(cacheFolder(context.environment), version + suffix);
   const cached = join(folder, "etcd");
   if (!existsSync(cached)) {
-    const installed = failpoints ? null : await readVersion("etcd", context).catch(() => null);
+    const installed = suffix !== "" ? null : await readVersion("etcd", context).catch(() => null);
     if (installed?.version === version) return installed;
-    await buildEtcd(version, folder, context, failpoints);
+    await buildEtcd(version, folder, context, variant);
   }
   const etcd = await readVersion(cached, context);
   if (etcd?.version === version) return etcd;

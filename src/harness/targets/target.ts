@@ -7,7 +7,7 @@
 import type { BuildIdentity } from "../model/build.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import type { KnownIssue } from "../model/known-issues.ts";
-import type { LogLevel, PlanFlags, PluginTarget, Target } from "../model/plan.ts";
+import type { LaunchedTarget, LogLevel, PlanFlags, PluginTarget, Target } from "../model/plan.ts";
 import type { Role } from "../model/roles.ts";
 import type { HasTraits } from "../model/store-traits.ts";
 import type { TargetSpec } from "../plan/target.ts";
@@ -29,7 +29,7 @@ export interface ResolveContext {
   /** Shows a line of progress. Call it before a slow step. */
   readonly log: (text: string) => void;
   readonly signal: AbortSignal;
-  /** The plan's faults will use the "disk-hooks" or "failpoints" capability. Default: false. */
+  /** The plan's faults will use the "disk-hooks", "failpoints" or "clock" capability. Default: false. */
   readonly diskHooks?: boolean;
 }
 
@@ -82,6 +82,10 @@ export type ServerCapability =
   | "catch-up-entries"
   /** The server has etcd's failpoints, and serves gofail's endpoint at GOFAIL_HTTP (cluster/failpoints.ts). */
   | "failpoints"
+  /** The server takes its clocks from the file in FAULTLINE_CONTROL (base/control-file.ts). */
+  | "clock"
+  /** The server sleeps or dies at its lock sites, as that file says. */
+  | "lock-sites"
   /** The server accepts `--peer-auto-tls`. */
   | "peer-tls"
   /** With `--enable-pprof`, the server serves CPU profiles on its client port, for `--profile`. */
@@ -119,6 +123,8 @@ export interface ServerBuild extends HasTraits {
   readonly dataFormat: string;
   /** The etcd release, as the Status RPC reports it. If set, upgrades follow etcd's version skew rules. */
   readonly version?: string;
+  /** For an instrumented build, the unmodified one, on which its failures are tried again. */
+  readonly stock?: LaunchedTarget;
   /** The optional features that the server supports. Default: none. */
   readonly capabilities: readonly ServerCapability[];
   /** The server's known bugs, which `faultline hunt` avoids. Default: none. */

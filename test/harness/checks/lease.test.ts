@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkLease, earlyExpiries } from "../../../src/harness/checks/lease.ts";
-import { Terms } from "../../../src/harness/checks/terms.ts";
+import { MemberClocks } from "../../../src/harness/checks/member-clocks.ts";
 import type { LeaseRecord } from "../../../src/harness/model/history.ts";
 import fc from "../../support/fast-check.ts";
 import { leaseRecord as record, leaseScene as scene, simulateLease } from "./simulated-leases.ts";
@@ -119,20 +119,20 @@ test("a store that drops a live lease is reported whenever the client sees the l
 });
 
 /** The terms that members reported: [member, term, second]. */
-function termsOf(...seen: readonly (readonly [string, number, number])[]): Terms {
+function termsOf(...seen: readonly (readonly [string, number, number])[]): MemberClocks {
   const identities = seen.map(([member, term, second]) => {
     const times = { startNs: second * S, endNs: second * S };
     return { type: "identity", member, clusterId: "c", memberId: member, term, ...times } as const;
   });
-  return new Terms({ identities });
+  return new MemberClocks({ identities });
 }
 const STABLE = termsOf(["n1", 2, 0], ["n2", 2, 0]);
 /** n2 reports a new term at 1 s, and n1 never does. */
 const N1_DEPOSED = termsOf(["n1", 2, 0], ["n2", 2, 0], ["n2", 3, 1]);
 const viaN2 = (one: LeaseRecord): LeaseRecord => ({ ...one, member: "n2" });
 
-function classes(terms: Terms, ...records: readonly LeaseRecord[]): (string | undefined)[] {
-  return checkLease([granted, ...records], { planned: 1, terms }).findings.map((finding) => finding.class);
+function classes(clocks: MemberClocks, ...records: readonly LeaseRecord[]): (string | undefined)[] {
+  return checkLease([granted, ...records], { planned: 1, clocks }).findings.map((finding) => finding.class);
 }
 
 test("a lease may disappear once a revocation may have reached the store", () => {
@@ -185,7 +185,8 @@ test("Go etcd's stale views are excused: a deposed leader's, and a keepalive tha
 });
 
 test("a TTL lies within exact bounds under one leader, and may be extended by a new one", () => {
-  const left = (terms: Terms, ttl: number): number => classes(terms, record("time-to-live", 1.5, 1.6, ttl)).length;
+  const left = (clocks: MemberClocks, ttl: number): number =>
+    classes(clocks, record("time-to-live", 1.5, 1.6, ttl)).length;
   assert.deepEqual(
     [1, 2, 4, 5].map((ttl) => left(STABLE, ttl)),
     [1, 0, 0, 1],

@@ -4,8 +4,9 @@ import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import type { Call, CallResult } from "../../../src/harness/model/calls.ts";
+import { CLOCK_RATE_ENTRY } from "../../../src/harness/model/clock.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
-import type { CallRecord, LeaseRecord } from "../../../src/harness/model/history.ts";
+import type { CallRecord, CustomRecord, LeaseRecord } from "../../../src/harness/model/history.ts";
 import { readTables } from "../../../src/harness/run/read-tables.ts";
 import { synthesize } from "../../bench/checks/synthetic.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
@@ -141,13 +142,16 @@ test("a lease takes all its keys in one revision, and not before its TTL", () =>
   const calls = ["a", "b"].map((key, i) =>
     call(2 + 2 * i, { kind: "put", key, value: "x", lease: "7" }, { kind: "put", revision: 2 + i }),
   );
-  const classes = (atMs: number, revisionOfB: number) => {
+  const classes = (atMs: number, revisionOfB: number, custom: readonly CustomRecord[] = []) => {
     const history = new HistoryBuilder()
       .opened(0, 4, 0)
       .event(0, "a", null, 4, 0, atMs)
       .event(0, "b", null, revisionOfB, 0, atMs);
-    return findingsOf({ ...history, calls, leases }).map((finding) => finding.class);
+    return findingsOf({ ...history, calls, leases, custom }).map((finding) => finding.class);
   };
+  const data = { member: "n1", rate: 4 };
+  const fast = [{ type: "custom", name: CLOCK_RATE_ENTRY, startNs: 0, endNs: 0, data }] as const;
+  deepEqual([classes(251, 4, fast), classes(249, 4, fast)], [[], ["premature expiry"]]);
   deepEqual(classes(1001, 4), []);
   deepEqual(classes(999, 4), ["premature expiry"]);
   equal(classes(1001, 5).length > 0, true);

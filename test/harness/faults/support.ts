@@ -113,6 +113,8 @@ export interface InjectedFault {
   readonly divergences: readonly string[];
   /** Members that exited rather than serve damaged data. */
   readonly refusals: readonly string[];
+  /** The lock sites at which the fault acted. */
+  readonly sites: readonly string[];
   /** Runs the undo steps, as the controller does. */
   heal(): Promise<void>;
 }
@@ -136,6 +138,7 @@ export function begin(
   const metrics = new Map<string, number>();
   const divergences: string[] = [];
   const refusals: string[] = [];
+  const sites: string[] = [];
   const { signal } = new AbortController();
   const context: FaultContext = {
     name,
@@ -152,6 +155,7 @@ export function begin(
     log: () => undefined,
     recordRefusal: (member) => refusals.push(member),
     recordDivergence: (_, text) => divergences.push(text),
+    recordSites: (reached) => sites.push(...reached),
     injectNested: async () => undefined,
   };
   const effect = kind.inject(fault, context).then((made) => ({
@@ -168,6 +172,7 @@ export function begin(
     metrics,
     divergences,
     refusals,
+    sites,
     async heal() {
       const made = await effect.catch(() => null);
       assert.deepEqual(await undoSteps.run(), []);

@@ -146,7 +146,7 @@ test("the etcd on the PATH is used if it is the requested release", { timeout },
     version: "3.4.23",
     compiler: "go1.19",
   });
-  await assert.rejects(machine.release("3.4.22"), fails(/^etcd 3\.4\.22 is too old to be built here: install/));
+  await assert.rejects(machine.release("3.3.27"), fails(/^etcd 3\.3\.27 is too old to be built here: install/));
   assert.equal(existsSync(machine.cache), false);
 });
 

@@ -1,6 +1,7 @@
 /** What the history says about the lifetime of each lease that has keys. */
 import { groupBy } from "../../../base/group-by.ts";
 import type { LeaseRecord } from "../../model/history.ts";
+import { MemberClocks } from "../member-clocks.ts";
 import type { Key } from "../model/store.ts";
 import { simpleCalls } from "./calls.ts";
 import type { IndexedHistory } from "./history.ts";
@@ -44,9 +45,10 @@ export function leasesOf(history: IndexedHistory): ReadonlyMap<string, Lease> {
     const [initial] = key.changes;
     if (initial?.lease) attach(initial.lease, key, -1, false);
   }
+  const clocks = new MemberClocks(history.recorded);
   for (const [id, own] of groupBy(history.recorded.leases, ({ lease }) => lease)) {
     const lease = leases.get(id);
-    if (lease !== undefined) addRenewals(lease, own);
+    if (lease !== undefined) addRenewals(lease, own, clocks);
   }
   for (const [at, { record, revision }] of history.entries.entries()) {
     const lease = record.type === "lease" && record.outcome.kind !== "failed" ? leases.get(record.lease) : undefined;
@@ -59,14 +61,10 @@ export function leasesOf(history: IndexedHistory): ReadonlyMap<string, Lease> {
   return leases;
 }
 
-function addRenewals(lease: Lease, own: readonly LeaseRecord[]): void {
+function addRenewals(lease: Lease, own: readonly LeaseRecord[], { untilNs }: MemberClocks): void {
   const attempts = own.filter(({ action }) => action === "grant");
   const grants = attempts.filter(({ outcome }) => outcome.kind !== "failed");
   const lowest = (times: readonly number[]): number => times.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
-  const untilNs = ({ action, startNs, outcome }: LeaseRecord): number =>
-    outcome.kind === "ok" && outcome.ttlSeconds > 0 && action !== "time-to-live"
-      ? startNs + outcome.ttlSeconds * 1e9
-      : 0;
   lease.grants = grants.length;
   if (attempts.length > 0) lease.grantedNs = lowest(grants.map(({ startNs }) => startNs));
   // A keepalive does not say which lifetime it renews, but each of them lasts for the TTL of its grant.

@@ -14,8 +14,8 @@ import type { Evidence } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
 import type { Starvation } from "../../model/samples.ts";
 import type { Threshold } from "../../model/threshold.ts";
-import { Terms } from "../terms.ts";
-import { type Disruptions, disruptionsOf } from "./disruptions.ts";
+import { MemberClocks } from "../member-clocks.ts";
+import { type Disruptions, disruptionsOf, withoutClockFaults } from "./disruptions.ts";
 import { type ClassTotal, classTotals, type ErrorRate, errorRates, seeksCapacity } from "./error-rates.ts";
 import { type LivenessHistory, type Overdue, overdue } from "./overdue.ts";
 import { checkRecovery } from "./recovery.ts";
@@ -64,12 +64,17 @@ export function checkLiveness(run: LivenessHistory, options: LivenessOptions): r
     ];
   const electionNs = options.electionTimeoutMs * 1e6;
   const recoveryNs = RECOVERY_ELECTIONS * electionNs;
-  const disruptions = disruptionsOf(events, header.members, options.faults, recoveryNs);
+  const clocks = new MemberClocks(run);
+  const disruptionsBeside = (isHarmless: (rate: number) => boolean): Disruptions =>
+    disruptionsOf(withoutClockFaults(events, options.faults, isHarmless), header.members, options.faults, recoveryNs);
+  // A jump of the wall clock excuses nothing. A slow clock excuses errors, but only stretches deadlines.
+  const disruptions = disruptionsBeside((rate) => rate === 1);
+  const withoutDeadlines = disruptionsBeside((rate) => rate <= 1);
   const withBacklog = options.starvation.map(({ startNs, endNs }) => ({
     startNs,
     endNs: endNs + Math.min(recoveryNs, BACKLOG_FACTOR * (endNs - startNs)),
   }));
-  const elections = new Terms(run).firstSeen
+  const elections = clocks.terms.firstSeen
     .slice(1)
     .map(({ atNs }) => ({ startNs: atNs - ELECTION_REACH * electionNs, endNs: atNs + ELECTION_REACH * electionNs }));
   const starved = new SpanSet(withBacklog);
@@ -86,7 +91,7 @@ export function checkLiveness(run: LivenessHistory, options: LivenessOptions): r
   const overloaded = rates.filter(
     ({ errors, overload, requests }) => errors + overload >= Math.max(ERRORS_MIN, requests * ERROR_RATE_MAX),
   );
-  const unhealthy = new SpanSet([...disruptions.spans.spans, ...elections, ...overloaded]);
+  const unhealthy = new SpanSet([...withoutDeadlines.spans.spans, ...elections, ...overloaded]);
   const inLoad = checkRates(all, options);
   // If the load has already shown that the store fails, the probe only repeats that with fewer details.
   const hasFailed = inLoad.some(({ kind }) => kind === "liveness");
@@ -94,7 +99,11 @@ export function checkLiveness(run: LivenessHistory, options: LivenessOptions): r
     ...checkRecovery("converged", run, disruptions, options.starvation),
     ...inLoad,
     ...(hasFailed ? [] : checkRecovery("recovery-probed", run, disruptions, options.starvation)),
-    ...checkOverdue(overdue(run, { unhealthy, graceNs: GRACE_NS + 2 * electionNs }), starved, options.starvation),
+    ...checkOverdue(
+      overdue(run, { unhealthy, clocks, graceNs: GRACE_NS + 2 * electionNs }),
+      starved,
+      options.starvation,
+    ),
     ...checkGenerator(options),
   ];
   if (found.length > 0 || has("interrupted")) return found;

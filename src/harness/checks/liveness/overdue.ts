@@ -7,13 +7,14 @@ import type { Call, CallResult } from "../../model/calls.ts";
 import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
 import { EXPIRIES_PER_SECOND, isAlive, ttlOf } from "../lease.ts";
 import { headOf, isAcquire } from "../lock.ts";
+import type { MemberClocks } from "../member-clocks.ts";
 import type { SpanSet } from "./span-set.ts";
 
 /** Go etcd drops a progress request that finds a watcher unsynced, so only repeated ones must be answered. */
 const PROGRESS_REQUESTS_MIN = 3;
 
 export type LivenessHistory = Pick<RunHistory, "header" | "operations" | "events"> &
-  Partial<Pick<RunHistory, "leases" | "locks" | "watchers" | "lists" | "calls" | "identities">>;
+  Partial<Pick<RunHistory, "leases" | "locks" | "watchers" | "lists" | "calls" | "identities" | "custom">>;
 
 /** A healthy period, longer than `limitNs`, in which something should have happened. */
 export interface Overdue extends Span {
@@ -26,6 +27,8 @@ interface Health {
   readonly unhealthy: SpanSet;
   /** How long the cluster may take for something that is due. */
   readonly graceNs: number;
+  /** Deadlines are measured by the slowest of these. */
+  readonly clocks: MemberClocks;
 }
 
 /** Everything that was overdue, earliest first. */
@@ -34,8 +37,8 @@ export function overdue(run: LivenessHistory, health: Health): Overdue[] {
   return found.sort((a, b) => a.startNs + a.limitNs - b.startNs - b.limitNs);
 }
 
-function healthyParts({ unhealthy }: Health, span: Span, limitNs: number): readonly Span[] {
-  const isLong = ({ startNs, endNs }: Span): boolean => endNs - startNs > limitNs;
+function healthyParts({ unhealthy, clocks }: Health, span: Span, limitNs: number): readonly Span[] {
+  const isLong = ({ startNs, endNs }: Span): boolean => clocks.slowestNs(startNs, endNs) > limitNs;
   return isLong(span) ? unhealthy.gapsIn(span).filter(isLong) : [];
 }
 
@@ -153,7 +156,7 @@ function* unanswered(name: string, watches: readonly Watch[], health: Health): I
     const number = Math.min(...due.map(({ length }) => length));
     const startNs = Math.max(...due.map((own) => own[0]?.atNs ?? 0));
     const endNs = Math.min(...due.map((own) => own.at(-1)?.atNs ?? 0));
-    if (number >= PROGRESS_REQUESTS_MIN && endNs - startNs > health.graceNs)
+    if (number >= PROGRESS_REQUESTS_MIN && health.clocks.slowestNs(startNs, endNs) > health.graceNs)
       yield late(
         { startNs, endNs },
         health.graceNs,

@@ -7,6 +7,7 @@ import type { CheckResult } from "../../model/verdict.ts";
 import { lacksWorkload } from "../../plan/checks.ts";
 import { Findings } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
+import { MemberClocks } from "../member-clocks.ts";
 import { checkFencedWrites, checkFinalState, checkHolds, checkObservers, checkRegistrations } from "./sessions.ts";
 import { entriesOf } from "./steps.ts";
 import { checkExactlyOnce, checkOrder } from "./transactions.ts";
@@ -19,7 +20,7 @@ export const RECIPES: CheckKind = {
   whenEmpty: "No recipe completed",
   rules: ["MutualExclusion", "Fencing", "Transactions", "Views", "Cleanup"],
   whyNotApplicable: (plan) => lacksWorkload(plan, "recipes"),
-  check: ({ custom = [] }) => checkRecipes(custom),
+  check: (run) => checkRecipes(run.custom ?? [], new MemberClocks(run)),
 };
 
 const RULES = [
@@ -33,9 +34,9 @@ const RULES = [
 ];
 
 /** Reports the earliest anomaly of each class. Without one, it is inconclusive unless every recipe has completed. */
-export function checkRecipes(records: readonly CustomRecord[]): CheckResult {
+export function checkRecipes(records: readonly CustomRecord[], clocks: MemberClocks = new MemberClocks()): CheckResult {
   const entries = entriesOf(records);
-  const all = RULES.flatMap((rule) => [...rule(entries)]).sort((a, b) => (a.atNs ?? 0) - (b.atNs ?? 0));
+  const all = RULES.flatMap((rule) => [...rule(entries, clocks)]).sort((a, b) => (a.atNs ?? 0) - (b.atNs ?? 0));
   const findings = new Findings();
   for (const [earliest, ...others] of groupBy(all, (each) => each.class).values())
     if (earliest !== undefined) findings.addFinding({ ...earliest, count: 1 + others.length });

@@ -3,16 +3,28 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { formatRoughDuration } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
+import type { MemberClocks } from "../member-clocks.ts";
 import { type Entries, finding } from "./steps.ts";
 
+/** The longest TTL that the workload gives a session. */
+const TTL_MAX_NS = 60e9;
+
+/**
+ * Whether a session ended in the store before its client knew. The client times the TTL by its own clock, so it may be
+ * late by as much as the store's has drifted.
+ */
+function endedEarly(endedNs: number, knownNs: number, clocks: MemberClocks): boolean {
+  return knownNs - endedNs > clocks.driftNs(knownNs - TTL_MAX_NS, knownNs);
+}
+
 /** All clients run in the harness's process, so their times are from one clock. */
-export function* checkHolds({ hold }: Entries): Generator<Finding> {
+export function* checkHolds({ hold }: Entries, clocks: MemberClocks): Generator<Finding> {
   for (const [name, holds] of groupBy(hold, (each) => each.name)) {
     const [first, ...later] = holds.toSorted((a, b) => a.startNs - b.startNs);
     if (first === undefined) continue;
     let [longest, highest] = [first, first];
     for (const each of later) {
-      if (each.startNs < longest.endNs) {
+      if (endedEarly(each.startNs, longest.endNs, clocks)) {
         const early = formatRoughDuration(longest.endNs - each.startNs);
         const text = `Client ${each.client} acquired ${name} ${early} before client ${longest.client} was told to stop.`;
         yield finding("MutualExclusion", "two holders", text, each, longest);
@@ -47,11 +59,11 @@ export function* checkObservers({ leader }: Entries): Generator<Finding> {
     }
 }
 
-export function* checkRegistrations({ registration, removal }: Entries): Generator<Finding> {
+export function* checkRegistrations({ registration, removal }: Entries, clocks: MemberClocks): Generator<Finding> {
   const byAddress = new Map(registration.map((each) => [each.address, each]));
   for (const each of removal) {
     const registered = byAddress.get(each.address);
-    if (registered === undefined || each.endNs >= registered.endNs) continue;
+    if (registered === undefined || !endedEarly(each.endNs, registered.endNs, clocks)) continue;
     const early = formatRoughDuration(registered.endNs - each.endNs);
     const text = `Client ${each.client} saw ${each.address} removed ${early} before its registration ended.`;
     yield finding("Views", "lost registration", text, each, registered);

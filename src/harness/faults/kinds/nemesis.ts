@@ -16,7 +16,7 @@ import { byName, randomSettings } from "../random-settings.ts";
 export const NEMESIS = "nemesis";
 const TRIES = 100;
 const DEFAULT_WEIGHTS =
-  "By default all kinds are equally likely, except those that change how members are started (`quota`, `disk`, `power-loss`, `corrupt`, `fall-behind`, `grow`, `failpoint`), `cut-link` and `packet-loss`: these are chosen only if they are listed.";
+  "By default all kinds are equally likely, except those that change how members are started (`quota`, `disk`, `power-loss`, `corrupt`, `fall-behind`, `grow`, `failpoint`, `clock`, `delay-locks`, `kill-at-lock`), `cut-link` and `packet-loss`: these are chosen only if they are listed.";
 
 interface Nemesis {
   /** Relative weights by kind. Default: see `DEFAULT_WEIGHTS`. */
@@ -71,6 +71,7 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
     spares: ({ kinds }) =>
       Math.max(0, ...eligible.filter((kind) => weightOf(kind, kinds) > 0).map(({ spares }) => spares?.({}) ?? 0)),
     usesFailpoints: ({ kinds }) => eligible.some((kind) => weightOf(kind, kinds) > 0 && kind.usesFailpoints?.({})),
+    usesInstruments: ({ kinds }) => eligible.some((kind) => weightOf(kind, kinds) > 0 && kind.usesInstruments?.({})),
     refuse({ kinds }, builds) {
       const fault = randomFault(among(kinds), kinds, { members: Number.POSITIVE_INFINITY, builds }, new Prng(1));
       return typeof fault === "string" ? fault : null;

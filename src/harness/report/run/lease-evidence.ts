@@ -3,12 +3,12 @@
  */
 
 import { join } from "node:path";
-import { type EarlyExpiry, earlyExpiries, untilNs } from "../../checks/lease.ts";
-import { Terms } from "../../checks/terms.ts";
+import { type EarlyExpiry, earlyExpiries } from "../../checks/lease.ts";
+import { MemberClocks } from "../../checks/member-clocks.ts";
 import { openHistory } from "../../history/reader.ts";
 import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
-import type { IdentityRecord, LeaseRecord } from "../../model/history.ts";
+import type { CustomRecord, IdentityRecord, LeaseRecord } from "../../model/history.ts";
 import { shapeOf } from "../document/text-shape.ts";
 import { type FaultSpan, faultSpans } from "./chart-parts.ts";
 import { type LogLine, type MemberLog, readMemberLog } from "./member-log.ts";
@@ -103,6 +103,7 @@ interface LeaseHistory {
   readonly members: readonly string[];
   readonly leases: readonly LeaseRecord[];
   readonly identities: readonly IdentityRecord[];
+  readonly custom?: readonly CustomRecord[];
 }
 
 /**
@@ -112,9 +113,9 @@ interface LeaseHistory {
 export async function readLeaseEvidence(folder: string, history?: LeaseHistory): Promise<LeaseEvidence | null> {
   const { checks } = readVerdict(folder);
   if (!checks.some(({ check, verdict }) => check === "lease" && verdict === "invalid")) return null;
-  const { members, leases, identities } = history ?? (await readLeases(folder));
+  const { members, leases, ...others } = history ?? (await readLeases(folder));
   const events = readEvents(folder);
-  const expiries = earlyExpiries(leases, new Terms({ identities, events }));
+  const expiries = earlyExpiries(leases, new MemberClocks({ ...others, events }));
   if (expiries.length === 0) return null;
   const startedMs = Date.parse(readSamples(folder).startedAt);
   const logs = new Map<string, MemberLog>();
@@ -127,10 +128,12 @@ async function readLeases(folder: string): Promise<LeaseHistory> {
   const { header, records } = await openHistory(historyOf(folder));
   const leases: LeaseRecord[] = [];
   const identities: IdentityRecord[] = [];
+  const custom: CustomRecord[] = [];
   for await (const record of records)
     if (record.type === "lease") leases.push(record);
     else if (record.type === "identity") identities.push(record);
-  return { members: header.members, leases, identities };
+    else if (record.type === "custom") custom.push(record);
+  return { members: header.members, leases, identities, custom };
 }
 
 /** Builds the evidence. The keys of `logs` give the members and their order. */
@@ -164,14 +167,14 @@ export function whenLost({ fault, firstNs }: LossEpisode): string {
   return fault.toNs !== null && firstNs >= fault.toNs ? `after ${which}` : `during ${which}`;
 }
 
-function lostLease({ lease, acknowledged, gone }: EarlyExpiry): LostLease {
+function lostLease({ lease, acknowledged, untilNs, gone }: EarlyExpiry): LostLease {
   return {
     lease,
     keptBy: acknowledged.member,
     action: acknowledged.action,
     calledNs: acknowledged.startNs,
     answeredNs: acknowledged.endNs,
-    untilNs: untilNs(acknowledged),
+    untilNs,
     goneNs: gone.endNs,
     toldBy: gone.member,
   };

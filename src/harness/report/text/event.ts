@@ -1,7 +1,13 @@
 /** Describes run events for the report's timeline and the terminal. */
 import type { RunEvent } from "../../model/events.ts";
-import { formatCounts, formatDuration, formatFaultMetric } from "../../model/format.ts";
+import { formatCounts, formatDuration, formatFaultMetric, plural } from "../../model/format.ts";
 import { faultMetricLabel } from "./fault-metric-labels.ts";
+
+const NAMED_SITES_MAX = 4;
+
+function sitesText(sites: readonly string[]): string {
+  return sites.length > NAMED_SITES_MAX ? plural(sites.length, "lock site") : sites.join(", ");
+}
 
 /** A one-line description of an event. */
 export function eventText(event: RunEvent): string {
@@ -35,6 +41,8 @@ export function eventText(event: RunEvent): string {
       return `fault ${event.fault} healed`;
     case "fault-measured":
       return `fault ${event.fault}: ${event.figures.map((each) => `${faultMetricLabel(each.name)} ${formatFaultMetric(each)}`).join(", ")}`;
+    case "lock-sites":
+      return `fault ${event.fault} acted at ${sitesText(event.sites)}`;
     case "round-trips": {
       const trips = Object.entries(event.membersNs).map(
         ([name, ns]) => `${name} ${ns === null ? "no response" : formatDuration(ns)}`,

@@ -15,12 +15,16 @@ import { endingAt, recordedFailures, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { rateText, type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "./shrink.ts";
 import { readSighting } from "./sighting.ts";
+import type { Sighting } from "./steps.ts";
+import { stockPlan, stockText, tryOnStock } from "./stock.ts";
 
 /** The name of the smaller plan in the folder of the original run. */
 export const SHRUNK_FILE = "shrunk.yaml";
 
 /** A plan without a recorded verdict must fail within this many runs. */
 const FIRST_RUNS = 20;
+/** The share of the time that is left for the runs on the stock build of an instrumented target. */
+const STOCK_SHARE = 0.15;
 const PLAN_OF_DEFAULTS = "name: a\nphases: [{ name: a, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1 } }]";
 
 export interface ShrinkRequest extends Pick<ShrinkOptions, "plan" | "runsMax" | "budgetMs"> {
@@ -70,26 +74,30 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
   const folder = join(out, makeFolder(out, `${basename(resolve(source))}-shrink`));
   const trials = new TrialRunner(series, { ...options, reportsDir: folder, endsAt: endingAt(failure), noPage: true });
   const kept = new KeptRuns(failure);
+  const run = async (candidate: Plan, label: string): Promise<TrialRecord & { sighting: Sighting | null }> => {
+    const record = await trials.run(candidate, label);
+    const hasFailed = includesFailure(record.failures, failure);
+    const sighting = hasFailed ? readSighting(record.folder, candidate, failure, registry) : null;
+    for (const other of kept.add(record)) series.context.progress.log(`another failure: ${other}: ${record.folder}`);
+    return { ...record, sighting };
+  };
+  const share = stockPlan(plan, registry) === null ? 1 : 1 - STOCK_SHARE;
   try {
     const shrunk = await shrinkPlan(series, {
       ...request,
+      budgetMs: share * Math.min(request.budgetMs ?? Infinity, series.leftMs),
       ...searchOptionsOf(registry),
       // A crash needs no check, but a plan needs one.
       check: failure.kind === "crash" ? "converged" : failure.check,
       seen,
-      async run(candidate, label) {
-        const record = await trials.run(candidate, label);
-        const hasFailed = includesFailure(record.failures, failure);
-        const sighting = hasFailed ? readSighting(record.folder, candidate, failure, registry) : null;
-        for (const other of kept.add(record))
-          series.context.progress.log(`another failure: ${other}: ${record.folder}`);
-        return sighting;
-      },
+      run: async (candidate, label) => (await run(candidate, label)).sighting,
     });
+    const onStock = shrunk && stockPlan(shrunk.plan, registry);
+    const stock = onStock && (await tryOnStock(onStock, failure, { series, registry, run }));
     const { writeReport } = await import("../../report/run/write.ts");
-    for (const run of kept.folders) await writeReport(run);
+    for (const one of kept.folders) await writeReport(one);
     if (kept.folders.size > 0) series.context.progress.log(`the last run with the failure is in ${folder}`);
-    return shrunk;
+    return shrunk && stock ? { ...shrunk, stock } : shrunk;
   } finally {
     if (readdirSync(folder).length === 0) rmdirSync(folder);
   }
@@ -191,11 +199,12 @@ function validateWanted(wanted: string, { checks }: Registry): void {
 
 /** The shrunk plan as YAML, with its failure rates in a leading comment. */
 export function shrunkText(shrunk: ShrunkPlan, failure: Failure, registry: Registry): string {
-  const { plan, runs, after, without, stoppedBy } = shrunk;
+  const { plan, runs, after, without, stock, stoppedBy } = shrunk;
   const lines = [
     `${failure.kind === "crash" ? "A member crashes" : "Consistency violation"}: ${failureName(failure)}.`,
     after === null ? "This plan failed, but its failure rate was not measured." : `This plan ${rateText(after)}.`,
     ...without.map(({ fault, rate }) => `Without ${fault}: ${rateText(rate)}.`),
+    ...(stock === undefined ? [] : [stockText(stock)]),
     ...(stoppedBy === null ? [] : [`It may not be minimal: ${stoppedBy}.`]),
     `Found with ${plural(runs, "run")}.`,
   ];

@@ -10,6 +10,7 @@ import type { Rate } from "../../stats/binomial.ts";
 import { cutAfter, repeated, stretched } from "./schedule.ts";
 import { type PlanBasics, withOnlyCheck } from "./simplifications.ts";
 import { type Sighting, STAGES, type Stage, type Step, single, without } from "./steps.ts";
+import type { StockResult } from "./stock.ts";
 
 export interface ShrinkOptions extends PlanBasics {
   readonly plan: Plan;
@@ -37,6 +38,8 @@ export interface ShrunkPlan {
   readonly after: Rate | null;
   /** The failure rate of the shrunk plan without each of its remaining faults. */
   readonly without: readonly { readonly fault: string; readonly rate: Rate }[];
+  /** For an instrumented target, what the result showed on the unmodified build. */
+  readonly stock?: StockResult;
   /** Why the search stopped early. Null if it ran to completion. */
   readonly stoppedBy: string | null;
 }

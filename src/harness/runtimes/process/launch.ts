@@ -7,6 +7,7 @@ import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { DISK_HOOKS_VARIABLE } from "../../cluster/disks/disk-hooks.ts";
 import { hookFile, whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
 import type { Slot } from "../../cluster/host.ts";
+import { MemberInstruments } from "../../cluster/instruments.ts";
 import type { RoleCluster } from "../../cluster/launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
@@ -26,6 +27,9 @@ export async function launchCluster(options: LaunchOptions): Promise<ProcessClus
 }
 
 export class ProcessHost extends LocalHost<ProcessSlot> {
+  readonly instruments: MemberInstruments | undefined =
+    this.options.instruments === true ? new MemberInstruments(this.options.runDir) : undefined;
+
   whyNoDiskFault(fault: DiskFaultType): string | null {
     return whyNoDiskFault(this.options.target, fault);
   }
@@ -88,10 +92,11 @@ class ProcessSlot extends ChildHandle implements Slot {
       name,
       role: { application },
     } = this.#instance;
-    const { failpoints, options } = this.#host;
+    const { failpoints, instruments, options } = this.#host;
     const hooks = options.disks?.injectable === true && { [DISK_HOOKS_VARIABLE]: hookFile(options.runDir, name) };
+    const control = instruments?.of(name).environment;
     return this.#spawn(
-      { argv, environment: { ...own, ...failpoints?.environmentAtStart(name), ...hooks } },
+      { argv, environment: { ...own, ...failpoints?.environmentAtStart(name), ...control, ...hooks } },
       this.logFile,
       application && ((bytes) => application.output(name, bytes)),
     );

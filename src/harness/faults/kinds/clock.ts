@@ -1,0 +1,84 @@
+/** The fault `clock`: changes the rate of a member's monotonic clock, or makes its wall clock jump. */
+import { z } from "zod";
+import { CLOCK_FAULT, CLOCK_RATE_ENTRY, type ClockRate, RATE_MAX, RATE_MIN } from "../../model/clock.ts";
+import { formatRoughDuration } from "../../model/format.ts";
+import { duration } from "../../plan/duration.ts";
+import type { FaultKind } from "../fault.ts";
+import { type MembersChoice, someMembers, validateMember } from "../members/choose.ts";
+import { chooseInstrumented, whyNotInstrumented } from "../members/instrumented.ts";
+
+const DIRECTIONS = ["forward", "backward"] as const;
+
+interface Settings {
+  readonly member: MembersChoice;
+  readonly rate?: number | undefined;
+  readonly jump?: number | undefined;
+  readonly direction?: (typeof DIRECTIONS)[number] | undefined;
+}
+
+const settings: z.ZodType<Settings> = z
+  .strictObject({
+    member: someMembers,
+    rate: z
+      .number()
+      .min(RATE_MIN)
+      .max(RATE_MAX)
+      .describe("How fast the monotonic clock runs, which drives elections, leases and timeouts.")
+      .meta({ examples: [0.1, 0.5, 2, 10] })
+      .optional(),
+    jump: duration
+      .describe("How far the wall clock jumps. It jumps back when the fault ends.")
+      .meta({ examples: ["2s", "1h"] })
+      .optional(),
+    direction: z.enum(DIRECTIONS).describe("The direction of `jump`. Default: forward.").optional(),
+  })
+  .refine(({ rate = 1, jump }) => rate !== 1 || jump !== undefined, "requires `jump`, or a `rate` other than 1")
+  .refine(({ jump, direction }) => jump !== undefined || direction === undefined, "`direction` requires `jump`");
+
+export const CLOCK: FaultKind<Settings> = {
+  name: CLOCK_FAULT,
+  description: "Changes a member's [clocks](#clocks-and-lock-sites), also across its restarts.",
+  settings,
+  ranges: {
+    weight: 2,
+    durationMs: [300, 5000],
+    repeats: 3,
+    settings(draw) {
+      const member = draw.pick(["leader", "follower", "all"]);
+      if (draw.chance(0.25)) return { member, jump: draw.duration(100, 3_600_000), direction: draw.pick(DIRECTIONS) };
+      // A very fast clock would undo the long TTLs that avoid this bug.
+      const factor = draw.integer(2, draw.avoids("deposed-leader-revokes") ? 3 : 30);
+      return { member, rate: draw.pick([factor, Math.round(100 / factor) / 100]) };
+    },
+  },
+  usesInstruments: () => true,
+  minMembers: ({ member }) => (member === "follower" ? 2 : 1),
+  validate: (fault, plan) => [
+    ...validateMember(fault, plan),
+    ...(fault.jump !== undefined && plan.peerTls === true
+      ? [{ path: ["jump"], message: "would invalidate the certificates of `peerTls`" }]
+      : []),
+  ],
+  refuse: (_, builds) => whyNotInstrumented("clock", builds),
+  async inject({ member: choice, rate = 1, jump = 0, direction = "forward" }, context) {
+    const { members, who, files } = await chooseInstrumented(choice, context);
+    const change = { rate, jumpMs: direction === "forward" ? jump : -jump };
+    const set = (isActive: boolean): readonly (() => boolean)[] =>
+      [...files].map(([member, file]) =>
+        file.changeClock(change, isActive, (now) =>
+          context.record(CLOCK_RATE_ENTRY, { member, rate: now } satisfies ClockRate),
+        ),
+      );
+    context.undo(async () => void set(false));
+    const readings = set(true);
+    const effects = [
+      ...(rate === 1 ? [] : [`runs at ${rate} times the rate`]),
+      ...(jump === 0 ? [] : [`jumps ${direction} by ${formatRoughDuration(jump * 1e6)}`]),
+    ];
+    return {
+      members,
+      description: `the clock of ${who} ${effects.join(" and ")}`,
+      verifyAtEnd: async () => (readings.some((hasRead) => hasRead()) ? null : `${who} did not read the changed clock`),
+    };
+  },
+};

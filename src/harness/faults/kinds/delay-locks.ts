@@ -1,0 +1,94 @@
+/** The fault `delay-locks`: widens the windows of races, by sleeping where the server locks and unlocks its mutexes. */
+import { setTimeout as delay } from "node:timers/promises";
+import { z } from "zod";
+import { SITES_MAX } from "../../../base/control-file.ts";
+import { plural } from "../../model/format.ts";
+import { duration } from "../../plan/duration.ts";
+import type { FaultKind } from "../fault.ts";
+import { type MembersChoice, someMembers, validateMember } from "../members/choose.ts";
+import {
+  chooseInstrumented,
+  lockSite,
+  recordedSites,
+  SITE_EXAMPLE,
+  whyNotInstrumented,
+} from "../members/instrumented.ts";
+
+const SLEEP_MAX_MS = 2000;
+/** How long one random selection of sites lasts. */
+const TURN_MS = 150;
+/** At least this many listed sites sleep in a turn, so a race shows more often as shrinking shortens the list. */
+const LISTED_PER_TURN = 32;
+
+interface Settings {
+  readonly member: MembersChoice;
+  readonly sleep: number;
+  readonly percent: number;
+  readonly sites?: readonly string[] | undefined;
+}
+
+const settings: z.ZodType<Settings> = z.strictObject({
+  member: someMembers.default("all"),
+  sleep: duration
+    .refine((ms) => ms <= SLEEP_MAX_MS, "must be at most 2s")
+    .prefault("30ms")
+    .describe("The longest sleep. The shortest is 1/64 of it."),
+  percent: z
+    .int()
+    .min(1)
+    .max(100)
+    .default(10)
+    .describe(`The share of the sites that sleep, drawn anew every ${TURN_MS} ms.`),
+  sites: z
+    .array(lockSite)
+    .min(1)
+    .max(SITES_MAX)
+    .meta({ title: "a list of lock sites", examples: [[SITE_EXAMPLE]] })
+    .describe(`Only these sites sleep, at least ${LISTED_PER_TURN} at a time. Default: all.`)
+    .optional(),
+});
+
+export const DELAY_LOCKS: FaultKind<Settings> = {
+  name: "delay-locks",
+  description: "Makes goroutines sleep at random [lock sites](#clocks-and-lock-sites), which exposes races.",
+  settings,
+  ranges: {
+    weight: 40,
+    durationMs: "phase",
+    settings: (draw) => ({ sleep: draw.duration(5, 200), percent: draw.integer(4, 25) }),
+  },
+  usesInstruments: () => true,
+  minMembers: ({ member }) => (member === "follower" ? 2 : 1),
+  validate: validateMember,
+  refuse: (_, builds) => whyNotInstrumented("lock-sites", builds),
+  pinned(fault, events) {
+    const sites = recordedSites(events);
+    return sites.length === 0 ? null : { ...fault, sites };
+  },
+  async inject({ member: choice, sleep: sleepMs, percent, sites }, context) {
+    const { prng, undo, metric, recordSites } = context;
+    const { members, who, files } = await chooseInstrumented(choice, context);
+    const rules = [...files.values()].map((file) => {
+      const rule = file.arm({ sleepMs, sites });
+      undo(async () => rule.disarm());
+      return rule;
+    });
+    const chance = Math.min(1, Math.max(percent / 100, sites === undefined ? 0 : LISTED_PER_TURN / sites.length));
+    const where = sites === undefined ? "random lock sites" : plural(sites.length, "lock site");
+    return {
+      members,
+      description: `sleeps of up to ${sleepMs} ms at ${where} of ${who}`,
+      async sustain(ended) {
+        while (!ended.aborted) {
+          for (const rule of rules) rule.select({ seed: prng.uint32(), chance });
+          await delay(TURN_MS, undefined, { signal: ended }).catch(() => undefined);
+        }
+        const sleeps = rules.flatMap((rule) => [...rule.sleeps()]);
+        if (sleeps.length === 0) throw new Error(`none of the selected lock sites was reached on ${who}`);
+        metric({ name: "sleeps", value: sleeps.reduce((sum, [, count]) => sum + count, 0), unit: "count" });
+        // Sorted, so that a half of the list is a few packages.
+        recordSites([...new Set(sleeps.map(([site]) => site))].sort());
+      },
+    };
+  },
+};

@@ -1,0 +1,64 @@
+/** Finds out whether a failure of an instrumented build also shows on the unmodified one. */
+import { KILL } from "../../faults/kinds/kill.ts";
+import { KILL_AT_LOCK } from "../../faults/kinds/kill-at-lock.ts";
+import { plural } from "../../model/format.ts";
+import { isExternal, type Plan } from "../../model/plan.ts";
+import { formatTarget } from "../../plan/target.ts";
+import type { Registry } from "../../registry.ts";
+import type { Series } from "../../run/series.ts";
+import type { Rate } from "../../stats/binomial.ts";
+import { describeTarget } from "../../targets/resolve.ts";
+import { type Failure, includesFailure } from "../trials/failure.ts";
+import type { Trial } from "../trials/trial.ts";
+
+const STOCK_RUNS_MAX = 10;
+
+export interface StockResult {
+  /** The unmodified build, as a plan writes it. */
+  readonly target: string;
+  /** Leaves out inconclusive runs, and ends at the first failure. */
+  readonly rate: Rate;
+}
+
+/**
+ * The plan on the stock build, without the faults that it cannot take. A kill at a lock site becomes a plain one. Null
+ * unless the plan's target is instrumented.
+ */
+export function stockPlan(plan: Plan, { targets, faults: kinds }: Registry): Plan | null {
+  const target = isExternal(plan.target) ? undefined : describeTarget(plan.target, targets).stock;
+  if (target === undefined) return null;
+  const builds = { initial: describeTarget(target, targets), others: new Map() };
+  const faults = plan.faults.flatMap((planned) => {
+    const { fault } = planned;
+    if (fault.kind === KILL_AT_LOCK.name) return { ...planned, fault: { kind: KILL.name, member: fault["member"] } };
+    const kind = kinds.find(({ name }) => name === fault.kind);
+    const needsHooks = kind?.usesInstruments?.(fault) || kind?.usesFailpoints?.(fault);
+    return needsHooks && kind?.refuse?.(fault, builds) ? [] : planned;
+  });
+  return { ...plan, target, faults };
+}
+
+/** Runs a `stockPlan` until it has the failure, as far as the series has time. Rejects as `run` does. */
+export async function tryOnStock(
+  plan: Plan,
+  failure: Failure,
+  context: {
+    readonly series: Pick<Series, "steps">;
+    readonly registry: Registry;
+    readonly run: (plan: Plan, label: string) => Promise<Trial>;
+  },
+): Promise<StockResult> {
+  const target = formatTarget(plan.target, context.registry.targets);
+  let runs = 0;
+  for (const index of context.series.steps(STOCK_RUNS_MAX)) {
+    const { status, failures } = await context.run(plan, `run ${index + 1} on the stock ${target}`);
+    if (includesFailure(failures, failure)) return { target, rate: { failed: 1, runs: runs + 1 } };
+    if (status !== "INCONCLUSIVE") runs++;
+  }
+  return { target, rate: { failed: 0, runs } };
+}
+
+export function stockText({ target, rate: { failed, runs } }: StockResult): string {
+  if (runs === 0) return `The stock ${target} had no conclusive run.`;
+  return `The stock ${target} ${failed > 0 ? "showed it too, in 1 of" : "did not show it in"} ${plural(runs, "run")}.`;
+}

@@ -1,0 +1,16 @@
+# Every fault that needs an instrumented Go etcd. `.ci/nightly` runs it on each minor release, where it must pass.
+name: instrumented
+keys: { count: 16 }
+leases: { count: 20, ttl: 4s }
+
+phases:
+  - name: steady
+    open: { ratePerSecond: 200 }
+    duration: 10s
+    mix: { get-linearizable: 1, put: 1 }
+
+faults:
+  - { delay-locks: { sleep: 5ms }, phase: steady, duration: 3s }
+  - { clock: { member: leader, jump: 1h }, phase: steady, at: 1s, duration: 2s }
+  - { kill-at-lock: { member: follower, visit: 2 }, phase: steady, at: 3s, duration: 2s }
+  - { clock: { member: all, rate: 3 }, phase: steady, at: 6s, duration: 3s }

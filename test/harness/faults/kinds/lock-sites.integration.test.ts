@@ -1,0 +1,71 @@
+/** Tests the faults at lock sites, with the test in the member's place. `.ci/nightly` runs them on Go etcd. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { type TestContext, test } from "node:test";
+import { CERTAIN, CONTROL, CONTROL_VARIABLE, RULE, SITE, siteHash } from "../../../../src/base/control-file.ts";
+import { MemberInstruments } from "../../../../src/harness/cluster/instruments.ts";
+import { temporaryDirectory } from "../../cluster/support.ts";
+import { begin, fakeCluster, killable } from "../support.ts";
+
+const SITES = ["mvcc.(*store).Read:42", "lease.(*lessor).Grant:7"] as const;
+
+async function setup(t: TestContext) {
+  const instruments = new MemberInstruments(temporaryDirectory(t));
+  const cluster = Object.assign(killable(await fakeCluster(t)), { instruments });
+  const path = instruments.of("n1").environment[CONTROL_VARIABLE] as string;
+  const word = (offset: number): number => readFileSync(path).readUInt32LE(offset);
+  /** Registers the sites as the entries 0 and 1, and sets a field of the first rule. */
+  const act = (field: number, value: number): void => {
+    const file = readFileSync(path);
+    for (const [i, name] of SITES.entries()) file.write(name, CONTROL.sites + i * SITE.bytes + SITE.name);
+    file.writeUInt32LE(value, CONTROL.rules + field);
+    writeFileSync(path, file);
+  };
+  return { cluster, file: instruments.of("n1"), word, act };
+}
+
+test("a site's hash is FNV-1a, as in the Go hooks", () => {
+  assert.equal(siteHash("foobar"), (0xbf9cf968 | 1) >>> 0);
+});
+
+test("delay-locks arms its listed sites, and reports those that slept", async (t) => {
+  const { cluster, word, act } = await setup(t);
+  const fault = begin({ kind: "delay-locks", member: "all", sleep: 5, percent: 10, sites: SITES }, cluster);
+  const ended = new AbortController();
+  const sustained = (await fault.effect).sustain?.(ended.signal);
+  const fields = [RULE.chance, RULE.sleepUs, RULE.listedCount, RULE.listed].map((at) => word(CONTROL.rules + at));
+  assert.deepEqual([word(CONTROL.armed), ...fields], [1, CERTAIN, 5000, 2, siteHash(SITES[0])]);
+  act(RULE.hits + 4, 3);
+  ended.abort();
+  await sustained;
+  assert.deepEqual([fault.sites, fault.metrics.get("sleeps")], [[SITES[1]], 3]);
+  await fault.heal();
+  assert.equal(word(CONTROL.armed), 0);
+});
+
+test("kill-at-lock explains one exit, names its site, and restarts the member", async (t) => {
+  const { cluster, file, act } = await setup(t);
+  const fault = begin({ kind: "kill-at-lock", member: "n1", visit: 2 }, cluster);
+  const sustained = (await fault.effect).sustain?.(new AbortController().signal);
+  assert.equal(file.acceptKill(), false);
+  act(RULE.killedAt, 1);
+  await cluster.kill("n1");
+  assert.deepEqual([file.acceptKill(), file.acceptKill()], [true, false]);
+  await sustained;
+  assert.deepEqual(fault.sites, [SITES[0]]);
+  await fault.heal();
+  assert.notEqual(cluster.members[0]?.pid, null);
+});
+
+test("a fault that reaches no site is unverified, whatever an earlier one reached", async (t) => {
+  const { cluster, act } = await setup(t);
+  for (const settings of [
+    { kind: "delay-locks", sleep: 5, percent: 10 },
+    { kind: "kill-at-lock", visit: 1 },
+  ]) {
+    act(RULE.hits, 1);
+    const fault = begin({ ...settings, member: "n1" }, cluster);
+    await assert.rejects(async () => (await fault.effect).sustain?.(AbortSignal.abort()), /reach/);
+    await fault.heal();
+  }
+});

@@ -1,0 +1,53 @@
+/** The runs that tell whether the stock build has a failure of the instrumented one. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Plan } from "../../../../src/harness/model/plan.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { stockPlan, tryOnStock } from "../../../../src/harness/reproduce/shrink/stock.ts";
+import type { Failure } from "../../../../src/harness/reproduce/trials/failure.ts";
+import type { Trial } from "../../../../src/harness/reproduce/trials/trial.ts";
+
+function planOn(target: string): Plan {
+  const faults = [
+    "delay-locks: {}",
+    "kill-at-lock: { member: leader }",
+    "clock: { member: all, rate: 2 }",
+    "failpoint: { point: afterCommit }",
+    "pause: { member: n1 }",
+  ].map((fault) => `{ ${fault}, phase: p }`);
+  const phases = "[{ name: p, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1 } }]";
+  return parsePlan(`name: a\ntarget: ${target}\nphases: ${phases}\nfaults: [${faults}]`, "a", () => 1, BUILT_IN);
+}
+
+const STOCK = stockPlan(planOn("etcd@3.7.5+failpoints+instrumented"), BUILT_IN) as Plan;
+
+test("the stock plan keeps what an unmodified build can take, and a kill at a lock becomes a kill", () => {
+  assert.deepEqual(
+    STOCK.faults.map(({ fault }) => fault),
+    [
+      { kind: "kill", member: "leader" },
+      { kind: "pause", member: "n1" },
+    ],
+  );
+  assert.equal(stockPlan(planOn("ts"), BUILT_IN), null);
+});
+
+test("only the same failure counts, and an inconclusive run does not", async () => {
+  const wanted: Failure = { kind: "violation", check: "watch" };
+  const resultOf = (...trials: Trial[]) => {
+    const series = {
+      *steps() {
+        yield* [...trials.keys()];
+      },
+    };
+    return tryOnStock(STOCK, wanted, { series, registry: BUILT_IN, run: async () => trials.shift() as Trial });
+  };
+  const others: Trial[] = [
+    { status: "INCONCLUSIVE", failures: [] },
+    { status: "FAIL", failures: [{ kind: "crash", site: null }] },
+  ];
+  assert.deepEqual(await resultOf(...others), { target: "etcd@3.7.5", rate: { failed: 0, runs: 1 } });
+  const same: Trial = { status: "FAIL", failures: [wanted] };
+  assert.deepEqual((await resultOf(...others, same, same)).rate, { failed: 1, runs: 2 });
+});
