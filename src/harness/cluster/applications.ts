@@ -21,7 +21,7 @@ export interface Applications {
   /** Names the instance that currently holds what the application's instances compete for. Default: none does. */
   holderOf: (app: string) => string | null;
   onEvent(listener: (event: AppEvent) => void): void;
-  /** Prepares and starts all instances. Rejects with an `EnvironmentError`, or with the launch's signal. */
+  /** Prepares and starts all instances, once, unless the run is interrupted. Rejects with an `EnvironmentError`. */
   start(): Promise<void>;
   /** Stops all instances gracefully, for good. May be called more than once. */
   stop(): Promise<void>;

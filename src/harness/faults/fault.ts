@@ -17,6 +17,8 @@ import type { RoundTrips } from "./network/round-trips.ts";
 export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   /** The fault compacts the store without a history record, so a "compacted" error is not a violation. */
   readonly compacts?: true | ((fault: Fault) => boolean);
+  /** How hunts also use the fault on a plan's applications. Default: they do not. */
+  readonly appRanges?: FaultKind["ranges"];
   /** The fault exists only for a plan's applications, so a nemesis never chooses it. */
   readonly needsApp?: true;
   /**

@@ -107,6 +107,7 @@ export class ManagedProcess {
         ? options.environment
         : { ...(options.environment ?? process.env), [FAMILY_VARIABLE]: family };
     const pipe = options.onOutput && openOutputPipe(options.onOutput);
+    if (pipe !== undefined) closeSync(openSync(options.logFile, "a"));
     const log = pipe?.fd ?? openSync(options.logFile, "a");
     try {
       const child = spawn(program, args, { detached: true, stdio: ["ignore", log, log], env, cwd: options.dir });
@@ -190,8 +191,8 @@ export class ManagedProcess {
     try {
       process.kill(-this.pid, signal);
     } catch (error) {
-      // The process has exited, and the event has not arrived yet.
-      if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+      // The process has exited, and the event has not arrived yet. macOS says EPERM if only zombies are left.
+      if (!["ESRCH", "EPERM"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
     }
   }
 }

@@ -95,14 +95,13 @@ export class Arrivals {
   #toSkip: number;
 
   constructor(loop: OpenLoop, durationNs: number, prng: Prng, share: Share = WHOLE) {
-    assert(Math.max(loop.ratePerSecond, loop.to ?? 0) > 0, "the rate is above 0 at one end of the phase");
     this.#intervals = intervalsOf(loop, durationNs);
     this.#prng = loop.arrivals === "poisson" ? prng : null;
     this.#stride = share.count;
     this.#toSkip = share.index;
   }
 
-  /** The next due time. After a ramp to 0 has ended, it is infinite. */
+  /** The next due time. It is infinite in an idle phase, and after a ramp to 0 has ended. */
   next(): number {
     for (let i = 0; i <= this.#toSkip; i++) this.#expected += this.#prng === null ? 1 : this.#prng.exponential(1);
     this.#toSkip = this.#stride - 1;

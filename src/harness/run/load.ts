@@ -22,7 +22,7 @@ import { LiveMeter } from "../metrics/live.ts";
 import { type PhaseGroup, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, formatDuration, formatRate } from "../model/format.ts";
-import { isExternal, type Plan, SNAPSHOT } from "../model/plan.ts";
+import { isExternal, isIdle, type Plan, SNAPSHOT } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import type { Registry } from "../registry.ts";
@@ -171,7 +171,7 @@ async function runPhases(
       if (signal.aborted || driver.hasCrashed) break;
       const [phase] = group;
       // A closed loop has no schedule to keep, and would take a whole core from the members.
-      await priority.want(phase.loop.kind === "open");
+      await priority.want(phase.loop.kind === "open" && !isIdle(phase));
       const load = async (): Promise<void> => void runs.push(...(await runGroup(driver, group, context)));
       const planned = plan.faults.filter((fault) => fault.phase === phase.name);
       if (controller === null) await load();

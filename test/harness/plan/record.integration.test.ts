@@ -103,11 +103,13 @@ function someValue({ enum: words, type, minimum, anyOf, examples }: Setting): un
 }
 
 test("every kind of fault survives the round trip with all its settings", () => {
-  const plan = parsePlan(readFileSync("workloads/quickstart.yaml", "utf8"), "q", () => 7, BUILT_IN);
-  const { faults: _, ...rest } = JSON.parse(JSON.stringify(plan));
-  for (const { name, settings } of FAULT_KINDS) {
+  const text = `${readFileSync("workloads/quickstart.yaml", "utf8")}\napps: [{ name: worker }]`;
+  const { faults: _, ...rest } = JSON.parse(JSON.stringify(parsePlan(text, "q", () => 7, BUILT_IN)));
+  for (const { name, settings, needsApp } of FAULT_KINDS) {
     const { properties = {} } = z.toJSONSchema(settings, { io: "input" });
-    const entries = Object.entries(properties).map(([key, setting]) => [key, someValue(setting as Setting)]);
+    const entries = Object.entries(properties)
+      .filter(([key]) => key !== "app" || needsApp)
+      .map(([key, setting]) => [key, someValue(setting as Setting)]);
     const read = settings.safeParse(Object.fromEntries(entries));
     assert.ok(read.success, `${name}: ${JSON.stringify(entries)} is not valid`);
     const fault = {

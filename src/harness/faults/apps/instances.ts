@@ -30,7 +30,7 @@ export const instanceSettings: z.ZodType<InstanceSettings> = z.strictObject({
   member: z
     .enum([...INSTANCE_CHOICES, ...memberNames(MEMBERS_MAX)])
     .default("random")
-    .meta({ examples: [...INSTANCE_CHOICES], description: "The affected instance." }),
+    .meta({ examples: ["random"], description: "The affected instance." }),
 });
 
 export function isInstanceChoice(choice: unknown): boolean {

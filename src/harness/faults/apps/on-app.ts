@@ -13,6 +13,7 @@ import {
   instanceSettings,
   isInstanceChoice,
 } from "./instances.ts";
+import { APP_RANGES } from "./ranges.ts";
 
 type AppContext = FaultContext & { readonly cluster: AppCluster };
 type Settings = Readonly<Record<string, unknown>> & { readonly app?: string | undefined };
@@ -26,7 +27,8 @@ function appContext(context: FaultContext, app: string): AppContext {
 /** Makes a fault of members, whose setting `key` selects them, act on instances if its settings have `app`. */
 export function alsoOnApps(kind: FaultKind, affects: "process" | "links", key = "member"): FaultKind<Settings> {
   const errorsOf = (settings: Settings, plan: Plan): readonly ValidationError[] => {
-    const { app, [key]: choice } = settings;
+    // `latency` stores its `member` under the released key `of`.
+    const { app, [key]: choice = settings["of"] } = settings;
     if (app === undefined)
       return isInstanceChoice(choice)
         ? [{ path: [key], message: "requires `app`" }]
@@ -38,6 +40,7 @@ export function alsoOnApps(kind: FaultKind, affects: "process" | "links", key = 
   return {
     ...(kind as FaultKind<Settings>),
     minMembers: (settings) => (settings.app === undefined ? (kind.minMembers?.(settings) ?? 1) : 1),
+    appRanges: APP_RANGES[kind.name],
     validate: errorsOf,
     async inject(settings, outer) {
       if (settings.app === undefined) return await kind.inject(settings, outer);
@@ -86,6 +89,7 @@ export function instanceFault({ inject, ...kind }: InstanceFault): FaultKind<Ins
     ...kind,
     needsApp: true,
     ranges: { weight: 0 },
+    appRanges: APP_RANGES[kind.name],
     settings: instanceSettings,
     validate: ({ app, member }, plan) => instanceErrors(app, "member", [member], plan),
     async inject({ app, member }, store) {

@@ -60,6 +60,9 @@ export function groundOf(options: GroundOptions): Ground {
     }
   };
   const written = base === undefined ? {} : { ...parse(planText(base, registry)), members: base.members };
+  const onApps = registry.faults.flatMap((kind) =>
+    base?.apps && kind.appRanges ? { ...kind, ranges: kind.appRanges } : [],
+  );
   const known = [...builds.initial.knownIssues, ...(other?.build.knownIssues ?? [])];
   return {
     ...options,
@@ -69,7 +72,7 @@ export function groundOf(options: GroundOptions): Ground {
     kept: Object.fromEntries(Object.entries(written).filter(([key]) => !REDRAWN.includes(key))),
     // Serving corrupted data is a limitation of the design, which no fix is expected for.
     avoided: known.filter((issue) => !includeKnownBugs || issue === "no-checksums"),
-    faults: registry.faults.filter((kind) => kind.programs === undefined).filter(isUsable("fault")),
+    faults: [...registry.faults.filter((kind) => kind.programs === undefined).filter(isUsable("fault")), ...onApps],
     workloads: registry.workloads.filter(isUsable("workload")),
     notes,
   };

@@ -138,8 +138,9 @@ class Schedule {
       const role = isFileTarget(target) ? prng.pick(target.roles) : undefined;
       const draw = drawFor(plan, role?.count ?? plan.members);
       const written = kind.ranges?.settings === undefined ? randomSettings(prng, kind) : kind.ranges.settings(draw);
+      const own = written !== null && "app" in written && plan.apps !== undefined ? undefined : role;
       const drawn =
-        written && this.#accept(kind, role?.hasLeader === false ? byName(written, draw.members, prng) : written, role);
+        written && this.#accept(kind, own?.hasLeader === false ? byName(written, draw.members, prng) : written, own);
       if (drawn !== null) return drawn;
     }
     return null;
@@ -162,7 +163,7 @@ class Schedule {
       (role !== undefined && whyNotOnRole({ kind: kind.name, ...(settings as object) }, role) !== null) ||
       (kind.validate?.(settings, { ...plan, members }) ?? []).length > 0 ||
       (kind.refuse?.(settings, builds) ?? null) !== null;
-    const named = role === roleOf(plan.target) ? {} : { role: role?.name };
+    const named = role === undefined || role === roleOf(plan.target) ? {} : { role: role?.name };
     return isRejected ? null : { entry: { [kind.name]: written, ...named }, settings };
   }
 }

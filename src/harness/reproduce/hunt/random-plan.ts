@@ -49,7 +49,8 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
     }),
     target,
   });
-  const scale = prng.float();
+  // A heavy load would take the CPU from the applications.
+  const scale = prng.float() * (start.apps === undefined ? 1 : 0.4);
   const drawFor = (plan: Plan, members = plan.members): Draw => new Draw(prng, { plan, members, scale, avoided });
   const members = ground.base?.members ?? memberCount(target, prng.pick([1, 1, 3, 3, 3, 3, 3, 3, 3, 5]));
   const draw = drawFor(start, members);
@@ -108,7 +109,8 @@ function randomLoad(draw: Draw, phaseMs: number): Written {
       // A short deadline makes clients cancel requests that the members are working on.
       deadline: draw.chance(0.15) ? draw.duration(50, 300) : draw.duration(500, 2000),
       ...randomWatchers(draw, count, bytes * ratePerSecond),
-      ...draw.sometimes({ users: draw.integer(1, 3) }, isEtcd && !isFileTarget(plan.target) ? 0.15 : 0),
+      // An application may not be able to log in.
+      ...draw.sometimes({ users: draw.integer(1, 3) }, isEtcd && !isFileTarget(plan.target) && !plan.apps ? 0.15 : 0),
     },
     phases: [
       ...(ratePerSecond > 100 && bytes < 4000 && draw.chance(0.4) ? [rush] : []),

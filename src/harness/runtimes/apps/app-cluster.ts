@@ -1,7 +1,7 @@
 /** One application: a role on a host of its own on 127.0.0.1, whose links lead to the members' client proxies. */
-import { appendFileSync, readFileSync } from "node:fs";
-import { join, resolve } from "node:path";
-import { createSecureContext } from "node:tls";
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createSecureContext, type SecureContext } from "node:tls";
 import { makeSelfSigned } from "../../../env/node/self-signed.ts";
 import type { AppCluster, AppEvent } from "../../cluster/applications.ts";
 import { allMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
@@ -17,7 +17,7 @@ import { socketsOf } from "../../host/sockets.ts";
 import { instanceNames } from "../../model/apps.ts";
 import type { LaunchOptions, LocalNetwork } from "../process/local-host.ts";
 import { Gateway, type Listeners } from "./gateway.ts";
-import { appRole, commandOf, type FoundApp, type InstanceValues, STORE } from "./role.ts";
+import { appRole, CA_FILE, commandOf, type FoundApp, type InstanceValues, STORE } from "./role.ts";
 
 const LOG_MAX_BYTES = 64 * 2 ** 20;
 const OUTPUT_END_LENGTH = 4096;
@@ -60,12 +60,9 @@ export async function createAppCluster(app: FoundApp, site: AppSite, createHost:
       const { host, port } = clientAddressOf(store, each.name);
       return { ...each, host, clientPort: port };
     });
-    const folder = resolve(memberDataDir(options.runDir, `${app.name}-tls`));
-    const [certFile, keyFile] = [join(folder, "cert.pem"), join(folder, "key.pem")];
-    if (app.tls) makeSelfSigned(certFile, keyFile, { hosts: ["127.0.0.1", "localhost"], years: 1 });
-    const tls = app.tls ? { cert: readFileSync(certFile), key: readFileSync(keyFile) } : null;
+    const tls = app.tls ? certify(app, options.runDir) : null;
     for (const { name, linkPorts } of instances.filter((each) => each.role === role)) {
-      const gateway = new Gateway(tls && createSecureContext(tls));
+      const gateway = new Gateway(tls);
       const endpoints: string[] = [];
       for (const member of store.members) {
         const port = await listeners.add((socket) => gateway.serve(socket, linkPorts.get(member.name) as number));
@@ -74,7 +71,7 @@ export async function createAppCluster(app: FoundApp, site: AppSite, createHost:
       const own = new Map<string, number>();
       for (const key of new Set(app.placeholders)) if (key.startsWith("port.")) own.set(key, await ports.reserve());
       for (const port of own.values()) await ports.release(port);
-      states.set(name, { gateway, endpoints, ports: own, cacert: app.tls ? certFile : undefined, loggedBytes: 0 });
+      states.set(name, { gateway, endpoints, ports: own, loggedBytes: 0 });
     }
     const host = createHost(options, { ports, instances, proxyPort: await ports.reserve(), failpoints: undefined });
     return new RunningApp(app, role, host, site, stateOf);
@@ -82,6 +79,19 @@ export async function createAppCluster(app: FoundApp, site: AppSite, createHost:
     await ports.close();
     throw error;
   }
+}
+
+/** Makes the endpoints' certificate. Each instance gets it in its data directory, which its user and image can read. */
+function certify(app: FoundApp, runDir: string): SecureContext {
+  const folder = memberDataDir(runDir, `${app.name}.tls`);
+  const [certFile, keyFile] = [join(folder, "cert.pem"), join(folder, "key.pem")];
+  makeSelfSigned(certFile, keyFile, { hosts: ["127.0.0.1", "localhost"], years: 1 });
+  const cert = readFileSync(certFile);
+  for (const dataDir of instanceNames(app).map((name) => memberDataDir(runDir, name))) {
+    mkdirSync(dataDir, { recursive: true });
+    writeFileSync(join(dataDir, CA_FILE), cert);
+  }
+  return createSecureContext({ cert, key: readFileSync(keyFile) });
 }
 
 /** Adds what reports the instances' starts and output, and decides on their restarts. */

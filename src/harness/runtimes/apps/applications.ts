@@ -20,6 +20,8 @@ export class AppDeployment implements Applications {
   readonly #observers: ((event: AppEvent) => void)[] = [];
   readonly #apps: RunningApp[] = [];
   #store: LaunchedCluster | null = null;
+  #signal: AbortSignal | undefined;
+  #started: Promise<void> | null = null;
   /** The connections to advertised URLs that belong to no known instance. */
   readonly #strays = { opened: 0, closed: 0 };
 
@@ -39,6 +41,7 @@ export class AppDeployment implements Applications {
     onBroken: (reason: string) => void,
   ): Promise<void> {
     this.#store = store;
+    this.#signal = options.signal;
     const site = {
       store,
       options,
@@ -69,8 +72,11 @@ export class AppDeployment implements Applications {
     this.#observers.push(listener);
   }
 
-  async start(): Promise<void> {
-    for (const running of this.#apps) if (running.app.command !== undefined) await running.startMembers();
+  start(): Promise<void> {
+    this.#started ??= this.#start().catch((error: unknown) => {
+      if (this.#signal?.aborted !== true) throw error;
+    });
+    return this.#started;
   }
 
   async stop(): Promise<void> {
@@ -104,6 +110,10 @@ export class AppDeployment implements Applications {
     const running = this.#apps.find(({ app }) => app.name === name);
     if (running === undefined) throw new Error(`the plan has no application ${name}`);
     return running;
+  }
+
+  async #start(): Promise<void> {
+    for (const running of this.#apps) if (running.app.command !== undefined) await running.startMembers();
   }
 
   #route(socket: Socket, member: string): void {

@@ -41,10 +41,14 @@ export class Listeners {
 /** Passes bytes both ways between `client`, which is `raw` or TLS on top of it, and a new connection to `target`. */
 export function relay(raw: Socket, client: Socket, target: { host: string; port: number }, tap?: Tap): void {
   const server = connect({ ...target, allowHalfOpen: true, noDelay: true });
-  // These listeners come before those of `pipe`, so a reset by the tap's listener keeps a response from the client.
-  client.on("data", (bytes: Buffer) => tap?.read("request", bytes));
-  server.on("data", (bytes: Buffer) => tap?.read("response", bytes));
-  client.pipe(server).pipe(client);
+  client.on("data", (bytes: Buffer) => tap?.read("request", bytes)).pipe(server);
+  server.on("data", (bytes: Buffer) => {
+    // The tap's listener may reset the connection, to keep this response from the client.
+    tap?.read("response", bytes);
+    if (!raw.destroyed && !client.write(bytes)) server.pause();
+  });
+  client.on("drain", () => server.resume());
+  server.on("end", () => client.end());
   client.on("error", () => raw.destroy());
   server.on("error", () => reset(raw));
   raw.once("close", () => (client.readableEnded ? server.destroySoon() : server.destroy()));

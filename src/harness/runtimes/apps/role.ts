@@ -13,6 +13,8 @@ import { type ResolveContext, TargetError } from "../../targets/target.ts";
 
 const PREPARE_TIMEOUT_MS = 120_000;
 const PLACEHOLDERS = "endpoints endpoint hosts name index data dir user password cacert".split(" ");
+/** The name of `{cacert}` in the data directory. */
+export const CA_FILE = "faultline-ca.pem";
 /** The name of the role that stands for the members. No application can have it. */
 export const STORE = "the store";
 
@@ -30,7 +32,6 @@ export interface InstanceValues {
   readonly endpoints: readonly string[];
   /** By placeholder, such as "port.http". */
   readonly ports: ReadonlyMap<string, number>;
-  readonly cacert: string | undefined;
 }
 
 /** Rejects with `TargetError`, or with the signal's reason. */
@@ -111,9 +112,10 @@ export function commandOf(
   app: FoundApp,
   template: readonly string[],
   { instance, dataDir, options }: RoleMember,
-  { endpoints, ports, cacert }: InstanceValues,
+  { endpoints, ports }: InstanceValues,
 ): Command {
   const login = options.logins && { user: clientUser(0), password: PASSWORD };
+  const cacert = app.tls ? `${dataDir}/${CA_FILE}` : undefined;
   const all = {
     endpoints: endpoints.join(","),
     endpoint: endpoints[(instance.index - 1) % endpoints.length],

@@ -44,10 +44,10 @@ export class Tap {
   }
 
   read(direction: "request" | "response", bytes: Buffer): void {
-    if (this.#protocol === undefined)
-      this.#protocol = PREFACE.subarray(0, 2).equals(bytes.subarray(0, 2))
-        ? new Grpc(this.#listener)
-        : new Json(this.#listener);
+    if (this.#protocol === undefined) {
+      const isGrpc = PREFACE.subarray(0, bytes.length).equals(bytes.subarray(0, PREFACE.length));
+      this.#protocol = isGrpc ? new Grpc(this.#listener) : new Json(this.#listener);
+    }
     try {
       this.#protocol?.[direction](bytes);
     } catch {
