@@ -38,7 +38,7 @@ const interrupt = new Interrupt(() => progress.log("interrupted: stopping after 
 const context = { progress, interruption: interrupt, environment: process.env };
 const series = new Series(context, { firstSeed: 1, lanesMax: Number(values.jobs) });
 const runner = new TrialRunner(series, { registry: BUILT_IN, reportsDir });
-const [seconds, launches, overheads]: [number[], number[], number[]] = [[], [], []];
+const [seconds, overheads]: [number[], number[]] = [[], []];
 let notPassed = 0;
 
 async function trial(): Promise<void> {
@@ -50,7 +50,6 @@ async function trial(): Promise<void> {
   });
   const took = (performance.now() - startMs) / 1000;
   seconds.push(took);
-  launches.push(fromNs / 1e9);
   overheads.push(took - (toNs - fromNs) / 1e9);
   if (status !== "PASS") notPassed++;
 }
@@ -67,6 +66,6 @@ const medianOf = (all: readonly number[]): string => `${(all.length === 0 ? Numb
 console.log(
   `${seconds.length} trials on ${values.target}: ${((seconds.length * 3.6e6) / series.elapsedMs).toFixed(0)} per hour; ` +
     `median ${medianOf(seconds)}, max ${Math.max(...seconds).toFixed(1)} s; ` +
-    `overhead ${medianOf(overheads)}, of which launch ${medianOf(launches)}; ${notPassed} did not pass`,
+    `overhead ${medianOf(overheads)}; ${notPassed} did not pass`,
 );
 process.exitCode = notPassed > 0 ? 1 : 0;
