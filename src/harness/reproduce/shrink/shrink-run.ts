@@ -87,8 +87,7 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
       ...request,
       budgetMs: share * Math.min(request.budgetMs ?? Infinity, series.leftMs),
       ...searchOptionsOf(registry),
-      // A crash needs no check, but a plan needs one.
-      check: failure.kind === "crash" ? "converged" : failure.check,
+      check: failure.kind === "crash" ? null : failure.check,
       seen,
       run: async (candidate, label) => (await run(candidate, label)).sighting,
     });

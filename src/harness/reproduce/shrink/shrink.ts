@@ -14,8 +14,8 @@ import type { StockResult } from "./stock.ts";
 
 export interface ShrinkOptions extends PlanBasics {
   readonly plan: Plan;
-  /** The only check that candidates need. */
-  readonly check: string;
+  /** The only check that candidates need. Null for a crash: candidates then list none, and run with their defaults. */
+  readonly check: string | null;
   /** What the original run has shown; null without one. */
   readonly seen: Sighting | null;
   /** Runs a plan once with a new seed. Resolves with null unless the run has the failure. */
@@ -282,7 +282,7 @@ class Shrinker {
     const { checksOf, check } = this.#options;
     const result = this.#candidateOf({
       ...plan,
-      checks: checksOf(plan).includes(check) ? checksOf(plan) : plan.checks,
+      checks: check === null || checksOf(plan).includes(check) ? checksOf(plan) : plan.checks,
     });
     const isKnown = ({ failed, runs }: Rate): boolean =>
       failed >= MEASURED_FAILURES || runs - failed >= passesMax(failed);
@@ -306,13 +306,15 @@ class Shrinker {
   async #run(candidate: Candidate): Promise<boolean> {
     this.#runs++;
     candidate.running++;
-    const seen = await this.#options.run(candidate.plan, this.#progressText());
+    const { plan } = candidate;
+    const checks = plan.checks.length > 0 ? plan.checks : this.#options.checksOf(plan);
+    const seen = await this.#options.run({ ...plan, checks }, this.#progressText());
     this.#endedRuns++;
     candidate.running--;
     if (seen === null && this.#series.isInterrupted) return false;
     const { failed, runs } = candidate.rate;
     candidate.rate = { failed: failed + (seen === null ? 0 : 1), runs: runs + 1 };
-    candidate.seen = seen ?? candidate.seen;
+    if (seen !== null) candidate.seen = { ...seen, pinned: { ...seen.pinned, checks: plan.checks } };
     return seen !== null;
   }
 

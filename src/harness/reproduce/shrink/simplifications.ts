@@ -1,5 +1,6 @@
 /** The candidate simplifications of a plan. The caller checks whether a result is still valid and still fails. */
 import { isDeepStrictEqual } from "node:util";
+import type { App } from "../../model/apps.ts";
 import { DEFAULT_KEYS, type Phase, type Plan, type PlannedFault } from "../../model/plan.ts";
 import { spansPhase } from "./schedule.ts";
 
@@ -61,8 +62,8 @@ const FAULT_MIN_MS = 500;
  * Removes what does not affect the cluster: other checks, the description, and thresholds (which may name removed
  * faults).
  */
-export function withOnlyCheck(plan: Plan, check: string): Plan {
-  return { ...plan, description: "", thresholds: [], checks: [check] };
+export function withOnlyCheck(plan: Plan, check: string | null): Plan {
+  return { ...plan, description: "", thresholds: [], checks: check === null ? [] : [check] };
 }
 
 /**
@@ -206,6 +207,7 @@ export function amountsOf(plan: Plan, workloads: readonly string[]): readonly Am
     ...workloads.flatMap((name) =>
       WORKLOAD_SIZES.flatMap((setting) => (sizeOf(plan, name, setting) === null ? [] : [ofLoad(name, setting)])),
     ),
+    ...(plan.apps ?? []).map(ofApp),
     ofClients("connections", "connectionsPerMember", 1),
     // Watchers and keys are reduced only to their defaults: a smaller value would add a line to the plan file.
     ofClients("watchers", "watchersPerMember", 1),
@@ -252,6 +254,18 @@ function ofLoad(name: string, setting: string): Amount {
     min: 1,
     read: (plan) => sizeOf(plan, name, setting) ?? 0,
     write: (from, size) => ({ ...from, [name]: { ...(from[name] as object), [setting]: size } }),
+  };
+}
+
+function ofApp({ name }: App): Amount {
+  return {
+    name: `instances of ${name}`,
+    min: 1,
+    read: ({ apps }) => apps?.find((app) => app.name === name)?.count ?? 0,
+    write: (from, count) => ({
+      ...from,
+      apps: (from.apps ?? []).map((app) => (app.name === name ? { ...app, count } : app)),
+    }),
   };
 }
 

@@ -120,7 +120,7 @@ test("steps that were accepted by luck are undone", async () => {
 
 test("a workload's mix and size are reduced to what the failure needs", async () => {
   const fails = (candidate: Plan): number => Number(hasStep(settingsOf(candidate, API)?.mix ?? {}, "lease"));
-  const shrunk = await shrunkOn(fails, { plan: planOf(`api: {}\n${PHASES}`), check: "converged" });
+  const shrunk = await shrunkOn(fails, { plan: planOf(`api: {}\n${PHASES}`), check: null });
   const { mix, clients, keys } = settingsOf(shrunk.plan, API) ?? {};
   assert.deepEqual([mix, clients, keys], [{ lease: 6 }, 1, 1]);
 });
@@ -137,7 +137,7 @@ test("what a fault chose at random is named, and narrowed to the items that the 
   const fails = (one: Plan): number => Number(["pause", "compact"].every((kind) => kindsOf(one).includes(kind)));
   const shrunk = await shrunkOn(fails, {
     plan: from,
-    check: "converged",
+    check: null,
     sighting: (one) => ({ pinned: pinned(one) }),
   });
   assert.deepEqual(kindsOf(shrunk.plan), ["pause", "compact"]);
@@ -175,4 +175,14 @@ test("an interrupt ends the search with the last plan that failed, and its run i
   });
   assert.deepEqual([shrunk.runs, shrunk.after, shrunk.stoppedBy], [8, null, "the search was stopped early"]);
   assert.equal(isHurt(shrunk.plan), 1);
+});
+
+test("applications and their instances are reduced, and so is an idle phase", async () => {
+  const apps = "apps: [{ name: other, command: [a] }, { name: worker, command: [b], count: 5 }]";
+  const faults = "faults: [{ kill: { app: other, member: random }, phase: p, at: 1s, duration: 1s }]";
+  const from = planOf(`${apps}\nphases: [{ name: p, duration: 30s }]\n${faults}`);
+  const fails = ({ apps = [] }: Plan): number => Number(apps.some(({ name, count }) => name === "worker" && count > 1));
+  const { plan: small } = await shrunkOn(fails, { plan: from, check: null });
+  const left = small.apps?.map(({ name, count }) => `${count} of ${name}`);
+  assert.deepEqual([left, small.faults, loadMsOf(small)], [["2 of worker"], [], 1000]);
 });
