@@ -7,18 +7,20 @@ import { EXIT } from "../harness/model/exit.ts";
 import { packRun } from "../harness/run/pack.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
-import { argument, option } from "./shared/option.ts";
+import { argument, option, toggle } from "./shared/option.ts";
+import { printable } from "./shared/printable.ts";
 
 export const PACK: Command = defineCommand({
   name: "pack",
   options: {
     folder: argument("<run>", "a run folder"),
     out: option("<file>", "output file (default: standard output)"),
+    trust: toggle("include the files that the commands of the plan's applications name"),
   },
-  async run({ folder, out }) {
+  async run({ folder, out, trust }) {
     if (!existsSync(join(folder, RUN_FILES.verdict)))
       throw new CommandError(`${folder} has no ${RUN_FILES.verdict}: expected the folder of a finished run`);
-    const text = await packRun(folder);
+    const text = await packRun(folder, trust === true, (line) => console.error(printable(line)));
     if (out === undefined) return { text: text.trimEnd() };
     try {
       writeFileSync(out, text);

@@ -22,6 +22,7 @@ import { loadNamedPlugins, type NamedPlugins } from "../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { isTargetPath } from "../targets/file/kind.ts";
+import { unpackFiles } from "./pack-files.ts";
 
 /** Random seeds have at most six digits, so that they are easy to copy. */
 const SEED_BOUND = 1_000_000;
@@ -88,6 +89,7 @@ export async function loadPlanText(
     throw new PluginError(`${name}: a plugin failed while the plan was validated: ${messageOf(error)}`);
   }
   if (!trust) refuseUntrustedApps(plan, source);
+  if (trust && plan.apps !== undefined) unpackFiles(text, name, folder);
   if (!trust) refuseUntrustedEnv(plan, source);
   if (thresholdFile === undefined) return { plan, registry };
   return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };
