@@ -79,12 +79,11 @@ const settings: z.ZodType<Latency> = withKeyAliases(
     app: optionalApp,
   }),
   { member: "of", direction: "way" },
-).transform(({ delay, jitter, every: everyMs, ...written }, context): Latency => {
+).transform(({ app, between, delay, jitter, every: everyMs, ...written }, context): Latency => {
   const reject = (path: string, message: string) => context.addIssue({ code: "custom", path: [path], message });
-  if (written.between === undefined && written.app === undefined)
-    reject("between", "required (one of members, clients)");
+  if (between === undefined && app === undefined) reject("between", "required (one of members, clients)");
   // An instance's links all lead to members.
-  const rest = { ...written, between: written.app === undefined ? (written.between ?? "members") : "members" };
+  const rest = { ...(app === undefined ? { between: between ?? "members" } : { app, between: "members" }), ...written };
   if (delay === 0 && rest.kilobytesPerSecond === null) reject("delay", "required unless kilobytesPerSecond is set");
   if (delay > DELAY_MAX_MS) reject("delay", `must be at most ${DELAY_MAX_MS / 1000}s`);
   if (jitter > delay) reject("jitter", "must be at most the delay");
