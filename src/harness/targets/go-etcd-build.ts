@@ -114,7 +114,7 @@ export async function buildGoProgram(program: GoProgram, folder: string, options
     if ("source" in main) writeFileSync(join(work, "main.go"), main.source);
     if ("repository" in main) await clone(main.repository, `v${version}`, command);
     else await go("mod", "init", `faultline/${name}`);
-    options.log(`building ${name} ${version} from its Go module: this takes a minute or more, and is cached`);
+    options.log(`building ${name} ${version} from its source: this takes a minute or more, and is cached`);
     if (root === work) await go("get", `${module}@v${version}`);
     const flags = program.instrumented === true ? [await writeOverlay(join(work, "overlay"), go)] : [];
     const copy = program.failpoints === true ? await enableFailpoints(module, work, go) : null;

@@ -150,6 +150,27 @@ test("the etcd on the PATH is used if it is the requested release", { timeout },
   assert.equal(existsSync(machine.cache), false);
 });
 
+test("3.4 is built in a clone of its tag, which is then removed", { timeout }, async (t) => {
+  const machine = new Machine(t);
+  machine.environment["FAULTLINE_ETCD_REPOSITORY"] = "file:///mirror";
+  machine.script("git", `echo "$@" >> ${machine.folder}/calls; mkdir checkout`);
+  machine.script("go", `printf '#!/bin/sh\\necho etcd Version: 3.4.22' > ../etcd; chmod +x ../etcd`);
+  assert.equal((await machine.release("3.4.22")).version, "3.4.22");
+  assert.deepEqual(machine.calls(), ["clone --quiet --depth=1 --branch=v3.4.22 -- file:///mirror checkout"]);
+  assert.deepEqual(readdirSync(join(machine.cache, "3.4.22")), ["etcd"]);
+});
+
+test("an instrumented build is refused with an unknown Go, and is never the etcd on the PATH", {
+  timeout,
+}, async (t) => {
+  const machine = new Machine(t);
+  machine.script("etcd", "echo etcd Version: 3.7.5");
+  machine.script("go", `echo '{"GOVERSION":"go1.99.0","GOOS":"linux","GOARCH":"amd64"}'`);
+  const finding = findGoEtcd({ kind: "version", version: "3.7.5" }, machine.context, { instrumented: true });
+  await assert.rejects(finding, fails(/would use go1\.99\.0/));
+  assert.deepEqual(readdirSync(machine.cache), []);
+});
+
 test("a missing or failing Go toolchain is reported, and the cache stays clean", { timeout }, async (t) => {
   const machine = new Machine(t);
   machine.environment["PATH"] = machine.bin;

@@ -53,7 +53,7 @@ export const DELAY_LOCKS: FaultKind<Settings> = {
   description: "Makes goroutines sleep at random [lock sites](#clocks-and-lock-sites), which exposes races.",
   settings,
   ranges: {
-    weight: 40,
+    weight: 60,
     durationMs: "phase",
     settings: (draw) => ({ sleep: draw.duration(5, 200), percent: draw.integer(4, 25) }),
   },

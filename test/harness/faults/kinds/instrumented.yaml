@@ -1,7 +1,7 @@
 # Every fault that needs an instrumented Go etcd. `.ci/nightly` runs it on each minor release, where it must pass.
 name: instrumented
 keys: { count: 16 }
-leases: { count: 20, ttl: 4s }
+leases: { count: 20, ttl: 4s, keepAliveEvery: 1s }
 
 phases:
   - name: steady
