@@ -115,6 +115,7 @@ test("a plan that the target cannot run is rejected, as by run", async () => {
 });
 
 test("every built-in plan and suite is valid", async () => {
-  for (const { name } of shippedPlans()) assert.equal((await validate(name, {})).kind, "plan", name);
+  for (const { name } of shippedPlans())
+    assert.equal((await validate(name, { trust: name.startsWith("apps/") })).kind, "plan", name);
   for (const { name } of shippedSuites()) assert.equal((await validate(name, {})).kind, "suite", name);
 });

@@ -1,7 +1,7 @@
 /** Formats the evidence of prematurely expired leases for the terminal. */
 
+import type { FaultSpan } from "../../harness/model/fault-spans.ts";
 import { formatCount, formatCounts, formatDuration, formatTimestamp } from "../../harness/model/format.ts";
-import type { FaultSpan } from "../../harness/report/run/chart-parts.ts";
 import { type LeaseEvidence, type LossEpisode, whenLost } from "../../harness/report/run/lease-evidence.ts";
 import { formatTable } from "../shared/table.ts";
 

@@ -79,6 +79,9 @@ export function summaryText(
           `recovery ${formatDuration(samples.recoveryNs)} from the last heal until every member served every request shape`,
         ]),
     ...electionLines(samples),
+    ...(samples.failovers ?? []).map(
+      ({ app, count, maxNs }) => `failover ${formatDuration(maxNs)} until ${app} had a new holder (max, n = ${count})`,
+    ),
     ...stalenessLines(verdict),
     ...(leases === null ? [] : leaseLines(leases)),
     ...samples.environment.warnings.map((text) => `warning  ${text}`),

@@ -1,4 +1,7 @@
 /** The list of built-in checks. */
+import { APP_EXITS, APP_VERIFY } from "./apps/exits.ts";
+import { APP_EXCLUSION, APP_FAILOVER, APP_FENCING } from "./apps/holders.ts";
+import { APP_VIEW } from "./apps/view.ts";
 import { AUTH } from "./auth.ts";
 import { CONVERGED } from "./converged.ts";
 import { HASHES } from "./hashes.ts";
@@ -12,7 +15,7 @@ import { SERIALIZABLE } from "./serializable.ts";
 import { V2_LINEARIZABLE } from "./v2.ts";
 import { WATCH } from "./watch.ts";
 
-export const CHECK_KINDS: readonly CheckKind[] = [
+export const STORE_CHECKS: readonly CheckKind[] = [
   LINEARIZABLE,
   SERIALIZABLE,
   WATCH,
@@ -24,4 +27,14 @@ export const CHECK_KINDS: readonly CheckKind[] = [
   AUTH,
   V2_LINEARIZABLE,
   RECIPES,
+];
+
+export const CHECK_KINDS: readonly CheckKind[] = [
+  ...STORE_CHECKS,
+  APP_EXCLUSION,
+  APP_FAILOVER,
+  APP_FENCING,
+  APP_VIEW,
+  APP_EXITS,
+  APP_VERIFY,
 ];

@@ -1,6 +1,9 @@
 /** The interface that every check implements, built in or from a plugin. */
 import type { RunHistory } from "../history/run-history.ts";
+import type { AppRecord } from "../model/app-checks.ts";
+import type { App } from "../model/apps.ts";
 import type { RunEvent } from "../model/events.ts";
+import type { Starvation } from "../model/samples.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import type { CheckSpec } from "../plan/checks.ts";
 import type { Analysis } from "./analysis.ts";
@@ -11,6 +14,8 @@ import type { ModelCheck } from "./replay/anomaly.ts";
 export interface CheckKind extends CheckSpec {
   /** The check's heading in the report. */
   readonly label: string;
+  /** What a violation is charged to. Default: the store. */
+  readonly subject?: "application";
   /** The reason to show when there was nothing to check: "No write was acknowledged". */
   readonly whenEmpty?: string;
   /** The rules that `CheckResult.rules` can name. If absent, the check is a single rule. */
@@ -49,11 +54,20 @@ interface ObservedMembers {
 /** Each member's response, and one sentence for the report. */
 type Observation = Pick<Extract<RunEvent, { kind: "observed" }>, "members" | "text">;
 
+/** @internal */
+export interface AppEvidence {
+  readonly planned: readonly App[];
+  readonly records: readonly AppRecord[];
+  readonly starvation: readonly Starvation[];
+}
+
 interface CheckOptions {
   /** Limits the steps and time of a linearization search. */
   readonly budget: Budget;
   /** The number of leases that the plan holds. */
   readonly leases: number;
+  /** @internal The evidence about the plan's applications. */
+  readonly apps?: AppEvidence | undefined;
   /** @internal The comparison of the history with the reference model. It is made once, on the first call. */
   readonly analysis: () => Analysis;
 }

@@ -12,7 +12,7 @@ import { type Budget, DEFAULT_STEPS } from "./budget.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
 import { withinTraits } from "./deviations.ts";
 import { Findings } from "./findings.ts";
-import type { CheckKind, CheckReport } from "./kind.ts";
+import type { AppEvidence, CheckKind, CheckReport } from "./kind.ts";
 import { checkLiveness, type LivenessOptions } from "./liveness/liveness.ts";
 import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
 import { unresponsivePhases } from "./unresponsive.ts";
@@ -49,6 +49,8 @@ export interface RunChecksOptions {
   readonly compactingFaults?: readonly string[];
   /** Whether the store has other clients, which may compact it. Default: no. */
   readonly isShared?: boolean;
+  /** Absent if the plan has no applications. */
+  readonly apps?: AppEvidence | undefined;
   /** Absent for a standalone history, which does not record when faults were active. */
   readonly liveness?: LivenessOptions;
 }
@@ -65,7 +67,7 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
   const reads = staleness(operations);
   // Only the plan tells whether faultline recorded every compaction of a run.
   const { checks: names, hasUnrecordedCompactions = records.header.run !== "", leases = 1 } = options;
-  const { compactingFaults = [], isShared = false } = options;
+  const { compactingFaults = [], isShared = false, apps } = options;
   let analysed: Analysis | null = null;
   const analysis = (): Analysis => {
     const budget = budgetOf(options, operations.length);
@@ -77,9 +79,10 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
     .flatMap((name) => (options.kinds ?? CHECK_KINDS).filter((kind) => kind.name === name))
     .map((kind) => ({
       ...guarded(kind.name, options.nowMs, () =>
-        resultOf(kind, kind.check(records, { budget: budgetOf(options, operations.length), leases, analysis })),
+        resultOf(kind, kind.check(records, { budget: budgetOf(options, operations.length), leases, analysis, apps })),
       ),
       ...(CHECK_KINDS.includes(kind) ? {} : { label: kind.label }),
+      ...(kind.subject === undefined ? {} : { subject: kind.subject }),
     }))
     .filter(({ judged, verdict }) => !(options.unplanned && judged === 0 && verdict === "unknown"));
   const crashes = records.events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event] : []));

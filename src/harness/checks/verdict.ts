@@ -46,7 +46,7 @@ function worstOf(verdicts: readonly VerdictKind[]): VerdictKind {
 export function combine(input: VerdictInput): Verdict {
   const missing = input.planned.filter((name) => !input.checks.some((result) => result.check === name));
   const checks = [
-    ...input.checks,
+    ...input.checks.map((result) => (hasStoreFailed(input) ? excused(result) : result)),
     ...missing.map((name) => inconclusive(name, "The check was planned but did not run.")),
   ];
   const kinds = checks.map((result) => result.verdict);
@@ -55,7 +55,7 @@ export function combine(input: VerdictInput): Verdict {
   const reasons = [...new Set(input.crashReasons)];
   const outcome = decideOutcome(
     checks.map(({ check }) => about("check", check).subject),
-    [...runEvidence(input), ...checks.map(checkEvidence), ...(input.liveness ?? [])],
+    [...runEvidence(input), ...checks.flatMap(checkEvidence), ...(input.liveness ?? [])],
   );
   return {
     run: input.run,
@@ -71,6 +71,17 @@ export function combine(input: VerdictInput): Verdict {
     stretchStaleness: input.stretchStaleness ?? [],
     serializableAsLinearizable: input.serializableAsLinearizable,
   };
+}
+
+function hasStoreFailed({ checks, crashed, liveness = [] }: VerdictInput): boolean {
+  const isViolated = checks.some(({ subject, verdict }) => subject === undefined && verdict === "invalid");
+  return isViolated || crashed.length > 0 || liveness.some(({ kind }) => kind === "liveness");
+}
+
+/** An application relies on the store's guarantees, so what it does on a failed store proves nothing against it. */
+function excused(result: CheckResult): CheckResult {
+  if (result.subject === undefined || result.verdict !== "invalid") return result;
+  return { ...result, verdict: "unknown", summary: `The store failed, which may explain this. ${result.summary}` };
 }
 
 /** Runs a check and records its duration. A check that throws is inconclusive. */
@@ -98,8 +109,8 @@ export function amendVerdict(verdict: Verdict, more: readonly Evidence[]): Verdi
 }
 
 function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict, "outcome" | "headline" | "exitCode"> {
-  const naming = (words: string, wanted: VerdictKind): string => {
-    const names = checks.filter(({ verdict }) => verdict === wanted).map(({ check }) => check);
+  const naming = (words: string, wanted: VerdictKind, among = checks): string => {
+    const names = among.filter(({ verdict }) => verdict === wanted).map(({ check }) => check);
     return names.length === 0 ? "" : `${words}: ${names.join(", ")}`;
   };
   const { status, reasons, exitCode } = outcome;
@@ -107,8 +118,15 @@ function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict
   const others = reasons.filter(
     ({ source, kind }) => source?.type !== "check" && (status !== "FAIL" || kind !== "inconclusive"),
   );
+  const ofStore = checks.filter(({ subject }) => subject === undefined);
+  const ofApps = checks.filter(({ subject }) => subject !== undefined);
+  const isStoreAtFault =
+    ofStore.some(({ verdict }) => verdict === "invalid") ||
+    reasons.some(({ kind }) => kind === "crash" || kind === "liveness");
   const sentences = [
-    naming("Consistency violation", "invalid"),
+    ofApps.length > 0 && isStoreAtFault ? "The store failed" : "",
+    naming("Consistency violation", "invalid", ofStore),
+    naming("The application failed", "invalid", ofApps),
     headlineOf({ ...outcome, reasons: others }, ""),
     status === "INCONCLUSIVE" ? naming("Inconclusive checks", "unknown") : "",
     status === "PASS" ? naming("All checks passed", "valid") : "",
@@ -116,12 +134,15 @@ function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict
   return { outcome, headline: sentences.filter((text) => text !== "").join(". "), exitCode };
 }
 
-function checkEvidence({ check, verdict, summary }: CheckResult): Evidence {
+function checkEvidence({ check, subject, verdict, summary, warnings = [] }: CheckResult): readonly Evidence[] {
   const topic = about("check", check);
-  if (verdict === "valid") return { ...topic, kind: "pass", summary };
-  return verdict === "invalid"
-    ? { ...topic, kind: "violation", summary: `Consistency violation (${check}): ${summary}` }
-    : { ...topic, kind: "inconclusive", summary: `Inconclusive (${check}): ${summary}` };
+  const failure = subject === undefined ? "Consistency violation" : "The application failed";
+  const results: Readonly<Record<VerdictKind, Evidence>> = {
+    valid: { ...topic, kind: "pass", summary },
+    invalid: { ...topic, kind: "violation", summary: `${failure} (${check}): ${summary}` },
+    unknown: { ...topic, kind: "inconclusive", summary: `Inconclusive (${check}): ${summary}` },
+  };
+  return [results[verdict], ...warnings.map((text): Evidence => ({ ...topic, kind: "warning", summary: text }))];
 }
 
 function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interruptedBy }: VerdictInput): Evidence[] {

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { readText } from "../../base/text.ts";
 import type { AccountEntry } from "../model/account.ts";
+import type { AppRecord } from "../model/app-checks.ts";
 import type { RunEvent } from "../model/events.ts";
 import { withNames } from "../model/fault-names.ts";
 import type { Plan } from "../model/plan.ts";
@@ -23,6 +24,7 @@ export const RUN_FILES = {
   events: "events.jsonl",
   history: "history.jsonl.gz",
   account: "requests.jsonl.gz",
+  apps: "apps.jsonl.gz",
   samples: "samples.json",
   server: "server.json",
   verdict: "verdict.json",
@@ -35,8 +37,8 @@ export const RUN_FILES = {
 /** The path of a run's history: the gzip file, or the plain file if the user has decompressed it. */
 export function historyOf(folder: string): string {
   const packed = join(folder, RUN_FILES.history);
-  const unpacked = packed.replace(/\.gz$/, "");
-  return !existsSync(packed) && existsSync(unpacked) ? unpacked : packed;
+  const plain = packed.replace(/\.gz$/, "");
+  return !existsSync(packed) && existsSync(plain) ? plain : packed;
 }
 
 export function writePlan(folder: string, plan: Plan): void {
@@ -53,6 +55,11 @@ export function writeEvents(folder: string, events: readonly RunEvent[]): void {
 
 export function writeAccount(folder: string, entries: readonly AccountEntry[]): void {
   writeFileSync(join(folder, RUN_FILES.account), gzipSync(jsonLines(entries)));
+}
+
+/** Writes no file for a run without applications. */
+export function writeAppRecords(folder: string, records: readonly AppRecord[]): void {
+  if (records.length > 0) writeFileSync(join(folder, RUN_FILES.apps), gzipSync(jsonLines(records)));
 }
 
 export function writeSamples(folder: string, samples: Samples): void {
@@ -85,16 +92,27 @@ export function readEvents(folder: string): readonly RunEvent[] {
 export function readAccount(folder: string, samples: Samples): readonly AccountEntry[] | undefined {
   if (samples.account === undefined) return undefined;
   const path = join(folder, RUN_FILES.account);
-  const plain = path.replace(/\.gz$/, "");
-  const bytes = !existsSync(path) && existsSync(plain) ? readFileSync(plain) : gunzip(readFileSync(path), path);
-  const entries = parseLines<AccountEntry>(bytes, RUN_FILES.account);
+  const entries = parseLines<AccountEntry>(unpacked(path), RUN_FILES.account);
   for (const entry of entries) requireFields(entry, ACCOUNT_FIELDS, path);
   if (JSON.stringify(shapeTotals(entries)) !== JSON.stringify(samples.account))
     throw new RunFileError(`${path} is damaged: its totals differ from those in ${RUN_FILES.samples}`);
   return entries;
 }
 
-function gunzip(bytes: Buffer, path: string): Buffer {
+/** Empty for a plan that runs no application. */
+export function readAppRecords(folder: string, { apps = [] }: Plan): readonly AppRecord[] {
+  if (apps.every(({ command }) => command === undefined)) return [];
+  const path = join(folder, RUN_FILES.apps);
+  const records = parseLines<AppRecord>(unpacked(path), RUN_FILES.apps);
+  for (const record of records) requireFields(record, { atNs: "number", app: "string", kind: "string" }, path);
+  return records;
+}
+
+/** The content of a gzip file, or of the plain file if the user has decompressed it. */
+function unpacked(path: string): Buffer {
+  const plain = path.replace(/\.gz$/, "");
+  if (!existsSync(path) && existsSync(plain)) return readFileSync(plain);
+  const bytes = readFileSync(path);
   try {
     return gunzipSync(bytes, { maxOutputLength: ACCOUNT_MAX_BYTES });
   } catch (error) {

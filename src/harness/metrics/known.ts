@@ -3,6 +3,7 @@ import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import {
   aliasName,
+  failoverMetric,
   type MetricUnit,
   percentileOf,
   RECOVERY_METRIC,
@@ -26,7 +27,7 @@ const LATENCIES: Measures = {
 const REQUEST_MEASURES: Measures = { throughput: "per-second", errors: "share", ...LATENCIES };
 
 /** The standard names of the plan's metrics, with their units: the list to show to users. */
-export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, MetricUnit> {
+export function planMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): ReadonlyMap<string, MetricUnit> {
   const known = new Map<string, MetricUnit>();
   const intervals = plannedIntervals(plan);
   for (const { name: where, phase } of [...intervals, ...intervals.map((one) => ({ ...one, name: WHOLE_RUN }))]) {
@@ -46,11 +47,12 @@ export function planMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<
   }
   if (intervals.length > 0) known.set(UNPROVOKED_METRIC, "count");
   if (plan.faults.length > 0) known.set(RECOVERY_METRIC, "ns");
+  for (const { name, leads } of plan.apps ?? []) if (leads !== undefined) known.set(failoverMetric(name), "ns");
   return known;
 }
 
 /** `planMetrics` and their older spellings: every name that `metricsOf` can return for any run of this plan. */
-export function knownMetrics(plan: Pick<Plan, "phases" | "faults">): ReadonlyMap<string, MetricUnit> {
+export function knownMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): ReadonlyMap<string, MetricUnit> {
   const known = new Map(planMetrics(plan));
   for (const [name, unit] of [...known]) known.set(aliasName(name) ?? name, unit);
   return known;

@@ -1,5 +1,12 @@
 /** Turns a run's samples into a flat list of metrics named WHAT.WHERE.MEASURE. */
-import { aliasName, type Metric, RECOVERY_METRIC, UNPROVOKED_METRIC, WHOLE_RUN } from "../model/metric.ts";
+import {
+  aliasName,
+  failoverMetric,
+  type Metric,
+  RECOVERY_METRIC,
+  UNPROVOKED_METRIC,
+  WHOLE_RUN,
+} from "../model/metric.ts";
 import type {
   IntervalSummary,
   LatencySummary,
@@ -24,6 +31,7 @@ export function metricsOf(samples: Samples, verdict: Staleness): readonly Metric
     ...(total === undefined ? outagesOfRun(intervals) : intervalMetrics(total, WHOLE_RUN)),
     ...(samples.recoveryNs === undefined ? [] : [time(RECOVERY_METRIC, samples.recoveryNs, 1)]),
     ...counted(UNPROVOKED_METRIC, samples.electionsWithoutFault),
+    ...(samples.failovers ?? []).map(({ app, count, maxNs }) => time(failoverMetric(app), maxNs, count)),
     ...stalenessOf(verdict),
   ].flatMap((metric) => {
     const alias = aliasName(metric.name);

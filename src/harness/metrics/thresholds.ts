@@ -27,7 +27,7 @@ const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kKMG])(i?))?B$/;
 type KnownMetrics = ReadonlyMap<string, MetricUnit>;
 
 /** Parses a plan's thresholds. Each error carries the threshold's index in the plan's list. */
-export function readThresholds(plan: Pick<Plan, "phases" | "faults" | "thresholds">): {
+export function readThresholds(plan: Pick<Plan, "phases" | "faults" | "apps" | "thresholds">): {
   readonly thresholds: readonly Threshold[];
   readonly errors: readonly { readonly index: number; readonly message: string }[];
 } {

@@ -1,11 +1,12 @@
 /** The applications of a plan: programs of the user's that run against the cluster. */
+import type { AppChecks } from "./app-checks.ts";
 
 export const RESTART_POLICIES = ["always", "on-failure", "never"] as const;
 
 /** How a fault selects an instance, other than by its name. */
 export const INSTANCE_CHOICES = ["holder", "random"] as const;
 
-export interface App {
+export interface App extends AppChecks {
   readonly name: string;
   /** The program and its arguments, with placeholders. Without it, the instances are only sets of endpoints. */
   readonly command?: readonly string[] | undefined;

@@ -29,6 +29,11 @@ export const RECOVERY_METRIC: string = `request.${WHOLE_RUN}.recovery`;
 /** The elections that were not during a fault, or in the time to recover from one. */
 export const UNPROVOKED_METRIC: string = `cluster.${WHOLE_RUN}.elections-without-fault`;
 
+/** The longest time that an application took to get a new holder. */
+export function failoverMetric(app: string): string {
+  return `${app}.${WHOLE_RUN}.failover`;
+}
+
 /** Every run records these percentiles; any other is recorded when a threshold names it. */
 export const STANDARD_PERCENTILES: readonly number[] = [50, 90, 95, 99, 99.9];
 

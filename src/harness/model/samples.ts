@@ -288,4 +288,6 @@ export interface Samples {
   readonly recoveryNs?: number;
   /** How many of the run's `elections` no fault explains. */
   readonly electionsWithoutFault?: number;
+  /** The failovers of each application that had any. */
+  readonly failovers?: readonly { readonly app: string; readonly count: number; readonly maxNs: number }[];
 }

@@ -74,6 +74,8 @@ export interface CheckResult {
   readonly check: CheckName;
   /** The heading of a plugin's check, stored so that the report can be written without the plugin. */
   readonly label?: string;
+  /** What the check is about. Absent for the store. */
+  readonly subject?: "application";
   readonly verdict: VerdictKind;
   /** A one-sentence summary for display. */
   readonly summary: string;
@@ -94,6 +96,8 @@ export interface CheckResult {
   readonly notExercised?: readonly string[];
   /** Sentences on what could not be checked, and why. */
   readonly unchecked?: readonly string[];
+  /** Sentences on what is allowed but risky. They do not affect the verdict. */
+  readonly warnings?: readonly string[];
   readonly tookMs: number;
 }
 

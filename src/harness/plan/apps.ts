@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { z } from "zod";
 import { type App, RESTART_POLICIES } from "../model/apps.ts";
 import { isFileTarget, isIdle, MEMBERS_MAX, type Plan } from "../model/plan.ts";
+import { appCheckFields } from "./app-checks.ts";
 import { argument, commandLine, roleName, searchPath, stopSignal, userName, variables } from "./commands.ts";
 import { PlanError } from "./error.ts";
 import type { ValidationError } from "./text.ts";
@@ -28,6 +29,7 @@ const appFields = z.strictObject({
     .describe("Whether an instance that exits without a fault is started again, after one second."),
   stopSignal,
   tls: z.boolean().default(false).describe("Serves the instances' endpoints over TLS, with the CA bundle `{cacert}`."),
+  ...appCheckFields,
 });
 
 export const appsSchema: z.ZodType<readonly App[]> = z.array(appFields).min(1).max(APPS_MAX);
@@ -40,7 +42,7 @@ export function appErrors({ apps = [], phases, target }: Plan): readonly Validat
     const errors: ValidationError[] = [];
     if ([...roles, ...apps.slice(0, i)].some(({ name }) => name === app.name))
       errors.push({ path: ["apps", i, "name"], message: `another application or a role is named "${app.name}"` });
-    for (const key of ["prepare", "image"] as const)
+    for (const key of ["prepare", "image", "leads", "view", "exits", "verify"] as const)
       if (app.command === undefined && app[key] !== undefined)
         errors.push({ path: ["apps", i, key], message: "requires `command`" });
     return errors;

@@ -44,7 +44,11 @@ const pluginSchema = z.strictObject({
   targets: z.array(z.object({ ...named, resolve: method })).optional(),
   faults: z.array(z.object({ ...named, settings: faultSettings, inject: method })).optional(),
   workloads: z.array(z.object({ ...named, settings, open: method })).optional(),
-  checks: z.array(z.object({ ...named, label: z.string().min(1), check: method })).optional(),
+  checks: z
+    .array(
+      z.object({ ...named, label: z.string().min(1), subject: z.literal("application").optional(), check: method }),
+    )
+    .optional(),
 });
 
 /** Returns `registry` with the plugin's kinds added. `source` names the plugin in errors. Throws `PluginError`. */

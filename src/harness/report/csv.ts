@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { readEvents, readSamples, readServer, readVerdict } from "../history/run-files.ts";
 import { metricsOf } from "../metrics/metrics.ts";
 import type { RunEvent } from "../model/events.ts";
+import { faultSpans } from "../model/fault-spans.ts";
 import type { BucketSummary, Samples } from "../model/samples.ts";
 import type { Durations, ServerSamples } from "../model/server.ts";
-import { faultSpans } from "./run/chart-parts.ts";
 
 type Row = readonly (string | number | null | undefined)[];
 

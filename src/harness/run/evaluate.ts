@@ -10,6 +10,7 @@ import {
   historyOf,
   RUN_FILES,
   readAccount,
+  readAppRecords,
   readEvents,
   readPlan,
   readSamples,
@@ -18,6 +19,7 @@ import {
 import { LEASES } from "../load/kinds/leases.ts";
 import { measuredIntervals } from "../metrics/intervals.ts";
 import { evaluateRunThresholds, readThresholds } from "../metrics/thresholds.ts";
+import type { AppRecord } from "../model/app-checks.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { HistoryHeader } from "../model/history.ts";
 import { ABOUT_RUN } from "../model/outcome.ts";
@@ -39,6 +41,7 @@ interface RunFacts {
   readonly registry: Registry;
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
+  readonly appRecords?: readonly AppRecord[];
 }
 
 /**
@@ -47,7 +50,14 @@ interface RunFacts {
  */
 export async function checkRunFolder(folder: string, registry: Registry): Promise<Verdict> {
   if (!existsSync(join(folder, RUN_FILES.samples))) return await checkUnfinished(folder, registry);
-  const run = { plan: readPlan(folder), registry, events: readEvents(folder), samples: readSamples(folder) };
+  const plan = readPlan(folder);
+  const run = {
+    plan,
+    registry,
+    events: readEvents(folder),
+    samples: readSamples(folder),
+    appRecords: readAppRecords(folder, plan),
+  };
   const verdict = checkTables(run, await readTables(historyOf(folder), run.events), readAccount(folder, run.samples));
   writeVerdict(folder, verdict);
   return verdict;
@@ -103,7 +113,7 @@ function compactingFaults(plan: Plan, registry: Registry): string[] {
 }
 
 function checkTables(
-  { plan, registry, events, samples }: RunFacts,
+  { plan, registry, events, samples, appRecords = [] }: RunFacts,
   tables: ReadTables,
   account: LivenessOptions["account"],
 ): Verdict {
@@ -117,6 +127,7 @@ function checkTables(
     hasUnrecordedCompactions: "--auto-compaction-retention" in memberFlags(plan, registry),
     compactingFaults: compactingFaults(plan, registry),
     isShared: sharesStore(plan),
+    apps: plan.apps && { planned: plan.apps, records: appRecords, starvation: starvationOf(samples) },
     windows: samples.windows,
     intervals,
     liveness: livenessOptionsOf(plan, registry, intervals, starvationOf(samples), account),

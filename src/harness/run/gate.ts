@@ -10,7 +10,15 @@ import { measuredText } from "../report/text/threshold.ts";
 
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
 /** Measures that are maxima or counts: a longer run could only have raised them. */
-const MAXIMA: readonly string[] = ["max", "outage", "staleness", "memory", "elections", "elections-without-fault"];
+const MAXIMA: readonly string[] = [
+  "max",
+  "outage",
+  "staleness",
+  "failover",
+  "memory",
+  "elections",
+  "elections-without-fault",
+];
 
 /** Returns the verdict with the threshold results added and its outcome updated. */
 export function gate(verdict: Verdict, results: readonly ThresholdResult[]): Verdict {

@@ -20,12 +20,14 @@ import type { PhaseRun } from "../load/phase-runner.ts";
 import { saturatedPhases } from "../load/saturation.ts";
 import { LiveMeter } from "../metrics/live.ts";
 import { type PhaseGroup, phaseGroups } from "../model/alternation.ts";
+import type { AppRecord } from "../model/app-checks.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, formatDuration, formatRate } from "../model/format.ts";
 import { isExternal, isIdle, type Plan, SNAPSHOT } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import type { Registry } from "../registry.ts";
+import { AppObserver } from "./app-observer.ts";
 import type { Progress } from "./hooks.ts";
 import type { Journal } from "./journal.ts";
 import { recoveryMsOf, verifyRecovery } from "./recovery.ts";
@@ -64,6 +66,7 @@ export interface LoadContext {
 
 export interface LoadResult extends ServerReadings {
   readonly driver: LoadDriver;
+  readonly appRecords: readonly AppRecord[];
   readonly unsent: number;
   readonly starvation: readonly Starvation[];
   /** For how long the load generator had real-time priority. */
@@ -110,6 +113,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   const host = new StarvationMeter(nodeClock, nowNs);
   if (context.diskFolder !== undefined) host.watchDisk(context.diskFolder);
   let display: NodeJS.Timeout | undefined;
+  const observer = context.apps && new AppObserver({ ...context, apps: context.apps, prng: prng.fork() });
   try {
     driver = await LoadDriver.open({
       members: cluster.members.map(loadMember),
@@ -133,19 +137,15 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     const realTimeNs = await runPhases(context, opened, controller, runs);
     await driver.finish();
     runs.push(...(await afterLoad(context, driver)));
+    const appRecords = (await observer?.finish()) ?? [];
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
     const starvation = unionOf([...(await host.stop()), ...driver.workerStarvation]);
-    return {
-      driver,
-      ...(await meter.stop()),
-      unsent,
-      starvation,
-      realTimeNs,
-      saturated: saturatedPhases(plan.phases, runs),
-    };
+    const saturated = saturatedPhases(plan.phases, runs);
+    return { driver, ...(await meter.stop()), appRecords, unsent, starvation, realTimeNs, saturated };
   } finally {
     clearInterval(display);
     leadersEnd.abort();
+    await observer?.close();
     await host.stop();
     await meter.stop();
     await leaders;

@@ -10,6 +10,7 @@ import { type MemberProfile, writeProfiles } from "../history/profiles/files.ts"
 import {
   RUN_FILES,
   writeAccount,
+  writeAppRecords,
   writeEvents,
   writePlan,
   writePlanText,
@@ -200,13 +201,18 @@ class Run {
       try {
         writeEvents(folder, events);
         writeAccount(folder, recorder.account.entries);
+        writeAppRecords(folder, load.appRecords);
         writeSamples(folder, samples);
         writeServer(folder, load.server);
         writeProfiles(folder, this.#profiles);
       } catch (error) {
         writeErrors.push(error);
       }
-      verdict = checkRecorded({ plan, registry, events, samples }, this.#history.header, recorder);
+      verdict = checkRecorded(
+        { plan, registry, events, samples, appRecords: load.appRecords },
+        this.#history.header,
+        recorder,
+      );
       if (writeErrors.length > 0) throw writeErrors[0];
       writeVerdict(folder, verdict);
       const leases = await readLeaseEvidence(folder, { ...this.#history.header, ...recorder.lists() });

@@ -4,6 +4,7 @@ import { disruptionsOf } from "../checks/liveness/disruptions.ts";
 import { RECOVERY_ELECTIONS } from "../checks/liveness/liveness.ts";
 import type { LoadDriver } from "../load/driver.ts";
 import { saturationWarning } from "../load/saturation.ts";
+import { failoversOf } from "../metrics/holds.ts";
 import { samplesOf } from "../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../metrics/thresholds.ts";
 import type { HistoryHeader } from "../model/history.ts";
@@ -95,5 +96,17 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
     operations,
     watchEvents,
   );
-  return { ...samples, starvation: load.starvation, realTimeNs: load.realTimeNs };
+  const failovers = (plan.apps ?? []).flatMap(({ name }) => {
+    const all = failoversOf(
+      load.appRecords.filter(({ app }) => app === name),
+      events,
+    );
+    return all.length === 0 ? [] : { app: name, count: all.length, maxNs: Math.max(...all) };
+  });
+  return {
+    ...samples,
+    starvation: load.starvation,
+    realTimeNs: load.realTimeNs,
+    ...(failovers.length === 0 ? {} : { failovers }),
+  };
 }

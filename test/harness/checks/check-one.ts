@@ -1,6 +1,6 @@
 /** Runs a single check on part of a history, with defaults for the rest. */
 
-import { CHECK_KINDS } from "../../../src/harness/checks/catalogue.ts";
+import { STORE_CHECKS } from "../../../src/harness/checks/catalogue.ts";
 import { type RunChecksOptions, runChecks } from "../../../src/harness/checks/run-checks.ts";
 import type { RunRecords } from "../../../src/harness/history/run-history.ts";
 import type { HistoryHeader } from "../../../src/harness/model/history.ts";
@@ -37,4 +37,4 @@ export function ruleAnomalyOf(finding: Finding | undefined): RuleAnomaly {
   return [finding?.rule, ...anomalyOf(finding)];
 }
 
-export const CHECK_NAMES = CHECK_KINDS.map(({ name }) => name);
+export const CHECK_NAMES = STORE_CHECKS.map(({ name }) => name);

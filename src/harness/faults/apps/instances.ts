@@ -47,6 +47,8 @@ export function instanceErrors(
   const [app, names] = [apps.find((each) => each.name === name), apps.map((each) => each.name)];
   if (app === undefined)
     return [{ path: ["app"], message: `\`apps\` has no application ${name}${suggestion(name, names)}` }];
+  if (choices.includes("holder") && app.leads === undefined)
+    return [{ path: [key], message: `\`holder\` requires \`leads\` in the application ${name}` }];
   const allowed: readonly unknown[] = [...INSTANCE_CHOICES, ...memberNames(app.count)];
   if (choices.every((choice) => allowed.includes(choice))) return [];
   return [{ path: [key], message: `must select an instance of ${name}: ${allowed.join(", ")}` }];

@@ -1,6 +1,6 @@
 /** The report's table of checks: what each found, what it could not check, and which ones the run did not use. */
 
-import { CHECK_KINDS } from "../../checks/catalogue.ts";
+import { STORE_CHECKS } from "../../checks/catalogue.ts";
 import { formatCount, formatDuration } from "../../model/format.ts";
 import { traitNotes, traitsOf } from "../../model/store-traits.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
@@ -19,7 +19,7 @@ export function checksSection(verdict: Verdict, incidents: readonly Incident[]):
     html`${badge(check.verdict)} ${checkLabel(check)}`,
     html`${check.summary} <span class="soft took">(${formatDuration(check.tookMs * 1e6)})</span>${notes(check, incidents)}`,
   ]);
-  const unused = CHECK_KINDS.filter(({ name }) => !checks.some(({ check }) => check === name)).map(
+  const unused = STORE_CHECKS.filter(({ name }) => !checks.some(({ check }) => check === name)).map(
     ({ name, description }, i) => html`${i === 0 ? "" : ", "}<abbr title="${description}">${name}</abbr>`,
   );
   const columns = [
@@ -31,7 +31,7 @@ ${unused.length === 0 ? null : html`<p class="soft after">Not used in this run: 
 }
 
 function notes(check: CheckResult, incidents: readonly Incident[]): readonly Html[] {
-  const { findings, findingsTotal, notExercised = [], unchecked = [] } = check;
+  const { findings, findingsTotal, notExercised = [], unchecked = [], warnings = [] } = check;
   const own = incidents.filter((incident) => incident.check === check);
   const unlisted = findingsTotal - findings.reduce((sum, { count = 1 }) => sum + count, 0);
   return [
@@ -42,6 +42,7 @@ function notes(check: CheckResult, incidents: readonly Incident[]): readonly Htm
       ? [html`<span class="soft">${formatCount(unlisted)} more findings are counted but not listed.</span>`]
       : []),
     ...(notExercised.length === 0 ? [] : [html`<b class="caveat">Not exercised:</b> ${notExercised.join(", ")}`]),
+    ...warnings.map((text) => html`<b class="caveat">Warning:</b> ${text}`),
     ...unchecked.map((text) => html`<b class="caveat">Not checked:</b> ${text}`),
   ].map((note) => html`<div>${note}</div>`);
 }

@@ -1,11 +1,11 @@
 /** The report's table of faults and their measured effects. */
 import type { FaultMetric, RunEvent } from "../../model/events.ts";
+import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import { formatDuration, formatFaultMetric, formatTimestamp } from "../../model/format.ts";
 import type { Outage, Samples } from "../../model/samples.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, folded } from "../document/table.ts";
 import { faultMetricLabel } from "../text/fault-metric-labels.ts";
-import { type FaultSpan, faultSpans } from "./chart-parts.ts";
 
 /** The name in events.jsonl of the write outage that is measured during a fault. */
 const OUTAGE_METRIC = "longest without a write";

@@ -8,9 +8,9 @@ import { MemberClocks } from "../../checks/member-clocks.ts";
 import { openHistory } from "../../history/reader.ts";
 import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import type { CustomRecord, IdentityRecord, LeaseRecord } from "../../model/history.ts";
 import { shapeOf } from "../document/text-shape.ts";
-import { type FaultSpan, faultSpans } from "./chart-parts.ts";
 import { type LogLine, type MemberLog, readMemberLog } from "./member-log.ts";
 
 const LOST_MAX = 1000;

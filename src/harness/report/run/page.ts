@@ -1,11 +1,14 @@
 /** Assembles the HTML report of one run. */
 import type { OptionalServer } from "../../history/run-files.ts";
+import type { AppRecord } from "../../model/app-checks.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { reportPage, type Section } from "../document/frame.ts";
 import { plotGroup } from "../plot/figure.ts";
+import type { Lane } from "../plot/model.ts";
+import { applicationOutput } from "./applications.ts";
 import { checksSection } from "./checks-section.ts";
 import { distributionPlots } from "./distribution-plots.ts";
 import { faultEffects } from "./fault-effects.ts";
@@ -34,6 +37,8 @@ interface RunFiles extends OptionalServer {
   /** The evidence on leases that expired early. Null unless the lease check failed. */
   readonly leases: LeaseEvidence | null;
   readonly incidents: Incidents;
+  readonly appRecords?: readonly AppRecord[];
+  readonly entryLanes?: readonly Lane[];
   readonly profiles: readonly PhaseProfiles[];
 }
 
@@ -47,6 +52,7 @@ export function page(run: RunFiles): string {
     { id: "leases", title: "Lost leases", body: leases === null ? null : leaseSection(leases, axis) },
     { id: "thresholds", title: "Thresholds", body: thresholds(samples, verdict) },
     { id: "checks", title: "Checks", body: checksSection(verdict, incidents.all) },
+    { id: "applications", title: "Applications", body: applicationOutput(run.appRecords ?? [], verdict) },
     { id: "time", title: "Requests", body: plotGroup(axis, requestPlots(run)) },
     { id: "members", title: "By member", body: plotGroup(axis, memberPlots(samples)) },
     { id: "server", title: "Server", body: serverSection(run, run.server, axis) },

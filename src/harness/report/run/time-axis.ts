@@ -1,11 +1,11 @@
 /** The time axis that all plots of a run share, with its faults, leader changes and failures. */
 import type { RunEvent } from "../../model/events.ts";
+import { faultSpans } from "../../model/fault-spans.ts";
 import { clip } from "../../model/format.ts";
 import { FINAL_PHASE } from "../../model/history.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Axis, Band, Mark } from "../plot/model.ts";
-import { faultSpans } from "./chart-parts.ts";
 import { incidentsOf } from "./incidents/incidents.ts";
 
 interface TimedRun {

@@ -1,10 +1,12 @@
 /** The report's first chart: lanes for the phases, the faults, the leaders and each member's role. */
 import { timedGroups } from "../../metrics/intervals.ts";
+import type { AppRecord } from "../../model/app-checks.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { MetricsSample, RaftState, ServerSamples } from "../../model/server.ts";
-import type { LanePlot, LaneSet, LegendKey, PlotSpan } from "../plot/model.ts";
+import type { Lane, LanePlot, LaneSet, LegendKey, PlotSpan } from "../plot/model.ts";
+import { applicationLanes } from "./applications.ts";
 import { follows } from "./server/plots.ts";
 import { faultBands } from "./time-axis.ts";
 
@@ -13,6 +15,9 @@ interface TimelineRun {
   readonly events: readonly RunEvent[];
   readonly samples: Pick<Samples, "durationNs">;
   readonly server: ServerSamples | null;
+  readonly appRecords?: readonly AppRecord[];
+  /** The lanes of plugins' history entries. */
+  readonly entryLanes?: readonly Lane[];
 }
 
 const ROLES: readonly (LegendKey & { readonly role: RaftState })[] = [
@@ -23,7 +28,8 @@ const ROLES: readonly (LegendKey & { readonly role: RaftState })[] = [
 ];
 
 export function timelinePlot(run: TimelineRun): LanePlot {
-  const sets: readonly LaneSet[] = [phaseLanes(run), faultLanes(run), memberLanes(run)];
+  const apps = applicationLanes(run.appRecords ?? [], run.entryLanes ?? [], run.samples.durationNs);
+  const sets: readonly LaneSet[] = [phaseLanes(run), faultLanes(run), apps, memberLanes(run)];
   const lanes = sets.flatMap((set, i) => {
     const offset = sets.slice(0, i).flatMap(({ keys }) => keys).length;
     const shifted = (row: readonly PlotSpan[]): PlotSpan[] => row.map((span) => ({ ...span, key: span.key + offset }));

@@ -3,12 +3,14 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   RUN_FILES,
+  readAppRecords,
   readEvents,
   readOptionalServer,
   readPlan,
   readSamples,
   readVerdict,
 } from "../../history/run-files.ts";
+import { readEntryLanes } from "./applications.ts";
 import { readIncidents } from "./incidents/details.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "./lease-evidence.ts";
 import { page } from "./page.ts";
@@ -19,8 +21,10 @@ import { readPhaseProfiles } from "./server/profiles.ts";
  * run.
  */
 export async function writeReport(folder: string, leases?: LeaseEvidence | null): Promise<string> {
+  const plan = readPlan(folder);
   const run = {
-    plan: readPlan(folder),
+    plan,
+    appRecords: readAppRecords(folder, plan),
     events: readEvents(folder),
     samples: readSamples(folder),
     ...readOptionalServer(folder),
@@ -31,6 +35,7 @@ export async function writeReport(folder: string, leases?: LeaseEvidence | null)
   const started = new Set(run.events.flatMap((event) => (event.kind === "member-started" ? [event.member] : [])));
   const members = run.server?.members ?? [...started].map((member) => ({ member }));
   const profiles = readPhaseProfiles(folder, run.plan.phases, { members });
-  writeFileSync(path, page({ ...run, profiles, incidents: await readIncidents(folder, run) }));
+  const entryLanes = await readEntryLanes(folder, plan, run.verdict, run.samples.durationNs);
+  writeFileSync(path, page({ ...run, entryLanes, profiles, incidents: await readIncidents(folder, run) }));
   return path;
 }

@@ -3,13 +3,14 @@ import { join } from "node:path";
 import { stepOf } from "../../../checks/steps.ts";
 import { HistoryError } from "../../../history/reader.ts";
 import { historyOf, RUN_FILES } from "../../../history/run-files.ts";
+import type { AppRecord } from "../../../model/app-checks.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { FINAL_PHASE, type OperationRecord } from "../../../model/history.ts";
 import type { Samples } from "../../../model/samples.ts";
 import type { Counterexample, CounterexampleStep, Finding, Verdict } from "../../../model/verdict.ts";
 import type { DrawnStep } from "../step-records.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
-import { type LogExcerpt, readExcerpts } from "./logs.ts";
+import { type LogExcerpt, outputExcerpt, readExcerpts } from "./logs.ts";
 import { type IncidentScope, readOperations, readSurroundings, type Surroundings } from "./surroundings.ts";
 
 /** Later incidents are only listed. */
@@ -46,7 +47,12 @@ export interface Incidents {
 /** A run without incidents costs no read. A missing or damaged history or log is noted in `problems`, not thrown. */
 export async function readIncidents(
   folder: string,
-  run: { readonly verdict: Verdict; readonly events: readonly RunEvent[]; readonly samples: Samples },
+  run: {
+    readonly verdict: Verdict;
+    readonly events: readonly RunEvent[];
+    readonly samples: Samples;
+    readonly appRecords?: readonly AppRecord[];
+  },
 ): Promise<Incidents> {
   const all = incidentsOf(run.verdict, run.events);
   const detailed = all.slice(0, DETAILED_MAX);
@@ -68,11 +74,13 @@ export async function readIncidents(
   const end = run.events.find((event) => event.kind === "phase-ended" && event.phase === FINAL_PHASE);
   const times = { startedMs: Date.parse(run.samples.startedAt), shutdownNs: end?.atNs ?? Number.POSITIVE_INFINITY };
   const logs = await attempt("the logs", readExcerpts(join(folder, RUN_FILES.logs), [...members], times, moments));
-  const details = proofs.map((proof, i) => ({
-    proof,
-    surroundings: surroundings?.[i] ?? null,
-    logs: logs?.[i] ?? null,
-  }));
+  const details = proofs.map((proof, i) => {
+    const { check, atNs } = detailed[i] as Incident;
+    // The load's requests and the members' logs say nothing about an application.
+    if (check?.subject === "application" && atNs !== null && run.appRecords?.length)
+      return { proof, surroundings: null, logs: outputExcerpt(run.appRecords, atNs) };
+    return { proof, surroundings: surroundings?.[i] ?? null, logs: logs?.[i] ?? null };
+  });
   return { all, details, folder, problems: [...problems] };
 }
 

@@ -1,6 +1,8 @@
 /** Reads what the members logged around given moments. */
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { groupBy } from "../../../../base/group-by.ts";
+import type { AppRecord } from "../../../model/app-checks.ts";
 import { shapeOf } from "../../document/text-shape.ts";
 import { type LogLine, readableLine, timedLines } from "../member-log.ts";
 import { Nearest } from "./nearest.ts";
@@ -49,6 +51,21 @@ export async function readExcerpts(
   }
   for (const { lines } of excerpts) lines.sort((a, b) => a.atNs - b.atNs);
   return excerpts;
+}
+
+/** The lines of each instance of an application that are nearest to a moment. */
+export function outputExcerpt(records: readonly AppRecord[], atNs: number): LogExcerpt {
+  const distance = (line: LogLine): number => Math.abs(line.atNs - atNs);
+  const byInstance = groupBy(
+    records.filter((record) => "text" in record),
+    ({ instance }) => instance,
+  );
+  const lines = [...byInstance].flatMap(([member, own]) =>
+    varied(own.filter((line) => distance(line) <= LOG_REACH_NS).sort((a, b) => distance(a) - distance(b))).map(
+      (line) => ({ ...line, member }),
+    ),
+  );
+  return { members: [...byInstance.keys()].sort(), lines: lines.sort((a, b) => a.atNs - b.atNs) };
 }
 
 function varied(nearestFirst: readonly LogLine[]): readonly LogLine[] {

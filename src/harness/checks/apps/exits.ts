@@ -1,0 +1,70 @@
+/** The checks of exit codes: those of an application's instances, and that of its `verify` command. */
+import { faultTimes } from "../../metrics/holds.ts";
+import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
+import { clip, formatTimestamp, plural } from "../../model/format.ts";
+import type { Finding } from "../../model/verdict.ts";
+import type { CheckKind } from "../kind.ts";
+import { appCheck, exitText, findingOf, stepOf } from "./kind.ts";
+
+/** A candidate may learn this long after a fault that the fault has cost it its session. */
+const AFTER_FAULT_NS = 30e9;
+/** A shell's codes for a command that cannot be run. */
+const NOT_RUN = [126, 127];
+
+export const APP_EXITS: CheckKind = appCheck({
+  name: "app-exits",
+  label: "Expected exits",
+  description: "An application's instances exit only by a fault, or as its `exits` allows.",
+  requires: ["command", () => true],
+  check({ app, records, events }) {
+    const faults = faultTimes(events);
+    const isExpected = (code: number, atNs: number): boolean =>
+      app.exits?.includes(code) ??
+      (code === 0 ||
+        (app.leads !== undefined &&
+          faults.some(({ startNs, endNs }) => startNs <= atNs && atNs <= endNs + AFTER_FAULT_NS)));
+    const findings: Finding[] = [];
+    const lastLines = new Map<string, AppRecord & { readonly text: string }>();
+    let exits = 0;
+    for (const record of records) {
+      if ("text" in record && record.text.trim() !== "") lastLines.set(record.instance, record);
+      if (record.kind === "started") lastLines.delete(record.instance);
+      if (record.kind !== "exited" || record.planned) continue;
+      const { instance, code, atNs } = record;
+      exits++;
+      if (code !== null && isExpected(code, atNs)) continue;
+      const text = `${instance} ${exitText(record)} at ${formatTimestamp(atNs)}, which \`exits\` does not allow`;
+      const line = lastLines.get(instance);
+      const step = stepOf(
+        instance,
+        { startNs: line?.atNs ?? atNs, endNs: atNs },
+        "exit",
+        line ? `${exitText(record)} after "${line.text}"` : exitText(record),
+      );
+      findings.push(findingOf("unexpected exit", text, atNs, step));
+    }
+    const starts = recordsOfKind(records, "started").length;
+    const summary = `${plural(starts, "start")}, ${plural(exits, "exit")} of its own`;
+    return { summary, checked: starts, findings, doubts: starts === 0 ? ["no instance started"] : [] };
+  },
+});
+
+export const APP_VERIFY: CheckKind = appCheck({
+  name: "app-verify",
+  label: "Verify command",
+  description: "An application's `verify` command exits with 0 after the load.",
+  requires: ["verify", ({ verify }) => verify !== undefined],
+  check({ records }) {
+    const [run] = recordsOfKind(records, "verified");
+    if (run === undefined)
+      return { summary: "nothing verified", checked: 0, doubts: ["the run ended before `verify`"] };
+    const { code, output, startNs, atNs } = run;
+    const last = clip(output.trim().split("\n").at(-1) ?? "", 300);
+    if (code === null || NOT_RUN.includes(code))
+      return { summary: "nothing verified", checked: 1, doubts: [`\`verify\` did not run to its end: ${last}`] };
+    const summary = `\`verify\` exited with code ${code}`;
+    if (code === 0) return { summary, checked: 1 };
+    const step = stepOf(run.app, { startNs, endNs: atNs }, "verify", `code ${code}: ${last}`);
+    return { summary, checked: 1, findings: [findingOf("failed verification", `it printed "${last}"`, atNs, step)] };
+  },
+});

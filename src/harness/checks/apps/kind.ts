@@ -1,0 +1,119 @@
+/** What the checks of applications share: one result over all applications that a check applies to, and findings. */
+
+import { type Hold, lengthOf, without } from "../../metrics/holds.ts";
+import type { Span } from "../../metrics/intervals.ts";
+import type { AppRecord } from "../../model/app-checks.ts";
+import type { App } from "../../model/apps.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { formatTimestamp, plural } from "../../model/format.ts";
+import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
+import { FINDINGS_SHOWN_MAX, Findings } from "../findings.ts";
+import type { CheckKind } from "../kind.ts";
+
+/** The evidence about one application. */
+interface AppHistory {
+  readonly app: App;
+  /** In order of time. The last is `ended`. */
+  readonly records: readonly AppRecord[];
+  readonly events: readonly RunEvent[];
+  /** The times in which the host was too busy for timing to prove anything. */
+  readonly starvation: readonly Span[];
+}
+
+interface AppReport {
+  /** What was seen: "4 holds". */
+  readonly summary: string;
+  readonly checked: number;
+  readonly findings?: readonly Finding[];
+  readonly warnings?: readonly string[];
+  /** Why the check cannot pass. */
+  readonly doubts?: readonly string[];
+}
+
+interface AppCheck extends Pick<CheckKind, "name" | "label" | "description"> {
+  /** The key that an application needs for this check, and whether it has it. */
+  readonly requires: readonly [key: string, has: (app: App) => boolean];
+  check(history: AppHistory): AppReport;
+}
+
+export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): CheckKind {
+  const applies = (app: App): boolean => app.command !== undefined && has(app);
+  return {
+    ...labels,
+    subject: "application",
+    needsEvents: true,
+    whyNotApplicable: ({ apps = [] }) => (apps.some(applies) ? null : `requires an application with \`${key}\``),
+    check({ events }, { apps }) {
+      const { planned = [], records: all = [], starvation = [] } = apps ?? {};
+      const findings = new Findings(events);
+      const reports = planned.filter(applies).map((app): AppReport => {
+        const records = all.filter((record) => record.app === app.name);
+        const report: AppReport =
+          records.at(-1)?.kind === "ended"
+            ? check({ app, records, events, starvation })
+            : { summary: "nothing checked", checked: 0, doubts: ["its records are incomplete"] };
+        const { findings: found = [], doubts: [doubt] = [] } = report;
+        for (const finding of found) findings.addFinding(finding);
+        const result = found[0] === undefined ? (doubt === undefined ? "" : `, but ${doubt}`) : `; ${found[0].text}`;
+        return { ...report, summary: `${app.name}: ${report.summary}${result}.` };
+      });
+      const checked = reports.reduce((sum, report) => sum + report.checked, 0);
+      const isInDoubt = reports.some(({ doubts = [] }) => doubts.length > 0);
+      const summary = reports.map((report) => report.summary).join(" ");
+      const warnings = reports.flatMap((report) => report.warnings ?? []).slice(0, FINDINGS_SHOWN_MAX);
+      return {
+        ...findings.result(labels, checked, isInDoubt ? "unknown" : "valid", summary),
+        ...(reports.length > 0 ? { summary } : {}),
+        ...(warnings.length > 0 ? { warnings } : {}),
+      };
+    },
+  };
+}
+
+/** Why the holds do not tell the whole story. */
+export function holdDoubts(records: readonly AppRecord[], holds: readonly Hold[]): string[] {
+  const dropped = new Set(records.flatMap((record) => (record.kind === "dropped" ? record.instance : [])));
+  if (dropped.size > 0) return [`output of ${[...dropped].join(", ")} exceeded the limits and was dropped`];
+  return holds.length === 0 ? ["no line matched `leads.from`"] : [];
+}
+
+/** Whether `span` is longer than `limitNs`: certainly, only with the time in which the host was starved, or not. */
+export function exceeds(span: Span, limitNs: number, starvation: readonly Span[]): "yes" | "starved" | "no" {
+  if (span.endNs - span.startNs <= limitNs) return "no";
+  return lengthOf(without(span, starvation)) > limitNs ? "yes" : "starved";
+}
+
+export function starvedText({ startNs }: Span): string {
+  return `a limit was exceeded from ${formatTimestamp(startNs)} while the host was starved`;
+}
+
+export function stepOf(actor: string, { startNs, endNs }: Span, request: string, response: string): CounterexampleStep {
+  return { actor, member: "", startNs, endNs, outcome: "ok", request, response, revision: null, entries: [] };
+}
+
+export function holdStep(hold: Hold): CounterexampleStep {
+  const { acquired, end } = hold;
+  const ending = end.kind === "exited" ? exitText(end) : "text" in end ? `"${end.text}"` : "not seen to step down";
+  return stepOf(acquired.instance, hold, "hold", `"${acquired.text}", then ${ending}`);
+}
+
+export function exitText({ code, signal }: { readonly code: number | null; readonly signal: string | null }): string {
+  return signal === null ? `exited with code ${code}` : `was terminated by ${signal}`;
+}
+
+export function holdCount(holds: readonly Hold[]): string {
+  return `${plural(holds.length, "hold")} of ${plural(new Set(holds.map(({ acquired }) => acquired.instance)).size, "instance")}`;
+}
+
+/** A finding whose counterexample has the step that is `wrong`, and the one that it contradicts. */
+export function findingOf(
+  name: string,
+  text: string,
+  atNs: number,
+  wrong: CounterexampleStep,
+  against?: CounterexampleStep,
+): Finding {
+  const steps = (against === undefined ? [wrong] : [against, wrong]).sort((a, b) => a.startNs - b.startNs);
+  const conflict = { wrong: steps.indexOf(wrong), against: against ? steps.indexOf(against) : null, reason: text };
+  return { text, operations: [], atNs, class: name, counterexample: { steps, conflict } };
+}

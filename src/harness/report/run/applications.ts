@@ -1,0 +1,170 @@
+/** Shows a run's applications, and its plugins' history entries: lanes for the timeline, and the output as a table. */
+import { groupBy } from "../../../base/group-by.ts";
+import { exitText } from "../../checks/apps/kind.ts";
+import { HistoryError, openHistory } from "../../history/reader.ts";
+import { historyOf, RUN_FILES } from "../../history/run-files.ts";
+import { holdsOf, pausesOf } from "../../metrics/holds.ts";
+import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
+import { clip, formatCount, formatTimestamp, plural } from "../../model/format.ts";
+import type { Plan } from "../../model/plan.ts";
+import { RECIPES_ENTRY } from "../../model/recipes.ts";
+import { V2_OPERATION } from "../../model/v2-register.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { type Html, html } from "../document/html.ts";
+import { dataTable, folded } from "../document/table.ts";
+import type { Lane, LaneSet, PlotSpan } from "../plot/model.ts";
+
+const KEYS = [
+  { label: "holder", colour: "var(--series-4)" },
+  { label: "frozen", colour: "var(--unknown)", dashed: true },
+  { label: "not running", colour: "var(--invalid)", dashed: true },
+  { label: "output", colour: "var(--soft)" },
+  { label: "key change", colour: "var(--series-2)" },
+  { label: "plugin's entry", colour: "var(--series-5)" },
+];
+const [HOLDER, FROZEN, DOWN, OUTPUT, KEY_CHANGE, ENTRY] = [0, 1, 2, 3, 4, 5];
+/** A lane has at most this many marks, and as many bars. */
+const MARKS_MAX = 250;
+const ENTRY_LANES_MAX = 12;
+const ROWS_MAX = 500;
+const ROWS_OPEN = 30;
+
+/** One mark for each slice of the run that has any events, with the text of the first. */
+class Marks {
+  readonly #sliceNs: number;
+  readonly #key: number;
+  readonly #slices = new Map<number, { readonly first: PlotSpan; more: number }>();
+
+  constructor(durationNs: number, key: number) {
+    this.#sliceNs = durationNs / MARKS_MAX;
+    this.#key = key;
+  }
+
+  add(atNs: number, text: string): void {
+    const index = Math.floor(atNs / this.#sliceNs);
+    const slice = this.#slices.get(index);
+    const first = { from: atNs, to: atNs, key: this.#key, label: clip(text, 120) };
+    if (slice === undefined) this.#slices.set(index, { first, more: 0 });
+    else slice.more++;
+  }
+
+  get spans(): readonly PlotSpan[] {
+    return [...this.#slices.values()]
+      .map(({ first, more }) => (more === 0 ? first : { ...first, detail: `and ${formatCount(more)} more` }))
+      .sort((a, b) => a.from - b.from);
+  }
+}
+
+/** A lane for each instance and for each application's keys, followed by `entries`. */
+export function applicationLanes(records: readonly AppRecord[], entries: readonly Lane[], durationNs: number): LaneSet {
+  const lanes = [...groupBy(records, ({ app }) => app)].flatMap(([app, own]) => {
+    const changes = new Marks(durationNs, KEY_CHANGE);
+    for (const change of recordsOfKind(own, "key")) changes.add(change.atNs, recordText(change));
+    const instances = [...groupBy(own, (record) => ("instance" in record ? record.instance : null))]
+      .flatMap(([label, all]) =>
+        label === null ? [] : instanceLane(label, [...all, ...recordsOfKind(own, "ended")], durationNs),
+      )
+      .sort((a, b) => a.label.localeCompare(b.label));
+    return [...instances, { label: `${app} keys`, rows: [changes.spans] }];
+  });
+  return { keys: KEYS, lanes: [...lanes, ...entries] };
+}
+
+function instanceLane(label: string, records: readonly AppRecord[], durationNs: number): Lane {
+  const bar = (key: number, from: number, to: number, text: string): PlotSpan => ({
+    from,
+    to: Math.min(to, durationNs),
+    key,
+    label: text,
+  });
+  const lives = records.filter(({ kind }) => kind === "started" || kind === "exited");
+  const bars = [
+    ...holdsOf(records).flatMap(({ acting, acquired }) =>
+      acting.map(({ startNs, endNs }) => bar(HOLDER, startNs, endNs, acquired.text)),
+    ),
+    ...(pausesOf(records).get(label) ?? []).map(({ startNs, endNs }) => bar(FROZEN, startNs, endNs, "frozen")),
+    ...lives.flatMap((one, i) =>
+      one.kind === "exited" ? bar(DOWN, one.atNs, lives[i + 1]?.atNs ?? durationNs, exitText(one)) : [],
+    ),
+  ];
+  const output = new Marks(durationNs, OUTPUT);
+  for (const record of records)
+    if ("text" in record || record.kind === "dropped") output.add(record.atNs, recordText(record));
+  const longest = bars.sort((a, b) => b.to - b.from - (a.to - a.from)).slice(0, MARKS_MAX);
+  return { label, rows: [longest.sort((a, b) => a.from - b.from), output.spans] };
+}
+
+/** A lane for each name of a plugin's entries. Empty if the history cannot be read, which the checks report. */
+export async function readEntryLanes(
+  folder: string,
+  plan: Plan,
+  { checks }: Verdict,
+  durationNs: number,
+): Promise<readonly Lane[]> {
+  // Reading a long history takes seconds. Only a plugin's check has its label stored.
+  if (plan.plugins === undefined && checks.every(({ label }) => label === undefined)) return [];
+  const lanes = new Map<string, Marks>();
+  try {
+    const { records } = await openHistory(historyOf(folder), undefined, (line) => line.includes('"custom"'));
+    for await (const record of records) {
+      if (record.type !== "custom" || record.name === V2_OPERATION || record.name === RECIPES_ENTRY) continue;
+      const name = lanes.has(record.name) || lanes.size < ENTRY_LANES_MAX ? record.name : "other entries";
+      const marks = lanes.get(name) ?? new Marks(durationNs, ENTRY);
+      lanes.set(name, marks);
+      marks.add(record.endNs, JSON.stringify(record.data));
+    }
+  } catch (error) {
+    if (!(error instanceof HistoryError) && (error as NodeJS.ErrnoException).syscall === undefined) throw error;
+  }
+  return [...lanes].map(([name, { spans }]) => ({ label: clip(name, 40), rows: [spans] }));
+}
+
+/** What the applications printed and did. Of a long list, the part nearest to their first violation is shown. */
+export function applicationOutput(records: readonly AppRecord[], { checks }: Verdict): Html | null {
+  const all = records.filter(({ kind }) => kind !== "ended");
+  if (all.length === 0) return null;
+  const times = checks.flatMap(({ subject, findings }) =>
+    subject === undefined ? [] : findings.flatMap(({ atNs }) => atNs ?? []),
+  );
+  const firstNs = times.length === 0 ? 0 : Math.min(...times);
+  const start = Math.max(0, all.filter(({ atNs }) => atNs < firstNs).length - ROWS_MAX / 2);
+  const rows = all
+    .slice(start, start + ROWS_MAX)
+    .map((record) => [
+      formatTimestamp(record.atNs),
+      "instance" in record ? record.instance : record.app,
+      "text" in record ? html`<code>${record.text}</code>` : recordText(record),
+    ]);
+  const columns = ["time", { title: "source", kind: "name" }, { title: "line or event", kind: "text" }] as const;
+  const omitted = recordsOfKind(records, "ended").reduce((sum, one) => sum + one.omitted, 0);
+  const notes = [
+    rows.length < all.length ? `${RUN_FILES.apps} has ${plural(all.length - rows.length, "more event")}.` : "",
+    omitted > 0 ? `${formatCount(omitted)} lines and key changes were too many to keep; see ${RUN_FILES.logs}/.` : "",
+  ];
+  return html`${folded(rows, ROWS_OPEN, "events", (some) => dataTable(columns, some))}<p class="soft after">${notes.join(" ")}</p>`;
+}
+
+function recordText(record: AppRecord): string {
+  switch (record.kind) {
+    case "line":
+    case "acquired":
+    case "released":
+      return record.text;
+    case "key":
+      return `${record.value === null ? `delete ${record.key}` : `put ${record.key} = ${record.value}`} (revision ${record.revision})`;
+    case "exited":
+      return `${exitText(record)}${record.planned ? " (by a fault)" : ""}`;
+    case "lease-revoked":
+      return `a fault revokes its lease (TTL ${record.ttlMs / 1000} s)`;
+    case "dropped":
+      return "output was dropped";
+    case "compared":
+      return `its view differs from the store's ${plural(record.keys, "key")} in ${formatCount(record.stale + record.moving)}`;
+    case "not-compared":
+      return record.reason;
+    case "verified":
+      return `verify ${record.code === null ? "did not finish" : `exited with code ${record.code}`}: ${record.output}`;
+    default:
+      return record.kind;
+  }
+}

@@ -1,0 +1,272 @@
+/** The checks of applications, from scripted output through the recorder to the verdict. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import type { RunChecksOptions } from "../../../src/harness/checks/run-checks.ts";
+import { APP_LIMITS, type AppLimits, AppRecorder } from "../../../src/harness/history/apps/recorder.ts";
+import { failoversOf } from "../../../src/harness/metrics/holds.ts";
+import type { AppRecord, Leads } from "../../../src/harness/model/app-checks.ts";
+import type { App } from "../../../src/harness/model/apps.ts";
+import type { RunEvent } from "../../../src/harness/model/events.ts";
+import type { CheckResult } from "../../../src/harness/model/verdict.ts";
+import { checkSome } from "./check-one.ts";
+
+/** A time in seconds, an instance, and a line that it prints or something that happens to it. */
+type Step = readonly [seconds: number, instance: string, what: string | object];
+
+interface Scenario {
+  readonly app?: Partial<App>;
+  readonly leads?: Partial<Leads>;
+  readonly events?: readonly RunEvent[];
+  readonly starved?: readonly [from: number, to: number];
+  readonly limits?: Partial<AppLimits>;
+}
+
+const LEADS = {
+  from: "^leading ?(?<token>\\S*)",
+  until: "^down",
+  token: "token",
+  withinMs: 10_000,
+  outputDelayMs: 500,
+};
+const [PAUSED, RESUMED] = [{ kind: "paused" }, { kind: "resumed" }];
+const exit = (code: number | null, planned = false): object => ({
+  kind: "exited",
+  code,
+  signal: code === null ? "SIGSEGV" : null,
+  planned,
+});
+const revoked = (seconds: number): object => ({ kind: "lease-revoked", ttlMs: seconds * 1000 });
+const fault = (from: number, to: number, ...members: string[]): RunEvent[] => [
+  { atNs: from * 1e9, kind: "fault-injected", fault: `f${from}`, members, description: "" },
+  { atNs: to * 1e9, kind: "fault-healed", fault: `f${from}` },
+];
+
+/** Instances a, b and c start at 0 s, and the run ends at 60 s. */
+function recorded(steps: readonly Step[], scenario: Scenario = {}): NonNullable<RunChecksOptions["apps"]> {
+  const leads = { ...LEADS, ...scenario.leads };
+  const app = { name: "w", command: ["w"], restart: "always", leads, ...scenario.app } as App;
+  let nowNs = 0;
+  const recorder = new AppRecorder(app, () => nowNs, { ...APP_LIMITS, ...scenario.limits });
+  for (const instance of "abc") recorder.add({ kind: "started", instance });
+  for (const [seconds, instance, what] of steps) {
+    nowNs = seconds * 1e9;
+    if (typeof what === "string") recorder.output(instance, Buffer.from(`${what}\n`));
+    else recorder.add({ instance, ...what } as AppRecord);
+  }
+  nowNs = 60e9;
+  recorder.end();
+  const [from, to] = scenario.starved ?? [0, 0];
+  const starvation = [{ startNs: from * 1e9, endNs: to * 1e9, resource: "cpu" } as const];
+  return { planned: [app], records: recorder.records, starvation };
+}
+
+function resultOf(check: string, steps: readonly Step[], scenario: Scenario = {}): CheckResult {
+  const apps = recorded(steps, scenario);
+  return checkSome([check], { events: scenario.events ?? [] }, { apps }).checks[0] as CheckResult;
+}
+
+/** The class of the first finding, or else "warning" or the verdict. */
+function outcomes(check: string): (steps: readonly Step[], scenario?: Scenario) => string | undefined {
+  return (steps, scenario) => {
+    const { verdict, findings, warnings } = resultOf(check, steps, scenario);
+    return verdict === "invalid" ? findings[0]?.class : verdict === "valid" && warnings ? "warning" : verdict;
+  };
+}
+
+const [exclusion, failover, fencing, view, exits, verify] = [
+  "exclusion",
+  "failover",
+  "fencing",
+  "view",
+  "exits",
+  "verify",
+].map((name) => outcomes(`app-${name}`)) as [Outcome, Outcome, Outcome, Outcome, Outcome, Outcome];
+type Outcome = ReturnType<typeof outcomes>;
+
+const A: Step = [1, "a", "leading 1"];
+const B: Step = [10, "b", "leading 2"];
+const down = (seconds: number, instance = "a"): Step => [seconds, instance, "down"];
+
+test("an overlap is nothing within the output delay, a warning within the time to step down, and then a violation", () => {
+  deepEqual(
+    [9, 10.5, 10.6, 12.5, 12.6].map((at) => exclusion([A, B, down(at)].sort((x, y) => x[0] - y[0]))),
+    ["valid", "valid", "warning", "warning", "two holders"],
+  );
+  equal(exclusion([A, B, down(15)], { leads: { stepDownMs: 5000 } }), "warning");
+  equal(exclusion([A, B, down(10.6)], { leads: { stepDownMs: 0 } }), "two holders");
+  const [finding] = resultOf("app-exclusion", [A, B]).findings;
+  const { steps = [], conflict } = finding?.counterexample ?? {};
+  deepEqual(
+    steps.map(({ actor, startNs, endNs }) => [actor, startNs, endNs]),
+    [
+      ["a", 1e9, 60e9],
+      ["b", 10e9, 60e9],
+    ],
+  );
+  deepEqual([conflict?.wrong, conflict?.against, finding?.atNs], [0, 1, 12.5e9]);
+});
+
+test("a frozen instance is not acting, has time to step down when it resumes, and an exit ends a hold", () => {
+  const frozen: Step[] = [A, [5, "a", PAUSED], B];
+  equal(exclusion(frozen), "valid");
+  equal(exclusion([...frozen, [30, "a", RESUMED], down(32)]), "warning");
+  equal(exclusion([...frozen, [30, "a", RESUMED], down(33)]), "two holders");
+  equal(exclusion([A, [9, "a", exit(1)], [9.5, "a", { kind: "started" }], B]), "valid");
+});
+
+test("after a revocation the holder has one TTL, but neither another's revocation nor a later one excuses it", () => {
+  equal(exclusion([A, [9.9, "a", revoked(20)], B, down(30)]), "warning");
+  equal(exclusion([A, [9.9, "a", revoked(20)], B, down(31)]), "two holders");
+  equal(exclusion([A, [9.9, "a", revoked(20)], B, down(20)], { leads: { stepDownMs: 3000 } }), "two holders");
+  equal(exclusion([A, [9.9, "c", revoked(20)], B, down(20)]), "two holders");
+  equal(exclusion([A, B, [15, "a", revoked(20)], down(20)]), "two holders");
+});
+
+test("an overlap that only a starved host makes too long is inconclusive", () => {
+  equal(exclusion([A, B, down(14)], { starved: [11, 13] }), "unknown");
+  equal(exclusion([A, B, down(20)], { starved: [11, 13] }), "two holders");
+});
+
+test("a flood of other lines changes nothing, but dropped output is neither a pass nor a violation", () => {
+  const flood: Step = [5, "a", "noise\n".repeat(1000)];
+  equal(exclusion([A, flood, down(5), B]), "valid");
+  equal(exclusion([A, flood, B]), "two holders");
+  ok(recorded([A, flood]).records.length < 60);
+  for (const check of [exclusion, failover, fencing]) {
+    equal(check([A, flood, down(5), B], { limits: { bytesPerSecond: 1000 } }), "unknown");
+    equal(check([A, [5, "a", "down ".repeat(10)], B], { limits: { lineBytes: 20 } }), "unknown");
+    equal(check([A, down(5), B], { limits: { transitions: 1 } }), "unknown");
+    equal(check([[1, "a", "elected"]]), "unknown");
+  }
+  equal(exclusion([A, [5, "c", flood[2]], B], { limits: { bytesPerSecond: 1000 } }), "two holders");
+});
+
+test("records without their end are inconclusive", () => {
+  const apps = recorded([A]);
+  equal(checkSome(["app-exclusion"], {}, { apps: { ...apps, records: apps.records.slice(0, -1) } }).verdict, "unknown");
+});
+
+test("only the time without a fault counts against the limit of a failover", () => {
+  const next = (seconds: number): Step[] => [A, down(5), [seconds, "b", "leading 2"]];
+  deepEqual([failover(next(15)), failover(next(16))], ["valid", "no holder"]);
+  const events = fault(4, 30, "a");
+  deepEqual([failover(next(40), { events }), failover(next(41), { events })], ["valid", "no holder"]);
+  equal(failover([A, down(5)]), "no holder");
+  equal(failover([A, down(55)]), "unknown");
+  equal(failover([[40, "a", "leading 1"]]), "valid");
+  const gone = [..."abc"].map((instance): Step => [5, instance, exit(1)]);
+  equal(failover([A, ...gone], { app: { restart: "never" } }), "unknown");
+  equal(failover([A, ...gone]), "no holder");
+});
+
+test("a failover lasts from the fault that cost the holder its hold", () => {
+  const seconds = (steps: Step[], events: RunEvent[]): number[] =>
+    failoversOf(recorded(steps).records, events).map((ns) => ns / 1e9);
+  deepEqual(seconds([A, down(9), B], [...fault(2, 3, "a"), ...fault(6, 20, "a"), ...fault(7, 20, "c")]), [4]);
+  deepEqual(seconds([A, down(9), B], fault(2, 3, "a")), [1]);
+  deepEqual(seconds([A, [6, "a", PAUSED], B], fault(6, 20, "a")), [4]);
+  deepEqual(seconds([A, [2, "a", "leading 1"]], []), []);
+});
+
+test("tokens must grow, unless the lower one is a late announcement that is withdrawn in time", () => {
+  const then = (line: string, ...more: Step[]): Step[] => [A, down(9), B, down(19, "b"), [20, "c", line], ...more];
+  equal(fencing(then("leading 10")), "valid");
+  equal(fencing(then("leading 0")), "token regression");
+  equal(fencing(then("leading 0", down(22, "c"))), "warning");
+  equal(fencing(then("leading 2", down(20, "c"))), "reused token");
+  equal(fencing(then("leading two")), "unknown");
+  equal(fencing([A, down(2), [3, "a", "leading 1"]]), "valid");
+  equal(fencing([[1, "a", "leading 9007199254740992"], down(2), [3, "b", "leading 9007199254740993"]]), "valid");
+});
+
+test("JSON lines match by field, and a token that JSON has rounded is not compared", () => {
+  const leads = { from: { "log.msg": "^elected$" }, until: { msg: "lost" }, token: "rev" };
+  const elected = (rev: string): string => `{"log":{"msg":"elected"},"rev":${rev}}`;
+  const steps = (rev: string): Step[] => [
+    [1, "a", elected("5")],
+    [2, "a", "{lost"],
+    [3, "b", elected(rev)],
+  ];
+  equal(exclusion(steps("6"), { leads }), "two holders");
+  deepEqual(
+    ["6", "4", "9007199254740993"].map((rev) => fencing(steps(rev), { leads })),
+    ["valid", "token regression", "unknown"],
+  );
+});
+
+test("an exit is expected with a listed code, and by default with 0 or after a fault on a candidate", () => {
+  const events = fault(4, 6, "a");
+  equal(
+    exits([
+      [5, "a", exit(0)],
+      [5, "b", exit(null, true)],
+    ]),
+    "valid",
+  );
+  equal(exits([[5, "a", exit(1)]]), "unexpected exit");
+  deepEqual(
+    [3, 36, 37].map((at) => exits([[at, "a", exit(1)]], { events })),
+    ["unexpected exit", "valid", "unexpected exit"],
+  );
+  equal(exits([[5, "a", exit(1)]], { events, app: { leads: undefined } }), "unexpected exit");
+  equal(exits([[5, "a", exit(null)]], { events }), "unexpected exit");
+  deepEqual(
+    [0, 7].map((code) => exits([[5, "a", exit(code)]], { events, app: { exits: [7] } })),
+    ["unexpected exit", "valid"],
+  );
+});
+
+test("verify passes only with 0, and a command that did not run is inconclusive", () => {
+  const app = { verify: ["true"] };
+  const ran = (code: number | null): Step[] => [[50, "", { kind: "verified", startNs: 49e9, code, output: "" }]];
+  deepEqual(
+    [ran(0), ran(1), ran(127), ran(null), []].map((steps) => verify(steps, { app })),
+    ["valid", "failed verification", "unknown", "unknown", "unknown"],
+  );
+});
+
+test("a view fails on a key that stayed wrong, and is inconclusive on one that kept changing", () => {
+  const app = { view: { prefix: "k", withinMs: 10_000 } };
+  const same = { kind: "compared", startNs: 40e9, keys: 1, stale: 0, moving: 0, differences: [] };
+  const stale = { ...same, stale: 1, differences: [{ key: "k", viewed: null, viewedNs: null, stored: "1" }] };
+  const of = (record: object, scenario = {}): unknown =>
+    view(
+      [
+        [50, "a", same],
+        [50, "b", record],
+      ],
+      { app, ...scenario },
+    );
+  deepEqual(
+    [of(same), of(stale), of({ ...same, moving: 1 }), of({ kind: "not-compared", reason: "" })],
+    ["valid", "stale view", "unknown", "unknown"],
+  );
+  equal(of(stale, { starved: [40, 46] }), "unknown");
+  equal(view([], { app }), "unknown");
+});
+
+test("the verdict names the application, unless the store failed", () => {
+  const apps = recorded([A, B]);
+  const own = checkSome(["app-exclusion"], {}, { apps });
+  deepEqual(
+    [own.exitCode, own.headline, own.checks[0]?.subject],
+    [2, "The application failed: app-exclusion", "application"],
+  );
+  const crash = {
+    atNs: 5e9,
+    kind: "member-exited",
+    member: "n1",
+    code: 2,
+    signal: null,
+    planned: false,
+    crashed: true,
+  } as const;
+  const store = checkSome(["app-exclusion"], { events: [crash] }, { apps });
+  deepEqual(
+    store.outcome.reasons.map(({ kind }) => kind),
+    ["crash", "inconclusive"],
+  );
+  match(store.headline, /^The store failed\. n1 crashed/);
+  const warned = checkSome(["app-exclusion"], {}, { apps: recorded([A, B, down(11)]) });
+  deepEqual([warned.exitCode, warned.outcome.notes[0]?.kind], [0, "warning"]);
+});

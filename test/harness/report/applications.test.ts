@@ -1,0 +1,69 @@
+/** The lanes of applications and of plugins' entries. */
+import { deepEqual, ok } from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import type { AppRecord } from "../../../src/harness/model/app-checks.ts";
+import type { Plan } from "../../../src/harness/model/plan.ts";
+import { applicationLanes, readEntryLanes } from "../../../src/harness/report/run/applications.ts";
+import { checkSome } from "../checks/check-one.ts";
+
+test("an instance's lane shows when it led, was frozen and was down, and a bounded number of its lines", () => {
+  const at = (atNs: number, record: object): AppRecord =>
+    ({ atNs, app: "w", instance: "w-n1", ...record }) as AppRecord;
+  const records: AppRecord[] = [
+    at(0, { kind: "started" }),
+    at(100, { kind: "acquired", text: "leading" }),
+    at(200, { kind: "paused" }),
+    at(300, { kind: "resumed" }),
+    ...Array.from({ length: 5000 }, (_, i) => at(400 + i, { kind: "line", text: "noise" })),
+    at(6000, { kind: "exited", code: 1, signal: null, planned: false }),
+    { atNs: 7000, app: "w", kind: "ended", omitted: 0 },
+  ];
+  const { keys, lanes } = applicationLanes(records, [], 8000);
+  const [bars = [], lines = []] = lanes[0]?.rows ?? [];
+  deepEqual(
+    bars.map(({ key, from, to }) => [keys[key]?.label, from, to]),
+    [
+      ["holder", 100, 200],
+      ["frozen", 200, 300],
+      ["holder", 300, 6000],
+      ["not running", 6000, 8000],
+    ],
+  );
+  ok(lines.length > 100 && lines.length <= 250);
+});
+
+test("a plugin's entries get a lane for each name", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const header = {
+    type: "history",
+    version: 1,
+    run: "r",
+    members: ["n1"],
+    initialRevision: 1,
+    watchers: 0,
+    watchEventsLost: 0,
+  };
+  const entries = ["a", "b", "a"].map((name, i) => ({
+    type: "custom",
+    name,
+    startNs: i * 1e9,
+    endNs: i * 1e9,
+    data: { i },
+  }));
+  writeFileSync(
+    join(folder, "history.jsonl"),
+    [header, ...entries].map((line) => `${JSON.stringify(line)}\n`).join(""),
+  );
+  const lanes = await readEntryLanes(folder, { plugins: ["p.mjs"] } as unknown as Plan, checkSome([], {}), 3e9);
+  deepEqual(
+    lanes.map(({ label, rows }) => [label, ...rows.flat().map((span) => span.label)]),
+    [
+      ["a", '{"i":0}', '{"i":2}'],
+      ["b", '{"i":1}'],
+    ],
+  );
+});

@@ -1,0 +1,15 @@
+name: cache-fixed
+description: The example application cache without its bug. Needs --trust.
+apps:
+  - name: cache
+    command: [node, cache-fixed.mjs]
+    count: 2
+    view:
+      prefix: orders/
+      snapshot: { event: ^loaded$ }
+      put: { event: ^put$ }
+      delete: { event: ^delete$ }
+      within: 10s
+phases: [{ name: steady, duration: 7s }]
+faults:
+  - { compact-watch: { app: cache, member: random }, phase: steady, at: 2s, duration: 2s }
