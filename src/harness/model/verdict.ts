@@ -62,8 +62,10 @@ export interface Finding {
   readonly class?: string;
   /** The kind of KV request whose response is wrong: "range", "put", "delete" or "txn". */
   readonly shape?: string;
-  /** The number of anomalies of this class, of which the finding describes the earliest. */
+  /** The number of anomalies of this class. `atNs` is the time of the earliest. */
   readonly count?: number;
+  /** Set if the finding describes a later anomaly, which is more convincing than the earliest: its time. */
+  readonly shownNs?: number | null;
   /** `count` by the member that responded, and by the fault that was active ("none" outside faults). */
   readonly byMember?: Readonly<Record<string, number>>;
   readonly byFault?: Readonly<Record<string, number>>;

@@ -275,3 +275,24 @@ test("a history of mostly timeouts passes, and without a search budget its guess
   deepEqual(verdicts(1e6), ["valid", "valid", "valid", "valid"]);
   equal(verdicts(0).includes("invalid"), false);
 });
+
+test("of several stale reads, the finding shows one whose value is wrong, and keeps the time of the first", () => {
+  const headerOnly = (): HistoryBuilder =>
+    new HistoryBuilder()
+      .put("k05", "a", 2, { at: [0, 1] })
+      .put("k10", "b", 3, { at: [2, 3] })
+      .get("k05", kv("a", 2, 1, 2), 2, { at: [4, 5] });
+  const shown = (history: HistoryBuilder): unknown[] =>
+    findingsOf(history).map(({ count, atNs, shownNs, counterexample }) => {
+      return [count, atNs, shownNs, counterexample?.steps.map(({ request }) => request)];
+    });
+  deepEqual(shown(headerOnly()), [[1, 4 * MS, undefined, ["put k10 = b", "get k05"]]]);
+  const overwritten = (endMs: number): HistoryBuilder =>
+    headerOnly()
+      .put("k05", "c", 4, { at: [6, endMs] })
+      .put("k10", "d", 5, { at: [8, 9] })
+      .get("k05", kv("a", 2, 1, 2), 3, { at: [10, 11] });
+  deepEqual(shown(overwritten(7)), [[2, 4 * MS, 10 * MS, ["put k05 = c", "get k05"]]]);
+  // A put that is still in flight does not contradict the read on its own.
+  deepEqual(shown(overwritten(20)), [[2, 4 * MS, undefined, ["put k10 = b", "get k05"]]]);
+});

@@ -10,6 +10,8 @@ import { type Anomaly, type AnomalySource, type Explanation, findingOf } from ".
 interface Group {
   first: Anomaly;
   atNs: number;
+  /** The earliest anomaly that is not only in a header. */
+  clearest?: { readonly anomaly: Anomaly; readonly atNs: number };
   /** All anomalies, and those with distinct signatures. */
   total: number;
   readonly tally: AnomalyCounts;
@@ -52,7 +54,7 @@ export class Anomalies {
     const [atNs, member] =
       typeof source === "number" ? [history.endNs(source), history.member(source)] : [source.atNs, source.member];
     const name = `${check} ${rule} ${isProven} ${anomaly.isOptional} ${key?.name}`;
-    const group = this.#groups.get(name) ?? {
+    const group: Group = this.#groups.get(name) ?? {
       first: anomaly,
       atNs,
       total: 0,
@@ -61,6 +63,7 @@ export class Anomalies {
     };
     this.#groups.set(name, group);
     if (atNs < group.atNs) Object.assign(group, { first: anomaly, atNs });
+    if (anomaly.isHeaderOnly !== true && atNs < (group.clearest?.atNs ?? Infinity)) group.clearest = { anomaly, atNs };
     group.total++;
     if (signature !== undefined && group.signatures.has(signature)) return;
     if (signature !== undefined) group.signatures.add(signature);
@@ -99,7 +102,7 @@ export class Anomalies {
     for (const [root, { merged, followers }] of rootCauses(explained)) {
       const tally = new AnomalyCounts();
       for (const group of merged) tally.merge(group.tally);
-      resultOf(root).findings.push({ ...findingOf(this.#history, root.first, root.explanation), ...tally.counts() });
+      resultOf(root).findings.push({ ...this.#findingOf(root, merged), ...tally.counts() });
       for (const group of [...merged, ...followers]) {
         const result = resultOf(group);
         result.total += group.total;
@@ -108,6 +111,21 @@ export class Anomalies {
       }
     }
     return results;
+  }
+
+  /**
+   * The finding is about the root's first anomaly. If only a header shows that one, which looks like a false alarm, it
+   * describes the earliest of its class with a wrong value instead.
+   */
+  #findingOf(root: Explained, merged: readonly Explained[]): Finding {
+    const first = findingOf(this.#history, root.first, root.explanation);
+    const alike = root.first.isHeaderOnly ? merged.filter((one) => one.first.check === root.first.check) : [];
+    const [clearest] = alike.flatMap((one) => one.clearest ?? []).sort((a, b) => a.atNs - b.atNs);
+    if (clearest === undefined) return first;
+    const shown = findingOf(this.#history, clearest.anomaly, explanationOf(clearest.anomaly));
+    return shown.class === first.class
+      ? { ...shown, rule: root.first.rule, atNs: first.atNs, shownNs: shown.atNs }
+      : first;
   }
 }
 

@@ -28,6 +28,8 @@ export interface Anomaly {
   readonly isOptional?: boolean;
   /** Anomalies of one key and rule with the same signature show one deviation, and count once. */
   readonly signature?: string | undefined;
+  /** Only the revision in the response's header shows it: no key of the response is known to be wrong. */
+  readonly isHeaderOnly?: boolean;
   /** Called for few anomalies, after all have been collected. */
   explain(): Explanation;
 }

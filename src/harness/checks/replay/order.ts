@@ -1,6 +1,9 @@
 /** Checks the log itself: its revisions against real time, and its gaps. */
 import { formatRoughDuration } from "../../model/format.ts";
 import { declares } from "../../model/store-traits.ts";
+import type { IndexedHistory } from "../index/history.ts";
+import { isSameState } from "../model/difference.ts";
+import { type KeyChange, live } from "../model/store.ts";
 import { rowsWhere, sortedBy } from "../rows.ts";
 import type { Explanation } from "./anomaly.ts";
 import type { Replay } from "./replay.ts";
@@ -10,10 +13,10 @@ import { checkOf } from "./responses.ts";
 export function checkRealTime(replay: Replay): void {
   const { history, anomalies } = replay;
   const { clock } = replay.gaps;
-  const add = (source: number, rule: string, explain: () => Explanation): void => {
+  const add = (source: number, rule: string, explain: () => Explanation, isHeaderOnly = false): void => {
     const check = checkOf(history, source);
     const revision = history.revision(source);
-    anomalies.add({ check, rule: check === "watch" ? "Reliable" : rule, source, revision, explain });
+    anomalies.add({ check, rule: check === "watch" ? "Reliable" : rule, source, revision, isHeaderOnly, explain });
   };
   for (const write of history.duplicates) {
     const revision = history.revision(write);
@@ -39,16 +42,37 @@ export function checkRealTime(replay: Replay): void {
     const [revision, startNs] = [history.revision(i), history.startNs(i)];
     const known = clock.revisionBefore(startNs);
     if (revision > known || (revision === known && claim === "read") || duplicates.has(i)) continue;
-    add(i, claim === "read" ? "RealTime" : "WriteOrder", () => {
-      const against = clock.newestBefore(startNs);
+    const missed = claim === "read" ? missedWrite(history, i, known) : null;
+    const explain = (): Explanation => {
+      const against = missed?.writer ?? clock.newestBefore(startNs);
       const reason =
         against < 0
           ? `the store was at revision ${known} before the history began`
-          : `revision ${known} was known ${formatRoughDuration(startNs - history.endNs(against))} before the request`;
+          : `revision ${missed?.modRevision ?? known} was known ${formatRoughDuration(startNs - history.endNs(against))} before the request`;
       if (claim === "read") return { class: "stale read", reason, against };
       return { class: "lost write", reason, against, cause: { revision, scope: "store" } };
-    });
+    };
+    add(i, claim === "read" ? "RealTime" : "WriteOrder", explain, claim === "read" && missed === null);
   }
+}
+
+/**
+ * The key's last change up to revision `known`, if the get `i` returned an older state although that change had been
+ * acknowledged before the get started. Otherwise null.
+ */
+function missedWrite(history: IndexedHistory, i: number, known: number): KeyChange | null {
+  const { operations } = history;
+  if (
+    i >= operations.length ||
+    !operations.isGet(i) ||
+    operations.isConditional(i) ||
+    operations.form(i) === "look-back"
+  )
+    return null;
+  const change = history.keyOf(operations.key.get(i)).lastChange(known);
+  if (change === null || change.modRevision <= history.revision(i) || change.writer < 0) return null;
+  const isAcknowledged = history.outcome(change.writer) === "ok" && history.endNs(change.writer) < history.startNs(i);
+  return isAcknowledged && !isSameState(live(change), history.stateRead(i)) ? change : null;
 }
 
 /**
@@ -94,8 +118,15 @@ export function checkMonotonicReads(replay: Replay): void {
       against === undefined
         ? `the store started at revision ${least}`
         : `the client had seen revision ${least} from this member`;
-    const explain = (): Explanation => ({ class: "non-monotonic read", reason, against });
-    replay.anomalies.add({ check: "serializable", rule: "Monotonic", source: read, revision, explain });
+    const missed = missedWrite(history, read, least);
+    const explain = (): Explanation => ({
+      class: "non-monotonic read",
+      reason,
+      against,
+      context: [missed?.writer ?? -1],
+    });
+    const isHeaderOnly = missed === null;
+    replay.anomalies.add({ check: "serializable", rule: "Monotonic", source: read, revision, isHeaderOnly, explain });
   }
 }
 
