@@ -1,5 +1,6 @@
 /** Schedules the faults of each phase around that phase's load. */
 import { setTimeout as delay } from "node:timers/promises";
+import { newLeaderAfterNs } from "../model/election-cause.ts";
 import type { RunEvent } from "../model/events.ts";
 import { NEEDS_SNAPSHOT, type Phase, type PlannedFault } from "../model/plan.ts";
 import { type FaultResult, Injection, type InjectionOptions } from "./injection.ts";
@@ -9,17 +10,19 @@ import { Triggers } from "./triggers.ts";
 /** Injects and heals a plan's faults on one cluster, and records each step as an event. */
 export class FaultController {
   readonly #options: InjectionOptions;
-  readonly #active = new Set<Injection>();
+  /** The faults so far, and the events about them and about leaders. */
+  readonly #begun: PlannedFault[] = [];
+  readonly #events: RunEvent[] = [];
   readonly #triggers = new Triggers();
 
   constructor(options: InjectionOptions) {
-    this.#options = options;
+    this.#options = { ...options, newLeaderAfterNs: (fault) => newLeaderAfterNs(fault, this.#events, this.#begun) };
   }
 
   /** Must receive every event of the run: events trigger `after:` faults and time leader changes. */
   onEvent(event: RunEvent): void {
     this.#triggers.onEvent(event);
-    for (const injection of this.#active) injection.onEvent(event);
+    if (["leader", "fault-injected", "fault-healed"].includes(event.kind)) this.#events.push(event);
   }
 
   /**
@@ -48,7 +51,7 @@ export class FaultController {
       await load();
     } finally {
       over.abort();
-      healed = await Promise.all(phaseLong.map((injection) => this.#end(injection, over.signal)));
+      healed = await Promise.all(phaseLong.map((injection) => injection.end(over.signal)));
     }
     return [...healed, ...(await Promise.all(scheduled))];
   }
@@ -64,7 +67,7 @@ export class FaultController {
     if (planned.until === undefined) await sleep(durationMs, until);
     else if (planned.until === NEEDS_SNAPSHOT) await injection.lastUntil(leaveBehind);
     else await injection.lastUntil(() => this.#fired(planned.until as string, durationMs, until));
-    return await this.#end(injection, over);
+    return await injection.end(over);
   }
 
   /** Resolves when the trigger fires. Rejects if it has not within `timeoutMs`, or when the signal aborts. */
@@ -87,14 +90,9 @@ export class FaultController {
     return { fault, members: [], unverified, healed: true };
   }
 
-  async #begin(planned: PlannedFault, signal: AbortSignal): Promise<Injection> {
-    const injection = await Injection.begin(planned, this.#options, signal);
-    this.#active.add(injection);
-    return injection;
-  }
-
-  async #end(injection: Injection, over: AbortSignal): Promise<FaultResult> {
-    return await injection.end(over).finally(() => this.#active.delete(injection));
+  #begin(planned: PlannedFault, signal: AbortSignal): Promise<Injection> {
+    this.#begun.push(planned);
+    return Injection.begin(planned, this.#options, signal);
   }
 }
 

@@ -1,7 +1,7 @@
-/** Measures a fault's effect on the cluster as a whole: the time to a new leader and the longest write outage. */
+/** Measures a fault's effect on the cluster as a whole: the longest write outage. */
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
-import type { FaultMetric, RunEvent } from "../model/events.ts";
+import type { FaultMetric } from "../model/events.ts";
 
 const SAMPLE_INTERVAL_MS = 10;
 /** Maximum wait for writes to resume after a fault has healed. */
@@ -17,9 +17,7 @@ export interface LoadProgressSource {
 /** Measures one fault's impact. It starts when it is constructed, and holds a timer until `end` is called. */
 export class ImpactMeter {
   readonly #witness: LoadProgressSource;
-  readonly #sinceNs: number;
   readonly #timer: NodeJS.Timeout;
-  #leaderNs: number | null = null;
   #newest: number;
   #changedNs: number;
   #longestNs = 0;
@@ -27,14 +25,9 @@ export class ImpactMeter {
 
   constructor(progress: LoadProgressSource) {
     this.#witness = progress;
-    this.#sinceNs = progress.nowNs();
-    this.#changedNs = this.#sinceNs;
+    this.#changedNs = progress.nowNs();
     this.#newest = progress.newestChange();
     this.#timer = setInterval(() => this.#poll(), SAMPLE_INTERVAL_MS);
-  }
-
-  onEvent(event: RunEvent): void {
-    if (event.kind === "leader" && event.atNs > this.#sinceNs) this.#leaderNs ??= event.atNs;
   }
 
   /**
@@ -50,11 +43,7 @@ export class ImpactMeter {
     } finally {
       clearInterval(this.#timer);
     }
-    const metrics: FaultMetric[] = [];
-    if (this.#leaderNs !== null)
-      metrics.push({ name: "new leader after", value: this.#leaderNs - this.#sinceNs, unit: "ns" });
-    if (this.#hasWrites) metrics.push({ name: "longest without a write", value: this.#longestNs, unit: "ns" });
-    return metrics;
+    return this.#hasWrites ? [{ name: "longest without a write", value: this.#longestNs, unit: "ns" }] : [];
   }
 
   #poll(): void {

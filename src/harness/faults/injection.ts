@@ -2,6 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { namedPrng } from "../../base/named-prng.ts";
+import { NEW_LEADER_METRIC } from "../model/election-cause.ts";
 import type { FaultMetric, RunEvent, Unverified } from "../model/events.ts";
 import type { PlannedFault } from "../model/plan.ts";
 import { type ActiveFault, type FaultContext, type FaultKind, UnverifiedError } from "./fault.ts";
@@ -16,6 +17,8 @@ export interface InjectionOptions
    * load; the fault's effect on writes is then not measured.
    */
   readonly newestChange?: LoadProgressSource["newestChange"];
+  /** The time from the injection to the first election that the fault has caused so far. */
+  readonly newLeaderAfterNs?: (fault: string) => number | null;
   readonly kinds: readonly FaultKind[];
   /** Adds a custom entry to the history. Absent if no history is recorded. */
   readonly recordCustom?: FaultContext["record"];
@@ -48,7 +51,6 @@ export class Injection {
   #context: FaultContext | null = null;
   #effect: ActiveFault | null = null;
   #impact: ImpactMeter | null = null;
-  #nested: Injection | null = null;
   /** The result of `verify`: null if the fault took effect, the cause if not, undefined while there is no result. */
   #verified: Unverified | null | undefined = undefined;
   /** Why the condition that the fault was to last until did not come to hold. */
@@ -72,12 +74,6 @@ export class Injection {
     const injection = new Injection({ ...options, cluster }, planned.name, interrupted);
     await injection.#inject(planned);
     return injection;
-  }
-
-  /** Receives the run's events that other components record, such as leader changes. */
-  onEvent(event: RunEvent): void {
-    this.#impact?.onEvent(event);
-    this.#nested?.onEvent(event);
   }
 
   /**
@@ -112,6 +108,9 @@ export class Injection {
       if (!isInterrupted) await this.#effect.afterHeal?.();
     }
     const impact = (await this.#impact?.end(loadOver)) ?? [];
+    const electedNs = this.#impact === null ? null : (this.#options.newLeaderAfterNs?.(fault) ?? null);
+    if (electedNs !== null)
+      this.#metrics.set(NEW_LEADER_METRIC, { name: NEW_LEADER_METRIC, value: electedNs, unit: "ns" });
     const figures = [...this.#metrics.values(), ...impact];
     if (figures.length > 0) record({ atNs: nowNs(), kind: "fault-measured", fault, figures });
     return { fault, members: this.#effect?.members ?? [], unverified, healed };
@@ -192,10 +191,8 @@ export class Injection {
 
   async #injectNested(planned: Injected, ended: AbortSignal): Promise<void> {
     const nested = await Injection.begin(planned, this.#options, this.#interrupted);
-    this.#nested = nested;
     await delay(planned.durationMs, undefined, { signal: ended }).catch(() => undefined);
     await nested.end(ended);
-    this.#nested = null;
   }
 
   /** A verification that finishes after the fault has ended is ignored. */
