@@ -2,6 +2,7 @@
 import { phaseGroups } from "../model/alternation.ts";
 import { isSliceEvent, type RunEvent } from "../model/events.ts";
 import type { Phase } from "../model/plan.ts";
+import type { Condition } from "../model/samples.ts";
 
 /** The half-open time range [startNs, endNs). */
 export interface Span {
@@ -132,4 +133,13 @@ export function slugOf(name: string): string {
 /** The total duration of the spans, in nanoseconds. */
 export function lengthOf(spans: readonly Span[]): number {
   return spans.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
+}
+
+/** The condition of the cluster in an interval. */
+export function conditionOf(
+  { faults, startNs }: Pick<Interval, "faults" | "startNs">,
+  events: readonly RunEvent[],
+): Condition {
+  if (faults.length > 0) return "faults";
+  return events.some(({ kind, atNs }) => kind === "fault-injected" && atNs <= startNs) ? "recovery" : "healthy";
 }

@@ -25,6 +25,7 @@ import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
 import { countElections, type Elections, electionsOf } from "./elections.ts";
 import { isIndicativeOnly, withIndicative } from "./indicative.ts";
 import {
+  conditionOf,
   type Interval,
   idleNs,
   lengthOf,
@@ -69,9 +70,9 @@ export interface SamplesInput
  * `after` are split at the first injection and the last heal within the open-loop phases.
  */
 export function samplesOf(input: SamplesInput, operations: Operations, watchEvents: WatchEvents): Samples {
-  const builder = new SamplesBuilder(input, operations);
+  const builder = new SamplesBuilder(input, operations, watchEvents);
   for (let row = 0; row < operations.length; row++) builder.operation(row);
-  for (let row = 0; row < watchEvents.length; row++) builder.delivery(watchEvents, row);
+  for (let row = 0; row < watchEvents.length; row++) builder.delivery(row);
   const { events, entries } = input;
   if (entries === undefined) return builder.finish();
   for (const entry of entries) if (entry.heldUpBy === "store") builder.dropped(entry);
@@ -83,6 +84,7 @@ export function samplesOf(input: SamplesInput, operations: Operations, watchEven
 class SamplesBuilder {
   readonly #input: SamplesInput;
   readonly #operations: Operations;
+  readonly #watchEvents: WatchEvents;
   readonly #classOf: (row: number) => OperationClass;
   readonly #measured: readonly TimedPhase[];
   readonly #open: readonly TimedPhase[];
@@ -108,7 +110,8 @@ class SamplesBuilder {
   /** The completion times of successful open-loop operations, from which outages are computed. */
   readonly #acknowledged = new Acknowledgements();
 
-  constructor(input: SamplesInput, operations: Operations) {
+  constructor(input: SamplesInput, operations: Operations, watchEvents: WatchEvents) {
+    this.#watchEvents = watchEvents;
     this.#input = input;
     this.#operations = operations;
     this.#classOf = classesOf(operations);
@@ -156,17 +159,22 @@ class SamplesBuilder {
     if (tally !== undefined) this.#column(startNs).of(name).addDropped(count);
   }
 
-  delivery(events: WatchEvents, row: number): void {
-    if (events.isDelete(row)) return;
-    const put = this.#putOf(events.value.get(row));
-    if (put < 0 || !this.#isOpenLoop(put)) return;
+  delivery(row: number): void {
+    const put = this.#measuredPutOf(row);
+    if (put < 0) return;
     const { intendedNs, endNs } = this.#operations;
-    const atNs = events.atNs.get(row);
+    const atNs = this.#watchEvents.atNs.get(row);
     const tally = this.#tallyOf(intendedNs.get(put), atNs, null);
     // Clamp at zero, because a faulty server may deliver an event before its put. Reporting that is the watch check's
     // job.
     tally?.deliveries.record(Math.max(0, atNs - intendedNs.get(put)));
     if (this.#operations.isOk(put)) tally?.lags.record(Math.max(0, atNs - endNs.get(put)));
+  }
+
+  /** The row of the open-loop put behind a watch event, or -1 if there is none. */
+  #measuredPutOf(event: number): number {
+    const put = this.#watchEvents.isDelete(event) ? -1 : this.#putOf(this.#watchEvents.value.get(event));
+    return put >= 0 && this.#isOpenLoop(put) ? put : -1;
   }
 
   /** The row of the put that wrote this value, or -1 if there is none. */
@@ -205,7 +213,10 @@ class SamplesBuilder {
       stretches: this.#summaries(),
       total: this.#summarize(this.#intervals),
       ...overview,
-      timeline: timelineOf(this.#measured, bucketFor(this.#measured), this.#operations),
+      timeline: timelineOf(this.#measured, bucketFor(this.#measured), this.#operations, {
+        events: this.#watchEvents,
+        putOf: (row) => this.#measuredPutOf(row),
+      }),
       capacity: phasesIn(this.#closed).map((phase) => this.#capacity(phase)),
       ...(comparisons.length === 0 ? {} : { comparisons }),
       windows: windows.map(({ name, startNs, endNs, tally }) => ({
@@ -268,8 +279,13 @@ class SamplesBuilder {
     const loop = this.#open.length > 0 ? "open" : "closed";
     const intervals = this.#intervals.filter(({ phase }) => phase.loop.kind === loop);
     const outageIn = (spans: readonly Span[]): Outage | null => this.#acknowledged.outage(WRITES, spans, this.#open);
+    const conditions = intervals.map((interval) => conditionOf(interval, this.#input.events));
+    const byCondition = (conditions.some((name) => name !== "healthy") ? [...new Set(conditions)] : []).map((name) => {
+      return [name, this.#summarize(intervals.filter((_, i) => conditions[i] === name))] as const;
+    });
     return {
       loop,
+      ...(byCondition.length === 0 ? {} : { conditions: Object.fromEntries(byCondition) }),
       phases: phasesIn(this.#charted).map(({ name }) => name),
       ...this.#summarize(intervals),
       writeOutage: outageIn(this.#open),

@@ -1,8 +1,16 @@
-/** Computes what the report plots over time: requests by class, by member and by error, and their latencies. */
+/** Computes what the report plots over time: requests by class, by member and by error, their latencies, and watches. */
+import { Histogram } from "../../base/histogram.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { Operations } from "../history/operations.ts";
+import type { WatchEvents } from "../history/watch-events.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../model/operations.ts";
-import { type BucketSummary, LATENCY_ROWS_PER_DECADE, type TimeBucket, type Timeline } from "../model/samples.ts";
+import {
+  type BucketSummary,
+  type Completions,
+  LATENCY_ROWS_PER_DECADE,
+  type TimeBucket,
+  type Timeline,
+} from "../model/samples.ts";
 import type { Span, TimedPhase } from "./intervals.ts";
 import { classesOf, PeriodTally, quantile, Tally } from "./tally.ts";
 
@@ -20,11 +28,22 @@ interface Bucket extends Span {
   lastRow: number;
 }
 
+interface Watched {
+  readonly events: WatchEvents;
+  /** The row of the put whose delivery an event measures, or -1. */
+  readonly putOf: (event: number) => number;
+}
+
 /**
  * Divides each phase into equal buckets of about `bucketNs`, and summarizes the operations by their scheduled start.
  * The buckets are summarized one at a time, because each needs a histogram per class and per member.
  */
-export function timelineOf(phases: readonly TimedPhase[], bucketNs: number, operations: Operations): Timeline {
+export function timelineOf(
+  phases: readonly TimedPhase[],
+  bucketNs: number,
+  operations: Operations,
+  watched: Watched,
+): Timeline {
   const buckets = phases.flatMap((timed) => divide(timed, bucketNs));
   const bucketOf = new Int32Array(operations.length).fill(-1);
   const errors = new Map<string, number>();
@@ -49,10 +68,18 @@ export function timelineOf(phases: readonly TimedPhase[], bucketNs: number, oper
   const nameOf = (member: number): string => operations.texts.members.text(member);
   const sorted = [...members].sort((a, b) => nameOf(a).localeCompare(nameOf(b), "en", { numeric: true }));
   const source = { operations, classOf: classesOf(operations), members: sorted, reasons };
+  const [completions, deliveries] = [
+    completionsOf(buckets, bucketOf, source),
+    deliveriesOf(buckets, bucketOf, operations, watched),
+  ];
   return {
     members: sorted.map(nameOf),
     reasons: reasons.map((reason) => reason.slice(0, REASON_MAX_CHARACTERS)),
-    buckets: buckets.map((bucket, i) => summarize(bucket, (row) => bucketOf[row] === i, source)),
+    buckets: buckets.map((bucket, i) => ({
+      ...summarize(bucket, (row) => bucketOf[row] === i, source),
+      completed: completions[i] as Completions,
+      ...deliveries[i],
+    })),
   };
 }
 
@@ -99,8 +126,7 @@ function summarize(bucket: Bucket, isOwn: (row: number) => boolean, source: Sour
       const i = Math.floor(LATENCY_ROWS_PER_DECADE * Math.log10(Math.max(LATENCY_MIN_NS, latencyNs)));
       rows[i] = (rows[i] ?? 0) + 1;
     } else {
-      const listed = reasons.indexOf(operations.reason(row));
-      const i = listed < 0 ? reasons.length - 1 : listed;
+      const i = reasonIndex(source, row);
       errors[i] = (errors[i] ?? 0) + 1;
     }
   }
@@ -121,6 +147,68 @@ function summarize(bucket: Bucket, isOwn: (row: number) => boolean, source: Sour
     latencyRow,
     latencies: Array.from(rows.slice(latencyRow), (count) => count ?? 0),
   };
+}
+
+function reasonIndex({ operations, reasons }: Source, row: number): number {
+  const listed = reasons.indexOf(operations.reason(row));
+  return listed < 0 ? reasons.length - 1 : listed;
+}
+
+/** The index of the bucket that holds `atNs`, or -1. */
+function bucketHolding(buckets: readonly Bucket[], atNs: number): number {
+  const index = partitionPoint(buckets, ({ endNs }) => endNs <= atNs);
+  return (buckets[index]?.startNs ?? Number.POSITIVE_INFINITY) <= atNs ? index : -1;
+}
+
+/** Counts the measured operations in the bucket in which they ended. `bucketOf` has that of their scheduled start. */
+function completionsOf(buckets: readonly Bucket[], bucketOf: Int32Array, source: Source): readonly Completions[] {
+  const { operations, classOf, members, reasons } = source;
+  const none = (): { ok: number; errors: number } => ({ ok: 0, errors: 0 });
+  const all = buckets.map(({ timed: { phase } }) => ({
+    classes: Object.fromEntries(
+      OPERATION_CLASSES.flatMap((name) => ((phase.mix[name] ?? 0) > 0 ? [[name, none()]] : [])),
+    ),
+    members: members.map(none),
+    errors: reasons.map(() => 0),
+  }));
+  for (let row = 0; row < operations.length; row++) {
+    const counts = bucketOf[row] === -1 ? undefined : all[bucketHolding(buckets, operations.endNs.get(row))];
+    if (counts === undefined) continue;
+    const [name, field] = [classOf(row), operations.isOk(row) ? "ok" : "errors"] as const;
+    counts.classes[name] ??= none();
+    for (const one of [counts.classes[name], counts.members[members.indexOf(operations.member.get(row))]])
+      if (one) one[field]++;
+    if (field === "errors") (counts.errors[reasonIndex(source, row)] as number)++;
+  }
+  return all;
+}
+
+/** Every bucket lists every member with an event, so that watchers that receive nothing show as zero. */
+function deliveriesOf(
+  buckets: readonly Bucket[],
+  bucketOf: Int32Array,
+  operations: Operations,
+  { events, putOf }: Watched,
+): readonly Pick<TimeBucket, "watch">[] {
+  const byMember = new Map<number, readonly { ok: number; latency?: Histogram }[]>();
+  for (let row = 0; row < events.length; row++) {
+    const [member, atNs, put] = [events.member.get(row), events.atNs.get(row), putOf(row)];
+    const tallies = byMember.get(member) ?? buckets.map((): { ok: number; latency?: Histogram } => ({ ok: 0 }));
+    byMember.set(member, tallies);
+    const [arrival, start] = [tallies[bucketHolding(buckets, atNs)], tallies[bucketOf[put] ?? -1]];
+    if (arrival !== undefined) arrival.ok++;
+    if (start === undefined) continue;
+    start.latency ??= new Histogram();
+    start.latency.record(Math.max(0, atNs - operations.intendedNs.get(put)));
+  }
+  return (byMember.size === 0 ? [] : buckets).map((_, i) => {
+    const entries = [...byMember].map(([member, tallies]) => {
+      const { ok = 0, latency } = tallies[i] ?? {};
+      const [p50Ns, p99Ns] = [0.5, 0.99].map((q) => (latency === undefined ? null : quantile(latency, q, 1)));
+      return [events.texts.members.text(member), { ok, p50Ns, p99Ns }];
+    });
+    return { watch: Object.fromEntries(entries) };
+  });
 }
 
 function summaryOf(tally: Tally | undefined): BucketSummary {

@@ -145,11 +145,14 @@ export interface SeriesPoint {
   readonly p99Ns: number | null;
 }
 
-/** The requests of one class, or to one member, in a `TimeBucket`. */
-export interface BucketSummary {
+export interface RequestCounts {
   readonly ok: number;
   /** Requests that failed or have an unknown outcome. */
   readonly errors: number;
+}
+
+/** The requests of one class, or to one member, in a `TimeBucket`. */
+export interface BucketSummary extends RequestCounts {
   /** Null if no request succeeded. With under 100 successes, the p99 is their maximum. */
   readonly p50Ns: number | null;
   readonly p99Ns: number | null;
@@ -175,6 +178,20 @@ export interface TimeBucket {
   /** The number of successful requests in each row of the heat map, starting with the row `latencyRow`. */
   readonly latencies: readonly number[];
   readonly latencyRow: number;
+  /** The operations that ended in the slice, whenever they were scheduled. Absent in runs of earlier versions. */
+  readonly completed?: Completions;
+  /**
+   * By the watchers' member: the events that arrived in the slice, and the delivery latency of the open-loop puts that
+   * were scheduled in it. Absent without watch events, and in runs of earlier versions.
+   */
+  readonly watch?: Readonly<Record<string, Omit<BucketSummary, "errors">>>;
+}
+
+/** Counts by class, by member and by reason, which are arranged as in `TimeBucket`. */
+export interface Completions {
+  readonly classes: Readonly<Partial<Record<OperationClass, RequestCounts>>>;
+  readonly members: readonly RequestCounts[];
+  readonly errors: readonly number[];
 }
 
 /** All measured phases over time, open-loop and closed-loop. No bucket spans two phases. */
@@ -197,7 +214,13 @@ export interface Overview extends IntervalSummary {
   readonly writeOutage: Outage | null;
   /** The longest of those times that overlaps each fault. */
   readonly faultOutages: readonly (Outage & { readonly fault: string })[];
+  /** The same intervals by condition. Absent without faults, and in runs of earlier versions. */
+  readonly conditions?: Readonly<Partial<Record<Condition, IntervalSummary>>>;
 }
+
+/** Before the first fault, while any is active, and while none is active any more. */
+export const CONDITIONS = ["healthy", "faults", "recovery"] as const;
+export type Condition = (typeof CONDITIONS)[number];
 
 /** Log-spaced latency distribution of one class in one window: `counts[i]` lies in [edgesNs[i], edgesNs[i + 1]). */
 export interface Distribution {

@@ -21,7 +21,7 @@ import {
   type OperationRequest,
 } from "../../../src/harness/model/history.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";
-import type { Samples } from "../../../src/harness/model/samples.ts";
+import type { Samples, TimeBucket } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { metricsSections } from "../../../src/harness/report/ci/run-result.ts";
 import { sectionsMarkdown } from "../../../src/harness/report/document/markdown.ts";
@@ -581,6 +581,61 @@ test("the timeline has every measured operation once, in a bucket of its own pha
   );
   assert.deepEqual([buckets[24]?.errors, buckets[24]?.members[1]?.errors], [[1], 1]);
   assert.deepEqual([overview?.phases, overview?.requests?.ok, overview?.requests?.perSecond], [["steady"], 100, 10]);
+});
+
+test("requests and events that wait for a heal complete after it, and their latency stays at their start", () => {
+  const held = operation("steady", 7.1 * SECOND, 2 * SECOND, put("held"));
+  const lost = operation("steady", 7.1 * SECOND, SECOND, put("lost"), "timeout");
+  const event = { type: "event", watcher: 0, member: "n2", kind: "put", key: "a", revision: 2, version: 1 } as const;
+  const { timeline, series } = samplesOf(input(FAULT), [held, lost, { ...event, value: "held", atNs: 9.6 * SECOND }]);
+  const where = (read: (bucket: TimeBucket) => number | null | undefined): (readonly number[])[] =>
+    (timeline?.buckets ?? []).flatMap((one) => (read(one) ? [[one.startNs / SECOND, read(one) ?? 0]] : []));
+  assert.deepEqual(
+    where(({ completed }) => completed?.classes.put?.ok),
+    [[9, 1]],
+  );
+  assert.deepEqual(
+    where(({ completed }) => completed?.members[0]?.errors),
+    [[8, 1]],
+  );
+  assert.deepEqual(
+    where(({ completed }) => completed?.errors[0]),
+    [[8, 1]],
+  );
+  assert.deepEqual(
+    where(({ classes }) => classes.put?.p99Ns),
+    [[7, 2 * SECOND]],
+  );
+  assert.deepEqual(
+    where(({ watch }) => watch?.["n2"]?.ok),
+    [[9.5, 1]],
+  );
+  assert.deepEqual(
+    where(({ watch }) => watch?.["n2"]?.p99Ns),
+    [[7, 2.5 * SECOND]],
+  );
+  assert.deepEqual(
+    series.filter(({ ok }) => ok > 0).map(({ atNs }) => atNs),
+    [7 * SECOND],
+  );
+});
+
+test("the time between two faults is recovery, and a run without faults has no conditions", () => {
+  const second = FAULT.map((event) => ({ ...event, fault: "f2", atNs: event.atNs + 4 * SECOND }));
+  const { conditions = {} } =
+    samplesOf(
+      input([...FAULT, ...second]),
+      puts(() => false),
+    ).overview ?? {};
+  const counts = Object.entries(conditions).map(([name, { requests }]) => `${name} ${requests?.ok}`);
+  assert.deepEqual(counts, ["healthy 30", "faults 40", "recovery 30"]);
+  assert.equal(
+    samplesOf(
+      input([]),
+      puts(() => false),
+    ).overview?.conditions,
+    undefined,
+  );
 });
 
 test("the timeline keeps the most frequent reasons, and counts the rest together", () => {
