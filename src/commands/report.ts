@@ -1,9 +1,9 @@
 /**
- * `faultline report <folder> [run]`: generates HTML from stored files: a run's report, a comparison of two runs, or a
- * suite's trend dashboard.
+ * `faultline report <folder> [run]`: generates HTML from stored files: a run's report, a comparison of two runs, or the
+ * index of a reports folder with its suites' trend dashboard.
  */
 
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { RUN_FILES } from "../harness/history/run-files.ts";
 import { SUITE_HISTORY_FILE } from "../harness/history/suite-history.ts";
@@ -14,7 +14,7 @@ import { argument, toggle } from "./shared/option.ts";
 export const REPORT: Command = defineCommand({
   name: "report",
   options: {
-    folder: argument("<folder>", `a run folder, or a folder with a suite's ${SUITE_HISTORY_FILE}`),
+    folder: argument("<folder>", "a run folder, or a reports folder to index"),
     second: argument("[run]", "a second run folder, to compare the two runs side by side"),
     csv: toggle("instead of a page, write one run's metrics and time series into its folder as CSV"),
   },
@@ -25,7 +25,7 @@ export const REPORT: Command = defineCommand({
       const { writeCsv } = await import("../harness/report/csv.ts");
       return { text: writeCsv(folder).join("\n") };
     }
-    if (second === undefined && isSuiteFolder(folder)) {
+    if (second === undefined && (await isReportsFolder(folder))) {
       const { writeDashboard } = await import("../harness/report/dashboard/write.ts");
       return { text: writeDashboard(folder) };
     }
@@ -39,12 +39,17 @@ export const REPORT: Command = defineCommand({
   },
 });
 
-/**
- * Whether the folder holds a suite history. A run folder can have a file of the same name: its own history,
- * decompressed.
- */
-function isSuiteFolder(folder: string): boolean {
-  return existsSync(join(folder, SUITE_HISTORY_FILE)) && !existsSync(join(folder, RUN_FILES.plan));
+/** Whether the folder holds a suite history or runs. Throws rather than replace an index.html that is not ours. */
+async function isReportsFolder(folder: string): Promise<boolean> {
+  // A run folder can have a file named like the suite history: its own history, decompressed.
+  if (existsSync(join(folder, RUN_FILES.plan))) return false;
+  if (existsSync(join(folder, SUITE_HISTORY_FILE))) return true;
+  const { findOtherRuns } = await import("../harness/report/dashboard/other-runs.ts");
+  if (findOtherRuns(folder, new Set()).runs.length === 0) return false;
+  const index = join(folder, "index.html");
+  if (existsSync(index) && !readFileSync(index, "utf8").includes("<title>faultline: "))
+    throw new CommandError(`${index} was not written by faultline, and would be replaced`);
+  return true;
 }
 
 function requireFinishedRun(folder: string): void {

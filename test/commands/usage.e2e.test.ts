@@ -116,6 +116,15 @@ test("report writes the trend dashboard into the folder of a suite history", asy
   assert.deepEqual([code, stdout], [0, `${join(reports, "index.html")}\n`]);
 });
 
+test("report indexes a folder of runs, but does not replace an index.html of the user's", async () => {
+  const index = join(place.folder, "runs", "index.html");
+  cpSync("test/harness/report/released-run", join(place.folder, "runs", "one"), { recursive: true });
+  const report = async (): Promise<number | null> => (await faultline("report", join(place.folder, "runs"))).code;
+  assert.deepEqual([await report(), await report()], [0, 0]);
+  writeFileSync(index, "mine");
+  assert.equal(await report(), 64);
+});
+
 test("report writes the comparison of two runs into the second run's folder", async () => {
   const [a, b] = ["one", "other"].map((name) => join(place.folder, name)) as [string, string];
   for (const run of [a, b]) cpSync("test/harness/report/released-run", run, { recursive: true });

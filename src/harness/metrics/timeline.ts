@@ -1,4 +1,4 @@
-/** Computes what the report plots over time: requests by class, by member and by error, their latencies, and watches. */
+/** Computes what the report plots over time: requests by class, by member and by error, latencies and watches. */
 import { Histogram } from "../../base/histogram.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { Operations } from "../history/operations.ts";

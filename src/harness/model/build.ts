@@ -20,8 +20,13 @@ export function isSameBuild(a: BuildIdentity, b: BuildIdentity): boolean {
 const SHORT_HASH_DIGITS = 7;
 
 /** Formats a build: "0.1.0 (f09421d)", "0.1.0 (f09421d-dirty)" or "3.7.3". */
-export function buildText({ version, commit, dirty }: BuildIdentity): string {
-  return commit === null ? version : `${version} (${commit.slice(0, SHORT_HASH_DIGITS)}${dirty ? "-dirty" : ""})`;
+export function buildText(build: BuildIdentity): string {
+  return build.commit === null ? build.version : `${build.version} (${commitText(build)})`;
+}
+
+/** Formats a build's commit: "f09421d" or "f09421d-dirty". Null if it has none. */
+export function commitText({ commit, dirty }: BuildIdentity): string | null {
+  return commit === null ? null : `${commit.slice(0, SHORT_HASH_DIGITS)}${dirty ? "-dirty" : ""}`;
 }
 
 /** Formats a run's build and label: "0.1.0 (f09421d), label rc1". Null for a run of a release that recorded neither. */

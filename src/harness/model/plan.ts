@@ -10,7 +10,7 @@
  *   verdict.json       Verdict (verdict.ts): the results of the checks and the exit code
  *   report.html, logs/
  *
- * All times are integer nanoseconds since the start of the run, on one monotonic clock, unless a name says otherwise.
+ * All times are integer nanoseconds since the start of the load, on one monotonic clock, unless a name says otherwise.
  */
 import type { App } from "./apps.ts";
 import type { OperationClass } from "./operations.ts";

@@ -3,9 +3,7 @@
 import assert from "node:assert/strict";
 import { measureSyncs } from "../host/environment.ts";
 import { hostKind } from "../metrics/trends/trends.ts";
-import { formatChange, isLarge } from "../model/format.ts";
 import type { MachineProbe, SuiteHost, SuiteRun } from "../model/suite-run.ts";
-import { hostNoise } from "../report/dashboard/text.ts";
 import { median } from "../stats/median.ts";
 
 /** The duration of each probe in nanoseconds, by the probe's name. */
@@ -72,17 +70,4 @@ export function probesOf(
     const ratio = others.length < EARLIER_RUNS_MIN ? null : (beforeNs + afterNs) / 2 / median(others);
     return [{ name: probe, beforeNs, afterNs, ratio }];
   });
-}
-
-/** Describes how the host differed from earlier suite runs, or changed during this one. Returns "" for a quiet host. */
-export function hostNoiseText(suiteRun: SuiteRun): string {
-  const noise = hostNoise(suiteRun);
-  const changed = suiteRun.machine.probes.flatMap(({ name, beforeNs, afterNs }) => {
-    const ratio = afterNs / beforeNs;
-    return isLarge(ratio) ? [`${name} ${formatChange(ratio)}`] : [];
-  });
-  return [
-    ...(noise === "" ? [] : [`${noise} compared with earlier suite runs`]),
-    ...(changed.length === 0 ? [] : [`${changed.join(", ")} from the start of the suite to its end`]),
-  ].join("; ");
 }

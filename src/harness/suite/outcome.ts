@@ -37,7 +37,7 @@ export function decideSuiteRun(
     [...evidence, ...ofRuns, ...noiseWarning(runs)],
   );
   const counts = countsText(runs, outcome);
-  const headline = outcome.status === "PASS" ? counts : `${headlineOf(outcome, "")}; ${counts}`;
+  const headline = outcome.status === "PASS" ? counts : `${headlineOf(outcome, "").replace(/\.$/, "")}; ${counts}`;
   return { ...suiteRun, exitCode: outcome.exitCode, headline, outcome };
 }
 

@@ -5,9 +5,9 @@ import { buildText } from "../model/build.ts";
 import { formatDuration, formatMetric } from "../model/format.ts";
 import { evidenceOf } from "../model/outcome.ts";
 import type { SuiteEntry, SuiteRun } from "../model/suite-run.ts";
+import { hostNoiseText } from "../report/dashboard/text.ts";
 import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import type { ResultDocument } from "../report/document/result.ts";
-import { hostNoiseText } from "./host-probes.ts";
 import type { DecidedSuiteRun } from "./outcome.ts";
 
 /** `reportsDir` is the directory that holds the suite history. */

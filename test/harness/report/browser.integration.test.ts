@@ -32,13 +32,27 @@ test("the report works in a browser, without errors or network requests", { skip
     const range = (): Promise<string> => text("#time + .plots output");
     const WHOLE = "1.000 s to 12.000 s";
 
+    await t.test("a link opens its folded section, and the navigation stays in view", async () => {
+      for (const id of ["distribution", "members"]) await page.drag(await pointIn(`nav a[href="#${id}"]`));
+      assert.equal(await page.evaluate("document.querySelectorAll('section > details[open]').length"), 2);
+      await pointIn("#environment");
+      assert.equal(await page.evaluate("document.querySelector('nav').getBoundingClientRect().top"), 0);
+    });
+
+    await t.test("the UTC button switches all time charts to wall-clock time and back", async () => {
+      await page.drag(await pointIn('#time + .plots [data-action="clock"]'));
+      assert.match(await text("#lanes .x"), /^(\d\d:\d\d:\d\d ?)+$/);
+      await page.drag(await pointIn('#time + .plots [data-action="clock"]'));
+      assert.match(await text("#lanes .x"), /^2 s 4 s/);
+    });
+
     await t.test("dragging in one chart zooms all time charts, and Reset undoes it", async () => {
       assert.equal(await range(), WHOLE);
       await page.drag(await pointIn("#errors .area", 3.75 / 11), await pointIn("#errors .area", 6.25 / 11));
       assert.match(await range(), /^4\.7\d\d s to 7\.2\d\d s$/);
       for (const id of ["throughput", "heat-map", "member-latency"])
         assert.equal(await text(`#${id} .x`), "5 s 5.5 s 6 s 6.5 s 7 s", id);
-      await page.drag(await pointIn('#members + .plots [data-action="reset"]'));
+      await page.drag(await pointIn('summary:has(#members) + .plots [data-action="reset"]'));
       assert.equal(await range(), WHOLE);
     });
 
@@ -80,6 +94,18 @@ test("the report works in a browser, without errors or network requests", { skip
       assert.match(await text(".surroundings output"), /^6\.64\d s to 6\.65\d s$/);
       assert.ok((await text(".surroundings .area")).includes(HOSTILE), "a hostile key is shown as text");
       assert.equal(await range(), WHOLE);
+    });
+
+    await t.test("at 400 px, no label of a phase, a fault or a mark is cut or covers another", async () => {
+      await page.open(pathToFileURL(file).href, { width: 400, height: 800, dark: false });
+      await page.until("document.documentElement.classList.contains('scripted')");
+      const broken = `[...document.querySelectorAll("#lanes .span, #lanes .labels span, #latency .labels span")].filter((one, _, all) => {
+        const a = one.getBoundingClientRect();
+        const covers = (b) => a.left < b.right - 1 && b.left < a.right - 1 && Math.abs(a.top - b.top) < 8;
+        return one.scrollWidth > one.clientWidth || all.some((other) => other !== one && covers(other.getBoundingClientRect()));
+      }).map((one) => one.innerText)`;
+      assert.deepEqual(await page.evaluate(broken), []);
+      assert.match(await text("#lanes .area"), /most .*steady .*partition \(n1\)/);
     });
 
     await t.test(

@@ -200,11 +200,12 @@ test("findings of one class become one entry, and a lease's counterexample has t
 test("every time chart marks the violation, also one that the final reads found after the load", async () => {
   const late = { ...STALE_READ, class: "lost write", atNs: 12.7 * S };
   const page = await pageOf(withChecks(failedCheck("converged", [late]), failedCheck("linearizable", [STALE_READ])));
-  const figures = ["timeline", "time", "members"]
+  const figures = ["timeline", "time", "members", "distribution", "capacity"]
     .map((id) => sectionOf(page, id))
     .join("")
     .split("<figure")
-    .slice(1);
+    .slice(1)
+    .filter((figure) => !figure.includes('id="distribution-'));
   assert.equal(figures.length, 10);
   for (const figure of figures)
     assert.match(figure, /href="#incident-1">1\. stale read<.*href="#incident-2">2\. lost write</);
@@ -220,6 +221,23 @@ test("the nearest log lines surround the moment, and a flood of similar ones hid
     "7.001 s n1 info dropped message 101 term=3",
     `7.500 s n2 info ${HOSTILE} term=3`,
   ]);
+});
+
+test("lines from before the load are folded, and a later occurrence is shown with its own time", async () => {
+  const finding = { ...STALE_READ, atNs: 1.5 * S, shownNs: 3 * S };
+  const logs = {
+    n1: [
+      [0.4, "serving"],
+      [2, "slow"],
+    ],
+  } as const;
+  const page = await pageOf(withChecks(failedCheck("linearizable", [finding])), logs);
+  const text = textOf(sectionOf(page, "violations"));
+  assert.match(text, /at 3\.000 s .* This is the clearest of 313 ; the first was at 1\.500 s/);
+  assert.match(
+    text,
+    /2\.000 s n1 info slow term=3 3\.000 s stale read 1 line from the start-up 0\.400 s n1 info serving/,
+  );
 });
 
 test("the commands start faultline as the run did, and name the failure to shrink", async () => {

@@ -26,7 +26,10 @@ test("a released run's report is rendered from its unmodified files", async () =
   for (const text of [verdict.headline, ...verdict.checks.map((check) => check.summary)])
     assert.ok(page.includes(text), `the report contains: ${text}`);
   for (const id of ["throughput", "latency-p50", "errors"]) assert.notDeepEqual(legendOf(page, id), [], id);
-  assert.match(textOf(page), /Throughput [\d,.]+\/s .* Error rate [\d.]+ % .* by an earlier release/);
+  assert.match(
+    textOf(page),
+    /Error rate [\d.]+ % .* during faults recovery throughput [\d,.]+\/s .* by an earlier release/,
+  );
 });
 
 test("re-checking a released run gives the same verdict for every check", async () => {

@@ -43,19 +43,42 @@ test("a warning of the outcome is in the page's header", async () => {
   assert.ok(header.includes('<p class="warning">unchecked</p>'));
 });
 
-test("the first screen has the outcome, the open loop's metrics and both read modes", () => {
+test("the first screen has the outcome, and the open loop's metrics before, during and after the faults", () => {
   assert.match(
     headerOf(PAGE),
     new RegExp(
       [
         "^PASS .* All checks passed: watch a test machine",
-        "Throughput 371/s 3,712 succeeded p99 latency 9.00 ms p50 1.92 ms",
-        "Error rate 7.20 % 128 failed, 160 unknown Longest outage 1.21 s no write from 4.999 s",
-        "reads linearizable serializable throughput 160/s 80/s p50 .* max staleness – 1.77 s closed-loop max – 600/s",
-        "Measured over phase steady .open loop, 10.0 s, faults included",
+        "Error rate 7.20 % 3,712 ok, 128 failed, 160 unknown Longest outage 1.21 s no write from 4.999 s Elections 1",
+        "all requests healthy during faults recovery throughput 400/s 304/s 400/s error rate 0 % 24.0 % 0 % p50 .*",
+        "Measured over phase steady .open loop, 10.0 s",
       ].join(" "),
     ),
   );
+  assert.match(
+    textOf(sectionOf(PAGE, "staleness")),
+    /reads linearizable serializable throughput 160\/s 80\/s p50 .* max staleness – 1.77 s closed-loop max – 600\/s/,
+  );
+});
+
+test("the throughput and the errors of an isolated member change when its requests end", async () => {
+  const errorsEnd = (page: string): number | undefined => {
+    const plot = plotsOf(page).find(({ id }) => id === "errors");
+    return plot?.kind === "bars" ? plot.columns.at(-1)?.to : undefined;
+  };
+  // The puts that are scheduled until the heal at 8 s time out a second later.
+  assert.equal(errorsEnd(PAGE), 9 * S);
+  const timeline = RUN.samples.timeline as NonNullable<Samples["timeline"]>;
+  const buckets = timeline.buckets.map(({ completed: _, ...released }) => released);
+  const released = await pageOf({ ...RUN, samples: { ...RUN.samples, timeline: { ...timeline, buckets } } });
+  assert.equal(errorsEnd(released), 8 * S);
+  assert.match(textOf(sectionOf(released, "time")), /at their scheduled start, as an earlier release/);
+});
+
+test("a passing report leads with the timeline, and folds all but the requests and the faults", () => {
+  const open = [...PAGE.matchAll(/<section><h2 id="(\w+)"/g)].map((match) => match[1]);
+  // The checks are open because one left a key unchecked.
+  assert.deepEqual(open, ["timeline", "checks", "time", "faults"]);
 });
 
 test("the longest outage has one value on the page, although the fault also measured it", () => {
@@ -67,7 +90,7 @@ test("without faults the outage is still measured, and a run that only reads mak
   const tileWith = async (changes: Partial<NonNullable<Samples["overview"]>>): Promise<string | undefined> => {
     const overview = { ...(RUN.samples.overview as NonNullable<Samples["overview"]>), ...changes };
     const header = headerOf(await pageOf({ ...RUN, samples: { ...RUN.samples, outage: null, overview } }));
-    return /Longest outage (.*?) reads? /.exec(header)?.[1];
+    return /Longest outage (.*?)(?: read)? Elections/.exec(header)?.[1];
   };
   assert.equal(await tileWith({}), "1.21 s no write from 4.999 s");
   const classes = RUN.samples.overview?.classes.filter((one) => one.class !== "put") ?? [];
@@ -157,7 +180,7 @@ test("a run that was interrupted before its load, or has only a closed loop, sti
   assert.deepEqual(legendOf(closed, "member-throughput"), ["n1", "n2", "n3"]);
 });
 
-test("thresholds come first, then checks, charts, fault effects and intervals", async () => {
+test("thresholds follow the timeline, then come charts, fault effects and intervals", async () => {
   const run = exampleRun();
   const threshold = { text: "put.steady.p99 < 50ms", figure: "put.steady.p99", comparison: "<", limit: 5e7 } as const;
   const thresholds = [{ ...threshold, verdict: "met", value: 4e7, unit: "ns", samples: 2000 } as const];
@@ -171,7 +194,9 @@ test("thresholds come first, then checks, charts, fault effects and intervals", 
     ],
   };
   const page = await pageOf({ ...run, events: [...run.events, measured], verdict: { ...run.verdict, thresholds } });
-  const places = ["thresholds", "checks", "throughput", "faults", "intervals"].map((id) => page.indexOf(`id="${id}"`));
+  const places = ["timeline", "thresholds", "throughput", "faults", "intervals"].map((id) =>
+    page.indexOf(`id="${id}"`),
+  );
   assert.ok(
     places.every((place, i) => place > (places[i - 1] ?? 0)),
     `${places}`,
@@ -187,8 +212,8 @@ test("metrics from a noisy host are marked indicative only, and stale serializab
     return await pageOf({ ...run, samples, verdict: { ...run.verdict, verdict: "valid", checks: [] } });
   };
   const busy = await pageWith(13e6);
-  assert.match(busy, /indicative only<\/span>/);
-  assert.match(busy, /These metrics are indicative only \(scheduling delay p99 13\.0 ms\)/);
+  assert.match(headerOf(busy), /Measured over .* indicative only \(scheduling delay p99 13\.0 ms\)/);
+  assert.doesNotMatch(headerOf(busy), /indicative only.* Measured over/);
   const quiet = await pageWith(1e6);
   assert.equal(quiet.includes("indicative only"), false);
   assert.equal(run.verdict.serializableAsLinearizable, "invalid");

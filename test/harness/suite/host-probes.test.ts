@@ -1,7 +1,7 @@
 /** The host probes and reference runs that detect a noisy host. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { hostNoiseText } from "../../../src/harness/suite/host-probes.ts";
+import { hostNoiseText } from "../../../src/harness/report/dashboard/text.ts";
 import { FakeSuiteRunner, suiteOf } from "./fake-runner.ts";
 
 const SUITE = "name: own\nbudget: 10m\nmustFail: null\nreference: etcd@3.7.3\nplans: [steady]\n";

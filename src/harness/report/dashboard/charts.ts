@@ -8,8 +8,9 @@ import { type Axis, type LinePlot, type Mark, type PlotSeries, seriesColour } fr
 import { DAY_MS } from "../plot/scale.ts";
 import { planChangeText } from "../text/regression.ts";
 import { stepKind } from "./change-points.ts";
+import { noiseOf } from "./text.ts";
 
-/** A line with at most this many points has a dot at each. */
+/** A line with at most this many points has a dot at each. As many of the latest points can have a halo. */
 const DOTS_MAX = 30;
 /** The room on each side of the points, as a share of their range. */
 const MARGIN = 0.02;
@@ -56,6 +57,14 @@ function chart(trend: Trend, id: string, targets: readonly string[]): Html | nul
       colour: seriesColour(targets.indexOf(line.target)),
       points: pointsOf(line),
     })),
+    halos: {
+      label: "noisy host",
+      colour: "var(--unknown)",
+      points: lines
+        .flatMap((line) => line.points.slice(-DOTS_MAX))
+        .filter(({ suiteRun }) => noiseOf(suiteRun) !== "")
+        .map(placeOf),
+    },
   };
   return plotGroup(axis, [plot], { compact: true });
 }
@@ -64,10 +73,14 @@ function chart(trend: Trend, id: string, targets: readonly string[]): Html | nul
 function pointsOf({ points }: TrendLine): PlotSeries["points"] {
   return points.flatMap((point, i) => {
     const last = points[i - 1] ?? point;
-    // Rounded to the digits that a tooltip shows, to keep the page small for a year of suite runs.
-    const place = [dayOf(point), Number(point.value.toPrecision(3))] as const;
+    const place = placeOf(point);
     return conditionsOf(last) === conditionsOf(point) ? [place] : [[between(last, point), null] as const, place];
   });
+}
+
+/** Rounded to the digits that a tooltip shows, to keep the page small for a year of suite runs. */
+function placeOf(point: TrendPoint): readonly [number, number] {
+  return [dayOf(point), Number(point.value.toPrecision(3))];
 }
 
 /** A note wherever the plan was edited. */

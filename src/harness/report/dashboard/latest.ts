@@ -1,11 +1,12 @@
 /** The dashboard's header: the open regressions, and the result of the latest suite run. */
+import { plural } from "../../model/format.ts";
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { type ReportLinks, reportLink } from "./links.ts";
 import { type ChartOf, regressionsCard, type SuiteStanding } from "./regressions.ts";
 import { type RunRow, type SuiteTable, streakOf } from "./table.ts";
-import { countsOf, dayOf, durationOf, hostNoise, startTimeOf, suiteRunBadge } from "./text.ts";
+import { countsOf, dayOf, durationOf, hostNoiseText, startTimeOf, suiteRunBadge } from "./text.ts";
 
 /** The open regressions, then what failed in the latest suite run, since when, and the commands that reproduce it. */
 export function latestSuiteRun(
@@ -15,15 +16,15 @@ export function latestSuiteRun(
   links: ReportLinks,
 ): Html {
   const [suiteRun] = suiteRuns;
-  const noise = hostNoise(suiteRun);
+  const noise = hostNoiseText(suiteRun);
   const rowsWith = (outcome: SuiteEntry["outcome"]): readonly RunRow[] =>
     rows.filter(({ runs }) => runs[0]?.outcome === outcome);
   const known = rowsWith("known");
   return html`<header>
-${suiteRunBadge(suiteRun)} <span class="soft">${suite} · <time datetime="${suiteRun.startedAt}">${startTimeOf(suiteRun)}</time></span>
-<h1>${suiteRun.headline}</h1>
-<p class="soft">${countsOf(suiteRun)} · took ${durationOf(suiteRun)} · faultline ${suiteRun.faultlineVersion}</p>
-${regressionsCard(standing, chartOf)}${noise === "" ? null : html`<p class="warning">Noisy host, compared with earlier suite runs: ${noise}. The metrics of this run are less reliable.</p>`}
+${suiteRunBadge(suiteRun)} <span class="soft"><time datetime="${suiteRun.startedAt}">${startTimeOf(suiteRun)}</time></span>
+<h1>${suite}: ${countsOf(suiteRun)}${standing.open.length === 0 ? "" : `; ${plural(standing.open.length, "open regression")}`}</h1>
+${suiteRun.outcome === undefined && suiteRun.exitCode !== 0 ? html`<p>${suiteRun.headline}</p>` : null}<p class="soft">Took ${durationOf(suiteRun)} · faultline ${suiteRun.faultlineVersion}</p>
+${regressionsCard(standing, chartOf)}${noise === "" ? null : html`<p class="warning">Noisy host: ${noise}. The metrics of this run are less reliable.</p>`}
 ${findingsOf(standing).map(findingCard)}${[...rowsWith("failed"), ...rowsWith("inconclusive")].map((row) => runCard(row, suiteRuns, links))}
 ${
   known.length === 0

@@ -28,10 +28,20 @@ interface DashboardInput {
   readonly history: readonly SuiteRun[];
   /** Warnings about parts of the history that the dashboard omits. */
   readonly missing: readonly string[];
+  /** The list of the runs that no suite made. */
+  readonly others: Html | null;
 }
 
 /** The dashboard as one self-contained HTML page. */
-export function dashboardPage({ folder, suiteRuns, history, missing }: DashboardInput, links: ReportLinks): string {
+export function dashboardPage(
+  { folder, suiteRuns, history, missing, others }: DashboardInput,
+  links: ReportLinks,
+): string {
+  const warnings = missing.map((text) => html`<p class="warning">${text}</p>`);
+  if (suiteRuns.length === 0 && others !== null) {
+    const body = html`<h1>Runs in ${folder}</h1><main>${warnings}${others}</main>`;
+    return htmlDocument({ title: "faultline: runs", script: null, style: DASHBOARD_STYLE, body });
+  }
   const tables = suiteTables(suiteRuns);
   const trends = trendsOf(suiteRuns);
   const standings = tables.map(({ suite }) =>
@@ -48,18 +58,19 @@ export function dashboardPage({ folder, suiteRuns, history, missing }: Dashboard
   );
   const body = html`${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : headers}
 <main>
-${missing.map((text) => html`<p class="warning">${text}</p>`)}
+${warnings}
 <h2 id="runs">All runs</h2>
 <p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">18</b>noisy host</span></p>
 <p class="hint">Select a run to see its result, and a second one to compare them.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
 <h2 id="metrics">Metrics over time</h2>
-<p class="soft">A red line marks a regression. A dashed one marks an improvement, a noisy host or an edit of the plan.</p>
+<p class="soft">A red line marks a regression. A dashed one marks an improvement, a noisy host or an edit of the plan. A recent point has a halo if it was measured on a noisy host.</p>
 ${chartsOf(trends, plotted)}
 <h2 id="changes">Change points</h2>
 ${stepsTable(trends)}
 <h2 id="suite-runs">All suite runs</h2>
 ${suiteRunList([...suiteRuns].reverse(), links)}
+${others === null ? null : html`<h2 id="other-runs">Runs outside suites</h2>${others}`}
 </main>
 <aside id="chosen" hidden aria-label="selected runs" data-runs="${packed(dashboardData(folder, tables, links))}"><button type="button">Close</button><h2 role="status"></h2><div></div></aside>`;
   return htmlDocument({

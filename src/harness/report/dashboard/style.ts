@@ -29,6 +29,7 @@ pre { white-space: pre-wrap; overflow-wrap: anywhere; }
 header, .suite-runs { overflow-wrap: anywhere; } figure:target { outline: 3px solid var(--get-linearizable); }
 .charts { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 380px), 1fr)); gap: 12px; }
 .charts .plots { margin: 0; align-content: end; } .charts figcaption { overflow-wrap: anywhere; }
+.other-runs { margin-top: 12px; } .other-runs .data { max-width: none; } .other-runs .name, .other-runs li { overflow-wrap: anywhere; } .other-runs div.soft { font-size: 13px; font-weight: 400; }
 .host { color: var(--soft); }
 .suite-runs { list-style: none; padding: 0; } .suite-runs li { border-top: 1px solid var(--line); padding: 8px 0; } .suite-runs p { margin: 6px 0 2px; } .suite-runs pre { margin: 2px 0 8px; }
 #chosen { position: sticky; bottom: 0; z-index: 2; max-height: 70vh; overflow: auto; background: var(--card); border: 1px solid var(--line);

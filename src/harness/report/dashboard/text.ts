@@ -29,7 +29,7 @@ export function dayOf({ startedAt }: Pick<SuiteRun, "startedAt">): string {
 }
 
 /** The start time: "Fri 18 Dec 2026, 02:00 UTC". */
-export function startTimeOf(suiteRun: SuiteRun): string {
+export function startTimeOf(suiteRun: Pick<SuiteRun, "startedAt">): string {
   return `${dayOf(suiteRun)} ${suiteRun.startedAt.slice(0, 4)}, ${suiteRun.startedAt.slice(11, 16)} UTC`;
 }
 
@@ -51,14 +51,27 @@ export function countsOf({ runs }: SuiteRun): string {
 }
 
 /** The host probes that differ by over 10% from earlier suite runs, such as "sync +12 %"; empty if there are none. */
-export function hostNoise({ machine }: SuiteRun): string {
+function hostNoise({ machine }: SuiteRun): string {
   return machine.probes
     .flatMap(({ name, ratio }) => (ratio !== null && isLarge(ratio) ? [`${name} ${formatChange(ratio)}`] : []))
     .join(", ");
 }
 
-/** Why a suite run's metrics are less reliable: a noisy node of a fan-out, or `hostNoise`. Empty if they are not. */
+/** Describes how the host differed from earlier suite runs, or changed during this one. Returns "" for a quiet host. */
+export function hostNoiseText(suiteRun: SuiteRun): string {
+  const noise = hostNoise(suiteRun);
+  const changed = suiteRun.machine.probes.flatMap(({ name, beforeNs, afterNs }) => {
+    const ratio = afterNs / beforeNs;
+    return isLarge(ratio) ? [`${name} ${formatChange(ratio)}`] : [];
+  });
+  return [
+    ...(noise === "" ? [] : [`${noise} compared with earlier suite runs`]),
+    ...(changed.length === 0 ? [] : [`${changed.join(", ")} from the start of the suite to its end`]),
+  ].join("; ");
+}
+
+/** Why a suite run's metrics are less reliable: a noisy node of a fan-out, or a noisy host. Empty if they are not. */
 export function noiseOf(suiteRun: SuiteRun): string {
   const isNoisy = suiteRun.runs.some(({ noisyFigures }) => noisyFigures !== undefined);
-  return isNoisy ? "its metrics are left out" : hostNoise(suiteRun);
+  return isNoisy ? "its metrics are left out" : hostNoiseText(suiteRun);
 }

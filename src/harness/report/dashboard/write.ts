@@ -4,13 +4,14 @@ import { join } from "node:path";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../history/suite-history.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
+import { findOtherRuns, otherRunsList } from "./other-runs.ts";
 import { dashboardPage } from "./page.ts";
 
 export const DASHBOARD_FILE = "index.html";
 /** Maximum number of suite runs on the dashboard: over two years of nightly runs. Older ones stay in the history. */
 const SUITE_RUNS_MAX = 800;
 
-/** Writes index.html from the suite history in `reportsDir`, and returns its path. Throws system errors. */
+/** Writes index.html from the suite history and the runs in `reportsDir`. Returns its path. Throws system errors. */
 export function writeDashboard(reportsDir: string): string {
   const history = readSuiteHistory(reportsDir);
   const suiteRuns = history.suiteRuns.slice(-SUITE_RUNS_MAX).map(withStandardNames);
@@ -28,8 +29,15 @@ export function writeDashboard(reportsDir: string): string {
           `${history.suiteRuns.length - suiteRuns.length} older suite runs are not shown; they remain in ${SUITE_HISTORY_FILE}.`,
         ]),
   ];
+  const others = otherRunsList(
+    reportsDir,
+    findOtherRuns(reportsDir, new Set(history.suiteRuns.map(({ night }) => night))),
+  );
   const path = join(reportsDir, DASHBOARD_FILE);
-  writeFileSync(path, dashboardPage({ folder: reportsDir, suiteRuns, history: history.suiteRuns, missing }, links));
+  writeFileSync(
+    path,
+    dashboardPage({ folder: reportsDir, suiteRuns, history: history.suiteRuns, missing, others }, links),
+  );
   return path;
 }
 

@@ -5,9 +5,15 @@ import { type Html, html } from "../document/html.ts";
 import { plotGroup } from "../plot/figure.ts";
 import type { Axis, LegendKey, Plot, PlotSeries } from "../plot/model.ts";
 import { slowerThan } from "../run/chart-parts.ts";
-import { seriesOf } from "../run/request-plots.ts";
+import { byCompletion, seriesOf } from "../run/request-plots.ts";
 import { faultBands } from "../run/time-axis.ts";
 import type { PairedRun, RunPair } from "./runs.ts";
+
+/** A line for each run. `arrange` changes the buckets first. */
+type Lines = (
+  measure: (summary: BucketSummary, seconds: number) => number | null,
+  arrange?: typeof byCompletion,
+) => readonly PlotSeries[];
 
 function keyOf({ letter }: PairedRun): LegendKey {
   return { label: letter, colour: `var(--run-${letter.toLowerCase()})` };
@@ -34,21 +40,18 @@ export function timeCharts(pair: RunPair): Html | null {
   const to = Math.max(...runs.map(({ buckets }) => buckets.at(-1)?.endNs ?? 0));
   const axis: Axis = { id: "time", unit: "time", from: 0, to, bands: runs.flatMap(({ bands }) => bands) };
   const groups = OPERATION_CLASSES.flatMap((name) => {
-    const lines = (measure: (summary: BucketSummary, seconds: number) => number | null): readonly PlotSeries[] =>
+    const lines: Lines = (measure, arrange = (all) => all) =>
       runs.flatMap(({ key, buckets }) =>
-        seriesOf(buckets, [{ ...key, summaryIn: ({ classes }: TimeBucket) => classes[name] }], measure),
+        seriesOf(arrange(buckets), [{ ...key, summaryIn: ({ classes }: TimeBucket) => classes[name] }], measure),
       );
     return plotGroup(axis, classPlots(name, lines), { compact: true }) ?? [];
   });
   if (groups.length === 0) return null;
-  return html`<p class="soft">From the start of each run's measured ${loop} loop. Latencies count from each request's scheduled start. <span class="hint">Drag in a chart to zoom all of them.</span></p>
+  return html`<p class="soft">From the start of each run's measured ${loop} loop. Latency is plotted at a request's scheduled start, and throughput at its end (at its start for earlier releases). <span class="hint">Drag in a chart to zoom all of them.</span></p>
 ${groups}`;
 }
 
-function classPlots(
-  name: OperationClass,
-  lines: (measure: (summary: BucketSummary, seconds: number) => number | null) => readonly PlotSeries[],
-): readonly Plot[] {
+function classPlots(name: OperationClass, lines: Lines): readonly Plot[] {
   const percentile = (measure: "p50" | "p99"): readonly PlotSeries[] =>
     lines((summary) => summary[`${measure}Ns`]).map((line) => ({
       ...line,
@@ -70,7 +73,7 @@ function classPlots(
       title: `${label}: throughput`,
       kind: "lines",
       unit: "per-second",
-      series: lines(({ ok }, seconds) => ok / seconds),
+      series: lines(({ ok }, seconds) => ok / seconds, byCompletion),
     },
   ];
 }

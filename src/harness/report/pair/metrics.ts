@@ -58,16 +58,33 @@ export function comparedRows(pair: RunPair): readonly ComparedRow[] {
 
 type Change = RunDifference & Pick<Cell, "both">;
 
+function changesIn(rows: readonly ComparedRow[]): readonly Change[] {
+  return rows
+    .flatMap(({ cells }) => [...cells.values()])
+    .flatMap(({ both, difference }): Change[] => (difference === null ? [] : [{ both, ...difference }]));
+}
+
+function isTested({ noise, kind }: Change): boolean {
+  return noise !== null || kind !== "";
+}
+
+/** How B's metrics stand to A's, as words between their names: "is worse than". */
+export function relationOf(rows: readonly ComparedRow[], isComparable: boolean): string {
+  const tested = changesIn(rows).filter(isTested);
+  const [worse, better] = ["worse", "better"].map((kind) => tested.some((one) => one.kind === kind));
+  if (!isComparable || tested.length === 0) return "cannot be compared with";
+  if (worse && better) return "is partly better and partly worse than";
+  return worse ? "is worse than" : better ? "is better than" : "is within the noise of";
+}
+
 /**
  * The changes that exceed the noise, and then the large ones that cannot be told from it. Null if nothing was measured.
  * `isTooBusy` is the result of `isTooBusyToCompare`.
  */
 export function changesTable(rows: readonly ComparedRow[], isTooBusy: boolean): Html | null {
   if (rows.length === 0) return null;
-  const all = rows
-    .flatMap(({ cells }) => [...cells.values()])
-    .flatMap(({ both, difference }): Change[] => (difference === null ? [] : [{ both, ...difference }]));
-  const tested = all.filter(({ noise, kind }) => noise !== null || kind !== "").length;
+  const all = changesIn(rows);
+  const tested = all.filter(isTested).length;
   const [changes, unproven] = [ranked(all, "kind"), ranked(all, "unproven")];
   const count = (kind: RunDifference["kind"]): number => changes.filter((one) => one.kind === kind).length;
   const summary = (): string => {
@@ -91,7 +108,7 @@ function ranked(all: readonly Change[], field: "kind" | "unproven"): readonly Ch
 function changeList(summary: string, changes: readonly Change[]): Html {
   if (changes.length === 0) return html`<p><b>${summary}</b></p>`;
   const table = dataTable(
-    [{ title: "metric", kind: "name" }, "A", "B", "change", "noise"],
+    [{ title: "metric", kind: "name" }, "A", "B", "change", "noise", "B is"],
     changes
       .slice(0, CHANGES_MAX)
       .map((one) => [
@@ -99,6 +116,9 @@ function changeList(summary: string, changes: readonly Change[]): Html {
         ...one.both.map(valueText),
         changeText(one),
         noiseText(one),
+        one.kind === ""
+          ? html`<span class="soft">perhaps ${one.unproven}</span>`
+          : html`<b class="${one.kind}">${one.kind}</b>`,
       ]),
   );
   return html`<p><b>${summary}</b>${changes.length > CHANGES_MAX ? ` The first ${CHANGES_MAX}:` : ""}</p>
@@ -116,7 +136,7 @@ export function metricsTable(rows: readonly ComparedRow[]): Html {
       [labelOf(what), ...measures.map((measure) => cellText(cells.get(measure)))],
     ]),
   );
-  return html`<p class="soft">Each cell shows the change from A to B, and both values. A change is coloured if it exceeds the noise. A maximum, a p99.9, an outage and staleness rest on a few events, and are never coloured.</p>
+  return html`<p class="soft">Each cell shows the change from A to B, and both values. A change is called better or worse if it exceeds the noise. A maximum, a p99.9, an outage and staleness rest on a few events, and never are.</p>
 <div class="pairs">${table}</div>`;
 }
 
@@ -133,7 +153,7 @@ function cellText(cell: Cell | undefined): Html | null {
   const { both, difference } = cell;
   const values = html`<small>${valuesText(both.map(valueText))}</small>`;
   if (difference === null || both[0]?.value === both[1]?.value) return values;
-  return html`<div title="noise: ${noiseText(difference)}">${changeText(difference)}</div>${values}`;
+  return html`<div title="noise: ${noiseText(difference)}">${changeText(difference)}${difference.kind === "" ? null : html` <small class="${difference.kind}">${difference.kind}</small>`}</div>${values}`;
 }
 
 function valueText(metric: Metric | null): string {

@@ -1,13 +1,14 @@
 /** Assembles the pair report, which compares two runs. */
 import { busyHost } from "../../metrics/indicative.ts";
+import { commitText, labelledBuildText } from "../../model/build.ts";
 import { formatDuration } from "../../model/format.ts";
 import { statusBadge } from "../document/badge.ts";
 import { reportPage } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
-import { indicativeBadge } from "../run/sections.ts";
+import { indicativeText } from "../text/indicative.ts";
 import { formatTarget } from "../text/target.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";
-import { changesTable, comparedRows, metricsTable } from "./metrics.ts";
+import { changesTable, comparedRows, metricsTable, relationOf } from "./metrics.ts";
 import { isTooBusyToCompare } from "./noise.ts";
 import type { PairedRun, RunPair } from "./runs.ts";
 import { checksTable, environmentTable, hostOf, thresholdsTable } from "./tables.ts";
@@ -22,12 +23,12 @@ body { max-width: 1320px; } header { overflow-wrap: anywhere; } .warning { max-w
 .runs article { background: var(--card); padding: 10px 14px; } .runs h2 { font-size: 15px; margin: 0 0 4px; } .runs p { margin: 2px 0; }
 .runs .soft { font-size: 13px; } .run-a { border-left: 4px solid var(--run-a); } .run-b { border-left: 4px solid var(--run-b); }
 .changes { max-width: 900px; } .changes td.name { font-weight: 400; }
-.pairs td { line-height: 1.35; white-space: normal; } .pairs small { font-size: 12px; color: var(--soft); }
+.pairs td { line-height: 1.35; white-space: normal; } .pairs small { font-size: 12px; } .pairs small:not([class]) { color: var(--soft); }
 .sides td, .sides th { text-align: left; white-space: normal; overflow-wrap: anywhere; } .sides th + th { width: 38%; }
 @media screen and (min-width: 821px) { .pairs td, .pairs th { padding: 5px 6px; } }
 @media screen and (max-width: 820px) {
   .pairs tr { grid-template-columns: repeat(auto-fill, minmax(104px, 1fr)); } .sides tr { grid-template-columns: 1fr 1fr; }
-  .changes b { white-space: nowrap; } .changes tr { grid-template-columns: 1fr 1fr 1.2fr 1fr; }
+  .changes b { white-space: nowrap; } .changes tr { grid-template-columns: 1fr 1fr 1.2fr 1fr 1fr; }
   .pairs [data-label], .sides [data-label] { justify-content: start; }
 }
 `;
@@ -38,25 +39,43 @@ export function pairPage(pair: RunPair): string {
   const rows = comparedRows(pair);
   return reportPage({
     title: `${a.samples.run} and ${b.samples.run}`,
-    header: html`<h1>Two runs side by side</h1>
+    header: html`<span class="soft">Two runs side by side</span>
+<h1>${headline(pair, relationOf(rows, hostOf(a) === hostOf(b) && !isTooBusyToCompare(pair)))}</h1>
 <div class="runs">${pair.map(runCard)}</div>
 ${differences(pair).map((text) => html`<p class="warning">${text}</p>`)}`,
     sections: [
       { id: "thresholds", title: "Thresholds", body: thresholdsTable(pair) },
       { id: "changes", title: "Beyond the noise", body: changesTable(rows, isTooBusyToCompare(pair)) },
-      { id: "metrics", title: "Metrics", body: metricsTable(rows) },
       { id: "charts", title: "Over time", body: timeCharts(pair) },
-      { id: "distribution", title: "Latency distribution", body: distributionCharts(pair) },
       { id: "checks", title: "Checks", body: checksTable(pair) },
-      { id: "environment", title: "Environment", body: environmentTable(pair) },
+      { id: "metrics", title: "Metrics", body: metricsTable(rows), folded: true },
+      { id: "distribution", title: "Latency distribution", body: distributionCharts(pair), folded: true },
+      { id: "environment", title: "Environment", body: environmentTable(pair), folded: true },
     ],
     style: PAIR_STYLE,
   });
 }
 
+/** A difference in the outcome comes first: a build that loses writes is not better for being faster. */
+function headline([a, b]: RunPair, relation: string): string {
+  const [before, after] = [a.verdict.outcome.status, b.verdict.outcome.status];
+  const [nameA, nameB] = [a, b].map((run) => `${buildOf(run)} (${run.letter})`);
+  if (before === after) return `${nameB} ${relation} ${nameA}`;
+  return `${after} for ${nameB}, ${before} for ${nameA}. In its metrics, B ${relation} A`;
+}
+
+/** The program with its commit and label, as far as the run has recorded them: "etcd-ts 3.7.1 f09421d rc1". */
+function buildOf({ samples: { environment } }: PairedRun): string {
+  const { buildName, target, build, label } = environment;
+  // Both names go on with details that the cards show.
+  const [program] = (buildName ?? target).split(/ \(|, | at /);
+  return [program, build && commitText(build), label].filter(Boolean).join(" ");
+}
+
 function runCard({ letter, verdict, samples }: PairedRun): Html {
+  const [build, indicative] = [labelledBuildText(samples.environment), indicativeText(samples)];
   return html`<article class="run-${letter.toLowerCase()}"><h2>${letter}: ${formatTarget(samples.environment.target)}</h2>
-<p>${statusBadge(verdict.outcome.status)} ${indicativeBadge(samples)}${verdict.headline}</p><p class="soft">${samples.run}</p></article>
+<p>${statusBadge(verdict.outcome.status)} ${verdict.headline}</p><p class="soft">${build === null ? "" : `Build ${build} · `}${samples.run}${indicative === null ? "" : `. Some latencies are ${indicative}`}</p></article>
 `;
 }
 

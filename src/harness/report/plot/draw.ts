@@ -8,6 +8,7 @@ import { type Layer, WIDTH } from "./layer.ts";
 import { drawnSeries, lineLayer } from "./lines.ts";
 import type { Axis, LegendKey, Plot, Range } from "./model.ts";
 import {
+  DAY_MS,
   percent,
   positionOf,
   type Scale,
@@ -18,6 +19,7 @@ import {
   wallClockTicks,
 } from "./scale.ts";
 
+const DAY_NS = DAY_MS * 1e6;
 const TICKS_MAX = 10;
 /** Fewer, because ticks at 1, 2 and 5 are not evenly spaced. */
 const LOG_TICKS_MAX = 5;
@@ -28,7 +30,7 @@ const WALL_CLOCK_TICKS_MAX = 7;
 export function keysOf(plot: Plot): readonly LegendKey[] {
   switch (plot.kind) {
     case "lines":
-      return drawnSeries(plot);
+      return [...drawnSeries(plot), ...(plot.halos?.points.length ? [plot.halos] : [])];
     case "bars":
       return drawnBars(plot);
     case "heat":
@@ -70,6 +72,11 @@ ${labels}</div><div class="x">${ticks}</div>${axis.title === undefined ? null : 
 }
 
 function ticksIn({ unit, epochMs }: Axis, view: View): readonly (readonly [value: number, text: string])[] {
+  // Round fractions of a day are not round times of day.
+  if (unit === "date" && view.to - view.from < TICKS_MAX) {
+    const ticks = wallClockTicks({ from: view.from * DAY_NS, to: view.to * DAY_NS }, 0, TICKS_MAX);
+    return ticks.map((ns) => [ns / DAY_NS, tickText(unit, ns / DAY_NS)]);
+  }
   if (view.isWallClock !== true || epochMs === undefined)
     return ticksOf(view, view.log ? LOG_TICKS_MAX : TICKS_MAX).map((value) => [value, tickText(unit, value)]);
   const ticks = wallClockTicks(view, epochMs, WALL_CLOCK_TICKS_MAX);

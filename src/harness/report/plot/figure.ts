@@ -42,10 +42,10 @@ function zoomBar(axis: Axis): Html {
 
 function figure(plot: Plot, axis: Axis): Html {
   const view = viewOf(axis);
-  const keys = keysOf(plot).map(
-    ({ label, colour, dashed }) =>
-      html`<li><span><i${dashed ? html` class="dashed"` : null} style="color:${colour}"></i>${label}</span></li>`,
-  );
+  const keys = keysOf(plot).map((key) => {
+    const kind = plot.kind === "lines" && key === plot.halos ? "halo" : key.dashed ? "dashed" : null;
+    return html`<li><span><i${kind === null ? null : html` class="${kind}"`} style="color:${key.colour}"></i>${key.label}</span></li>`;
+  });
   return html`<figure class="plot of-${plot.kind}" id="${plot.id}"><figcaption><h3>${plot.title}</h3>${plot.caption === undefined ? null : html` ${plot.caption}`}</figcaption>
 <ul class="keys">${keys}</ul>
 <div class="canvas" role="group" aria-label="${plot.title}">${drawPlot(plot, axis, view)}</div></figure>

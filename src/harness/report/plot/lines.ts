@@ -1,7 +1,7 @@
 /** Draws a line plot. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { html } from "../document/html.ts";
-import { extent, type Layer, overlaps, type Stop, verticalAxis, WIDTH, yOf } from "./layer.ts";
+import { extent, type Layer, overlaps, type Stop, verticalAxis, WIDTH, xOf, yOf } from "./layer.ts";
 import type { LinePlot, PlotSeries } from "./model.ts";
 import { fittedScale, positionOf, type Scale, valueText } from "./scale.ts";
 
@@ -43,13 +43,19 @@ export function lineLayer(plot: LinePlot, view: Scale, hidden: ReadonlySet<strin
       ...(dots.length === 0 ? [] : [html`<path class="dots" stroke="${colour}" d="M${dots.join("h0M")}h0"/>`]),
     ];
   });
+  const { halos } = plot;
+  const haloed = (halos === undefined || hidden.has(halos.label) ? [] : halos.points).filter(
+    ([x]) => x >= view.from && x <= view.to,
+  );
+  const places = haloed.map(([x, y]) => `M${xOf(view, x)} ${yOf(scale, height, y)}h0`).join("");
+  const behind = places === "" ? [] : [html`<path class="dots halos" stroke="${halos?.colour ?? ""}" d="${places}"/>`];
   const limitLabels = limits.map(
     (limit) =>
       html`<span class="limit" style="${extent(view, limit)};top:${yOf(scale, height, limit.value)}px">${limit.label}</span>`,
   );
   return {
     height,
-    shapes: [...axis.shapes, ...paths],
+    shapes: [...axis.shapes, ...behind, ...paths],
     labels: [...axis.labels, ...limitLabels],
     stops: () => stopsOf(plot, series, view),
   };

@@ -78,6 +78,8 @@ export interface LinePlot extends Titled {
   /** Whether to draw a dot at each point, for a few separate measurements. */
   readonly dots?: boolean;
   readonly series: readonly PlotSeries[];
+  /** A halo behind those points of the series that deserve less trust, in any order. */
+  readonly halos?: LegendKey & { readonly points: readonly (readonly [x: number, y: number])[] };
   readonly limits?: readonly LimitLine[];
 }
 

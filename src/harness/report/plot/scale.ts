@@ -5,7 +5,7 @@ import type { Axis, Range, Unit } from "./model.ts";
 export const DAY_MS = 86_400_000;
 /** The room above and below the values of a tight scale, as a factor. */
 const TIGHT_MARGIN = 1.04;
-const WALL_CLOCK_STEPS_S = [15, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600];
+const WALL_CLOCK_STEPS_S = [15, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600, 43_200, 86_400];
 
 export interface Scale extends Range {
   readonly log: boolean;

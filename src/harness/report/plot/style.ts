@@ -22,24 +22,25 @@ export const PLOT_STYLE: string = `
 }
 .plots { background: var(--card); border: 1px solid var(--line); border-radius: 8px; margin: 12px 0; }
 .plots.compact { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 300px), 1fr)); }
-.plot { margin: 0; padding: 12px 24px 8px 16px; border: 0; border-radius: 0; background: none; --gutter: 60px; scroll-margin-top: calc(var(--nav, 0px) + 44px); overflow-x: clip; }
-.plot + .plot { border-top: 1px solid var(--line); } .compact .plot { border: 0; }
+.plot { margin: 0; padding: 12px 24px 8px 16px; border: 0; border-radius: 0; background: none; --gutter: max(60px, var(--lane-names, 0px)); scroll-margin-top: calc(var(--nav, 0px) + 44px); overflow-x: clip; }
+.plot + .plot { border-top: 1px solid var(--line); } .compact .plot { border: 0; --lane-names: 0px; }
 .plot figcaption { margin: 0; } .plot h3 { display: inline; color: var(--ink); margin-right: 6px; }
 .keys { display: flex; flex-wrap: wrap; gap: 0 16px; list-style: none; margin: 2px 0 10px; padding: 0; font-size: 13px; overflow-wrap: anywhere; }
 .keys i, .tip i { display: inline-block; width: 10px; height: 10px; margin-right: 6px; border-radius: 2px; background: currentColor; }
 .of-lines .keys i { width: 16px; height: 0; border-top: 3px solid; border-radius: 0; background: none; vertical-align: 3px; }
 .of-lines .keys .dashed { border-top-style: dotted; } .of-lanes .keys .dashed { background: none; border: 1px dashed; }
+.of-lines .keys .halo { width: 13px; height: 13px; border: 0; border-radius: 50%; background: currentColor; opacity: .3; vertical-align: -2px; }
 .keys [role=button] { cursor: pointer; } .keys [aria-pressed=false] { opacity: .45; text-decoration: line-through; }
 .canvas { padding-left: var(--gutter); font-size: 11px; line-height: 16px; color: var(--soft); font-variant-numeric: tabular-nums; }
 .scripted .canvas { cursor: crosshair; touch-action: pan-y pinch-zoom; user-select: none; -webkit-user-select: none; }
 .canvas .area, .canvas .x, .canvas .labels { position: relative; }
 .canvas .area > *, .canvas .x > *, .canvas .labels > * { position: absolute; white-space: nowrap; }
 .canvas .area > i { top: 0; bottom: 0; pointer-events: none; }
-.canvas svg { width: 100%; height: 100%; overflow: visible; clip-path: inset(-4px -1px); }
+.canvas svg { width: 100%; height: 100%; overflow: visible; clip-path: inset(-8px -1px); }
 .canvas path { vector-effect: non-scaling-stroke; }
 .canvas .ruling { stroke: var(--line); stroke-width: 1; shape-rendering: crispEdges; }
 .canvas .curve, .canvas .dots { fill: none; stroke-width: 1.6; stroke-linejoin: round; stroke-linecap: round; }
-.canvas .dots { stroke-width: 5; } .canvas .dashed { stroke-dasharray: 3 4; }
+.canvas .dots { stroke-width: 6; } .canvas .halos { stroke-width: 15; opacity: .3; } .canvas .dashed { stroke-dasharray: 3 4; }
 .of-bars path, .of-heat path { shape-rendering: crispEdges; }
 .canvas .spans { fill: currentColor; fill-opacity: .2; stroke: currentColor; stroke-width: 1; } .canvas .spans.dashed { fill-opacity: .05; }
 .canvas .span { padding: 0 2px 0 4px; overflow: hidden; text-overflow: ellipsis; color: var(--ink); } .canvas .badged { padding-left: 12px; }
@@ -65,7 +66,7 @@ export const PLOT_STYLE: string = `
   border: 1px solid var(--line); box-shadow: 0 2px 10px rgb(0 0 0 / 15%); }
 .tip.readout:empty { padding: 0; border: 0; } .readout b { float: right; margin-left: 16px; }
 @media (max-width: 700px) {
-  .plot { padding: 10px 18px 6px 8px; --gutter: 48px; } .zoom { padding: 6px 8px; font-size: 12px; } .zoom span, .zoom output { display: none; }
+  .plot { padding: 10px 18px 6px 8px; --gutter: max(48px, var(--lane-names, 0px)); } .zoom { padding: 6px 8px; font-size: 12px; } .zoom span, .zoom output { display: none; }
 }
 @container (max-width: 480px) { .canvas .x > :nth-child(even):not(:first-child:nth-last-child(-n+4) ~ *) { display: none; } }
 @media print { .scripted .zoom { display: none; } }

@@ -30,6 +30,13 @@ export function checksSection(verdict: Verdict, incidents: readonly Incident[]):
 ${unused.length === 0 ? null : html`<p class="soft after">Not used in this run: ${unused}.</p>`}`;
 }
 
+/** Whether every check passed without a warning, an unchecked part, or a rule that the target has waived. */
+export function hasNoCaveat(verdict: Verdict): boolean {
+  const isClean = ({ verdict: kind, unchecked = [], warnings = [] }: CheckResult): boolean =>
+    kind === "valid" && unchecked.length + warnings.length === 0;
+  return verdict.checks.every(isClean) && traitNotes(traitsOf(verdict)).length === 0;
+}
+
 function notes(check: CheckResult, incidents: readonly Incident[]): readonly Html[] {
   const { findings, findingsTotal, notExercised = [], unchecked = [], warnings = [] } = check;
   const own = incidents.filter((incident) => incident.check === check);

@@ -10,6 +10,7 @@ import type { Plan } from "../../model/plan.ts";
 import {
   type BucketSummary,
   LATENCY_ROWS_PER_DECADE,
+  type RequestCounts,
   type Samples,
   type TimeBucket,
   type Timeline,
@@ -37,12 +38,12 @@ const CLASS_SOURCES: readonly ChartLine[] = OPERATION_CLASSES.map((name) => ({
 }));
 
 /** Throughput, errors and latency by request type. */
-export function requestPlots(run: PlottedRun): readonly Plot[] {
+export function requestPlots(run: PlottedRun): Record<"main" | "closed" | "latency", readonly Plot[]> {
   const { samples } = run;
   const timeline = samples.timeline ?? releasedTimeline(run);
   const { buckets } = timeline;
   const throughput = (loop: TimeBucket["loop"]): readonly PlotSeries[] =>
-    seriesOf(inLoop(buckets, loop), CLASS_SOURCES, ({ ok }, seconds) => ok / seconds);
+    seriesOf(inLoop(byCompletion(buckets), loop), CLASS_SOURCES, ({ ok }, seconds) => ok / seconds);
   const [open, closed] = [throughput("open"), throughput("closed")];
   // Releases that stored no total also included requests of unknown outcome in their latencies.
   const requests = samples.total === undefined ? "requests, including timeouts," : "successful requests";
@@ -64,17 +65,16 @@ export function requestPlots(run: PlottedRun): readonly Plot[] {
     caption: "Successful requests when each client sends its next request as soon as it has a response.",
     kind: "lines",
     unit: "per-second",
-    height: hasOpenLoop ? 75 : 150,
     series: closed,
   };
   const first = buckets.find(({ alternates }) => !alternates) ?? buckets[0];
   const slice =
     first === undefined ? "" : ` about ${formatDuration(Number((first.endNs - first.startNs).toPrecision(2)))}`;
-  return [
+  const main: readonly Plot[] = [
     {
       id: "throughput",
       title: "Throughput",
-      caption: "Successful requests in the open loop, whose rate does not slow down with the store.",
+      caption: `Successful requests in the open loop, ${countedAt(buckets)}.`,
       kind: "lines",
       unit: "per-second",
       series: open,
@@ -82,10 +82,9 @@ export function requestPlots(run: PlottedRun): readonly Plot[] {
     ...(hasOpenLoop ? [] : [closedLoop]),
     errorsPlot(timeline),
     latency("p99", `Of ${requests} from their scheduled start, in slices of${slice}.`),
-    latency("p50", "A linearizable read needs a quorum; a serializable one does not."),
-    heatMap(buckets),
-    ...(hasOpenLoop ? [closedLoop] : []),
   ];
+  const median = latency("p50", "A linearizable read needs a quorum; a serializable one does not.");
+  return { main, closed: hasOpenLoop ? [closedLoop] : [], latency: [median, heatMap(buckets)] };
 }
 
 /** Throughput, errors and latency with a line for each member. Empty for one member, and for an earlier release. */
@@ -102,15 +101,17 @@ export function memberPlots({ timeline }: Samples): readonly Plot[] {
     };
   });
   const loop = buckets.some((bucket) => bucket.loop === "open") ? "open" : "closed";
-  const errors = seriesOf(buckets, sources, (one) => (sentOf(one) === 0 ? null : one.errors / sentOf(one)));
+  const errors = seriesOf(byCompletion(buckets), sources, (one) =>
+    sentOf(one) === 0 ? null : one.errors / sentOf(one),
+  );
   return [
     {
       id: "member-throughput",
       title: "Throughput by member",
-      caption: `Successful requests in the ${loop} loop. Clients stay on their member, even while it is cut off.`,
+      caption: `Successful requests in the ${loop} loop, ${countedAt(buckets)}. Clients stay on their member, even while it is cut off.`,
       kind: "lines",
       unit: "per-second",
-      series: seriesOf(inLoop(buckets, loop), sources, ({ ok }, seconds) => ok / seconds),
+      series: seriesOf(inLoop(byCompletion(buckets), loop), sources, ({ ok }, seconds) => ok / seconds),
     },
     {
       id: "member-errors",
@@ -130,6 +131,59 @@ export function memberPlots({ timeline }: Samples): readonly Plot[] {
       series: seriesOf(buckets, sources, ({ p99Ns }) => p99Ns),
     },
   ];
+}
+
+/** The latency and the rate of watch events, with a line for each member that has watchers. */
+export function watchPlots({ timeline }: Samples): Record<"latency" | "rate", Plot> {
+  const buckets = timeline?.buckets ?? [];
+  const members = Object.keys(buckets[0]?.watch ?? {}).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+  const sources = members.map(
+    (label, i): ChartLine => ({
+      label,
+      colour: memberColour(label, i),
+      summaryIn: ({ watch }) => watch?.[label] && { ...watch[label], errors: 0 },
+    }),
+  );
+  const open = inLoop(buckets, "open");
+  return {
+    latency: {
+      id: "watch-latency",
+      title: "Watch delivery",
+      caption: "The p99 from a put's scheduled start until a watcher has its event, by the watcher's member.",
+      kind: "lines",
+      unit: "ns",
+      log: true,
+      height: 120,
+      series: seriesOf(open, sources, ({ p99Ns }) => p99Ns),
+    },
+    rate: {
+      id: "watch-events",
+      title: "Watch events by member",
+      caption: "When they arrived. The watchers of a member that is cut off get none, and catch up later.",
+      kind: "lines",
+      unit: "per-second",
+      series: seriesOf(open.length > 0 ? open : buckets, sources, ({ ok }, seconds) => ok / seconds),
+    },
+  };
+}
+
+/**
+ * The buckets with the counts of the requests that ended in them. Counted at their scheduled start, the requests that
+ * wait for a heal would show a recovery before it.
+ */
+export function byCompletion(buckets: readonly TimeBucket[]): readonly TimeBucket[] {
+  const summaryOf = (counts: RequestCounts): BucketSummary => ({ ...counts, p50Ns: null, p99Ns: null });
+  return buckets.map((bucket) => {
+    const { classes, members, errors } = bucket.completed ?? bucket;
+    const byClass = Object.entries(classes).map(([name, counts]) => [name, summaryOf(counts)]);
+    return { ...bucket, classes: Object.fromEntries(byClass), members: members.map(summaryOf), errors };
+  });
+}
+
+function countedAt([first]: readonly TimeBucket[]): string {
+  return first?.completed === undefined
+    ? "at their scheduled start, as an earlier release stored them"
+    : "when they ended";
 }
 
 /** n1 has the first colour in every chart, also when another member got no requests. */
@@ -178,11 +232,11 @@ function errorsPlot({ reasons, buckets }: Timeline): Plot {
   return {
     id: "errors",
     title: "Errors by reason",
-    caption: "Requests that failed or have an unknown outcome, at their scheduled start.",
+    caption: `Requests that failed or have an unknown outcome, ${countedAt(buckets)}.`,
     kind: "bars",
     unit: "per-second",
     keys: reasons.map((reason, i) => ({ label: reasonText(reason), colour: `var(--error-${i})` })),
-    columns: buckets
+    columns: byCompletion(buckets)
       .filter(({ errors }) => errors.some((count) => count > 0))
       .map(({ startNs, endNs, errors }) => ({
         from: startNs,

@@ -16,7 +16,7 @@ export function roundTrips(events: readonly RunEvent[]): Html | null {
     return members.size === 0 ? [] : [{ ...event, measured, members: [...members] }];
   });
   if (faults.length === 0) return null;
-  return html`<p class="soft after">The measured effect of each latency or bandwidth fault: the fastest of several reads from each member, or their mean under a bandwidth limit.
+  return html`<details><summary>Round-trip times</summary><p class="soft after">The measured effect of each latency or bandwidth fault: the fastest of several reads from each member, or their mean under a bandwidth limit.
 Peer links are probed with linearizable reads, client links with serializable ones. A response faster than the injected delay would mean that the fault had no effect.</p>
 ${dataTable(
   [{ title: "member", kind: "name" }, ...WHEN],
@@ -24,5 +24,5 @@ ${dataTable(
     { heading: html`${fault} <span class="soft">${description}</span>` },
     ...members.map((member) => [member, ...measured.map((each) => formatDuration(each?.membersNs[member] ?? null))]),
   ]),
-)}`;
+)}</details>`;
 }

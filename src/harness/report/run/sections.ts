@@ -1,14 +1,14 @@
 /** The text and table sections of the run report. */
-import { isIndicativeOnly } from "../../metrics/indicative.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { ACCOUNT_OUTCOMES, shapeLabel } from "../../model/account.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { isSliceEvent, type RunEvent } from "../../model/events.ts";
 import { formatCount, formatDuration, formatMetric, formatShare, formatTimestamp } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
-import type { Plan } from "../../model/plan.ts";
+import { memberNames, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import { THRESHOLD_STATUS, type ThresholdResult } from "../../model/threshold.ts";
+import { topologyText } from "../../model/topology.ts";
 import { CHECK_STATUS, type Verdict, type VerdictKind } from "../../model/verdict.ts";
 import { statusBadge } from "../document/badge.ts";
 import { type Html, html } from "../document/html.ts";
@@ -16,11 +16,7 @@ import { dataTable, factTable, folded } from "../document/table.ts";
 import { eventText } from "../text/event.ts";
 import { formatTarget } from "../text/target.ts";
 import { measuredText } from "../text/threshold.ts";
-
-/** A badge for a run with an unreliable headline latency; otherwise null. */
-export function indicativeBadge(samples: Samples): Html | null {
-  return isIndicativeOnly(samples) ? html`<span class="badge unknown">indicative only</span> ` : null;
-}
+import { utcTime } from "./time-axis.ts";
 
 /** The badge of one check. */
 export function badge(verdict: VerdictKind): Html {
@@ -107,14 +103,16 @@ export function account({ account: totals = [] }: Samples): Html | null {
     ],
     totals.map((one) => [shapeLabel(one), ...ACCOUNT_OUTCOMES.map((outcome) => formatCount(one.outcomes[outcome]))]),
   );
-  return html`<p class="soft after">The requests of workloads and watchers, and the dropped operations of the mix, over the whole run with its faults.</p>
+  return html`<h3>Other requests</h3><p class="soft after">The requests of workloads and watchers, and the dropped operations of the mix, over the whole run with its faults.</p>
 ${table}`;
 }
 
 /** Every event but slices and the measurements of faults, which have tables of their own. */
-export function events(log: readonly RunEvent[]): Html {
+export function events(log: readonly RunEvent[], epochMs: number | undefined): Html {
   const listed = log.filter((one) => one.kind !== "fault-measured" && one.kind !== "round-trips" && !isSliceEvent(one));
-  const rows = listed.map((event) => [formatTimestamp(event.atNs), eventText(event)] as const);
+  const rows = listed.map(
+    (event) => [formatTimestamp(event.atNs), html`${utcTime(epochMs, event.atNs)}${eventText(event)}`] as const,
+  );
   return html`<div class="events">${folded(rows, 24, "events", factTable)}</div>`;
 }
 
@@ -124,6 +122,9 @@ export function environment(plan: Plan, samples: Samples): Html {
   const rows: readonly (readonly [string, string])[] = [
     ["target", formatTarget(environment.target)],
     ...(build === null ? [] : [["build", build] as const]),
+    ...(plan.topology === undefined
+      ? []
+      : [["sites", topologyText(plan.topology, memberNames(plan.members))] as const]),
     ["proxy", environment.proxy],
     ["faultline", environment.faultlineVersion],
     ["Node", environment.node],

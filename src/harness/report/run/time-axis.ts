@@ -5,7 +5,9 @@ import { clip } from "../../model/format.ts";
 import { FINAL_PHASE } from "../../model/history.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { type Html, html } from "../document/html.ts";
 import type { Axis, Band, Mark } from "../plot/model.ts";
+import { wallClockText } from "../plot/scale.ts";
 import { incidentsOf } from "./incidents/incidents.ts";
 
 interface TimedRun {
@@ -17,9 +19,9 @@ interface TimedRun {
 /** The axis covers the load, and every violation and crash after it. */
 export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
   const alerts = incidentsOf(verdict, events).flatMap(({ id, number, title, finding, similar }) =>
-    [finding, ...similar].flatMap(({ atNs }): Mark[] =>
-      atNs === null ? [] : [{ at: atNs, kind: "alert", label: `${number}. ${clip(title, 60)}`, target: id }],
-    ),
+    [finding, ...similar]
+      .flatMap(({ atNs, shownNs }) => [atNs ?? [], shownNs ?? []].flat())
+      .map((at): Mark => ({ at, kind: "alert", label: `${number}. ${clip(title, 60)}`, target: id })),
   );
   const load = events.filter((event) => "phase" in event && event.phase !== FINAL_PHASE);
   const last = load.at(-1);
@@ -33,13 +35,19 @@ export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
     from: Math.max(0, Math.min(startNs < 5 * marginNs ? 0 : startNs, ...alerts.map(({ at }) => at - marginNs))),
     to: Math.max(endNs, ...alerts.map(({ at }) => at + marginNs)),
     bands: faultBands(events, samples.durationNs),
-    marks: [...leaderMarks(events), ...alerts],
+    // The first leader is no change.
+    marks: [...leaderMarks(events).slice(1), ...alerts],
   };
 }
 
 /** The Unix time of the run's time 0; undefined if the stored one is not a date. */
 export function epochOf({ startedAt }: Pick<Samples, "startedAt">): number | undefined {
   return Date.parse(startedAt) || undefined;
+}
+
+/** The wall-clock time, to precede a line that may be looked up in a log. */
+export function utcTime(epochMs: number | undefined, ns: number): Html | null {
+  return epochMs === undefined ? null : html`<time class="utc">${wallClockText(epochMs, ns)}Z</time> `;
 }
 
 /** Each fault from its injection to its heal, or to `endNs`, named with the members that it hit. */

@@ -5,13 +5,14 @@ import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { MetricsSample, RaftState, ServerSamples } from "../../model/server.ts";
+import { siteOf } from "../../model/topology.ts";
 import type { Lane, LanePlot, LaneSet, LegendKey, PlotSpan } from "../plot/model.ts";
 import { applicationLanes } from "./applications.ts";
 import { follows } from "./server/plots.ts";
 import { faultBands } from "./time-axis.ts";
 
 interface TimelineRun {
-  readonly plan: Pick<Plan, "phases">;
+  readonly plan: Pick<Plan, "phases" | "topology">;
   readonly events: readonly RunEvent[];
   readonly samples: Pick<Samples, "durationNs">;
   readonly server: ServerSamples | null;
@@ -75,13 +76,16 @@ function faultLanes({ events, samples }: TimelineRun): LaneSet {
 }
 
 /** The leaders as the harness observed them, and each member's own view. The two differ for an isolated leader. */
-function memberLanes({ events, samples, server }: TimelineRun): LaneSet {
+function memberLanes({ plan: { topology }, events, samples, server }: TimelineRun): LaneSet {
   const leaders = events
     .filter((event) => event.kind === "leader")
     .map(({ atNs, member, term }, i, all) => {
       return { from: atNs, to: all[i + 1]?.atNs ?? samples.durationNs, label: member, detail: `term ${term}`, key: 0 };
     });
-  const members = (server?.members ?? []).map(({ member, metrics }) => ({ label: member, rows: [roleSpans(metrics)] }));
+  const members = (server?.members ?? []).map(({ member, metrics }) => ({
+    label: topology === undefined ? member : `${member} · ${siteOf(topology, member)}`,
+    rows: [roleSpans(metrics)],
+  }));
   return {
     keys: ROLES.map(({ label, colour }) => ({ label, colour })),
     lanes: [{ label: "leader", rows: [leaders] }, ...members],

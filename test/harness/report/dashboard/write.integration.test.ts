@@ -1,6 +1,6 @@
 /** The trend dashboard, written from generated histories. */
 import assert from "node:assert/strict";
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
@@ -8,6 +8,7 @@ import { appendSuiteRun, SUITE_HISTORY_FILE } from "../../../../src/harness/hist
 import type { SuiteEntry, SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { HOSTILE } from "../example.ts";
+import { plotsOf, textOf } from "../pages.ts";
 import { onlyOwnScripts } from "../scripts-of-page.ts";
 import { generatedHistory } from "./generated.ts";
 
@@ -66,7 +67,7 @@ test("suite runs are listed newest first, with the commands that reproduce their
 
 test("the header shows the latest failures, since when they fail, and the known ones", () => {
   const head = indexOf(MONTH).split("<main>")[0] as string;
-  assert.ok(/\d+ open regressions/.test(head) && head.indexOf("open regressions") < head.indexOf("<h2>writes"));
+  assert.ok(/\d+ open regressions/.test(head) && head.lastIndexOf("open regressions") < head.indexOf("<h2>writes"));
   assert.match(head, /<h2>writes on ts<\/h2>[\s\S]*?Failed in 3 suite runs, since Wed 16 Dec; last passed Tue 15 Dec/);
   assert.match(
     head,
@@ -162,4 +163,32 @@ test("the dashboard handles an empty history, a torn line and a single suite run
   const page = readFileSync(writeDashboard(folder), "utf8");
   assert.match(page, /Skipped lines of history.jsonl \(corrupt, or written by a newer faultline\): 1\./);
   assert.equal(page.slice(page.indexOf('id="suite-runs"'), page.indexOf('id="chosen"')).split("<li>").length - 1, 1);
+});
+
+test("a first suite run has a short heading, and is marked if the host changed during it", () => {
+  const first = MONTH.at(-1) as SuiteRun;
+  const probes = [{ name: "cpu", beforeNs: 10, afterNs: 15, ratio: null }];
+  const page = indexOf([{ ...first, machine: { ...first.machine, probes } }]);
+  assert.match(page, /<h1>nightly: (\d+ \w+,? ?)+<\/h1>/);
+  assert.match(page, /class="off" title="noisy host: cpu \+50 %/);
+  const [plot] = plotsOf(page);
+  assert.deepEqual(plot?.kind === "lines" && [plot.dots, plot.halos?.points.length], [true, 3]);
+});
+
+test("ordinary runs and other results are indexed, newest first, with or without a suite", () => {
+  for (const suiteRuns of [[], MONTH.slice(-1)]) {
+    const folder = reportsWith(suiteRuns);
+    const ofSuite = suiteRuns.map(({ night }) => `${night}/2026-a`);
+    for (const run of ["2026-b", "out/2026-c #<b>", "2026-a", ...ofSuite])
+      cpSync("test/harness/report/released-run", join(folder, run), { recursive: true });
+    for (const file of ["2026-a/verdict.json", "out/2026-c #<b>/report.html", "out/capacity.html"])
+      writeFileSync(join(folder, file), "{");
+    const [, list = ""] = readFileSync(writeDashboard(folder), "utf8").split(/<div class="other-runs">|<\/main>/);
+    const runs = [...textOf(list).matchAll(/(\S*2026-[a-c]\b).*?(PASS|Cannot be read)/g)];
+    assert.deepEqual(
+      runs.map((match) => match.slice(1).join(" ")),
+      ["out/2026-c PASS", "2026-b PASS", "2026-a Cannot be read"],
+    );
+    assert.deepEqual(list.match(/(?<=href=")[^"]*/g), ["out/2026-c%20%23%3Cb%3E/report.html", "out/capacity.html"]);
+  }
 });

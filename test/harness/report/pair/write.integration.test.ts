@@ -60,10 +60,10 @@ test("a metric appears in the row of its interval and request type, with both va
     beside(example, { ...example, samples: { ...example.samples, stretches: slower } }),
     "utf8",
   );
-  const table = page.slice(page.indexOf('id="metrics"'), page.indexOf('id="charts"'));
+  const table = page.slice(page.indexOf('id="metrics"'), page.indexOf('id="distribution"'));
   const changes = [
     ...table.matchAll(
-      /<td class="name">([^<]*)<\/td>(?:(?!<\/tr>).)*<b class="worse">([^<]*)<\/b><\/div><small>([^<]*)</g,
+      /<td class="name">([^<]*)<\/td>(?:(?!<\/tr>).)*<b class="worse">([^<]*)<\/b> <small class="worse">worse<\/small><\/div><small>([^<]*)</g,
     ),
   ];
   const puts = slower.filter(({ classes }) => classes.some((one) => one.class === "put"));
@@ -74,14 +74,33 @@ test("a metric appears in the row of its interval and request type, with both va
     assert.match(values as string, /^[\d.]+( µs| ms| s)? → [\d.]+ (µs|ms|s)$/);
   }
   assert.match(page, new RegExp(`B is worse in ${puts.length} and better in 0 of \\d+ metrics`));
+  assert.match(page, /<h1>etcd-ts[^<]* \(B\) is worse than etcd-ts/);
   assert.equal(/class="warning"/.test(page), false, "the same plan on the same machine");
+});
+
+test("the heading names both builds, and puts a difference in the outcome before the metrics", () => {
+  const built = (buildName: string, commit: string | null, label: string): typeof example => {
+    const environment = {
+      ...example.samples.environment,
+      buildName,
+      label,
+      build: { version: "1", commit, dirty: false },
+    };
+    return { ...example, samples: { ...example.samples, environment } };
+  };
+  const heading = (...runs: Parameters<typeof beside>): string | undefined =>
+    /<h1>(.*)<\/h1>/.exec(readFileSync(beside(...runs), "utf8"))?.[1];
+  const [a, b] = [built("etcd 3.6.5 (go1.24)", null, "old"), built("etcd-ts 3.7.1 (node v20)", "f09421d00", "rc1")];
+  assert.equal(heading(a, b), "etcd-ts 3.7.1 f09421d rc1 (B) is within the noise of etcd 3.6.5 old (A)");
+  const verdict = { ...b.verdict, outcome: { ...b.verdict.outcome, status: "FAIL" as const } };
+  assert.match(heading(a, { ...b, verdict }) ?? "", /^FAIL for .* \(B\), PASS for .* \(A\)/);
 });
 
 test("a run of an earlier release can be compared with a current one", () => {
   const released = "test/harness/report/released-run";
   const [plan, events, samples] = [readPlan(released), readEvents(released), readSamples(released)];
   const page = readFileSync(beside({ plan, events, samples, verdict: readVerdict(released) }, example), "utf8");
-  assert.match(page, /id="metrics".*id="latency-put".*id="environment"/s);
+  assert.match(page, /id="latency-put".*id="metrics".*id="environment"/s);
   assert.doesNotMatch(unpackedPage(page), /class="(worse|better)"|NaN|undefined</);
 });
 

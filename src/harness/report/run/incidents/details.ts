@@ -72,7 +72,12 @@ export async function readIncidents(
   // Incidents without a time come last, so the moments keep their indexes.
   const moments = detailed.flatMap(({ atNs }) => atNs ?? []);
   const end = run.events.find((event) => event.kind === "phase-ended" && event.phase === FINAL_PHASE);
-  const times = { startedMs: Date.parse(run.samples.startedAt), shutdownNs: end?.atNs ?? Number.POSITIVE_INFINITY };
+  const loadNs = run.events.find(({ kind }) => kind === "phase-started" || kind === "fault-injected")?.atNs ?? Infinity;
+  const times = {
+    startedMs: Date.parse(run.samples.startedAt),
+    loadNs,
+    shutdownNs: end?.atNs ?? Number.POSITIVE_INFINITY,
+  };
   const logs = await attempt("the logs", readExcerpts(join(folder, RUN_FILES.logs), [...members], times, moments));
   const details = proofs.map((proof, i) => {
     const { check, atNs } = detailed[i] as Incident;

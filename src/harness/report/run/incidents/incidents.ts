@@ -11,10 +11,10 @@ export interface Incident {
   readonly number: number;
   /** A few words: "stale read", "n2 crashed". */
   readonly title: string;
+  /** The time of the occurrence that is shown. */
   readonly atNs: number | null;
   /** The check that found it; null for a crash. */
   readonly check: CheckResult | null;
-  /** The earliest occurrence. */
   readonly finding: Finding;
   /** Further findings of the same rule and class, or further crashes with the same signature. */
   readonly similar: readonly Finding[];
@@ -44,7 +44,12 @@ export function incidentsOf({ checks }: Pick<Verdict, "checks">, events: readonl
   const time = ({ atNs }: Finding): number => atNs ?? Number.MAX_SAFE_INTEGER;
   return [...violations, ...crashes]
     .sort((a, b) => time(a.finding) - time(b.finding))
-    .map((one, i) => ({ ...one, id: `incident-${i + 1}`, number: i + 1, atNs: one.finding.atNs }));
+    .map((one, i) => ({
+      ...one,
+      id: `incident-${i + 1}`,
+      number: i + 1,
+      atNs: one.finding.shownNs ?? one.finding.atNs,
+    }));
 }
 
 function groupBy<Item>(

@@ -14,42 +14,48 @@ const LINES_PER_MEMBER = 6;
 const SIMILAR_MAX = 2;
 const DEBUG = /^\{"level":"debug"|^\S+ \S+ D \| /;
 
+type MemberLine = LogLine & { readonly member: string };
+
 export interface LogExcerpt {
   /** The members that have a log. */
   readonly members: readonly string[];
   /** The lines of all members, in order of time. */
-  readonly lines: readonly (LogLine & { readonly member: string })[];
+  readonly lines: readonly MemberLine[];
+  /** The lines from before the load, which say little about a moment in it. */
+  readonly startUp: readonly MemberLine[];
 }
 
 /**
- * An excerpt for each moment. `startedMs` is the wall-clock time at the start of the run. Lines from `shutdownNs` on
+ * An excerpt for each moment. `startedMs` is the wall-clock time at the run's time 0. Lines from `shutdownNs` on
  * are left out, except around a moment that late. Rejects on a read error.
  */
 export async function readExcerpts(
   folder: string,
   members: readonly string[],
-  { startedMs, shutdownNs }: { readonly startedMs: number; readonly shutdownNs: number },
+  { startedMs, loadNs, shutdownNs }: Readonly<Record<"startedMs" | "loadNs" | "shutdownNs", number>>,
   momentsNs: readonly number[],
 ): Promise<readonly LogExcerpt[]> {
   // Names come from the run's files, so only those that are in the folder become paths.
   const files = momentsNs.length > 0 && existsSync(folder) ? readdirSync(folder) : [];
   const logged = members.filter((member) => files.includes(`${member}.log`));
-  const excerpts = momentsNs.map(() => ({ members: logged, lines: [] as LogExcerpt["lines"][number][] }));
+  const excerpts = momentsNs.map(() => ({ members: logged, lines: [] as MemberLine[], startUp: [] as MemberLine[] }));
   for (const member of logged) {
     const nearest = (): Nearest<LogLine> => new Nearest(CANDIDATES_MAX, LOG_REACH_NS);
-    const near = momentsNs.map((atNs) => ({ atNs, plain: nearest(), debug: nearest() }));
+    const near = momentsNs.map((atNs) => ({ atNs, plain: nearest(), debug: nearest(), early: nearest() }));
     for await (const line of timedLines(join(folder, `${member}.log`), startedMs))
-      for (const { atNs, plain, debug } of near) {
+      for (const { atNs, plain, debug, early } of near) {
         if (line.atNs >= shutdownNs && atNs < shutdownNs) continue;
-        (DEBUG.test(line.text) ? debug : plain).add(Math.abs(line.atNs - atNs), line);
+        const isStartUp = line.atNs < loadNs && atNs > loadNs;
+        (isStartUp ? early : DEBUG.test(line.text) ? debug : plain).add(Math.abs(line.atNs - atNs), line);
       }
-    for (const [i, { plain, debug }] of near.entries()) {
+    for (const [i, { plain, debug, early }] of near.entries()) {
       // A debug log has lines for every request, so they are shown only if there are no others.
       const [items = []] = [plain.take().items, debug.take().items].filter(({ length }) => length > 0);
       excerpts[i]?.lines.push(...varied(items).map((line) => ({ ...line, member })));
+      excerpts[i]?.startUp.push(...varied(early.take().items).map((line) => ({ ...line, member })));
     }
   }
-  for (const { lines } of excerpts) lines.sort((a, b) => a.atNs - b.atNs);
+  for (const lines of excerpts.flatMap((one) => [one.lines, one.startUp])) lines.sort((a, b) => a.atNs - b.atNs);
   return excerpts;
 }
 
@@ -65,7 +71,7 @@ export function outputExcerpt(records: readonly AppRecord[], atNs: number): LogE
       (line) => ({ ...line, member }),
     ),
   );
-  return { members: [...byInstance.keys()].sort(), lines: lines.sort((a, b) => a.atNs - b.atNs) };
+  return { members: [...byInstance.keys()].sort(), lines: lines.sort((a, b) => a.atNs - b.atNs), startUp: [] };
 }
 
 function varied(nearestFirst: readonly LogLine[]): readonly LogLine[] {

@@ -3,12 +3,13 @@ import { join } from "node:path";
 import { shellLine } from "../../../../base/shell-word.ts";
 import { RUN_FILES } from "../../../history/run-files.ts";
 import type { RunEvent } from "../../../model/events.ts";
-import { clip, formatCount, formatTimestamp } from "../../../model/format.ts";
+import { clip, formatCount, formatTimestamp, plural } from "../../../model/format.ts";
 import { isExternal, type Plan } from "../../../model/plan.ts";
 import type { Samples } from "../../../model/samples.ts";
 import type { Finding } from "../../../model/verdict.ts";
 import type { Section } from "../../document/frame.ts";
 import { type Html, html } from "../../document/html.ts";
+import { wallClockText } from "../../plot/scale.ts";
 import { epochOf, faultBands, leaderMarks } from "../time-axis.ts";
 import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";
 import type { IncidentDetails, Incidents } from "./details.ts";
@@ -80,7 +81,7 @@ ${breakdown(finding, run.events)}
 ${proof.steps.length === 0 ? null : counterexampleFigure(proof, around)}
 ${surroundings === null ? null : surroundingsPlot(`${id}-surroundings`, proof, surroundings, around, share)}
 ${similarList(similar)}
-${logs === null || atNs === null ? null : logExcerpt(logs, atNs, incident)}
+${logs === null || atNs === null ? null : logExcerpt(logs, atNs, incident, around.epochMs)}
 <dl class="commands">${commands.map(([purpose, command]) => html`<dt>${purpose}</dt><dd><code>${command}</code></dd>`)}</dl></article>
 `;
 }
@@ -95,7 +96,7 @@ function heading({ number, title, check, finding, atNs }: Incident): Html {
 }
 
 /** How often the anomaly occurred, and where: "313 in all, of which this is the first. By member: n1 313." */
-function breakdown({ count = 1, byMember, byFault, atNs }: Finding, events: readonly RunEvent[]): Html | null {
+function breakdown({ count = 1, byMember, byFault, atNs, shownNs }: Finding, events: readonly RunEvent[]): Html | null {
   if (count <= 1) return null;
   const part = (
     name: string,
@@ -112,7 +113,8 @@ function breakdown({ count = 1, byMember, byFault, atNs }: Finding, events: read
   const healed = atNs === null ? null : faultJustBefore(atNs, events);
   const outside = (total: string): string =>
     `outside faults ${total}${healed === null ? "" : ` (the first just after ${clip(healed, 60)})`}`;
-  return html`<p class="breakdown">This is the first of <b>${formatCount(count)}</b>.${part("member", byMember)}${part("fault", byFault, outside)}</p>`;
+  const first = shownNs === undefined || atNs === null ? null : `; the first was at ${formatTimestamp(atNs)}`;
+  return html`<p class="breakdown">This is the ${first === null ? "first" : "clearest"} of <b>${formatCount(count)}</b>${first}.${part("member", byMember)}${part("fault", byFault, outside)}</p>`;
 }
 
 /** The fault that healed last, if that was just before `atNs` and no other fault is active. */
@@ -131,21 +133,30 @@ function similarList(similar: readonly Finding[]): Html | null {
 }
 
 /** The members' lines in one list, with a line of its own for the incident. */
-function logExcerpt({ members, lines }: LogExcerpt, atNs: number, { title }: Incident): Html | null {
+function logExcerpt(
+  { members, lines, startUp }: LogExcerpt,
+  atNs: number,
+  { title }: Incident,
+  epochMs?: number,
+): Html | null {
   if (members.length === 0) return null;
   const links = members.map((member) => {
     return html` <a href="${RUN_FILES.logs}/${encodeURIComponent(member)}.log">${member}.log</a>`;
   });
+  // The tooltip has the time by which the line can be found in its file.
+  const time = (ns: number): Html =>
+    html`<time${epochMs === undefined ? null : html` title="${wallClockText(epochMs, ns)} UTC"`}>${formatTimestamp(ns)}</time>`;
+  const row = (line: LogExcerpt["lines"][number]): Html =>
+    html`<li>${time(line.atNs)} <b>${line.member}</b> <span>${line.text}</span></li>\n`;
+  const folded =
+    startUp.length === 0
+      ? null
+      : html`<details><summary>${plural(startUp.length, "line")} from the start-up</summary><ol class="logs">${startUp.map(row)}</ol></details>`;
   if (lines.length === 0)
-    return html`<p class="soft">No timestamped line within ${LOG_REACH_NS / 1e9} s of it in${links}</p>`;
-  const rows = lines.map(
-    (line) => html`<li><time>${formatTimestamp(line.atNs)}</time> <b>${line.member}</b> <span>${line.text}</span></li>
-`,
-  );
-  const moment = html`<li class="moment"><time>${formatTimestamp(atNs)}</time> <b></b> <span>${clip(title, 80)}</span></li>
-`;
+    return html`<p class="soft">No timestamped line ${folded === null ? "" : "of the load "}within ${LOG_REACH_NS / 1e9} s of it in${links}</p>${folded}`;
+  const moment = html`<li class="moment">${time(atNs)} <b></b> <span>${clip(title, 80)}</span></li>\n`;
   return html`<p class="soft">The nearest lines of${links}</p>
-<ol class="logs">${rows.toSpliced(lines.filter((line) => line.atNs <= atNs).length, 0, moment)}</ol>`;
+<ol class="logs">${lines.map(row).toSpliced(lines.filter((line) => line.atNs <= atNs).length, 0, moment)}</ol>${folded}`;
 }
 
 /** The incidents that get no details. They keep their ids, because the time charts link to them. */

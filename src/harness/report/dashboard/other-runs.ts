@@ -1,0 +1,84 @@
+/** Finds and lists the runs in a reports folder that no suite made, and the pages of other commands. */
+import { type Dirent, existsSync, readdirSync } from "node:fs";
+import { join, posix } from "node:path";
+import { RunFileError } from "../../history/run-file-error.ts";
+import { RUN_FILES, readSamples, readVerdict } from "../../history/run-files.ts";
+import { labelledBuildText } from "../../model/build.ts";
+import { formatCount } from "../../model/format.ts";
+import { statusBadge } from "../document/badge.ts";
+import { type Html, hrefOf, html } from "../document/html.ts";
+import { dataTable, folded, type Row } from "../document/table.ts";
+import { formatTarget } from "../text/target.ts";
+import { startTimeOf } from "./text.ts";
+
+/** Only the newest are read. The name of a run folder starts with its date. */
+const RUNS_MAX = 300;
+/** Reaches the runs of `--out reports/NAME`, and those of a benchmark there. */
+const DEPTH_MAX = 3;
+const EXPANDED = 20;
+
+/** Paths relative to the reports folder, newest first. */
+interface OtherRuns {
+  readonly runs: readonly string[];
+  readonly pages: readonly string[];
+}
+
+/** Skips hidden and unreadable folders, links, and the folders named in `ofSuites`. */
+export function findOtherRuns(reportsDir: string, ofSuites: ReadonlySet<string>): OtherRuns {
+  const [runs, pages]: [string[], string[]] = [[], []];
+  const visit = (path: string, depth: number): void => {
+    const entries = entriesOf(join(reportsDir, path));
+    const names = entries.map(({ name }) => name);
+    if (depth > 0 && names.includes(RUN_FILES.verdict)) runs.push(path);
+    else if (depth === 0 || !names.includes(RUN_FILES.plan)) {
+      if (depth > 0) pages.push(...names.filter((name) => name.endsWith(".html")).map((name) => `${path}/${name}`));
+      for (const entry of depth < DEPTH_MAX ? entries : [])
+        if (entry.isDirectory() && !/^(\.|node_modules$)/.test(entry.name) && !ofSuites.has(entry.name))
+          visit(posix.join(path, entry.name), depth + 1);
+    }
+  };
+  visit("", 0);
+  const newestFirst = (a: string, b: string): number => posix.basename(b).localeCompare(posix.basename(a));
+  return { runs: runs.sort(newestFirst), pages: pages.sort().reverse() };
+}
+
+function entriesOf(folder: string): readonly Dirent[] {
+  try {
+    return readdirSync(folder, { withFileTypes: true });
+  } catch {
+    return [];
+  }
+}
+
+/** A table of the runs and a list of the pages; null if there are none. */
+export function otherRunsList(reportsDir: string, { runs, pages }: OtherRuns): Html | null {
+  if (runs.length + pages.length === 0) return null;
+  const columns = [
+    { title: "run", kind: "name" },
+    { title: "result", kind: "text" },
+    { title: "target", kind: "text" },
+  ] as const;
+  const rows = runs.slice(0, RUNS_MAX).map((run) => rowOf(reportsDir, run));
+  const links = pages.slice(0, RUNS_MAX).map((page) => html`<li><a href="${hrefOf(page)}">${page}</a></li>`);
+  return html`<div class="other-runs">${rows.length === 0 ? null : folded(rows, EXPANDED, "runs", (some) => dataTable(columns, some))}
+${runs.length > RUNS_MAX ? html`<p class="soft">${formatCount(runs.length - RUNS_MAX)} older runs are not listed.</p>` : null}
+${links.length === 0 ? null : html`<h3>Other results</h3>${folded(links, EXPANDED, "results", (some) => html`<ul>${some}</ul>`)}`}</div>`;
+}
+
+function rowOf(reportsDir: string, run: string): Row {
+  const folder = join(reportsDir, run);
+  const report = `${run}/${RUN_FILES.report}`;
+  const name = existsSync(join(reportsDir, report)) ? html`<a href="${hrefOf(report)}">${run}</a>` : run;
+  try {
+    const [{ outcome, headline }, samples] = [readVerdict(folder), readSamples(folder)];
+    const { environment } = samples;
+    return [
+      html`${name}<div class="soft">${startTimeOf(samples)}</div>`,
+      html`${statusBadge(outcome.status)} ${headline}`,
+      html`${formatTarget(environment.target)}<div class="soft">${labelledBuildText(environment)}</div>`,
+    ];
+  } catch (error) {
+    if (!(error instanceof RunFileError) && (error as NodeJS.ErrnoException).syscall === undefined) throw error;
+    return [name, html`<span class="soft">Cannot be read: ${(error as Error).message}</span>`];
+  }
+}
