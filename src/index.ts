@@ -31,6 +31,7 @@ export {
   type FaultRequest,
   type LaunchOptions,
   launchCluster,
+  type TestClient,
   type TestCluster,
   type TestMember,
 } from "./library/cluster.ts";

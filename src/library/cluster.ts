@@ -3,7 +3,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { waitForLeader } from "../harness/faults/members/leaders.ts";
+import { instanceNames } from "../harness/model/apps.ts";
 import type { PlanFlags, PlannedFault } from "../harness/model/plan.ts";
+import { MEMBERS_MAX } from "../harness/model/plan.ts";
 import { PlanError } from "../harness/plan/error.ts";
 import { asRunError, RunError } from "../harness/run/error.ts";
 import {
@@ -15,8 +17,9 @@ import {
   usesFailpoints,
   usesInstruments,
 } from "../harness/run/extra-targets.ts";
-import { clusterPlanText, holdCluster, type ManagedCluster } from "../harness/run/managed-cluster.ts";
+import { clusterPlanText } from "../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText } from "../harness/run/plan-file.ts";
+import { type HeldCluster, holdCluster } from "./hold.ts";
 import {
   CLUSTER_FIELDS,
   type ClusterSettings,
@@ -27,6 +30,7 @@ import {
   registryOf,
   validateOptions,
 } from "./options.ts";
+import type { RunResult } from "./run.ts";
 import { guardSignals } from "./signals.ts";
 
 /**
@@ -44,6 +48,19 @@ export interface LaunchOptions extends ClusterSettings, OutputOptions, PluginOpt
    * Faults that affect how members are started (such as `quota`, `disk` and `grow`) must be listed here to be injected.
    */
   readonly prepareFor?: readonly FaultRequest[] | undefined;
+  /** The number of `clients`, each with endpoints of its own, from 1 to 7. Default: none, or 1 with `report`. */
+  readonly clients?: number | undefined;
+  /** Keeps `folder` as a run folder, with a report of the faults, the leaders and the members. Default: false. */
+  readonly report?: boolean | undefined;
+}
+
+/** The way of one client of yours to the members. A fault names the second as `{ app: "client", member: "n2" }`. */
+export interface TestClient {
+  readonly name: string;
+  /** A URL for each initial member, which only this client should use. */
+  readonly endpoints: readonly string[];
+  /** Drops all traffic on these endpoints. The members and the other clients are not affected. */
+  partition(): Promise<FaultHandle>;
 }
 
 export interface TestMember {
@@ -58,8 +75,8 @@ export interface FaultHandle {
   readonly members: readonly string[];
   readonly description: string;
   /**
-   * Undoes the fault; rejects with `RunError` if that fails. `unverified` says why the fault's effect could not be
-   * confirmed, and is null if it was.
+   * Undoes the fault; rejects with `RunError` if that fails, or if a `compact` has compacted nothing. `unverified` says
+   * why the fault's effect could not be confirmed, and is null if it was.
    */
   heal(): Promise<{ readonly unverified: string | null }>;
 }
@@ -69,6 +86,7 @@ export interface TestCluster extends AsyncDisposable {
   readonly members: readonly TestMember[];
   /** The client URLs of all current members. */
   readonly endpoints: readonly string[];
+  readonly clients: readonly TestClient[];
   /** The Toxiproxy API, for toxics of your own. */
   readonly proxyUrl: string;
   /** The folder that holds the members' logs and data. */
@@ -79,9 +97,19 @@ export interface TestCluster extends AsyncDisposable {
   inject(fault: FaultRequest): Promise<FaultHandle>;
   /** Cuts "leader", "follower" or a named member off from its peers. Its clients still reach it. */
   partition(member: string): Promise<FaultHandle>;
-  /** Heals all faults, stops the members and removes `folder`. Rejects with `RunError` if a member has crashed. */
+  /** Compacts the history up to the current revision, once. Rejects with `RunError` if that fails. */
+  compact(): Promise<void>;
+  /**
+   * Heals all faults, stops the members, and removes `folder` or writes the report into it. Rejects with `RunError` if
+   * a member has crashed, or if a `compact` has compacted nothing.
+   */
   stop(): Promise<void>;
+  /** Calls `stop`, and resolves with the outcome. It is no pass if a fault is unverified. Needs the option `report`. */
+  report(): Promise<RunResult>;
 }
+
+/** The clients are the instances of an application without a command. */
+const CLIENT = "client";
 
 const LAUNCH_FIELDS: z.ZodRawShape = {
   ...CLUSTER_FIELDS,
@@ -89,6 +117,8 @@ const LAUNCH_FIELDS: z.ZodRawShape = {
   ...PLUGIN_FIELDS,
   flags: z.record(z.string(), z.unknown()),
   topology: z.record(z.string(), z.unknown()),
+  clients: z.int().min(1).max(MEMBERS_MAX),
+  report: z.boolean(),
   prepareFor: z.array(z.record(z.string(), z.unknown())),
 };
 
@@ -101,13 +131,20 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
   const { target, members, runtime, seed, flags, topology, prepareFor = [], log = () => undefined } = options;
   // Prefer the embedded proxy: it counts the traffic that it blocked, which is how network faults are verified.
   const proxy = (options.proxy ?? "auto") === "auto" ? "embedded" : options.proxy;
+  const { clients = options.report === true ? 1 : 0 } = options;
+  const apps = clients === 0 ? {} : { apps: [{ name: CLIENT, count: clients }] };
   const registry = await registryOf(options);
   const planWith = (caller: string, faults: readonly FaultRequest[]): Promise<LoadedPlan> =>
-    loadPlanText(clusterPlanText({ target, members, runtime, proxy, seed, flags, topology }, faults), caller, ".", {
-      registry,
-      // The caller named the target, and this plan names nothing else that runs.
-      trust: true,
-    }).catch((error: unknown) => {
+    loadPlanText(
+      clusterPlanText({ target, members, runtime, proxy, seed, flags, topology, ...apps }, faults),
+      caller,
+      ".",
+      {
+        registry,
+        // The caller named the target, and this plan names nothing else that runs.
+        trust: true,
+      },
+    ).catch((error: unknown) => {
       // Strip line and column numbers from the error: they refer to a generated plan that the caller never sees.
       if (error instanceof PlanError)
         throw new PlanError(error.message.replace(/:\d+:\d+ (faults\.\d+[.:] ?)?/g, ": "));
@@ -115,13 +152,7 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
     });
   const launched = await planWith("launchCluster", prepareFor);
   const release = guardSignals();
-  const { managed, stop } = await holdCluster({
-    ...launched,
-    reportsDir: options.out ?? "reports",
-    keep: options.keep === true,
-    environment: process.env,
-    log,
-  }).catch((error: unknown) => {
+  const held = await holdCluster(launched, { ...options, log }).catch((error: unknown) => {
     release();
     throw asRunError(error);
   });
@@ -132,10 +163,10 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
     const { kind } = planned.fault;
     if (!isDeepStrictEqual(launchNeedsOf(extended), launchNeedsOf(launched)))
       throw new PlanError(`inject: ${kind} affects how members are started; list it in launchCluster's prepareFor`);
-    refuseBuilds(extended.plan, registry, managed.cluster.builds);
+    refuseBuilds(extended.plan, registry, held.session.cluster.builds);
     return { ...planned, name: `${kind}-${++injections}` };
   };
-  return testCluster(managed, plan, () => stop().finally(release));
+  return testCluster({ ...held, stop: () => held.stop().finally(release) }, plan, clients);
 }
 
 function launchNeedsOf({ plan, registry }: LoadedPlan): readonly unknown[] {
@@ -145,16 +176,20 @@ function launchNeedsOf({ plan, registry }: LoadedPlan): readonly unknown[] {
 }
 
 function testCluster(
-  managed: ManagedCluster,
+  { session, stop: stopCluster }: HeldCluster,
   plan: (fault: FaultRequest) => Promise<PlannedFault>,
-  stopCluster: () => Promise<void>,
+  clients: number,
 ): TestCluster {
-  const { cluster, folder } = managed;
-  let stopped: Promise<void> | undefined;
-  const stop = async (): Promise<void> => {
-    await stopCluster();
-    if (managed.crashed.length > 0)
-      throw new RunError(`${managed.crashed.join(", ")} crashed; the logs are in ${folder}`, "gate");
+  const { cluster, apps, folder } = session;
+  /** The compactions that the caller has not healed, and so cannot know to have had no effect. */
+  const compactions = new Set<FaultHandle>();
+  let stopped: Promise<RunResult | null> | undefined;
+  const stop = async (): Promise<RunResult | null> => {
+    const healed = await Promise.allSettled([...compactions].map((fault) => fault.heal()));
+    const { crashed, result } = await stopCluster();
+    if (crashed.length > 0) throw new RunError(`${crashed.join(", ")} crashed; the logs are in ${folder}`, "gate");
+    for (const one of healed) if (one.status === "rejected") throw one.reason;
+    return result;
   };
   const self: TestCluster = {
     get members() {
@@ -163,6 +198,11 @@ function testCluster(
     get endpoints() {
       return cluster.members.map(({ clientEndpoint }) => clientEndpoint);
     },
+    clients: instanceNames({ name: CLIENT, count: clients }).map((name, i) => ({
+      name,
+      endpoints: apps?.endpointsOf(name) ?? [],
+      partition: () => self.inject({ partition: { app: CLIENT, isolate: `n${i + 1}` } }),
+    })),
     proxyUrl: cluster.proxyUrl,
     folder,
     async leader() {
@@ -171,21 +211,35 @@ function testCluster(
       return leader.member;
     },
     async inject(request) {
-      const { members, description, heal } = await managed.inject(await plan(request));
-      return {
+      const planned = await plan(request);
+      const { members, description, heal } = await session.inject(planned);
+      const handle: FaultHandle = {
         members,
         description,
         async heal() {
           const { fault, healed, unverified } = await heal();
           if (!healed) throw new RunError(`fault ${fault} could not be healed`, "environment");
+          if (compactions.delete(handle) && unverified !== null)
+            throw new RunError(`fault ${fault}: ${unverified.reason}`, "environment");
           return { unverified: unverified?.reason ?? null };
         },
       };
+      if (planned.fault.kind === "compact") compactions.add(handle);
+      return handle;
     },
     partition: (member) => self.inject({ partition: { isolate: member } }),
-    stop: () => {
+    async compact() {
+      await (await self.inject({ compact: { keep: 0 } })).heal();
+    },
+    async stop() {
       stopped ??= stop();
-      return stopped;
+      await stopped;
+    },
+    async report() {
+      await self.stop();
+      const result = await stopped;
+      if (!result) throw new PlanError("report: launch the cluster with the option `report: true`");
+      return result;
     },
     [Symbol.asyncDispose]: () => self.stop(),
   };

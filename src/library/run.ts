@@ -17,6 +17,7 @@ import { type AccessOptions, accessOf, targetOf } from "../harness/run/access.ts
 import { checkPath } from "../harness/run/check-path.ts";
 import { asRunError } from "../harness/run/error.ts";
 import type { Interruption } from "../harness/run/hooks.ts";
+import type { RunResult as FinishedRun } from "../harness/run/options.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../harness/run/plan-file.ts";
 import { runPlan } from "../harness/run/run.ts";
 import {
@@ -143,7 +144,7 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
   const access = accessOf(loaded, options.access ?? {});
   const release = guardSignals();
   try {
-    const { verdict, samples, reportPath } = await runPlan({
+    const result = await runPlan({
       ...loaded,
       access,
       kubernetes: options.kubernetes,
@@ -156,17 +157,7 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
       progress: { log, status: () => undefined, end: () => undefined },
       interruption: interruptionOf(signal),
     });
-    const { headline, outcome } = verdict;
-    const metrics = metricsOf(samples, verdict);
-    return {
-      status: outcome.status,
-      headline,
-      verdict,
-      metrics,
-      samples,
-      folder: dirname(reportPath),
-      report: reportPath,
-    };
+    return runResultOf(result);
   } catch (error) {
     throw asRunError(error);
   } finally {
@@ -214,12 +205,18 @@ async function load(source: PlanSource, options: RunOptions): Promise<LoadedPlan
     : await loadPlanText(JSON.stringify(source, null, 1) ?? "", "plan", ".", overrides);
 }
 
+export function runResultOf({ verdict, samples, reportPath: report }: FinishedRun): RunResult {
+  const { headline, outcome } = verdict;
+  const metrics = metricsOf(samples, verdict);
+  return { status: outcome.status, headline, verdict, metrics, samples, folder: dirname(report), report };
+}
+
 function pluginFlags({ registry }: LoadedPlan): readonly string[] {
   return registry.pluginFiles.flatMap((file) => ["--plugin", file]);
 }
 
 /** Adapts an `AbortSignal` to a run's interruption. An abort is recorded like a first Ctrl-C. */
-function interruptionOf(signal: AbortSignal): Interruption {
+export function interruptionOf(signal: AbortSignal): Interruption {
   return {
     signal,
     get by() {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/node.ts";
@@ -94,4 +94,30 @@ test("an aborted run is written and does not pass; a workload that throws makes 
   );
   assert.equal(broken.status, "INCONCLUSIVE");
   assert.match(broken.headline, /workload mine failed: typo/);
+});
+
+test("one client can be cut off, a compaction is never silently empty, and the report has the faults", async (t) => {
+  const cluster = await launchCluster({ out: temporaryDirectory(t), members: 1, clients: 2, report: true, seed: 1 });
+  t.after(() => cluster.stop());
+  const [cut, other] = cluster.clients.map(({ endpoints }) => new EtcdClient({ endpoints, timeoutMs: 20_000 })) as [
+    EtcdClient,
+    EtcdClient,
+  ];
+  for (const client of [cut, other]) t.after(() => client.close());
+  const { header } = await cut.kv.put({ key: "k", value: "1" });
+  const fault = await cluster.clients[0]?.partition();
+  await other.kv.put({ key: "k", value: "2" });
+  await assert.rejects(cut.kv.range({ key: "k" }, { timeoutMs: 500 }));
+  assert.deepEqual(await fault?.heal(), { unverified: null });
+
+  await assert.rejects(
+    (await cluster.inject({ compact: {} })).heal(),
+    /nothing to compact at revision 3, with keep: 100/,
+  );
+  await cluster.compact();
+  await assert.rejects(other.kv.range({ key: "k", revision: header?.revision ?? 0 }), /compacted/);
+  const { status, headline, report } = await cluster.report();
+  assert.equal(status, "INCONCLUSIVE");
+  assert.match(headline, /compact-2/);
+  assert.match(readFileSync(report, "utf8"), /partition-1/);
 });

@@ -101,12 +101,12 @@ export function repeatable<Value = readonly string[]>(
   return new Option({ placeholder, help, parse: add ?? append, isRepeatable: true });
 }
 
-/** A positional argument: "<required>", "[optional]" or "<several...>". */
+/** A positional argument: "<required>", "[optional]", "<several...>" or "[any...]". */
 export function argument<Usage extends string>(
   placeholder: Usage,
   help: string,
 ): Option<
-  Usage extends `<${string}...>` ? readonly string[] : Usage extends `<${string}` ? string : string | undefined
+  Usage extends `${string}...${string}` ? readonly string[] : Usage extends `<${string}` ? string : string | undefined
 > {
   return new Option({ placeholder, help, isPositional: true });
 }

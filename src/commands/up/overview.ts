@@ -31,3 +31,15 @@ export function overview(cluster: LaunchedCluster, folder: string, leader: strin
     ...examples,
   ].join("\n");
 }
+
+/** The same for a script. It is one line, because the output stays open until the cluster stops. */
+export function overviewJson(cluster: LaunchedCluster, folder: string, leader: string | null): string {
+  const members = cluster.members.map(({ name, clientEndpoint, directClientEndpoint, pid }) => ({
+    name,
+    endpoint: clientEndpoint,
+    directEndpoint: directClientEndpoint,
+    pid,
+  }));
+  const endpoints = members.map(({ endpoint }) => endpoint);
+  return JSON.stringify({ endpoints, members, leader, proxyUrl: cluster.proxyUrl, folder, pid: process.pid });
+}

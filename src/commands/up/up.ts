@@ -1,29 +1,46 @@
-/** `faultline up`: a cluster for the user's own clients, optionally with a plan's faults, until Ctrl-C. */
+/** `faultline up`: a cluster, optionally with a plan's faults, for the user's own clients or for one command. */
 
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
+import { InvalidArgumentError } from "commander";
+import { STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { EXIT } from "../../harness/model/exit.ts";
+import { targetForms } from "../../harness/plan/target.ts";
+import { BUILT_IN } from "../../harness/registry.ts";
+import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { commandPlan } from "../../harness/run/command-plan.ts";
 import { unlessForced } from "../../harness/run/hooks.ts";
 import { clusterPlanText, type ManagedCluster, withManagedCluster } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../../harness/run/plan-file.ts";
-import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
-import { type Command, defineCommand } from "../shared/command.ts";
+import { runPlan } from "../../harness/run/run.ts";
+import { resultOf } from "../run/result.ts";
+import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { Interrupt } from "../shared/interrupt.ts";
-import { option, toggle, type Values } from "../shared/option.ts";
+import { argument, option, toggle, type Values } from "../shared/option.ts";
 import { membersOption, outOption, PROXY, RUNTIME, SET, seedOption, timeBetween } from "../shared/options.ts";
+import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
+import { commandText } from "../shared/program-text.ts";
 import { Progress } from "../shared/progress.ts";
-import { overview } from "./overview.ts";
+import { withSeriesContext } from "../shared/series-context.ts";
+import { overview, overviewJson } from "./overview.ts";
 
 const DEFAULT_DELAY_MS = 10_000;
+const DEFAULT_TIMEOUT_MS = 600_000;
 const DELAY_MAX_MS = 24 * 3_600_000;
+/** Leaves room for the ports of all members. */
+const PORT_MAX = 65_500;
 
 const OPTIONS = {
   members: membersOption("cluster size (default: the plan's, or 3)"),
-  target: option("<target>", `the store to launch: ${TARGET_FORMS} (default: the plan's, or ts)`),
+  target: option(
+    "<target>",
+    `the store to launch: ${targetForms(BUILT_IN.targets.filter(({ name }) => name !== "endpoints"))} (default: the plan's, or ts)`,
+  ),
   runtime: RUNTIME,
   proxy: PROXY,
+  port: option("<n>", "the client port of n1; the other members get the next ones (default: free ports)", readPort),
   plan: option("<plan>", "launch this plan's cluster and inject its faults; your application supplies the load"),
   set: SET,
   delay: option(
@@ -32,26 +49,69 @@ const OPTIONS = {
     timeBetween(0, DELAY_MAX_MS, "the delay must be at most 24h"),
   ),
   loop: toggle("with --plan: repeat its phases until Ctrl-C"),
+  timeout: option(
+    "<time>",
+    "with a command: how long it may go on after the last phase (default: 10m)",
+    timeBetween(1, DELAY_MAX_MS, "the timeout must be above 0 and at most 24h"),
+  ),
   seed: seedOption("with --plan: overrides the plan's seed"),
   out: outOption("parent directory of the cluster's folder"),
   keep: toggle("keep the members' data and logs after stopping"),
+  ...outputOptions("print the endpoints as one line of JSON; with a command, the result of the run"),
   ...PLUGIN_OPTIONS,
+  command: argument("[command...]", "after --, with --plan: run this against $ETCD_ENDPOINTS, and end with an outcome"),
 };
 type Options = Values<typeof OPTIONS>;
 
-export const UP: Command = defineCommand({ name: "up", options: OPTIONS, run: up });
+export const UP: Command = defineCommand({
+  name: "up",
+  options: OPTIONS,
+  run: (options, line) => (options.command.length === 0 ? up(options) : runCommand(options, line)),
+});
+
+/** A run whose one application is the command. */
+async function runCommand(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
+  const { command, delay: delayMs = DEFAULT_DELAY_MS, timeout: timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  if (options.plan === undefined) throw new CommandError(`a command requires --plan; got "${command[0]}"`);
+  if (options.loop) throw new CommandError("--loop cannot be combined with a command");
+  const loaded = await commandPlan(await planOf(options), { command, delayMs, timeoutMs });
+  return await withSeriesContext("healing faults, stopping and saving partial results", async (context) => {
+    const result = await runPlan({
+      ...context,
+      ...loaded,
+      command: (folder) =>
+        options.plan === STANDARD_INPUT
+          ? commandText(["run", folder, "--trust"])
+          : line.repeat({ seed: loaded.plan.seed, command: ["--", ...command] }),
+      reportsDir: options.out,
+      keep: options.keep === true,
+      port: options.port,
+      // Standard output has the result.
+      onAppOutput: (bytes) => {
+        context.progress.end();
+        process.stderr.write(bytes);
+      },
+    });
+    return resultOf(result, context.interruption.by);
+  });
+}
 
 /** Runs the cluster until a signal arrives. That is the normal way to stop it, so the exit code is 0. */
 async function up(options: Options): Promise<number> {
+  const misplaced = (["timeout", "junit", "markdown", "github"] as const).find((name) => options[name] !== undefined);
+  if (misplaced !== undefined) throw new CommandError(`--${misplaced} requires a command after --`);
   const loaded = await planOf(options);
+  if (loaded.plan.apps !== undefined)
+    throw new CommandError(`plan ${loaded.plan.name} has applications: use faultline run, or add a command after --`);
   const progress = new Progress();
   const log = (text: string): void => progress.log(text);
   const interrupt = new Interrupt((signal) => log(`${signal}: healing and stopping`));
   const { signal } = interrupt;
   const keep = options.keep === true;
   const launch = { ...loaded, reportsDir: options.out, keep, environment: process.env, log, interruption: interrupt };
-  const session = withManagedCluster(launch, async (managed) => {
-    console.log(overview(managed.cluster, managed.folder, (await managed.cluster.leader())?.member ?? null));
+  const session = withManagedCluster({ ...launch, port: options.port }, async (managed) => {
+    const leader = (await managed.cluster.leader())?.member ?? null;
+    console.log((options.json ? overviewJson : overview)(managed.cluster, managed.folder, leader));
     log(`${managed.label} is up: Ctrl-C stops it${keep ? "" : " and removes its data"}`);
     if (options.plan !== undefined) await applyFaults(managed, loaded, options, log, signal);
     if (!signal.aborted) await once(signal, "abort");
@@ -76,6 +136,11 @@ async function planOf(options: Options): Promise<LoadedPlan> {
   const loaded = await loadPlanFile(file, overrides);
   if (loaded.plan.faults.length === 0) throw new CommandError(`${file} has no faults to inject`);
   return loaded;
+}
+
+function readPort(text: string): number {
+  if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= PORT_MAX) return Number(text);
+  throw new InvalidArgumentError(`expected a port from 1 to ${PORT_MAX}.`);
 }
 
 async function applyFaults(

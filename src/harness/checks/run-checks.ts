@@ -99,6 +99,7 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
     crashed: crashes.map(({ member }) => member),
     crashReasons: crashes.flatMap(({ reason }) => reason ?? []),
     doubts: [...(options.doubts ?? []), ...records.events.flatMap(doubtOf)],
+    isUnobserved: checks.length === 0 && (apps?.planned.length ?? 0) > 0,
     liveness: options.liveness === undefined ? [] : checkLiveness(records, options.liveness),
   });
 }

@@ -34,6 +34,8 @@ export interface VerdictInput extends HasTraits {
   readonly doubts: readonly string[];
   /** The result of the liveness check; absent for a standalone history. */
   readonly liveness?: readonly Evidence[];
+  /** The run only hosted the user's own clients, so liveness is all that it can show. */
+  readonly isUnobserved?: boolean;
 }
 
 /** The worst verdict: `invalid`, then `unknown`, then `valid`. An empty list is `unknown`. */
@@ -54,7 +56,7 @@ export function combine(input: VerdictInput): Verdict {
   const interrupted = input.interruptedBy !== null;
   const reasons = [...new Set(input.crashReasons)];
   const outcome = decideOutcome(
-    checks.map(({ check }) => about("check", check).subject),
+    input.isUnobserved ? ["liveness"] : checks.map(({ check }) => about("check", check).subject),
     [...runEvidence(input), ...checks.flatMap(checkEvidence), ...(input.liveness ?? [])],
   );
   return {
@@ -129,7 +131,9 @@ function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict
     naming("The application failed", "invalid", ofApps),
     headlineOf({ ...outcome, reasons: others }, ""),
     status === "INCONCLUSIVE" ? naming("Inconclusive checks", "unknown") : "",
-    status === "PASS" ? naming("All checks passed", "valid") : "",
+    status === "PASS"
+      ? naming("All checks passed", "valid") || "The cluster served afterwards; no requests were checked"
+      : "",
   ];
   return { outcome, headline: sentences.filter((text) => text !== "").join(". "), exitCode };
 }

@@ -32,6 +32,8 @@ export interface ClusterOptions extends Pick<Plan, "env" | "peerTls"> {
   readonly logins?: Logins | undefined;
   /** The client URL that each member of a built-in target advertises. Default: that of its client proxy. */
   readonly advertised?: ReadonlyMap<string, string> | undefined;
+  /** The client port of n1's proxy; the other members get the next ones. Default: free ports. */
+  readonly port?: number | undefined;
   /** Keeps the members' data in the run folder. */
   readonly keepData: boolean;
   /** Aborts the launch. It has no effect once the cluster is up. */

@@ -9,12 +9,8 @@ import { isExternal, isFileTarget, memberNames, type Plan, type PlannedFault } f
 import { traitsOf } from "../model/store-traits.ts";
 import { RunError } from "../run/error.ts";
 import { unlessForced } from "../run/hooks.ts";
-import {
-  clusterPlanText,
-  type InjectedFault,
-  type ManagedCluster,
-  withManagedCluster,
-} from "../run/managed-cluster.ts";
+import { clusterPlanText, type ManagedCluster, withManagedCluster } from "../run/managed-cluster.ts";
+import type { InjectedFault } from "../run/on-demand.ts";
 import type { SeriesContext } from "../run/series.ts";
 import { errorText } from "./exchange.ts";
 import { NO_QUORUM, type OutageKind, type ProbeContext } from "./probe.ts";

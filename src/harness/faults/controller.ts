@@ -41,7 +41,7 @@ export class FaultController {
       ({ atMs, durationMs, after, until }) =>
         (after ?? until) === undefined && atMs === 0 && durationMs === phase.durationMs,
     );
-    const phaseLong = await Promise.all(whole.map((fault) => this.#begin(fault, signal)));
+    const phaseLong = await Promise.all(whole.map((fault) => this.begin(fault, signal)));
     const over = new AbortController();
     const scheduled = planned
       .filter((fault) => !whole.includes(fault))
@@ -63,7 +63,7 @@ export class FaultController {
     if (after !== undefined) await this.#triggers.next(after, until);
     await sleep(atMs, until);
     if (until.aborted) return this.#missed(name, after, signal);
-    const injection = await this.#begin(planned, signal);
+    const injection = await this.begin(planned, signal);
     if (planned.until === undefined) await sleep(durationMs, until);
     else if (planned.until === NEEDS_SNAPSHOT) await injection.lastUntil(leaveBehind);
     else await injection.lastUntil(() => this.#fired(planned.until as string, durationMs, until));
@@ -90,7 +90,8 @@ export class FaultController {
     return { fault, members: [], unverified, healed: true };
   }
 
-  #begin(planned: PlannedFault, signal: AbortSignal): Promise<Injection> {
+  /** Injects a fault now, whatever its schedule. */
+  begin(planned: PlannedFault, signal: AbortSignal): Promise<Injection> {
     this.#begun.push(planned);
     return Injection.begin(planned, this.#options, signal);
   }

@@ -59,6 +59,15 @@ export class Ports {
     throw new Error(`no free port found on 127.0.0.1 between ${PORT_MIN} and ${PORT_END}`);
   }
 
+  /** Reserves a port that the user has chosen. Resolves with false if it is in use. */
+  async claim(port: number): Promise<boolean> {
+    const held = await hold(port);
+    if (held === null) return false;
+    this.#given.add(port);
+    this.#held.set(port, held);
+    return true;
+  }
+
   /** Frees the TCP port so that its intended user can bind it. Other runs still cannot take it before `close`. */
   async release(port: number): Promise<void> {
     const held = this.#held.get(port);

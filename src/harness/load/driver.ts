@@ -247,6 +247,14 @@ export class LoadDriver {
     return this.#phases.run(phase);
   }
 
+  /** Runs a phase without load, which lasts as long as `body`. */
+  async idleDuring({ name, durationMs }: Phase, body: () => Promise<void>): Promise<void> {
+    await this.#phases.measure(name, durationMs, async (stopped) => {
+      await body().finally(stopped);
+      return 0;
+    });
+  }
+
   /** Runs phases in alternating slices, and resolves with the record of each slice. */
   alternate(group: PhaseGroup): Promise<readonly PhaseRun[]> {
     return this.#phases.alternate(group);

@@ -11,6 +11,8 @@ export interface AppChecks {
   readonly keys?: string | undefined;
   /** The codes with which an instance may exit without a fault. For the default, see checks/apps/exits.ts. */
   readonly exits?: readonly number[] | undefined;
+  /** For a job, which runs to an end: how long after the load each instance must have exited, in milliseconds. */
+  readonly finishWithin?: number | undefined;
   readonly verify?: readonly string[] | undefined;
 }
 

@@ -75,6 +75,11 @@ export const appCheckFields: {
     .max(256)
     .describe("The codes with which an instance may exit. Default: 0, and with `leads` any up to 30s after a fault.")
     .optional(),
+  finishWithin: duration
+    .describe(
+      "For a job such as a test suite: each instance must outlast the start of every fault, and exit this soon after the load.",
+    )
+    .optional(),
   verify: commandLine
     .describe("A command that must exit with 0 within a minute. It runs after the load, while the instances are up.")
     .optional(),

@@ -4,6 +4,7 @@ import { Etcd } from "../../client/app/etcd.ts";
 import { WatchError } from "../../client/watch.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
+import { unfinished } from "../checks/apps/exits.ts";
 import type { Applications } from "../cluster/applications.ts";
 import { clientOptionsOf } from "../cluster/client.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -61,6 +62,7 @@ export class AppObserver {
     const finishing = (this.#context.plan.apps ?? []).map(async (app) => {
       const recorder = this.#recorders.get(app.name) as AppRecorder;
       await Promise.all([
+        app.finishWithin !== undefined && this.#awaitExits(app, app.finishWithin, recorder),
         app.leads && this.#awaitHolder(app.leads, recorder),
         app.view && this.#compare(app.view, recorder),
       ]);
@@ -90,6 +92,13 @@ export class AppObserver {
         }
         fromRevision = error.compactRevision;
       }
+  }
+
+  async #awaitExits(app: App, timeoutMs: number, recorder: AppRecorder): Promise<void> {
+    const { journal, signal } = this.#context;
+    const isOver = (): boolean => unfinished(app, recorder.records).length === 0;
+    if (!isOver()) journal.note(`waiting up to ${timeoutMs / 1000} s for ${app.name} to exit`);
+    await pollUntil(isOver, { clock: nodeClock, intervalMs: POLL_MS, timeoutMs, signal });
   }
 
   /** Waits until there is a holder, or there has been none for longer than the limit. */

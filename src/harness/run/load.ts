@@ -1,5 +1,6 @@
 /** Drives a plan's load and faults against a running cluster. */
 
+import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { parseEndpoint } from "../../client/endpoints.ts";
 import { nodeClock } from "../../env/node/clock.ts";
@@ -7,7 +8,7 @@ import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import type { Applications } from "../cluster/applications.ts";
-import type { Cluster, ClusterMember, SpareMember } from "../cluster/cluster.ts";
+import type { Cluster, ClusterMember, LaunchedCluster, SpareMember } from "../cluster/cluster.ts";
 import { FaultController } from "../faults/controller.ts";
 import type { InjectionOptions } from "../faults/injection.ts";
 import { watchLeaders } from "../faults/members/leaders.ts";
@@ -23,13 +24,14 @@ import { type PhaseGroup, phaseGroups } from "../model/alternation.ts";
 import type { AppRecord } from "../model/app-checks.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, formatDuration, formatRate } from "../model/format.ts";
-import { isExternal, isIdle, type Plan, SNAPSHOT } from "../model/plan.ts";
+import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import type { Registry } from "../registry.ts";
 import { AppObserver } from "./app-observer.ts";
 import type { Progress } from "./hooks.ts";
 import type { Journal } from "./journal.ts";
+import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
 import { recoveryMsOf, verifyRecovery } from "./recovery.ts";
 import { ServerMeter, type ServerReadings } from "./server-meter.ts";
 import { lateWrites, settle } from "./settle.ts";
@@ -60,8 +62,18 @@ export interface LoadContext {
   readonly recordsSnapshots?: boolean | undefined;
   /** A CPU profile covers whole seconds of one phase, so phases do not alternate while profiles are taken. */
   readonly isProfiled?: boolean;
+  /** Takes the place of the first phase, which must be the only one, and of its faults. */
+  readonly session?: ((session: Session) => Promise<void>) | undefined;
   /** Called once all clients are connected, before the first request. */
   readonly opened?: (driver: LoadDriver, live: LiveMeter) => void;
+}
+
+/** A running cluster whose user supplies the load and decides on the faults. */
+export interface Session {
+  readonly cluster: LaunchedCluster;
+  readonly apps: Applications | undefined;
+  /** Injects a fault, which stays until it is healed or the session ends. Rejects with `RunError`. */
+  inject(planned: PlannedFault): Promise<InjectedFault>;
 }
 
 export interface LoadResult extends ServerReadings {
@@ -162,6 +174,7 @@ async function runPhases(
   controller: FaultController | null,
   runs: PhaseRun[],
 ): Promise<number> {
+  if (context.session !== undefined) return await runSession(context, driver, controller);
   const { plan, signal } = context;
   await context.apps?.start();
   // With workers, this thread does not send the operation mix.
@@ -181,6 +194,23 @@ async function runPhases(
     await priority.stop();
   }
   return priority.realTimeNs;
+}
+
+/** Like `runPhases`, for a session. It runs in the caller's process, whose priority stays as it is. */
+async function runSession(context: LoadContext, driver: LoadDriver, controller: FaultController | null): Promise<0> {
+  const {
+    plan,
+    cluster: { launched },
+    apps,
+    signal,
+  } = context;
+  assert(controller !== null && launched !== null, "a session has a launched cluster");
+  const faults = new FaultsOnDemand(controller, signal);
+  await driver.idleDuring(plan.phases[0] as Phase, async () => {
+    await context.session?.({ cluster: launched, apps, inject: (planned) => faults.inject(planned) });
+    await faults.close();
+  });
+  return 0;
 }
 
 /** Settles the cluster, cleans up after the workloads and probes recovery. Resolves with the run of the final reads. */

@@ -1,13 +1,12 @@
 /** A plan's cluster without faultline's load or checks: for `faultline up` and the library's `launchCluster`. */
 
-import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import { initialMemberNames, type LaunchedCluster, type MemberExit } from "../cluster/cluster.ts";
 import { FaultController } from "../faults/controller.ts";
-import { type FaultResult, Injection, type InjectionOptions } from "../faults/injection.ts";
+import type { FaultResult } from "../faults/injection.ts";
 import { watchLeaders } from "../faults/members/leaders.ts";
 import { watchSnapshots } from "../faults/members/snapshots.ts";
 import { RUN_FILES } from "../history/run-files.ts";
@@ -21,6 +20,9 @@ import { RunError } from "./error.ts";
 import { Filler } from "./filler.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { type Interruption, unlessInterrupted } from "./hooks.ts";
+import type { SystemUnderTest } from "./launch.ts";
+import type { Session } from "./load.ts";
+import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
 import { type PlanRuntimeOptions, runtimeOfPlan } from "./plan-runtime.ts";
 import { withCluster } from "./with-cluster.ts";
 
@@ -28,17 +30,11 @@ interface ManagedClusterOptions extends Omit<PlanRuntimeOptions, "target" | "sig
   readonly interruption: Interruption;
 }
 
-/** A fault that stays active until it is healed. */
-export interface InjectedFault {
-  readonly members: readonly string[];
-  readonly description: string;
-  /** Undoes the fault. Later calls return the same result. */
-  heal(): Promise<FaultResult>;
-}
-
 /** Builds the plan for a cluster that has no plan file. `settings` and `faults` use the plan file syntax. */
 export function clusterPlanText(settings: object, faults: readonly object[] = []): string {
-  const phase = { name: "up", open: { ratePerSecond: 1 }, duration: "24h", mix: { put: 1 } };
+  // Only a plan with applications may have a phase without load.
+  const load = "apps" in settings ? {} : { open: { ratePerSecond: 1 }, mix: { put: 1 } };
+  const phase = { name: "up", duration: "24h", ...load };
   const inPhase = faults.map((fault) => ({ duration: "10s", ...fault, phase: phase.name }));
   return JSON.stringify({ ...settings, name: "up", phases: [phase], faults: inPhase });
 }
@@ -65,8 +61,8 @@ export async function withManagedCluster<Result>(
   let managed: ManagedCluster | null = null;
   const cleanUp = (): void =>
     clear(folder, managed === null ? interruption.by === null : managed.crashed.length > 0, options);
-  return await withCluster({ plan, via: runtime, folder, cleanUp }, interruption, async ({ cluster }) => {
-    managed = new ManagedCluster(options, cluster as LaunchedCluster, folder, runtime.label);
+  return await withCluster({ plan, via: runtime, folder, cleanUp }, interruption, async (subject) => {
+    managed = new ManagedCluster(options, subject, folder, runtime.label);
     try {
       return await body(managed);
     } finally {
@@ -75,27 +71,9 @@ export async function withManagedCluster<Result>(
   });
 }
 
-/** `withManagedCluster` for a caller whose use of the cluster is not one function: it lasts until `stop`. */
-export function holdCluster(
-  options: Omit<ManagedClusterOptions, "interruption">,
-): Promise<{ readonly managed: ManagedCluster; readonly stop: () => Promise<void> }> {
-  const interruption = { signal: new AbortController().signal, by: null, again: new Promise<never>(() => undefined) };
-  const released = new AbortController();
-  return new Promise((resolve, reject) => {
-    const stop = (): Promise<void> => {
-      released.abort();
-      return stopped;
-    };
-    const stopped = withManagedCluster({ ...options, interruption }, async (managed) => {
-      resolve({ managed, stop });
-      await once(released.signal, "abort");
-    });
-    stopped.catch(reject);
-  });
-}
-
 /** A running cluster whose leaders and exits are logged, and into which faults can be injected. */
-export class ManagedCluster {
+export class ManagedCluster implements Session {
+  readonly apps: Session["apps"];
   readonly cluster: LaunchedCluster;
   readonly folder: string;
   /** The target's display name, such as "etcd-ts". */
@@ -104,13 +82,14 @@ export class ManagedCluster {
   readonly #originMs = performance.now();
   readonly #stopping = new AbortController();
   readonly #filler: Filler;
-  readonly #injecting: InjectionOptions;
   readonly #controller: FaultController;
-  readonly #active = new Set<Promise<InjectedFault>>();
+  readonly #onDemand: FaultsOnDemand;
   readonly #crashed: string[] = [];
   readonly #watching: Promise<unknown>;
 
-  constructor(options: ManagedClusterOptions, cluster: LaunchedCluster, folder: string, label: string) {
+  constructor(options: ManagedClusterOptions, subject: SystemUnderTest, folder: string, label: string) {
+    const [cluster, apps] = [subject.cluster as LaunchedCluster, subject.apps];
+    this.apps = apps;
     const { plan, registry, log } = options;
     this.cluster = cluster;
     this.folder = folder;
@@ -126,8 +105,9 @@ export class ManagedCluster {
     const { putLarge } = this.#filler;
     const { seed, topology } = plan;
     if (topology !== undefined) log(`sites: ${topologyText(topology, initialMemberNames(cluster))}`);
-    this.#injecting = { kinds: registry.faults, cluster, topology, toxiproxy, putLarge, seed, nowNs, record };
-    this.#controller = new FaultController(this.#injecting);
+    const injecting = { kinds: registry.faults, apps, cluster, topology, toxiproxy, putLarge, seed, nowNs, record };
+    this.#controller = new FaultController(injecting);
+    this.#onDemand = new FaultsOnDemand(this.#controller, this.#stopping.signal);
     cluster.onStart((member, pid) => log(`${member} restarted (pid ${pid})`));
     cluster.onExit((exit) => {
       if (exit.planned) return;
@@ -160,32 +140,16 @@ export class ManagedCluster {
   }
 
   /** Injects one fault, which `close` heals at the latest. Rejects with `RunError` if it cannot be injected. */
-  async inject(planned: PlannedFault): Promise<InjectedFault> {
-    if (this.#stopping.signal.aborted) throw new RunError("the cluster has been stopped", "usage");
-    const forget = (): boolean => this.#active.delete(injecting);
-    const injecting: Promise<InjectedFault> = this.#inject(planned, forget);
-    this.#active.add(injecting);
-    return await injecting;
+  inject(planned: PlannedFault): Promise<InjectedFault> {
+    return this.#onDemand.inject(planned);
   }
 
   /** Heals all faults and stops watching the cluster. */
   async close(): Promise<void> {
     this.#stopping.abort();
-    await Promise.allSettled([...this.#active].map(async (fault) => await (await fault).heal()));
+    await this.#onDemand.close();
     await this.#watching;
     this.#filler.close();
-  }
-
-  async #inject(planned: PlannedFault, forget: () => void): Promise<InjectedFault> {
-    const injection = await Injection.begin(planned, this.#injecting, this.#stopping.signal);
-    let healed: Promise<FaultResult> | null = null;
-    const heal = (): Promise<FaultResult> => {
-      healed ??= injection.end(AbortSignal.abort()).finally(forget);
-      return healed;
-    };
-    const { active } = injection;
-    if (active !== null) return { members: active.members, description: active.description, heal };
-    throw new RunError(`fault ${planned.fault.kind}: ${(await heal()).unverified?.reason}`, "environment");
   }
 }
 

@@ -10,7 +10,7 @@ import type { LiveRun } from "../report/prometheus.ts";
 import type { LeaseEvidence } from "../report/run/lease-evidence.ts";
 import type { Interruption, Progress } from "./hooks.ts";
 import type { Access } from "./launch.ts";
-import type { LoadContext } from "./load.ts";
+import type { LoadContext, Session } from "./load.ts";
 import type { Runtime, RuntimeOptions } from "./runtime-options.ts";
 
 export interface RunOptions {
@@ -24,6 +24,7 @@ export interface RunOptions {
   /** The user's name for the build, recorded with it. */
   readonly label?: string | undefined;
   readonly reportsDir: string;
+  readonly port?: RuntimeOptions["port"];
   /** Whether to keep the members' data directories after a pass. */
   readonly keep: boolean;
   /** Whether to keep the members' CPU profiles. Default: false. */
@@ -43,6 +44,10 @@ export interface RunOptions {
   readonly csv?: boolean | undefined;
   /** Called before the first request, with a view of the load that stays current. Not called for a run in pods. */
   readonly onLoad?: ((run: LiveRun) => void) | undefined;
+  /** Receives what the applications print, in chunks. */
+  readonly onAppOutput?: (bytes: Buffer) => void;
+  /** Takes the place of the plan's one phase and its faults. The run goes on when this resolves. */
+  readonly session?: (session: Session & { readonly folder: string }) => Promise<void>;
   readonly onEvent?: LoadContext["onEvent"];
   readonly recordsSnapshots?: LoadContext["recordsSnapshots"];
   /** Where a plan with the runtime "kubernetes" runs. Default: what the environment names. */

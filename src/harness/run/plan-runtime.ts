@@ -18,7 +18,7 @@ import type { Runtime, RuntimeOptions } from "./runtime-options.ts";
 
 export interface PlanRuntimeOptions
   extends LoadedPlan,
-    Pick<RuntimeOptions, "target" | "keep" | "environment" | "log" | "signal" | "measuresSyncs"> {
+    Pick<RuntimeOptions, "target" | "port" | "keep" | "environment" | "log" | "signal" | "measuresSyncs"> {
   /** The parent of the run folders. Leftovers of killed runs in it are cleaned up first. */
   readonly reportsDir: string;
   /** Makes the members serve CPU profiles. Default: false. */
@@ -62,6 +62,7 @@ export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
     instruments: usesInstruments(plan, registry),
     spares: spareCount(plan, registry),
     logins: users > 0 ? makeLogins(users) : undefined,
+    port: options.port,
     keep,
     measuresSyncs: options.measuresSyncs,
     environment,

@@ -134,6 +134,8 @@ class Run {
     const { plan, registry, progress, interruption, inPod, profile = false } = this.#options;
     const journal = this.#journal;
     if (isExternal(plan.target)) journal.note(`all keys of this run have the prefix ${subject.plan.keys.prefix}`);
+    const { session, onAppOutput } = this.#options;
+    subject.apps?.onEvent((event) => event.kind === "output" && onAppOutput?.(event.bytes));
     let profiler: Profiler | null = null;
     try {
       const note = (text: string): void => journal.note(text);
@@ -148,6 +150,7 @@ class Run {
         progress,
         // The load pod's disk is not the members'.
         diskFolder: isExternal(plan.target) || inPod !== undefined ? undefined : this.#folder,
+        session: session && ((given) => session({ ...given, folder: this.#folder })),
         isProfiled: profile,
         recordsSnapshots: this.#options.recordsSnapshots,
         onEvent: (event, cluster) => {

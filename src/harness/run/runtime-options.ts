@@ -28,6 +28,7 @@ export interface RuntimeOptions
   readonly spares?: number;
   /** The users that the harness logs in as. Absent if authentication is disabled. */
   readonly logins?: Logins | undefined;
+  readonly port?: ClusterOptions["port"];
   /** Keeps the members' data after the run. */
   readonly keep: boolean;
   /** Whether a launch of processes measures the disk, which blocks this thread for up to a second. Default: true. */

@@ -11,6 +11,7 @@ import { EtcdClient } from "../../../src/client/node.ts";
 import { hints } from "../../../src/commands/up/hints.ts";
 import { isRunning } from "../../../src/harness/host/pid.ts";
 import { type RegisteredProcess, readRegistry } from "../../../src/harness/host/pid-registry.ts";
+import { Ports } from "../../../src/harness/host/ports.ts";
 import { eventually, isInstalled, whyUnavailable } from "../../support/etcd-server.ts";
 import { type CommandResult, Faultline, faultline } from "../../support/faultline.ts";
 
@@ -301,6 +302,7 @@ test("an invalid size, target or folder gives a one-line error", async () => {
     [["--members", "three"], 64, /^faultline: .*--members.*expected 1 to 7 members\.\n$/],
     [["--target", "zookeeper"], 64, /^faultline: .*--target.*"zookeeper" is not a target; write ts, /],
     [["--loop"], 64, /^--loop requires --plan\n$/],
+    [["--junit", join(folder, "junit.xml")], 64, /^--junit requires a command after --\n$/],
     [["--plan", "steady"], 64, /^steady has no faults to inject\n$/],
     [["--target", "etcd=/nowhere/etcd"], 69, /^\/nowhere\/etcd is not an executable program;.*\n$/],
     [
@@ -314,6 +316,35 @@ test("an invalid size, target or folder gives a one-line error", async () => {
     assert.match(ended.stderr, line);
     assert.equal(ended.stdout, "");
   }
+});
+
+test("--json prints the endpoints on the ports that --port asks for, unless those are taken", async () => {
+  const ports = new Ports();
+  const port = await ports.reserve();
+  const args = ["--members", "1", "--json", "--port", `${port}`];
+  const refused = await faultline("up", "--out", mkdtempSync(join(folder, "taken-")), ...args);
+  assert.deepEqual([refused.code, refused.stderr.includes(`cannot listen on 127.0.0.1:${port}`)], [69, true]);
+  await ports.close();
+  const up = new Up(args);
+  const { endpoints, pid } = JSON.parse(await up.overview());
+  assert.deepEqual([endpoints, pid], [[`http://127.0.0.1:${port}`], up.program.process.pid]);
+  assert.equal((await up.signal("SIGINT")).code, 0);
+});
+
+test("a command reaches the cluster, and its exit code decides the outcome", async () => {
+  const plan = join(folder, "command.yaml");
+  const phases = "phases: [{ name: steady, open: { ratePerSecond: 1 }, duration: 500ms, mix: { put: 1 } }]";
+  writeFileSync(plan, `name: p\nmembers: 1\n${phases}\nfaults: [{ compact: { keep: 0 }, phase: steady }]\n`);
+  const script = `const { ok } = await fetch(process.env.ETCD_ENDPOINTS + "/version");
+    console.log("it failed"); process.exitCode = ok ? 7 : 1`;
+  const command = [process.execPath, "--input-type=module", "-e", script];
+  const out = mkdtempSync(join(folder, "command-"));
+  const ended = await faultline("up", "--plan", plan, "--delay", "0s", "--out", out, "--json", "--", ...command);
+  assert.equal(ended.code, 2, ended.stderr);
+  assert.match(ended.stderr, /^it failed$/m);
+  const { outcome, samples } = JSON.parse(ended.stdout);
+  assert.match(outcome.reasons[0].summary, /app-n1 exited with code 7/);
+  assert.match(samples.command, / --seed \d+ --out \S+ -- \S+ --input-type=module -e /);
 });
 
 test("shellWord quotes any path so that a shell reads it back unchanged", async () => {

@@ -216,6 +216,16 @@ test("an exit is expected with a listed code, and by default with 0 or after a f
   );
 });
 
+test("a job passes only if it has finished, and not before a fault began", () => {
+  const job = { app: { count: 1, finishWithin: 1000 }, events: fault(4, 6, "n1") };
+  deepEqual(
+    [[[5, "w-n1", exit(0)]], [[3, "w-n1", exit(0)]], [[5, "w-n1", exit(null, true)]], []].map((steps) =>
+      exits(steps as Step[], job),
+    ),
+    ["valid", "unknown", "unknown", "unknown"],
+  );
+});
+
 test("verify passes only with 0, and a command that did not run is inconclusive", () => {
   const app = { verify: ["true"] };
   const ran = (code: number | null): Step[] => [[50, "", { kind: "verified", startNs: 49e9, code, output: "" }]];

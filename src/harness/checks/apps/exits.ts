@@ -1,6 +1,9 @@
 /** The checks of exit codes: those of an application's instances, and that of its `verify` command. */
+
 import { faultTimes } from "../../metrics/holds.ts";
+import type { Span } from "../../metrics/intervals.ts";
 import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
+import { type App, instanceNames } from "../../model/apps.ts";
 import { clip, formatTimestamp, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
 import type { CheckKind } from "../kind.ts";
@@ -45,9 +48,25 @@ export const APP_EXITS: CheckKind = appCheck({
     }
     const starts = recordsOfKind(records, "started").length;
     const summary = `${plural(starts, "start")}, ${plural(exits, "exit")} of its own`;
-    return { summary, checked: starts, findings, doubts: starts === 0 ? ["no instance started"] : [] };
+    const doubts = app.finishWithin === undefined ? [] : jobDoubts(app, records, faults);
+    return { summary, checked: starts, findings, doubts: starts === 0 ? ["no instance started"] : doubts };
   },
 });
+
+/** The instances that have not yet had an unplanned exit. */
+export function unfinished(app: App, records: readonly AppRecord[]): readonly string[] {
+  const exited = recordsOfKind(records, "exited").flatMap(({ instance, planned }) => (planned ? [] : instance));
+  return instanceNames(app).filter((name) => !exited.includes(name));
+}
+
+/** A job's exit code says nothing about a fault that it did not meet, and one that still runs has none. */
+function jobDoubts(app: App, records: readonly AppRecord[], faults: readonly Span[]): readonly string[] {
+  const early = recordsOfKind(records, "exited").flatMap(({ instance, planned, atNs }) => {
+    const missed = planned ? 0 : faults.filter(({ startNs }) => startNs > atNs).length;
+    return missed === 0 ? [] : `${instance} exited before ${missed} of ${plural(faults.length, "fault")} began`;
+  });
+  return [...unfinished(app, records).map((name) => `${name} did not finish in time`), ...early];
+}
 
 export const APP_VERIFY: CheckKind = appCheck({
   name: "app-verify",

@@ -2,16 +2,28 @@
 import { authority } from "../../../base/authority.ts";
 import type { Ports } from "../../host/ports.ts";
 import { memberNames } from "../../model/plan.ts";
+import { LaunchError } from "../cluster.ts";
 import { clientProxy, type ProxySpec, peerProxy } from "../proxies.ts";
 import type { Instance, LaunchRole } from "./role.ts";
 
 const HOST = "127.0.0.1";
 
-/** Reserves the ports of every process and of its proxies, on 127.0.0.1. Within a role, the spares come last. */
+/**
+ * Reserves the ports of every process and of its proxies, on 127.0.0.1. Within a role, the spares come last. With
+ * `firstPort`, clients reach the members on consecutive ports; rejects with `LaunchError` if one is in use.
+ */
 export async function reserveInstances(
   roles: readonly LaunchRole[],
-  ports: Pick<Ports, "reserve">,
+  ports: Pick<Ports, "reserve"> & Partial<Pick<Ports, "claim">>,
+  firstPort?: number,
 ): Promise<readonly Instance[]> {
+  const serving = roles.find(({ namePrefix }) => namePrefix === "");
+  const fixed =
+    firstPort === undefined || serving === undefined
+      ? []
+      : Array.from({ length: serving.count + serving.spares }, (_, i) => firstPort + i);
+  for (const port of fixed)
+    if (!(await ports.claim?.(port))) throw new LaunchError(`cannot listen on ${HOST}:${port}; choose another --port`);
   const reserveEach = async (names: readonly string[]): Promise<ReadonlyMap<string, number>> =>
     new Map(await Promise.all(names.map(async (name) => [name, await ports.reserve()] as const)));
   const instances: Instance[] = [];
@@ -28,7 +40,7 @@ export async function reserveInstances(
         clientPort: await ports.reserve(),
         peerPort: await ports.reserve(),
         metricsPort: await ports.reserve(),
-        proxiedClientPort: await ports.reserve(),
+        proxiedClientPort: (role === serving ? fixed[i] : undefined) ?? (await ports.reserve()),
         socksPort: await ports.reserve(),
         dialPorts: await reserveEach(role.hasPeers ? names.filter((other) => other !== name) : []),
         linkPorts: await reserveEach(linked),

@@ -45,7 +45,8 @@ export const COMPACT: FaultKind<Compact> = {
     return operator.repeating("compaction", everyMs, description, async (member) => {
       const revisions = Object.values(await cluster.revisions()).filter((revision) => revision !== null);
       const revision = Math.max(0, ...revisions) - keep;
-      if (revision <= compacted) throw new Error("there was nothing to compact");
+      if (revision <= compacted)
+        throw new Error(`there was nothing to compact at revision ${revision + keep}, with keep: ${keep}`);
       // A physical compaction responds only after the old revisions have been deleted from the backend.
       await operator.at(member).kv.compact({ revision, physical: true });
       compacted = revision;

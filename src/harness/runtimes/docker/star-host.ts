@@ -280,11 +280,11 @@ export async function launchInContainers(options: DockerLaunchOptions): Promise<
   if (!isLocal(engine))
     log(`the engine is not on this machine: the cluster's ports at ${engine.address} are open without authentication`);
   const ports = new Ports();
-  const layout = new ClusterLayout(
-    options,
-    await reserveInstances([serverRole(options)], ports),
-    await ports.reserve(),
-  );
+  const instances = await reserveInstances([serverRole(options)], ports, options.port).catch(async (error: unknown) => {
+    await ports.close();
+    throw error;
+  });
+  const layout = new ClusterLayout(options, instances, await ports.reserve());
   const host = new StarHost(options, layout, ports);
   try {
     return await launchOn(host, options);

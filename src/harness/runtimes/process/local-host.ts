@@ -43,7 +43,7 @@ export async function withLocalNetwork<H>(
   const ports = new Ports();
   try {
     const all = roles === undefined ? [serverRole(options, target.peerDialing)] : fileRoles(roles, members);
-    const instances = await reserveInstances(all, ports);
+    const instances = await reserveInstances(all, ports, options.port);
     const hasFailpoints = options.failpoints === true && roles === undefined;
     const failpoints = hasFailpoints ? await MemberFailpoints.reserve(instances, ports) : undefined;
     return createHost({ ports, instances, failpoints, proxyPort: await ports.reserve() });
