@@ -1,4 +1,5 @@
 /** Schedules the faults of each phase around that phase's load. */
+import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { newLeaderAfterNs } from "../model/election-cause.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -43,6 +44,8 @@ export class FaultController {
     );
     const phaseLong = await Promise.all(whole.map((fault) => this.begin(fault, signal)));
     const over = new AbortController();
+    // Each fault of the phase waits on these.
+    setMaxListeners(0, signal, over.signal);
     const scheduled = planned
       .filter((fault) => !whole.includes(fault))
       .map((fault) => this.#runOne(fault, signal, over.signal));

@@ -35,7 +35,7 @@ export const GROW: FaultKind<Grow> = {
   ranges: {
     weight: 2.5,
     durationMs: [100, 2000],
-    repeats: 2,
+    repeats: 1,
     settings: (draw) =>
       draw.avoids("removed-member-panics") ? null : { by: draw.integer(1, 2), learner: draw.chance(0.5) },
   },

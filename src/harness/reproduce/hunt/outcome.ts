@@ -16,11 +16,15 @@ interface HuntFacts {
 
 export function outcomeOfHunt({ plans, passed, partial, failed, kinds, idle }: HuntResult, facts: HuntFacts): Outcome {
   const failures = kinds.map(
-    (kind): Evidence => ({
+    (kind, i): Evidence => ({
       subject: failureText(kind.failure),
       kind: kind.failure.kind,
       summary: `${failureText(kind.failure)}: in ${kind.count} of ${plans} runs${kind.isNew ? "" : " (found by an earlier hunt too)"}`,
-      details: [...facts.detailsOf(kind), `after    ${formatDuration(kind.foundAfterMs * 1e6)}`],
+      // One bug often causes several failures in a run, and how to repeat that run is said once.
+      details:
+        kinds.slice(0, i).some(({ first }) => first === kind.first) && kind.shrunk === null
+          ? [`first    ${kind.first.folder}`]
+          : [...facts.detailsOf(kind), `after    ${formatDuration(kind.foundAfterMs * 1e6)}`],
     }),
   );
   const unexercised = idle.map(

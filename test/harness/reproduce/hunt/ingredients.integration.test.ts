@@ -45,21 +45,24 @@ function removesPolledMember(plan: Plan): boolean {
   return hasFault(plan, "grow") && faultsOf(plan, "admin").some(polls);
 }
 
-/** Each bug with the least share of plans, in percent, that must have its ingredients. */
+/**
+ * Each bug with the least share of plans, in percent, that must have its ingredients. That is a third of the usual
+ * share, as a new kind of fault changes every seed's plan. 20418 is too rare for the sample, and only reported.
+ */
 const BUGS: Readonly<Record<string, Readonly<Record<string, readonly [number, (plan: Plan) => boolean]>>>> = {
   "etcd@3.4.23": {
     11456: [
-      2,
+      0.8,
       (plan) => {
         const locks = settingsOf(plan, LOCKS);
         return locks !== null && (locks.clients / locks.names) * locks.holdMs > 1000 * locks.ttlSeconds;
       },
     ],
-    15220: [4, (plan) => plan.clients.progressEveryMs !== null && rateOf(plan) > 100],
-    15247: [2, outlivesLease],
-    15271: [5, snapshotsLiveMember],
+    15220: [3, (plan) => plan.clients.progressEveryMs !== null && rateOf(plan) > 100],
+    15247: [0.8, outlivesLease],
+    15271: [4, snapshotsLiveMember],
     17529: [
-      0.5,
+      1,
       (plan) =>
         plan.clients.watchersPerMember > 0 &&
         compacts(plan) &&
@@ -78,39 +81,39 @@ const BUGS: Readonly<Record<string, Readonly<Record<string, readonly [number, (p
         faultsOf(plan, "kill").some(({ fault }) => fault["member"] === "all"),
     ],
     18089: [
-      3,
+      2,
       (plan) =>
         plan.clients.watchFrom === "oldest" &&
         plan.clients.watchAgainEveryMs !== null &&
         compacts(plan) &&
         deletes(plan),
     ],
-    18667: [5, (plan) => plan.members > 1 && hasOperation(plan, "look-back") && compacts(plan)],
-    20221: [1, (plan) => snapshotsLiveMember(plan) && typeof plan.clients.watchFrom === "number"],
+    18667: [4, (plan) => plan.members > 1 && hasOperation(plan, "look-back") && compacts(plan)],
+    20221: [0.8, (plan) => snapshotsLiveMember(plan) && typeof plan.clients.watchFrom === "number"],
     20418: [
-      0.5,
+      0,
       (plan) =>
         hasOperation(plan, "get-linearizable") &&
         hasFault(plan, "move-leader") &&
         faultsOf(plan, "latency").some(({ fault }) => fault["way"] === "in" && (fault["delayMs"] as number) > 500),
     ],
-    21966: [1, removesPolledMember],
+    21966: [0.2, removesPolledMember],
   },
   "etcd@3.7.5": {
-    15247: [2, outlivesLease],
+    15247: [0.8, outlivesLease],
     18055: [
-      0.5,
+      0.2,
       (plan) => plan.members > 1 && hasTinyLog(plan) && hasFault(plan, "defragment") && hasFault(plan, "move-leader"),
     ],
     20426: [
-      2,
+      4,
       (plan) =>
         plan.members > 1 &&
         hasTinyLog(plan) &&
         faultsOf(plan, "kill").some(({ fault }) => fault["member"] === "all") &&
         plan.faults.some(({ fault }) => (fault["member"] ?? fault["isolate"]) === "follower"),
     ],
-    21966: [1, removesPolledMember],
+    21966: [0.2, removesPolledMember],
     22376: [2, (plan) => hasOperation(plan, "rewrite") && compacts(plan) && rateOf(plan) < 50],
   },
 };

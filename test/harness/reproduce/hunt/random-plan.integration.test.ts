@@ -126,12 +126,12 @@ test("plugins take part with their ranges or their schema, unless settings canno
     validate: (_: unknown, { members }: Plan) => (members === 1 ? [{ path: ["queue"], message: "needs peers" }] : []),
   };
   const settings = (draw: Draw) => ({ url: `http://127.0.0.1/${draw.integer(10, 99)}` });
-  const ranged = { ...kind("poke", url), ranges: { weight: 50, durationMs: [70, 80], settings } };
+  const ranged = { ...kind("poke", url), ranges: { weight: 15, durationMs: [70, 80], settings } };
   const faults = [kind("hiccup", z.strictObject({})), kind("webhook", url), ranged];
   const registry = withPlugin(BUILT_IN, { faults, workloads: [queue, kind("feed", url)] }, "plugin");
   const left = groundFor("ts", { registry }).notes.map((note) => note.split(":")[0]);
   assert.deepEqual(left, ["the fault webhook is left out", "the workload feed is left out"]);
-  const plans = plansFor("ts", 100, { registry });
+  const plans = plansFor("ts", 160, { registry });
   assert.ok(plans.some((plan) => hasFault(plan, "hiccup")));
   const pokes = plans.flatMap((plan) => plan.faults.filter(({ fault }) => fault.kind === "poke"));
   assert.ok(pokes.length > 100 && pokes.every(({ durationMs }) => durationMs >= 70 && durationMs <= 80));
