@@ -40,7 +40,7 @@ export async function findApp(app: App, plan: Plan, context: ResolveContext): Pr
   const owner = `application ${name}`;
   if (statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true && command.length > 0)
     throw new TargetError(`${owner}: ${dir} is not a folder`);
-  const placeholders = placeholdersIn([...command, ...prepare, ...Object.values(app.env)]);
+  const placeholders = placeholdersIn([...command, ...prepare, ...Object.values(app.env)].map(sparingVariables));
   for (const placeholder of placeholders) {
     const reason = whyNoValue(placeholder, app, plan);
     if (reason !== null)
@@ -59,6 +59,11 @@ export async function findApp(app: App, plan: Plan, context: ResolveContext): Pr
     placeholders,
     programOf,
   };
+}
+
+/** Escapes `${name}`, which belongs to a shell or a script. */
+function sparingVariables(text: string): string {
+  return text.replace(/(?<=\$)\{[A-Za-z][\w.-]*\}/g, "{$&}");
 }
 
 /** Braces are common in scripts, so only what looks like a misspelt placeholder is refused. */
@@ -128,7 +133,7 @@ export function commandOf(
     ...login,
   };
   const values = new Map([...Object.entries(all), ...ports].map(([key, value]) => [key, String(value)]));
-  const [program = "", ...args] = template.map((each) => expand(each, values));
+  const [program = "", ...args] = template.map((each) => expand(sparingVariables(each), values));
   const flags = { endpoints: all.endpoints, cacert, user: login && `${login.user}:${login.password}` };
   // etcdctl refuses a flag that is also set in the environment.
   const forEtcdctl = Object.entries(flags).flatMap(([flag, value]) =>
@@ -143,7 +148,7 @@ export function commandOf(
     PYTHONUNBUFFERED: "1",
     ...Object.fromEntries([
       ...forEtcdctl,
-      ...Object.entries(app.env).map(([key, value]) => [key, expand(value, values)]),
+      ...Object.entries(app.env).map(([key, value]) => [key, expand(sparingVariables(value), values)]),
     ]),
   };
   return { argv: [app.programOf(program), ...args], environment, image: app.image };

@@ -98,7 +98,11 @@ test("instances are restarted as the plan says, and their events are in order", 
     await eventually(() => story("held").length === 7);
     assert.deepEqual(story("held").slice(2), ["paused", "resumed", "SIGKILL true", "started", "output"]);
 
-    const verified = await rig.apps.run("held", ["sh", "-c", "echo {name}; exit 4"], AbortSignal.timeout(60_000));
-    assert.deepEqual(verified, { code: 4, signal: null, output: "held-n1\n" });
+    const verified = await rig.apps.run(
+      "held",
+      ["sh", "-c", `name=own; echo {name} \${name}; exit 4`],
+      AbortSignal.timeout(60_000),
+    );
+    assert.deepEqual(verified, { code: 4, signal: null, output: "held-n1 own\n" });
   });
 });
