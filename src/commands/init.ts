@@ -76,11 +76,8 @@ async function readingsOf(options: Values<typeof OPTIONS>): Promise<readonly Rea
   }
   const [origins, tls] = [urls.map((url) => originOf(url, tlsOption !== undefined)), tlsOf(options)];
   const intervalMs = interval ?? INTERVAL_MS;
-  console.error(`reading /metrics now and in ${formatDuration(intervalMs * 1e6)}`);
-  // One member's failure ends the others' waits.
-  const ended = new AbortController();
-  return await Promise.all(origins.map((one) => scrapeTwice(one, tls, intervalMs, ended.signal))).finally(() =>
-    ended.abort(),
+  return await scrapeTwice(origins, tls, intervalMs, () =>
+    console.error(`read the metrics; reading them again in ${formatDuration(intervalMs * 1e6)}`),
   );
 }
 

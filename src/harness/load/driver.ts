@@ -39,6 +39,8 @@ import { Workloads } from "./workloads.ts";
 
 /** Concurrent reads per member during the final reads. */
 const FINAL_LANES_PER_MEMBER = 16;
+/** The same between sites, where each read takes round trips that leave the members idle. */
+const FINAL_LANES_BETWEEN_SITES = 256;
 const FINAL_DEADLINE_NS = 5e9;
 /** Upper bound for the final reads, even if they keep making progress. */
 const FINAL_TIMEOUT_MS = 120_000;
@@ -52,7 +54,7 @@ export interface LoadOptions {
   /** Members that may join later. They get operations while they respond, but no watchers, workloads or final reads. */
   readonly spares?: readonly LoadMember[];
   /** The plan, including each workload's settings under the workload's name. */
-  readonly plan: Pick<Plan, "keys" | "clients" | "phases"> & Readonly<Record<string, unknown>>;
+  readonly plan: Pick<Plan, "keys" | "clients" | "phases" | "topology"> & Readonly<Record<string, unknown>>;
   /** The API that the store offers. The plan must fit it. Default: etcd. */
   readonly profile?: Profile;
   /** The kinds of workload that the plan may name. */
@@ -313,7 +315,8 @@ export class LoadDriver {
       // Wait for broken connections to be redialled, but leave half of the time for reading in case a member is gone.
       await this.#until(idleMs / 2, () => !this.#mix.unconnected.some((name) => through.includes(name)));
       const options = { calls: this.#calls, clock, nowNs: this.#nowNs, phase: plan.phases.length, signal, stopped };
-      await runLanes(options, FINAL_LANES_PER_MEMBER * members.length, source, Number.POSITIVE_INFINITY);
+      const lanes = plan.topology === undefined ? FINAL_LANES_PER_MEMBER : FINAL_LANES_BETWEEN_SITES;
+      await runLanes(options, lanes * members.length, source, Number.POSITIVE_INFINITY);
       return 0;
     });
   }

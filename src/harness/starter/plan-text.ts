@@ -135,7 +135,7 @@ function leaseLines({ keepalives, grants, live, ttlSeconds }: ObservedLoad["leas
 }
 
 function phases(rate: number, mix: string): string {
-  return `  # Writes keys for the reads to find. It has no metrics.
+  return `  # The warm-up writes keys for the reads to find, and is not measured.
   - { name: warm-up, closed: { concurrency: 16 }, duration: 3s, mix: { update: 1 }, measured: false }
   - name: steady
     open: { ratePerSecond: ${rate} } # requests start on schedule, however long earlier ones take

@@ -21,29 +21,41 @@ export function originOf(text: string, isSecure: boolean): string {
   return url.origin;
 }
 
-/** Sends `GET /metrics` twice, and nothing else. Rejects with `EnvironmentError` or `PlanError`. */
+/**
+ * Sends `GET /metrics` to each origin twice, and nothing else. `waiting` is called in between. Rejects with
+ * `EnvironmentError` or `PlanError`.
+ */
 export async function scrapeTwice(
-  origin: string,
+  origins: readonly string[],
   tls: TlsOptions,
   intervalMs: number,
-  signal: AbortSignal,
-): Promise<Readings> {
-  const source = `${origin}/metrics`;
-  const scrape = async (): Promise<readonly [Exposition, number]> => {
-    const http = new MemberHttp(origin, tls);
-    const response = await http
-      .request("/metrics", TIMEOUT_MS, signal)
-      .catch((error: Error) => Promise.reject(new EnvironmentError(`cannot read ${source}: ${error.message}`)))
-      .finally(() => http.close());
-    const atMs = performance.now();
-    if (response.status !== 200) throw new EnvironmentError(`cannot read ${source}: status ${response.status}`);
-    return [new Exposition(response.body.toString()), atMs];
-  };
-  const [before, startMs] = await scrape();
-  requireEtcd(before, source);
-  await delay(intervalMs, undefined, { signal });
-  const [after, endMs] = await scrape();
-  return { source, before, after, seconds: (endMs - startMs) / 1000, endSeconds: Date.now() / 1000 };
+  waiting: () => void,
+): Promise<readonly Readings[]> {
+  const firsts = await Promise.all(origins.map((origin) => scrape(origin, tls)));
+  waiting();
+  await delay(intervalMs);
+  return await Promise.all(
+    firsts.map(async ({ origin, source, reading: before, atMs }) => {
+      const { reading: after, atMs: endMs } = await scrape(origin, tls);
+      return { source, before, after, seconds: (endMs - atMs) / 1000, endSeconds: Date.now() / 1000 };
+    }),
+  );
+}
+
+async function scrape(origin: string, tls: TlsOptions) {
+  const [source, http] = [`${origin}/metrics`, new MemberHttp(origin, tls)];
+  const response = await http
+    .request("/metrics", TIMEOUT_MS)
+    .catch((error: NodeJS.ErrnoException) => {
+      // A name with several addresses fails with an error that has only a code.
+      throw new EnvironmentError(`cannot read ${source}: ${error.message.trim() || error.code}`);
+    })
+    .finally(() => http.close());
+  const atMs = performance.now();
+  if (response.status !== 200) throw new EnvironmentError(`cannot read ${source}: status ${response.status}`);
+  const reading = new Exposition(response.body.toString());
+  requireEtcd(reading, source);
+  return { origin, source, reading, atMs };
 }
 
 /** Reads "BEFORE,AFTER". A scrape holds no time, so by default the files' own are used. Rejects with `PlanError`. */

@@ -101,14 +101,16 @@ export function membersText(choice: string | SiteChoice, members: readonly strin
   return choice === "all" ? "all members" : memberText(choice, members.join(", "));
 }
 
-/** Resolves a choice to current members. Rejects as `chooseMember` does. */
+/** Resolves a choice to current members. Rejects as `chooseMember` does, and for an empty site. */
 export async function chooseMembers(
   choice: MembersChoice,
   context: Pick<FaultContext, "cluster" | "topology" | "prng" | "interrupted">,
 ): Promise<readonly string[]> {
   const names = context.cluster.members.map(({ name }) => name);
-  if (isSiteChoice(choice)) return membersAt(choice.site, names, context.topology);
-  return choice === "all" ? names : [await chooseMember(choice, context)];
+  if (!isSiteChoice(choice)) return choice === "all" ? names : [await chooseMember(choice, context)];
+  const inside = membersAt(choice.site, names, context.topology);
+  if (inside.length === 0) throw new Error(`no member is in the site ${choice.site}`);
+  return inside;
 }
 
 /**

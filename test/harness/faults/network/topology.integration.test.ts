@@ -4,10 +4,9 @@ import { type TestContext, test } from "node:test";
 import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
 import { Injection } from "../../../../src/harness/faults/injection.ts";
 import { applyTopology } from "../../../../src/harness/faults/network/topology.ts";
-import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type { Fault } from "../../../../src/harness/model/plan.ts";
 import type { Topology } from "../../../../src/harness/model/topology.ts";
-import { dial } from "../../../toxiproxy/support.ts";
+import { dial, startServer } from "../../../toxiproxy/support.ts";
 import { fakeCluster, killable } from "../support.ts";
 
 /** n1 and n3 are in east, and n2 is in west. */
@@ -18,15 +17,16 @@ const LATENCY = { kind: "latency", of: null, way: null, delayMs: 30, jitterMs: 0
 async function sites(t: TestContext) {
   const fake = await fakeCluster(t);
   const { toxiproxy, listen } = fake;
-  const cluster = killable(fake);
+  // The fault `latency` measures round trips to the members, which here hang up at once.
+  const url = `http://${(await startServer(t, (socket) => void socket.destroy())).address}`;
+  const members = fake.cluster.members.map((one) => ({ ...one, clientEndpoint: url, directClientEndpoint: url }));
+  const cluster = killable({ ...fake, cluster: { ...fake.cluster, members } });
   await applyTopology(cluster, topology, NEVER);
-  const events: RunEvent[] = [];
   const options = { cluster, topology, toxiproxy, kinds: FAULT_KINDS, seed: 1, putLarge: () => false, nowNs: () => 0 };
   return {
     cluster,
-    events,
     inject: (fault: Fault) =>
-      Injection.begin({ name: "f", fault, durationMs: 1 }, { ...options, record: (one) => events.push(one) }, NEVER),
+      Injection.begin({ name: "f", fault, durationMs: 1 }, { ...options, record: () => undefined }, NEVER),
     /** The proxies that have a toxic of the fault. */
     async affected(): Promise<readonly string[]> {
       const all = await Promise.all(
@@ -96,6 +96,12 @@ test("a site's members are killed together", async (t) => {
     ["n1", "n3"],
   );
   await injection.end(AbortSignal.abort());
+});
+
+test("a fault on a site without members is not injected", async (t) => {
+  const { inject } = await sites(t);
+  const injection = await inject({ kind: "kill", member: { site: "north" } });
+  assert.equal((await injection.end(AbortSignal.abort())).unverified?.cause, "not-injected");
 });
 
 test("packet loss is verified only if it lost a packet", async (t) => {
