@@ -68,9 +68,9 @@ export function summaryText(
   return [
     ...verdictLines(verdict),
     "",
-    formatTable([columns, ...rows]),
-    ...legendFor(rows),
-    "",
+    ...(intervals.some((row) => row.classes.length > 0)
+      ? [formatTable([columns, ...rows]), ...legendFor(rows), ""]
+      : []),
     ...comparisonTexts(samples).map((text) => `ratio    ${text}`),
     ...outageLines(samples),
     ...(samples.recoveryNs === undefined

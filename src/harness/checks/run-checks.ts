@@ -49,6 +49,8 @@ export interface RunChecksOptions {
   readonly compactingFaults?: readonly string[];
   /** Whether the store has other clients, which may compact it. Default: no. */
   readonly isShared?: boolean;
+  /** The phases that are not meant to send requests. Default: none. */
+  readonly idlePhases?: readonly string[];
   /** Absent if the plan has no applications. */
   readonly apps?: AppEvidence | undefined;
   /** Absent for a standalone history, which does not record when faults were active. */
@@ -91,7 +93,9 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
     traits: records.header.traits,
     planned: options.unplanned ? [] : options.checks,
     checks,
-    silentPhases: unresponsivePhases(operations, records.events),
+    silentPhases: unresponsivePhases(operations, records.events).filter(
+      ({ phase }) => !options.idlePhases?.includes(phase),
+    ),
     staleness: stalenessIn(reads, options.windows),
     stretchStaleness: stalenessIn(reads, options.intervals ?? []),
     serializableAsLinearizable: serializableAsLinearizable(reads.revisions, analysis),

@@ -23,7 +23,7 @@ import type { AppRecord } from "../model/app-checks.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { HistoryHeader } from "../model/history.ts";
 import { ABOUT_RUN } from "../model/outcome.ts";
-import type { Plan } from "../model/plan.ts";
+import { isIdle, type Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { settingsOf } from "../plan/workloads.ts";
@@ -128,6 +128,7 @@ function checkTables(
     compactingFaults: compactingFaults(plan, registry),
     isShared: sharesStore(plan),
     apps: plan.apps && { planned: plan.apps, records: appRecords, starvation: starvationOf(samples) },
+    idlePhases: plan.phases.filter(isIdle).map(({ name }) => name),
     windows: samples.windows,
     intervals,
     liveness: livenessOptionsOf(plan, registry, intervals, starvationOf(samples), account),
