@@ -4,6 +4,7 @@ import { Operations } from "../history/operations.ts";
 import { exemptMembers } from "../model/exempt.ts";
 import { plural } from "../model/format.ts";
 import { FINAL_PHASE } from "../model/history.ts";
+import { isIdle } from "../model/plan.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 
@@ -30,6 +31,8 @@ export const AUTH: CheckKind = {
     "Authorized requests are never rejected, and after the faults no member serves an unauthenticated client.",
   whenEmpty: "No authenticated request succeeded",
   whyNotApplicable: ({ clients: { users = 0 } }) => (users > 0 ? null : "requires users (clients.users)"),
+  // The requests of applications are not recorded.
+  isIdle: ({ phases }) => phases.every(isIdle),
   needsEvents: true,
   needsFinalReads: true,
   async observe(members) {

@@ -35,6 +35,11 @@ test("an idle phase needs an application, and a mix still needs a loop", async (
   await assert.rejects(load({ phases: [{ ...PHASES[0], closed: { concurrency: 1 } }] }), /mix: required/);
 });
 
+test("users for an application alone bring no check that needs recorded requests", async () => {
+  const { plan } = await load({ clients: { users: 1 } });
+  assert.equal(plan.checks.includes("auth"), false);
+});
+
 test("applications have distinct names", async () => {
   await assert.rejects(load({ apps: [WORKER, WORKER] }), /another application or a role is named "worker"/);
 });
