@@ -44,7 +44,8 @@ export class Findings {
       this.#byClass.set(finding.class, group);
       if (timeOf(finding) < timeOf(group.first)) group.first = finding;
       const { steps, conflict } = finding.counterexample ?? {};
-      group.tally.add(steps?.[conflict?.wrong ?? 0]?.member ?? "all", this.#faultAt(finding.atNs ?? 0));
+      const wrong = steps?.[conflict?.wrong ?? 0];
+      group.tally.add(wrong === undefined ? "all" : wrong.member || wrong.actor, this.#faultAt(finding.atNs ?? 0));
       return;
     }
     this.#kept.push(finding);

@@ -95,6 +95,7 @@ test("an overlap is nothing within the output delay, a warning within the time t
   equal(exclusion([A, B, down(15)], { leads: { stepDownMs: 5000 } }), "warning");
   equal(exclusion([A, B, down(10.6)], { leads: { stepDownMs: 0 } }), "two holders");
   const [finding] = resultOf("app-exclusion", [A, B]).findings;
+  deepEqual(finding?.byMember, { a: 1 });
   const { steps = [], conflict } = finding?.counterexample ?? {};
   deepEqual(
     steps.map(({ actor, startNs, endNs }) => [actor, startNs, endNs]),

@@ -104,6 +104,9 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
     tile("Error rate", errorRate(scope.requests), errors + droppedText(samples)),
     outageTile(samples, scope),
     recoveryNs === undefined ? null : tile("Time to recover", formatDuration(recoveryNs), "from the last heal"),
+    ...(samples.failovers ?? []).map(({ app, count, maxNs }) =>
+      tile(`Failover of ${app}`, formatDuration(maxNs), `max, n = ${formatCount(count)}`),
+    ),
     elections === undefined || (elections === 0 && !hasFaults)
       ? null
       : tile(
