@@ -17,6 +17,8 @@ import { commandText } from "./shared/program-text.ts";
 
 const INTERVAL_MS = 30_000;
 const SOURCES_MAX = 32;
+/** The share of the interval by which it may be off without a warning. */
+const TIMING_ERROR_MAX = 0.05;
 
 const TLS_OPTIONS = { cacert: ACCESS_OPTIONS.cacert, cert: ACCESS_OPTIONS.cert, key: ACCESS_OPTIONS.key };
 
@@ -48,7 +50,11 @@ export const INIT: Command = defineCommand({
   async run(options) {
     const { file = "plan.yaml" } = options;
     if (file !== "-" && existsSync(file)) throw new CommandError(`${file} exists; name another file, or remove it`);
-    const rates = (await readingsOf(options)).map((readings) => new MemberRates(readings));
+    const readings = await readingsOf(options);
+    const rates = readings.map((one) => new MemberRates(one));
+    for (const { source, seconds, errorSeconds = 0 } of readings)
+      if (errorSeconds > TIMING_ERROR_MAX * seconds)
+        console.error(printable(`warning: ${source} responded slowly, so its rates are rough; raise --interval`));
     for (const { source } of rates.filter(({ hasRestarted }) => hasRestarted))
       console.error(printable(`warning: ${source}: the member restarted between the scrapes, so its rates are rough`));
     const text = starterPlan(planName(file), rates.length === 0 ? null : observedLoad(rates));

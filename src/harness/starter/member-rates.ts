@@ -14,6 +14,8 @@ export interface Readings {
   readonly after: Exposition;
   /** The time between the two. */
   readonly seconds: number;
+  /** By how much `seconds` may be off, because the responses took time. Absent if that is unknown. */
+  readonly errorSeconds?: number;
   /** When `after` was read, in seconds since the epoch. */
   readonly endSeconds: number;
 }

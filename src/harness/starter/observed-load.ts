@@ -20,6 +20,8 @@ export interface ObservedLoad {
   readonly keys: number;
   /** The mean size of a written key and its value. Null if nothing was written. */
   readonly putBytes: number | null;
+  /** Whether the members count those bytes. Otherwise they are estimated from the sizes of all requests. */
+  readonly countsPutBytes: boolean;
   /** The bytes sent to clients for each read, without watch events. Null without reads. */
   readonly bytesPerRead: number | null;
   readonly watchers: number;
@@ -63,7 +65,8 @@ export function observedLoad(all: readonly MemberRates[]): ObservedLoad {
   const sent = rate(CALLS, "Put") + mix.update;
   // etcd-ts and early releases do not count the bytes that are put, so those come from the requests' sizes.
   const otherBytes = SMALL_REQUEST_BYTES * (rate(CALLS, "Range") + mix.delete + mix.remove + keepalives / 2);
-  const putBytes = all.some(({ last }) => last.has(PUT_BYTES))
+  const countsPutBytes = all.some(({ last }) => last.has(PUT_BYTES));
+  const putBytes = countsPutBytes
     ? ratio(
         most((one) => one.rate(PUT_BYTES)),
         puts,
@@ -81,6 +84,7 @@ export function observedLoad(all: readonly MemberRates[]): ObservedLoad {
     mix,
     keys: most(({ last }) => last.sum("etcd_debugging_mvcc_keys_total")),
     putBytes,
+    countsPutBytes,
     bytesPerRead: ratio(Math.max(0, readBytes), mix["get-linearizable"]),
     watchers: total(({ last }) => last.sum("etcd_debugging_mvcc_watcher_total")),
     fanOut: ratio(events, puts + deletes),

@@ -72,11 +72,12 @@ function loadText(load: ObservedLoad): string {
   const keyBytes = DEFAULT_KEYS.prefix.length + String(keys - 1).length;
   const valueBytes = clamp((load.putBytes ?? 256 + keyBytes) - keyBytes, VALUE_MIN_BYTES, VALUE_MAX_BYTES);
   const { bytesPerRead, mix, compactions } = load;
+  const sizeSource = load.countsPutBytes ? "the mean" : "estimated from all requests, so too high if keys are long";
   const hasLists = (bytesPerRead ?? 0) > LIST_FACTOR * (keyBytes + valueBytes + RESPONSE_OVERHEAD_BYTES);
   return [
     "keys:",
     `  count: ${keys} # the store has ${formatCount(load.keys)}`,
-    `  valueBytes: ${valueBytes} # ${load.putBytes === null ? "Unknown: nothing was written." : "the mean. Unknown: how the sizes vary."}`,
+    `  valueBytes: ${valueBytes} # ${load.putBytes === null ? "Unknown: nothing was written." : `${sizeSource}. Unknown: how the sizes vary.`}`,
     "  distribution: uniform # Unknown: which keys are hot.",
     ...clientLines(load, keys),
     ...leaseLines(load.leases),

@@ -35,15 +35,17 @@ export async function scrapeTwice(
   waiting();
   await delay(intervalMs);
   return await Promise.all(
-    firsts.map(async ({ origin, source, reading: before, atMs }) => {
-      const { reading: after, atMs: endMs } = await scrape(origin, tls);
-      return { source, before, after, seconds: (endMs - atMs) / 1000, endSeconds: Date.now() / 1000 };
+    firsts.map(async ({ origin, source, reading: before, atMs, errorMs }) => {
+      const last = await scrape(origin, tls);
+      const [seconds, errorSeconds] = [(last.atMs - atMs) / 1000, (errorMs + last.errorMs) / 1000];
+      return { source, before, after: last.reading, seconds, errorSeconds, endSeconds: Date.now() / 1000 };
     }),
   );
 }
 
 async function scrape(origin: string, tls: TlsOptions) {
   const [source, http] = [`${origin}/metrics`, new MemberHttp(origin, tls)];
+  const sentMs = performance.now();
   const response = await http
     .request("/metrics", TIMEOUT_MS)
     .catch((error: NodeJS.ErrnoException) => {
@@ -51,11 +53,12 @@ async function scrape(origin: string, tls: TlsOptions) {
       throw new EnvironmentError(`cannot read ${source}: ${error.message.trim() || error.code}`);
     })
     .finally(() => http.close());
-  const atMs = performance.now();
+  // The member read its counters at some time in between.
+  const errorMs = (performance.now() - sentMs) / 2;
   if (response.status !== 200) throw new EnvironmentError(`cannot read ${source}: status ${response.status}`);
   const reading = new Exposition(response.body.toString());
   requireEtcd(reading, source);
-  return { origin, source, reading, atMs };
+  return { origin, source, reading, atMs: sentMs + errorMs, errorMs };
 }
 
 /** Reads "BEFORE,AFTER". A scrape holds no time, so by default the files' own are used. Rejects with `PlanError`. */
