@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { repeatResult, runLines } from "../../../src/commands/run/repeat.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { summarize } from "../../../src/harness/bench/vary/metrics.ts";
 import { combine } from "../../../src/harness/checks/verdict.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { RunError } from "../../../src/harness/run/error.ts";
@@ -94,6 +95,13 @@ test("each run gets a line, a failed run its repeat command, and the failure rat
     printed[4],
     "\nFAIL  run 2: Consistency violation (lease): s (and 2 more)\n2 of 4 runs had a consistency violation: lease in 2; 1 passed; 1 inconclusive",
   );
+});
+
+test("the metrics of the runs precede the outcome", () => {
+  const runs = [1e6, 4e6].map((value) => [{ name: "put.run.p50", value, unit: "ns", better: "lower" } as const]);
+  const repeated = { outcome: result(0).verdict.outcome, runs: [], violations: {} };
+  const shown = repeatResult("p", 2, repeated, summarize(["put.run.p50"], [runs]));
+  assert.match(terminalText(shown), /\nput.run.p50 +2.00 ms .* 2 +1.00 ms +4.00 ms\n\nPASS/);
 });
 
 test("an error in the first run ends the series; a later error is only counted", async () => {

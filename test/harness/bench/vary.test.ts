@@ -92,6 +92,22 @@ test("the table tells a difference from noise, and names what meets the threshol
   assert.ok(page.includes("limit 12.0 ms") && page.includes("#3 &lt;c&gt;") && !page.includes("<c>"));
 });
 
+test("without thresholds, the headline names a winner only if it beats every other combination", async () => {
+  const [a, b, c] = [
+    [20, 21, 19],
+    [10, 11, 9],
+    [10, 9, 12],
+  ];
+  assert.equal(
+    (await vary({ a, b }, { rounds: 3 })).headline,
+    `Beyond the noise: description=b has the best ${METRIC}`,
+  );
+  assert.equal(
+    (await vary({ a, b, c }, { rounds: 3 })).headline,
+    `Beyond the noise: some combinations differ in ${METRIC}`,
+  );
+});
+
 test("only thresholds may be missed, and not by every combination", async () => {
   const codeOf = async (a: readonly End[], b: readonly End[]) =>
     (await vary({ a, b }, { rounds: 2, limit: "5ms" })).outcome.exitCode;

@@ -68,6 +68,7 @@ test("a setting needs the consent that its key needs in a plan", async () => {
   await assert.rejects(load(["env.LD_PRELOAD=x.so"]), /p.yaml with env.LD_PRELOAD sets LD_PRELOAD .* add --trust$/);
   await assert.rejects(load(["env={ PATH: /x }"]), /add --trust$/);
   await assert.rejects(load(["target=./store.yaml"]), /names the target file (\.\/)?store.yaml, .* --trust$/);
+  await assert.rejects(load(["apps={ name: a, command: [x] }"]), /runs the commands of a .* add --trust$/);
   await assert.rejects(load(["plugins=[x.mjs]"], { trust: true }), /load a plugin with --plugin$/);
   assert.deepEqual((await load(["env.LD_PRELOAD=x.so"], { trust: true })).env, { LD_PRELOAD: "x.so" });
   assert.deepEqual((await load(["env.GOGC=50"])).env, { GOGC: 50 });

@@ -67,8 +67,15 @@ function answerText({ combinations, metrics }: VaryResult): string {
   const suitable = combinations.filter(isSuitable).map(({ settings }) => variantName({ cell: settings }));
   if (suitable.length === combinations.length) return "Every combination meets the thresholds";
   if (suitable.length > 0) return `The thresholds are met by ${suitable.join("; ")}`;
-  const differing = metrics.filter(({ estimates }) => estimates.some(({ differsFrom }) => differsFrom.length > 0));
-  if (differing.length > 0) return `The combinations differ in ${differing.map(({ name }) => name).join(", ")}`;
+  const differences = metrics.flatMap(({ name, better, estimates }) => {
+    if (estimates.every(({ differsFrom }) => differsFrom.length === 0)) return [];
+    const means = estimates.map(({ mean }) => (better === "lower" ? 1 : -1) * (mean ?? 0));
+    const best = means.indexOf(Math.min(...means));
+    return estimates[best]?.differsFrom.length === estimates.length - 1
+      ? `${variantName({ cell: combinations[best]?.settings ?? {} })} has the best ${name}`
+      : `some combinations differ in ${name}`;
+  });
+  if (differences.length > 0) return `Beyond the noise: ${differences.join("; ")}`;
   const isCompared = metrics.some(({ estimates }) => estimates.filter(({ interval }) => interval !== null).length > 1);
   return isCompared ? "All differences are within the noise" : "All runs passed; there are too few to compare";
 }

@@ -85,6 +85,18 @@ test("a search starts at the plan's rate or a guess, but lower if the values are
   ]);
 });
 
+test("a varied path selects its own plan, and combines with the named parameters", () => {
+  const targets = [3, 5].flatMap((members) =>
+    optionsOf(`${PLAN}\nmembers: ${members}`, ["ts"]).targets.map((target) => ({ ...target, cell: { members } })),
+  );
+  const varied = addParameter({ clients: [1, 2] }, "members=3,5") as CapacityOptions["varied"];
+  const plans = subjects(PLAN, { targets, varied }).map((one) => one.design.planAt(1000, 1));
+  assert.deepEqual(
+    plans.map(({ clients, members }) => `${clients.connectionsPerMember}/${members}`),
+    ["1/3", "1/5", "2/3", "2/5"],
+  );
+});
+
 test("--vary takes defaults or a list, and names what is wrong", () => {
   assert.deepEqual(addParameter({ clients: [1] }, "value-bytes=1024, 64,64"), {
     clients: [1],
