@@ -60,7 +60,7 @@ function filesOfApp({
   prepare = [],
   verify = [],
   env,
-}: App & { readonly verify?: readonly string[] | undefined }): readonly { path: string; text?: string }[] {
+}: App): readonly { path: string; text?: string }[] {
   return [...command, ...prepare, ...verify, ...Object.values(env)]
     .map((word) => word.replace(/^--?[\w.-]+=/, "").replace(/^\{dir\}\//, ""))
     .filter((word) => !isAbsolute(word) && isFile(resolve(dir, word)))

@@ -3,6 +3,7 @@
  * number of runs that rejects one follows the failure rate, and only the result's rate is measured.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { formatDuration, plural } from "../../model/format.ts";
 import type { Plan, PlannedFault } from "../../model/plan.ts";
 import type { Series } from "../../run/series.ts";
@@ -121,7 +122,7 @@ class Shrinker {
     if (!isOften(result.rate) && result.rate.failed > 0) {
       // The failure is rarer than it seemed, so steps were rejected too early.
       this.#measuredRate = result.rate;
-      await this.#reduce(STAGES.filter(({ savesLines }) => savesLines));
+      await this.#reduce(STAGES.filter(({ isStructural }) => isStructural));
       result = await this.#confirm(null);
     }
     // The other steps may have made a fault unnecessary.
@@ -160,8 +161,9 @@ class Shrinker {
   /** Finds the first plan with the failure, and returns whether there is one. */
   async #reproduce(original: Plan): Promise<boolean> {
     const moment = this.#options.seen?.moment;
+    const cut = moment ? cutAfter(moment, original) : original;
     const attempts = [
-      ...(moment ? [["cut just after the failure", cutAfter(moment, original), FIRST_RUNS.cut] as const] : []),
+      ...(isDeepStrictEqual(cut, original) ? [] : [["cut just after the failure", cut, FIRST_RUNS.cut] as const]),
       ["the whole plan", original, FIRST_RUNS.whole] as const,
       ...REPETITIONS.map(
         (times) => [`repeated ${times} times`, repeated(original, times), FIRST_RUNS.repeated] as const,

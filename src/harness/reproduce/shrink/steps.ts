@@ -33,8 +33,8 @@ export interface Sighting {
 
 export interface Stage {
   readonly name: string;
-  /** Whether its steps remove something, as opposed to making a number smaller. */
-  readonly savesLines?: true;
+  /** Whether its steps remove or name something, as opposed to making a number smaller. */
+  readonly isStructural?: true;
   steps(plan: Plan, seen: Sighting | null, basics: PlanBasics): readonly Step[];
 }
 
@@ -43,28 +43,29 @@ export interface Stage {
  * they are the first steps to be undone.
  */
 export const STAGES: readonly Stage[] = [
-  { name: "kinds of fault", savesLines: true, steps: (plan) => withoutKinds(plan) },
-  { name: "faults", savesLines: true, steps: (plan) => removals(plan.faults, (gone) => without(plan, gone)) },
+  { name: "kinds of fault", isStructural: true, steps: (plan) => withoutKinds(plan) },
+  { name: "faults", isStructural: true, steps: (plan) => removals(plan.faults, (gone) => without(plan, gone)) },
   {
     name: "cut",
     steps: (_, seen) => (seen?.moment ? [single("just after the failure", cutAfter.bind(null, seen.moment))] : []),
   },
-  { name: "phases", savesLines: true, steps: (plan) => withoutPhases(plan) },
-  { name: "members", savesLines: true, steps: (plan) => fewerMembers(plan, [1, 3]) },
+  { name: "phases", isStructural: true, steps: (plan) => withoutPhases(plan) },
+  { name: "members", isStructural: true, steps: (plan) => fewerMembers(plan, [1, 3]) },
   amounts("idle time", "phase", 0),
   amounts("start times", "start", 3),
   amounts("fault durations", "fault", 3),
   amounts("phase durations", "phase", 2),
   {
     name: "settings",
-    savesLines: true,
+    isStructural: true,
     steps: (plan, _, basics) => removals(simplificationsOf(plan, basics), (taken) => simplified(plan, taken)),
   },
   {
     name: "random choices",
+    isStructural: true,
     steps: (_, seen) => (seen === null ? [] : [single("as in the failed run", () => seen.pinned)]),
   },
-  { name: "lists", savesLines: true, steps: (plan) => listsOf(plan).flatMap(shorter) },
+  { name: "lists", isStructural: true, steps: (plan) => listsOf(plan).flatMap(shorter) },
   amounts("sizes", undefined, 1),
 ];
 
