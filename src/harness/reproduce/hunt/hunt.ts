@@ -38,7 +38,7 @@ export interface HuntResult {
   readonly passed: number;
   /** The number of runs that found nothing, and verified most of their faults but not all. */
   readonly partial: number;
-  /** The number of runs with a violation, a crash or an anomaly. */
+  /** The number of runs with a violation, a crash or an anomaly that is not `isExpected`. */
   readonly failed: number;
   /** The new ones first, and then in the order in which they were found. */
   readonly kinds: readonly FailureGroup[];
@@ -88,7 +88,7 @@ export class HuntTally {
     const [found, isKept] = [foundIn(one), this.keepsFolderOf(one)];
     this.#counts.plans++;
     if (one.status === "PASS") this.#counts.passed++;
-    else if (found.length > 0) this.#counts.failed++;
+    else if (found.length > 0) this.#counts.failed += Number(!found.every(isExpected));
     else if (one.unproven.length > 0 && one.unproven.length * 2 <= faults.length) this.#counts.partial++;
     for (const text of one.unproven) this.#log(`${name}: ${text}`);
     if (one.idle.length > 0) this.#log(`${name}: nothing to check for ${one.idle.join(", ")}`);
@@ -112,6 +112,11 @@ export class HuntTally {
       this.#log(`${name}: ${texts.join("; ")}${isKept && one.folder !== "" ? `: ${one.folder}` : ""}`);
     return isKept;
   }
+}
+
+/** Overlapping faults can leave no time to serve requests. The recovery probe still finds a store that hangs. */
+export function isExpected(one: Failure | Anomaly): boolean {
+  return one.kind === "inconclusive" && one.cause === "unresponsive";
 }
 
 /** A violation or a crash explains the anomalies of its run. */

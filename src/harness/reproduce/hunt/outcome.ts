@@ -3,7 +3,7 @@ import type { StopSignal } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import { failureName, failureText } from "../trials/failure.ts";
-import type { FailureGroup, HuntResult } from "./hunt.ts";
+import { type FailureGroup, type HuntResult, isExpected } from "./hunt.ts";
 
 const SUBJECT = "hunt";
 
@@ -18,7 +18,7 @@ export function outcomeOfHunt({ plans, passed, partial, failed, kinds, idle }: H
   const failures = kinds.map(
     (kind, i): Evidence => ({
       subject: failureText(kind.failure),
-      kind: kind.failure.kind,
+      kind: isExpected(kind.failure) ? "warning" : kind.failure.kind,
       summary: `${failureText(kind.failure)}: in ${kind.count} of ${plans} runs${kind.isNew ? "" : " (found by an earlier hunt too)"}`,
       // One bug often causes several failures in a run, and how to repeat that run is said once.
       details:

@@ -148,6 +148,8 @@ test("a hunt passes only if no run failed and at least half were conclusive", as
   assert.equal(await exitCodeOf(undecided(5)), 0);
   assert.equal(await exitCodeOf(undecided(6)), 3);
   assert.equal(await exitCodeOf({ 1: { anomalies: [UNDECIDED] } }), 3);
+  const unresponsive = (length: number): Ends => Array.from({ length }, () => ({ anomalies: [UNRESPONSIVE] }));
+  assert.deepEqual([await exitCodeOf(unresponsive(5)), await exitCodeOf(unresponsive(6))], [0, 3]);
   assert.equal(await exitCodeOf({ 1: stuck }), 1);
   assert.equal(await exitCodeOf({ 1: { failures: [CRASH] } }), 1);
   assert.equal(await exitCodeOf({}, "SIGINT"), 130);
