@@ -52,6 +52,7 @@ async function takeScreenshot(report: string, picture: string, first: string, la
     await page.open(pathToFileURL(report).href, { width: 1100, height: 900, dark: false });
     await page.until("document.documentElement.classList.contains('scripted')");
     await page.evaluate("document.documentElement.style.scrollbarWidth = 'none'");
+    await page.evaluate("document.querySelector('nav').style.position = 'static'");
     await page.evaluate("document.querySelector('.surroundings')?.setAttribute('open', '')");
     await page.showOnly(first, last);
     writeFileSync(picture, await page.screenshot("window", "webp"));

@@ -10,7 +10,7 @@ const CLASSES = { good: "better", bad: "worse", warning: "doubtful", soft: "soft
 
 const STYLE = `
 header h1, header p, h2 { overflow-wrap: anywhere; } .doubtful { color: var(--unknown); }
-.facts td:first-child { width: 22%; } :is(.facts, .scroll) + p { margin-top: 12px; }
+header p { max-width: none; } .facts td:first-child { width: 30%; } :is(.facts, .scroll) + p { margin-top: 12px; }
 pre.command { white-space: pre-wrap; overflow-wrap: anywhere; }
 `;
 

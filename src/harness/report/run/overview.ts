@@ -3,7 +3,7 @@
 import { formatCount, formatDuration, formatRate, formatShare, formatTimestamp, NO_VALUE } from "../../model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import { sourceName, statusOf } from "../../model/outcome.ts";
-import type { Plan } from "../../model/plan.ts";
+import { isIdle, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { statusBadge } from "../document/badge.ts";
@@ -26,7 +26,7 @@ const CONDITION_LABELS = {
 } as const;
 
 interface SummarizedRun {
-  readonly plan: Pick<Plan, "description">;
+  readonly plan: Pick<Plan, "description" | "phases">;
   readonly samples: Samples;
   readonly verdict: Verdict;
 }
@@ -36,8 +36,9 @@ export function overview(
   scope: Scope | null,
   incidents: readonly Incident[],
 ): Html {
+  const idle = plan.phases.filter(isIdle).map(({ name }) => name);
   const warnings = [
-    ...(verdict.silentPhases ?? []).map(unresponsiveText),
+    ...(verdict.silentPhases ?? []).filter(({ phase }) => !idle.includes(phase)).map(unresponsiveText),
     ...(verdict.interrupted ? ["This run was interrupted, so its results are partial."] : []),
     ...verdict.outcome.notes.flatMap(({ kind, summary }) => (kind === "warning" ? [summary] : [])),
     ...samples.environment.warnings,
@@ -54,6 +55,9 @@ ${scope === null ? html`<p>No phase was measured.</p>` : metrics(samples, verdic
 
 /** A doubt about latencies stands under them: beside the outcome, it would read as a doubt about the checks. */
 function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
+  const { ok, failed, unknown } = scope.requests;
+  // A plan that only runs applications has no requests to summarize.
+  if (ok + failed + unknown === 0 && samples.unsent === 0) return html``;
   const indicative = indicativeText(samples);
   const hasDash = scope.conditions.some(({ requests }) => requests.latency.p99Ns === null);
   const doubt = html` <span class="caveat">Some are ${indicative}.</span> That does not affect the checks.`;
@@ -112,7 +116,7 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
       : tile(
           "Elections",
           formatCount(elections),
-          unprovoked === undefined ? "" : `${formatCount(unprovoked)} without a fault`,
+          unprovoked === undefined || elections === 0 ? "" : `${formatCount(unprovoked)} without a fault`,
         ),
   ].filter((one) => one !== null);
 }
@@ -123,7 +127,7 @@ function conditionsTable({ conditions }: Scope): Html | null {
   const row = (text: (one: ConditionSummary) => string): readonly string[] => conditions.map(text);
   const latency = (measure: "p50" | "p99" | "max"): readonly string[] =>
     row(({ requests }) => latencyText(requests.latency, measure));
-  const hasWatchers = conditions.some(({ watchDelivery }) => watchDelivery.p99Ns !== null);
+  const hasWatchers = conditions.some(({ watchDelivery }) => watchDelivery.maxNs !== null);
   const head = conditions.map(
     ({ name }) => html`<abbr title="${CONDITION_LABELS[name][1]}">${CONDITION_LABELS[name][0]}</abbr>`,
   );
@@ -133,7 +137,7 @@ function conditionsTable({ conditions }: Scope): Html | null {
     p50: latency("p50"),
     p99: latency("p99"),
     max: latency("max"),
-    "watch delivery p99": hasWatchers ? row(({ watchDelivery }) => latencyText(watchDelivery, "p99")) : [],
+    "watch delivery max": hasWatchers ? row(({ watchDelivery }) => latencyText(watchDelivery, "max")) : [],
   });
 }
 
