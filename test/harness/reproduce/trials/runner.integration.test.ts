@@ -1,0 +1,47 @@
+/** When a trial ends, with a real member. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { z } from "zod";
+import type { FaultKind } from "../../../../src/harness/faults/fault.ts";
+import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { TrialRunner } from "../../../../src/harness/reproduce/trials/runner.ts";
+import { Series } from "../../../../src/harness/run/series.ts";
+import { temporaryDirectory } from "../../cluster/support.ts";
+import { FakeContext } from "../../run/series-context.ts";
+
+const ABORT: FaultKind = {
+  name: "abort",
+  description: "Crashes the first member.",
+  settings: z.strictObject({}),
+  minMembers: () => 1,
+  async inject(_, { cluster }) {
+    process.kill(cluster.members[0]?.pid as number, "SIGABRT");
+    return { members: ["n1"], description: "crashed" };
+  },
+};
+const PLAN = `
+name: long
+members: 1
+phases:
+  - { name: first, open: { ratePerSecond: 10 }, duration: 10m, mix: { put: 1 } }
+  - { name: second, open: { ratePerSecond: 10 }, duration: 10m, mix: { put: 1 } }
+faults: [{ abort: {}, phase: first, at: 100ms, duration: 100ms }]
+`;
+
+test("a trial ends at its first crash, which is all that it reports", { timeout: 120_000 }, async (t) => {
+  const registry = { ...BUILT_IN, faults: [...BUILT_IN.faults, ABORT] };
+  const series = new Series({ ...new FakeContext(), environment: process.env });
+  const trials = new TrialRunner(series, { registry, reportsDir: temporaryDirectory(t), noPage: true });
+  const plan = parsePlan(PLAN, "long", () => 1, registry);
+  let events: readonly RunEvent[] = [];
+  const { status, failures, anomalies } = await trials.run(plan, "trial", (all) => {
+    events = all;
+  });
+  assert.deepEqual([status, failures, anomalies], ["FAIL", [{ kind: "crash", site: null }], []]);
+  assert.deepEqual(
+    events.flatMap((event) => (event.kind === "phase-started" ? event.phase : [])),
+    ["first"],
+  );
+});
