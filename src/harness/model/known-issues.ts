@@ -18,5 +18,7 @@ export type KnownIssue =
   | "removed-member-panics"
   /** A leader that was paused for longer than a TTL revokes leases that are alive (15247). */
   | "deposed-leader-revokes"
+  /** A lease does not expire after the wall clock was set back (12292). */
+  | "lease-wall-clock"
   /** The database has no checksums, so corrupted data is served. */
   | "no-checksums";

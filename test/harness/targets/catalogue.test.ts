@@ -11,6 +11,7 @@ test("each known issue of Go etcd ends with the release that fixed it", () => {
     ["watch-start-revision", "3.5.21", "3.5.22"],
     ["watch-start-revision", "3.6.1", "3.6.2"],
     ["lock-without-lease", "3.4.38", "3.5.0"],
+    ["lease-wall-clock", "3.4.38", "3.5.0"],
     ["compacted-read-in-txn", "3.6.17", "3.7.0"],
   ];
   for (const [issue, affected, fixed] of fixes) {

@@ -45,9 +45,9 @@ export const CLOCK: FaultKind<Settings> = {
     repeats: 3,
     settings(draw) {
       const member = draw.pick(["leader", "follower", "all"]);
+      const jump = { member, jump: draw.duration(100, 3_600_000), direction: draw.pick(DIRECTIONS) };
       // An application may rely on the store timing its leases as it does.
-      if (draw.chance(0.25) || draw.plan.apps !== undefined)
-        return { member, jump: draw.duration(100, 3_600_000), direction: draw.pick(DIRECTIONS) };
+      if (draw.chance(0.25) || draw.plan.apps !== undefined) return draw.avoids("lease-wall-clock") ? null : jump;
       // A very fast clock would undo the long TTLs that avoid this bug.
       const factor = draw.integer(2, draw.avoids("deposed-leader-revokes") ? 3 : 30);
       return { member, rate: draw.pick([factor, Math.round(100 / factor) / 100]) };

@@ -11,6 +11,7 @@ phases:
 
 faults:
   - { delay-locks: { sleep: 5ms }, phase: steady, duration: 3s }
-  - { clock: { member: leader, jump: 1h }, phase: steady, at: 1s, duration: 2s }
+  # On a leader of 3.4, a jump would keep leases from expiring (bugs/etcd-12292).
+  - { clock: { member: follower, jump: 1h }, phase: steady, at: 1s, duration: 2s }
   - { kill-at-lock: { member: follower, visit: 2 }, phase: steady, at: 3s, duration: 2s }
   - { clock: { member: all, rate: 3 }, phase: steady, at: 6s, duration: 3s }
