@@ -51,6 +51,13 @@ export const STAGES: readonly Stage[] = [
   },
   { name: "phases", isStructural: true, steps: (plan) => withoutPhases(plan) },
   { name: "members", isStructural: true, steps: (plan) => fewerMembers(plan, [1, 3]) },
+  // A race shows more often with fewer lock sites, which makes every later step cheaper.
+  {
+    name: "random choices",
+    isStructural: true,
+    steps: (_, seen) => (seen === null ? [] : [single("as in the failed run", () => seen.pinned)]),
+  },
+  { name: "lists", isStructural: true, steps: (plan) => listsOf(plan).flatMap(shorter) },
   amounts("idle time", "phase", 0),
   amounts("start times", "start", 3),
   amounts("fault durations", "fault", 3),
@@ -60,12 +67,6 @@ export const STAGES: readonly Stage[] = [
     isStructural: true,
     steps: (plan, _, basics) => removals(simplificationsOf(plan, basics), (taken) => simplified(plan, taken)),
   },
-  {
-    name: "random choices",
-    isStructural: true,
-    steps: (_, seen) => (seen === null ? [] : [single("as in the failed run", () => seen.pinned)]),
-  },
-  { name: "lists", isStructural: true, steps: (plan) => listsOf(plan).flatMap(shorter) },
   amounts("sizes", undefined, 1),
 ];
 

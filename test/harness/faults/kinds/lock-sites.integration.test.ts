@@ -4,6 +4,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { CERTAIN, CONTROL, CONTROL_VARIABLE, RULE, SITE, siteHash } from "../../../../src/base/control-file.ts";
 import { MemberInstruments } from "../../../../src/harness/cluster/instruments.ts";
+import { DELAY_LOCKS } from "../../../../src/harness/faults/kinds/delay-locks.ts";
+import { KILL_AT_LOCK } from "../../../../src/harness/faults/kinds/kill-at-lock.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { begin, fakeCluster, killable } from "../support.ts";
 
@@ -55,6 +57,14 @@ test("kill-at-lock explains one exit, names its site, and restarts the member", 
   assert.deepEqual(fault.sites, [SITES[0]]);
   await fault.heal();
   assert.notEqual(cluster.members[0]?.pid, null);
+});
+
+test("for shrinking, the faults pin the sites of their events", () => {
+  const events = [{ atNs: 0, kind: "lock-sites", fault: "f", sites: SITES }] as const;
+  const [delays, kill] = [{ member: "all", sleep: 5, percent: 10 } as const, { member: "n1", visit: 2 } as const];
+  assert.deepEqual(DELAY_LOCKS.pinned?.(delays, events), { ...delays, sites: SITES });
+  assert.deepEqual(KILL_AT_LOCK.pinned?.(kill, events), { ...kill, site: SITES[0] });
+  assert.deepEqual([DELAY_LOCKS.pinned?.(delays, []), KILL_AT_LOCK.pinned?.(kill, [])], [null, null]);
 });
 
 test("a fault that reaches no site is unverified, whatever an earlier one reached", async (t) => {
