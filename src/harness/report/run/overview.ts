@@ -57,7 +57,8 @@ ${scope === null ? html`<p>No phase was measured.</p>` : metrics(samples, verdic
 function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
   const { ok, failed, unknown } = scope.requests;
   // A plan that only runs applications has no requests to summarize.
-  if (ok + failed + unknown === 0 && samples.unsent === 0) return html``;
+  if (ok + failed + unknown === 0 && samples.unsent === 0)
+    return html`<div class="overview"><div class="tiles">${failoverTiles(samples)}</div></div>`;
   const indicative = indicativeText(samples);
   const hasDash = scope.conditions.some(({ requests }) => requests.latency.p99Ns === null);
   const doubt = html` <span class="caveat">Some are ${indicative}.</span> That does not affect the checks.`;
@@ -108,9 +109,7 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
     tile("Error rate", errorRate(scope.requests), errors + droppedText(samples)),
     outageTile(samples, scope),
     recoveryNs === undefined ? null : tile("Time to recover", formatDuration(recoveryNs), "from the last heal"),
-    ...(samples.failovers ?? []).map(({ app, count, maxNs }) =>
-      tile(`Failover of ${app}`, formatDuration(maxNs), `max, n = ${formatCount(count)}`),
-    ),
+    ...failoverTiles(samples),
     elections === undefined || (elections === 0 && !hasFaults)
       ? null
       : tile(
@@ -119,6 +118,12 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
           unprovoked === undefined || elections === 0 ? "" : `${formatCount(unprovoked)} without a fault`,
         ),
   ].filter((one) => one !== null);
+}
+
+function failoverTiles({ failovers = [] }: Samples): readonly Html[] {
+  return failovers.map(({ app, count, maxNs }) =>
+    tile(`Failover of ${app}`, formatDuration(maxNs), `max, n = ${formatCount(count)}`),
+  );
 }
 
 /** All requests before, during and after the faults; null if there were none. */
