@@ -43,9 +43,12 @@ export function observedLoad(all: readonly MemberRates[]): ObservedLoad {
   const ids = all.map(({ last }) => idOf(last));
   const twice = all.find((_, i) => ids[i] !== "" && ids.indexOf(ids[i] as string) < i);
   if (twice !== undefined) throw new PlanError(`${twice.source}: this member is named twice`);
-  // The series of a removed peer stay, but no longer grow.
+  // Go etcd, which alone has this gauge, keeps a removed peer's series, but they no longer grow. etcd-ts drops them,
+  // and counts no bytes between two followers.
+  const isCurrent = (one: MemberRates, To: string): boolean =>
+    !one.last.has("etcd_network_active_peers") || one.rate(PEER_BYTES, { To }) > 0;
   const peers = (one: MemberRates): number =>
-    one.last.values(PEER_BYTES, "To").filter((To) => one.rate(PEER_BYTES, { To }) > 0).length;
+    one.last.values(PEER_BYTES, "To").filter((To) => isCurrent(one, To)).length;
   /** For what every member sees in full. */
   const most = (read: (one: MemberRates) => number): number => Math.max(...all.map(read));
   const members = Math.max(all.length, 1 + most(peers));

@@ -33,6 +33,7 @@ const RATES: Series = {
   etcd_debugging_mvcc_events_total: 100,
 };
 const GAUGES: Series = {
+  etcd_network_active_peers: 2,
   etcd_debugging_mvcc_keys_total: 5000,
   etcd_debugging_mvcc_watcher_total: 10,
   etcd_debugging_lease_granted_total: 1090,
@@ -74,6 +75,11 @@ test("the plan has the cluster's mix, sizes, keys, watchers and leases, from all
   assert.deepEqual(plan["leases"], { ...leases, through: "any", abandon: false });
   assert.deepEqual(planOf(member("1")), plan);
   assert.match(starterPlan("p", observedLoad([member("1")])), /1 of 3 members.*Unknown: the other members' clients/s);
+});
+
+test("a follower of etcd-ts counts the peer to which it sends nothing", () => {
+  const rates = { [call("Range")]: 1, [peer("leader")]: 9, [peer("follower")]: 0 };
+  assert.equal(planOf(member("1", rates, {})).members, 3);
 });
 
 test("puts that went to other members are counted from what was applied", () => {
