@@ -29,8 +29,7 @@ export const STORE_CHECKS: readonly CheckKind[] = [
   RECIPES,
 ];
 
-export const CHECK_KINDS: readonly CheckKind[] = [
-  ...STORE_CHECKS,
+export const APP_CHECKS: readonly CheckKind[] = [
   APP_EXCLUSION,
   APP_FAILOVER,
   APP_FENCING,
@@ -38,3 +37,5 @@ export const CHECK_KINDS: readonly CheckKind[] = [
   APP_EXITS,
   APP_VERIFY,
 ];
+
+export const CHECK_KINDS: readonly CheckKind[] = [...STORE_CHECKS, ...APP_CHECKS];

@@ -69,13 +69,16 @@ const KINDS: readonly FaultKind[] = [
   ...[REPLACE_MEMBER, SHRINK, GROW].map(needsEtcdApi),
   UPGRADE,
   FAILPOINT,
+];
+
+/**
+ * The kinds that release e8000bac lacks. A nemesis injects one only if its `kinds` names it, so that released seeds
+ * keep their faults, and a plugin's fault of the same name replaces it.
+ */
+export const LATER_KINDS: readonly FaultKind[] = [
   ...[REVOKE_LEASE, COMPACT_WATCH].map(needsEtcdApi),
   RESET_CONNECTIONS,
   LOSE_RESPONSE,
-];
-
-/** A nemesis injects these only if its `kinds` names them, so that the seeds of earlier releases keep their faults. */
-const LATER_KINDS: readonly FaultKind[] = [
   CUT_LINK,
   PACKET_LOSS,
   needsEtcdApi(ADMIN),

@@ -74,10 +74,6 @@ export function without({ startNs, endNs }: Span, holes: readonly Span[]): reado
   return fromNs < endNs ? [...parts, { startNs: fromNs, endNs }] : parts;
 }
 
-export function lengthOf(spans: readonly Span[]): number {
-  return spans.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
-}
-
 /**
  * The duration of each failover in ns: until the next hold began, from the fault that cost the holder its hold, or
  * else from the end of that hold. Empty if output was dropped.

@@ -14,19 +14,7 @@ import type { Action, Role } from "../model/roles.ts";
 import { suggestion } from "./advice.ts";
 
 /** Faults that set etcd's flags or know its files, which a target file does not describe. */
-const ETCD_ONLY = [
-  "corrupt",
-  "fall-behind",
-  "quota",
-  "replace-member",
-  "shrink",
-  "grow",
-  "upgrade",
-  "failpoint",
-  "clock",
-  "delay-locks",
-  "kill-at-lock",
-];
+const ETCD_ONLY = ["corrupt", "fall-behind", "quota", "replace-member", "shrink", "grow", "upgrade", "failpoint"];
 const NEED_API = ["compact", "defragment", "save-snapshots", "change-users", "admin"];
 const NEED_LEADER = ["move-leader", "bridge"];
 const NEED_PEERS = ["bridge", "ring", "cut-link"];

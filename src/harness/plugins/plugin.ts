@@ -1,8 +1,9 @@
 /** What a plugin exports, and how it is validated and added to a registry. */
 
 import { z } from "zod";
+import { APP_CHECKS } from "../checks/catalogue.ts";
 import type { CheckKind } from "../checks/kind.ts";
-import { withFaults } from "../faults/catalogue.ts";
+import { LATER_KINDS, withFaults } from "../faults/catalogue.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import type { WorkloadKind } from "../load/kind.ts";
 import { KIND_IS_RESERVED } from "../plan/faults.ts";
@@ -52,8 +53,13 @@ const pluginSchema = z.strictObject({
 });
 
 /** Returns `registry` with the plugin's kinds added. `source` names the plugin in errors. Throws `PluginError`. */
-export function withPlugin(registry: Registry, exported: unknown, source: string): Registry {
+export function withPlugin(given: Registry, exported: unknown, source: string): Registry {
   const { targets = [], faults = [], workloads = [], checks = [] } = validated(exported, source);
+  const registry = {
+    ...given,
+    faults: withFaults(withoutReplaced(given.faults, LATER_KINDS, faults), []),
+    checks: withoutReplaced(given.checks, APP_CHECKS, checks),
+  };
   const keys = planJsonSchema(registry) as PlanKeys;
   requireFree(
     source,
@@ -71,6 +77,15 @@ export function withPlugin(registry: Registry, exported: unknown, source: string
     workloads: [...registry.workloads, ...workloads.map(guardWorkload)],
     checks: [...registry.checks, ...checks.map(guardCheck)],
   };
+}
+
+/** A plugin for an earlier release may have taken the name of a `later` built-in kind, and must keep working. */
+function withoutReplaced<Kind extends { readonly name: string }>(
+  kinds: readonly Kind[],
+  later: readonly Kind[],
+  added: readonly { readonly name: string }[],
+): readonly Kind[] {
+  return kinds.filter((kind) => !later.includes(kind) || added.every(({ name }) => name !== kind.name));
 }
 
 /** The part of the plan's JSON schema that lists the keys in use. */

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { LivenessOptions } from "../checks/liveness/liveness.ts";
 import { runChecks } from "../checks/run-checks.ts";
 import { amendVerdict } from "../checks/verdict.ts";
+import { CLOCK } from "../faults/kinds/clock.ts";
 import type { Recorder } from "../history/recorder.ts";
 import {
   historyOf,
@@ -95,6 +96,7 @@ export function livenessOptionsOf(
   return {
     intervals,
     faults: plan.faults,
+    isClockReplaced: !registry.faults.includes(CLOCK),
     thresholds: readThresholds(plan).thresholds,
     electionTimeoutMs: electionTimeoutMsOf(plan, registry),
     deadlineMs: plan.clients.deadlineMs,

@@ -226,3 +226,14 @@ test("custom entries are copied, read back from the history's format, and limite
   while (accepted < 3000 && recorder.custom("a", large, 1, 2)) accepted++;
   assert.equal(accepted, Math.floor((128 * 2 ** 20) / 65_003));
 });
+
+test("a plugin keeps a name that a built-in kind took after release e8000bac, but only one plugin can have it", () => {
+  const plugin = { faults: [{ ...FAULT, name: "clock" }], checks: [{ ...CHECK, name: "app-view" }] };
+  const registry = add(plugin);
+  const named = [...registry.faults, ...registry.checks].filter(({ name }) => ["clock", "app-view"].includes(name));
+  assert.deepEqual(
+    named.map(({ description }) => description),
+    ["Mine.", "Mine."],
+  );
+  assert.throws(() => withPlugin(registry, plugin, "q.mjs"), /the name is already in use$/);
+});

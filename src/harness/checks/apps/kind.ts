@@ -1,7 +1,7 @@
 /** What the checks of applications share: one result over all applications that a check applies to, and findings. */
 
-import { type Hold, lengthOf, without } from "../../metrics/holds.ts";
-import type { Span } from "../../metrics/intervals.ts";
+import { type Hold, without } from "../../metrics/holds.ts";
+import { lengthOf, type Span } from "../../metrics/intervals.ts";
 import type { AppRecord } from "../../model/app-checks.ts";
 import type { App } from "../../model/apps.ts";
 import type { RunEvent } from "../../model/events.ts";

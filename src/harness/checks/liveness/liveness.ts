@@ -40,6 +40,8 @@ export interface LivenessOptions {
   /** The measured intervals, sorted by time. */
   readonly intervals: readonly Interval[];
   readonly faults: readonly PlannedFault[];
+  /** A plugin has replaced the fault `clock`, which then disrupts like any other. Default: false. */
+  readonly isClockReplaced?: boolean;
   /** The plan's thresholds. One on `errors` raises the error-rate limit for the requests that it covers. */
   readonly thresholds: readonly Threshold[];
   readonly electionTimeoutMs: number;
@@ -65,8 +67,9 @@ export function checkLiveness(run: LivenessHistory, options: LivenessOptions): r
   const electionNs = options.electionTimeoutMs * 1e6;
   const recoveryNs = RECOVERY_ELECTIONS * electionNs;
   const clocks = new MemberClocks(run);
+  const builtIn = options.isClockReplaced === true ? [] : options.faults;
   const disruptionsBeside = (isHarmless: (rate: number) => boolean): Disruptions =>
-    disruptionsOf(withoutClockFaults(events, options.faults, isHarmless), header.members, options.faults, recoveryNs);
+    disruptionsOf(withoutClockFaults(events, builtIn, isHarmless), header.members, options.faults, recoveryNs);
   // A jump of the wall clock excuses nothing. A slow clock excuses errors, but only stretches deadlines.
   const disruptions = disruptionsBeside((rate) => rate === 1);
   const withoutDeadlines = disruptionsBeside((rate) => rate <= 1);
