@@ -156,7 +156,7 @@ test("an edited plan starts a new series and says so once, and a revert continue
   assert.deepEqual(exitCodes(edited), [0, 0, 0, 0]);
   assert.deepEqual(seriesNotes(edited), [note, undefined, undefined, undefined]);
   const page = readFileSync(join(fake.reports, "index.html"), "utf8");
-  assert.match(page, /class="labels of-notes"><span[^>]*>the plan changed \(phases\)/);
+  assert.match(page, /class="labels of-notes"><i[^>]*><\/i><span[^>]*>the plan changed \(phases\)/);
   assert.match(page, /No change points/);
   const reverted = await runEach(fake, await atRate(100, FAILING), [25, 25, 25]);
   assert.match(seriesNotes(reverted)[0] ?? "", /continue the series that ended on 2026-01-06$/);

@@ -9,9 +9,10 @@ import { fileURLToPath } from "node:url";
 import { nodeClock } from "../../../../src/env/node/clock.ts";
 import { whyNoData } from "../../../../src/harness/faults/members/data.ts";
 import { isStopped, processStart } from "../../../../src/harness/host/pid.ts";
-import { clusterPlanText, holdCluster } from "../../../../src/harness/run/managed-cluster.ts";
+import { clusterPlanText } from "../../../../src/harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
 import { ServerMeter } from "../../../../src/harness/run/server-meter.ts";
+import { holdCluster } from "../../../../src/library/hold.ts";
 import { eventually } from "../../../support/etcd-server.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
@@ -28,8 +29,8 @@ async function launch(roles: readonly object[], faults: readonly object[] = []) 
   const loaded = await loadPlanText(clusterPlanText({ members: 2, proxy: "embedded" }, faults), "plan", ".", {
     target,
   });
-  const options = { reportsDir, keep: false, environment: process.env, log: () => undefined };
-  return { ...(await holdCluster({ ...loaded, ...options })), faults: loaded.plan.faults };
+  const { session, stop } = await holdCluster(loaded, { out: reportsDir, log: () => undefined });
+  return { managed: session, stop, faults: loaded.plan.faults };
 }
 
 test("faults reach each role's processes and each link between them", async (t) => {
