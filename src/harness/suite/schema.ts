@@ -145,22 +145,28 @@ const compared = z.strictObject({
   limits: z.array(z.string().max(200)).max(THRESHOLDS_MAX).describe("Same as `faultline compare --limit`.").default([]),
 });
 
-const hunted = z.strictObject({
-  plan: z.string().describe("Same as `faultline hunt --plan`. Default: none.").default(""),
-  name: z
-    .string()
-    .min(1)
-    .max(60)
-    .describe("The `plan` of its `known` entries. Default: `hunt`, or `hunt PLAN`.")
-    .optional(),
-  targets: entry.shape.targets,
-  budget: z
-    .string()
-    .refine((text) => (duration.safeParse(text).data ?? 0) >= HUNT_MIN_MS, "must be a duration from 10s to 24h")
-    .describe("Same as `faultline hunt --budget`, on each target.")
-    .default("15m"),
-  includeKnownBugs: z.boolean().describe("Same as `faultline hunt --include-known-bugs`.").optional(),
-});
+const hunted = z
+  .strictObject({
+    plan: z.string().describe("Same as `faultline hunt --plan`. Default: none.").default(""),
+    name: z
+      .string()
+      .min(1)
+      .max(60)
+      .describe("The `plan` of its `known` entries. Default: `hunt`, or `hunt PLAN`.")
+      .optional(),
+    set: entry.shape.set,
+    targets: entry.shape.targets,
+    budget: z
+      .string()
+      .refine((text) => (duration.safeParse(text).data ?? 0) >= HUNT_MIN_MS, "must be a duration from 10s to 24h")
+      .describe("Same as `faultline hunt --budget`, on each target.")
+      .default("15m"),
+    includeKnownBugs: z.boolean().describe("Same as `faultline hunt --include-known-bugs`.").optional(),
+  })
+  .refine(({ plan, set = {} }) => plan !== "" || Object.keys(set).length === 0, {
+    path: ["set"],
+    message: "requires `plan`",
+  });
 
 /** Why `faultline compare` would reject this budget, or null if it is valid. */
 function budgetError(text: string): string | null {

@@ -25,6 +25,15 @@ test("an entry's settings are passed to its runs, and start a new series", async
   assert.deepEqual((await suiteWith("members: 3")).identity, plain.identity);
 });
 
+test("a hunt takes settings for its plan", async () => {
+  const load = (hunt: string) =>
+    loadSuite("-", { registry: BUILT_IN }, `{ name: s, budget: 1h, mustFail: null, hunts: [{ ${hunt} }] }`);
+  const suite = await load("plan: short, set: { members: 5 }");
+  const words = argumentsOf({ part: "hunts", entry: suite.entries[0] as SuitePlan, target: "ts" }, suite, 1);
+  assert.equal(words.join(" "), "hunt --target ts --plan short --budget 15m --set members=5 --seed 1");
+  await assert.rejects(load("set: { members: 5 }"), /hunts\.0\.set: requires `plan`$/);
+});
+
 test("an entry's settings are validated, and need consent, before the suite starts", async () => {
   await assert.rejects(suiteWith("members: 9"), /plans.0: members=9: must be at most 7$/);
   await assert.rejects(suiteWith("env.LD_PRELOAD: x.so"), /add --trust$/);
