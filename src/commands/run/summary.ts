@@ -64,7 +64,9 @@ export function summaryText(
   const isWatched = intervals.some(({ watchDelivery }) => watchDelivery.count > 0);
   const build = labelledBuildText(samples.environment);
   const columns = ["", ...classes.map((one) => OPERATIONS[one].label), isWatched ? "watch delivery" : ""];
-  const rows = intervals.flatMap((row) => rowsOf(row, classes));
+  const rows = intervals.flatMap((row) =>
+    row.classes.length + row.watchDelivery.count === 0 ? [] : rowsOf(row, classes),
+  );
   return [
     ...verdictLines(verdict),
     "",
@@ -152,7 +154,7 @@ function stalenessLines(verdict: Verdict): string[] {
     .map(
       (one) =>
         `stale    ${formatCount(one.stale)} of ${formatCount(one.reads)} serializable reads on ${one.member} during the fault, ` +
-        `up to ${formatDuration(one.worstNs)} and ${formatCount(one.worstRevisions)} revisions behind`,
+        `up to ${formatDuration(one.worstNs)} and ${plural(one.worstRevisions, "revision")} behind`,
     );
 }
 

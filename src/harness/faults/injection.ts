@@ -17,6 +17,8 @@ export interface InjectionOptions
    * load; the fault's effect on writes is then not measured.
    */
   readonly newestChange?: LoadProgressSource["newestChange"];
+  /** Whether the current phase sends no requests, so that a gap between writes is no outage. */
+  readonly isLoadIdle?: () => boolean;
   /** The time from the injection to the first election that the fault has caused so far. */
   readonly newLeaderAfterNs?: (fault: string) => number | null;
   readonly kinds: readonly FaultKind[];
@@ -152,7 +154,8 @@ export class Injection {
         undo: (step) => {
           // The fault starts with its first undoable step: nothing before that changed the cluster.
           atNs ??= nowNs();
-          if (newestChange !== undefined) this.#impact ??= new ImpactMeter({ nowNs, newestChange });
+          if (newestChange !== undefined && !this.#options.isLoadIdle?.())
+            this.#impact ??= new ImpactMeter({ nowNs, newestChange });
           this.#undoSteps.add(step);
         },
         metric: (metric) => this.#metrics.set(metric.name, metric),

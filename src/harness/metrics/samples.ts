@@ -8,7 +8,7 @@ import type { AccountEntry } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
 import { STANDARD_PERCENTILES } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
-import type { Phase } from "../model/plan.ts";
+import { isIdle, type Phase } from "../model/plan.ts";
 import type {
   CapacitySummary,
   Distribution,
@@ -88,6 +88,8 @@ class SamplesBuilder {
   readonly #classOf: (row: number) => OperationClass;
   readonly #measured: readonly TimedPhase[];
   readonly #open: readonly TimedPhase[];
+  /** The open-loop phases that send requests. The others cannot show an outage. */
+  readonly #loaded: readonly TimedPhase[];
   readonly #closed: readonly TimedPhase[];
   readonly #fault: Span | null;
   /** The run's intervals, sorted by time. Every other period that is summarized consists of whole intervals. */
@@ -121,6 +123,7 @@ class SamplesBuilder {
     const measured = timed.filter(({ phase }) => phase.measured);
     this.#measured = measured;
     this.#open = measured.filter(({ phase }) => phase.loop.kind === "open");
+    this.#loaded = this.#open.filter(({ phase }) => !isIdle(phase));
     this.#closed = measured.filter(({ phase }) => phase.loop.kind === "closed");
     this.#fault = faultSpan(events, Math.max(0, ...this.#open.map(({ endNs }) => endNs)));
     this.#intervals = splitIntoIntervals(measured, events);
@@ -278,7 +281,7 @@ class SamplesBuilder {
   #overview(): Overview {
     const loop = this.#open.length > 0 ? "open" : "closed";
     const intervals = this.#intervals.filter(({ phase }) => phase.loop.kind === loop);
-    const outageIn = (spans: readonly Span[]): Outage | null => this.#acknowledged.outage(WRITES, spans, this.#open);
+    const outageIn = (spans: readonly Span[]): Outage | null => this.#acknowledged.outage(WRITES, spans, this.#loaded);
     const conditions = intervals.map((interval) => conditionOf(interval, this.#input.events));
     const byCondition = (conditions.some((name) => name !== "healthy") ? [...new Set(conditions)] : []).map((name) => {
       return [name, this.#summarize(intervals.filter((_, i) => conditions[i] === name))] as const;
@@ -306,7 +309,7 @@ class SamplesBuilder {
     const cpu = cpuIn(spans, this.#input.cpu);
     const memory = memoryIn(spans, this.#input.cpu);
     const open = spans.filter(({ phase }) => phase.loop.kind === "open");
-    const outage = this.#acknowledged.outage(OPERATION_CLASSES, open, this.#open);
+    const outage = this.#acknowledged.outage(OPERATION_CLASSES, open, this.#loaded);
     const isOwn = (atNs: number): boolean =>
       spans.includes(this.#intervals.findLast(({ startNs }) => startNs <= atNs) as Interval);
     const summary = {
@@ -317,7 +320,7 @@ class SamplesBuilder {
       watchLag: summaryOf(tally.lags, percentiles),
       serverCpuMicrosPerOperation: perOperation(cpu?.serverMicros, tally),
       clientCpuMicrosPerOperation: perOperation(cpu?.clientMicros, tally),
-      outagesNs: this.#acknowledged.outagesIn(open, this.#open),
+      outagesNs: this.#acknowledged.outagesIn(open, this.#loaded),
       ...(outage === null ? {} : { outageNs: outage.endNs - outage.startNs }),
       ...(memory === null ? {} : { memory }),
       ...(this.#elections && { elections: countElections(this.#elections, isOwn) }),
@@ -387,7 +390,7 @@ class SamplesBuilder {
   #outage(): Outage | null {
     const endNs = this.#open.at(-1)?.endNs;
     if (this.#fault === null || endNs === undefined) return null;
-    return this.#acknowledged.outage(WRITES, [{ startNs: this.#fault.startNs, endNs }], this.#open);
+    return this.#acknowledged.outage(WRITES, [{ startNs: this.#fault.startNs, endNs }], this.#loaded);
   }
 }
 

@@ -109,6 +109,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     nowNs,
     record,
     newestChange: () => driver?.newestChange ?? 0,
+    isLoadIdle: () => plan.phases.some((phase) => phase.name === live.phase && isIdle(phase)),
     recordCustom: (...entry) => driver?.recordCustom(...entry),
     putLarge: () => driver?.putLarge() ?? false,
   });
@@ -256,7 +257,7 @@ function loadMember({
  */
 function controllerOf(
   { plan, registry, apps, cluster: { launched } }: LoadContext,
-  load: Pick<InjectionOptions, "nowNs" | "record" | "newestChange" | "putLarge" | "recordCustom">,
+  load: Pick<InjectionOptions, "nowNs" | "record" | "newestChange" | "isLoadIdle" | "putLarge" | "recordCustom">,
 ): FaultController | null {
   if (launched === null) return null;
   const toxiproxy = new ToxiproxyClient(launched.proxyUrl);

@@ -27,3 +27,12 @@ test("the summary table has columns only for the operation classes that occurred
   }));
   assert.match(headOf(written) ?? "", /^ +put$/);
 });
+
+test("an interval without requests has no rows", () => {
+  const samples = readSamples(EXAMPLE);
+  const { stretches = [] } = samples;
+  const idle = stretches.map((one) => ({ ...one, classes: [], watchDelivery: { ...one.watchDelivery, count: 0 } }));
+  const textOf = (shown: typeof stretches): string =>
+    summaryText({ ...samples, stretches: shown }, readVerdict(EXAMPLE), null, "report.html");
+  assert.equal(textOf([...stretches, ...idle]), textOf(stretches));
+});

@@ -20,7 +20,7 @@ import {
   type OperationOutcome,
   type OperationRequest,
 } from "../../../src/harness/model/history.ts";
-import type { Phase } from "../../../src/harness/model/plan.ts";
+import { IDLE, type Phase } from "../../../src/harness/model/plan.ts";
 import type { Samples, TimeBucket } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { metricsSections } from "../../../src/harness/report/ci/run-result.ts";
@@ -778,4 +778,17 @@ test("only the latencies of which the scheduling delay is a tenth are indicative
   const slower = delayed(100 * MS);
   assert.deepEqual([slower.indicativeOnly, indicativeText(slower)], [false, null]);
   assert.doesNotMatch(sectionsMarkdown(metricsSections(slower)), /~/);
+});
+
+test("a phase without load is no outage, before or after one with load", () => {
+  const writes = (phase: string, fromNs: number, count: number): readonly HistoryRecord[] =>
+    Array.from({ length: count }, (_, i) => operation(phase, fromNs + i * 100 * MS, MS, put(`${i}`)));
+  const first = { ...warmUp, measured: true };
+  const before = samplesOf(
+    input(FAULT, { phases: [{ ...first, ...IDLE }, steady] }),
+    writes("steady", 4 * SECOND, 100),
+  );
+  const after = samplesOf(input(FAULT, { phases: [first, { ...steady, ...IDLE }] }), writes("warm-up", 2 * SECOND, 20));
+  assert.deepEqual([before.total?.outagesNs, after.total?.outagesNs], [{ put: 100 * MS }, { put: 100 * MS }]);
+  assert.deepEqual([after.outage, after.overview?.faultOutages], [null, []]);
 });
