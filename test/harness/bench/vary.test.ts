@@ -89,7 +89,7 @@ test("the table tells a difference from noise, and names what meets the threshol
   assert.match(text, /#3 +<c> +20.5 ms .* 2.05 times \(worse\)\n/);
   assert.match(text, /#2 description=b +put.run.mean < 12ms missed in 1 of 4 runs\n/);
   const page = await resultPage(document);
-  assert.ok(page.includes("limit 12.0 ms") && page.includes("#3 &lt;c&gt;") && !page.includes("<c>"));
+  assert.ok(page.includes("limit 12.0 ms") && page.includes("#3: &lt;c&gt;") && !page.includes("<c>"));
 });
 
 test("without thresholds, the headline names a winner only if it beats every other combination", async () => {

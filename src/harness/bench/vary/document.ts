@@ -49,7 +49,7 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
 }
 
 export function varyCharts({ combinations, metrics }: VaryResult): readonly MetricChart[] {
-  const names = combinations.map(({ settings }, i) => `#${i + 1} ${Object.values(settings).join(", ")}`);
+  const names = combinations.map(({ settings }, i) => `#${i + 1}: ${Object.values(settings).join(", ")}`);
   const paths = Object.keys(combinations[0]?.settings ?? {}).join(", ");
   const thresholds = combinations.flatMap(({ runs }) => runs[0]?.thresholds ?? []);
   return metrics.map((metric) => {

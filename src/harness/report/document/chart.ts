@@ -34,10 +34,16 @@ const CONFIG: Config = {
 
 /** Matches a mark with a description, which Vega has escaped. */
 const DESCRIBED = /<path aria-label="([^"]*)"[^>]*\/>/g;
+/** The style sheet's least width of a chart, in pixels. */
+const WIDTH_MIN = 640;
+/** A small chart is enlarged at most this much, because its text grows with it. */
+const ZOOM_MAX = 1.25;
 
 /** The chart as a figure. It needs no script: the browser shows the `<title>` of a mark as its tooltip. */
 export async function chartFigure({ title, caption, spec }: Chart): Promise<Html> {
-  return html`<figure><h3>${title}</h3><figcaption>${caption}</figcaption><div class="chart">${raw(await svgOf(spec))}</div></figure>
+  const svg = await svgOf(spec);
+  const widthMax = Math.max(WIDTH_MIN, Math.round(ZOOM_MAX * Number(/ width="([\d.]+)"/.exec(svg)?.[1])));
+  return html`<figure><h3>${title}</h3><figcaption>${caption}</figcaption><div class="chart" style="max-width:${widthMax}px">${raw(svg)}</div></figure>
 `;
 }
 

@@ -3,13 +3,13 @@
 import { formatCount, formatDuration, formatRate, formatShare, formatTimestamp, NO_VALUE } from "../../model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import { sourceName, statusOf } from "../../model/outcome.ts";
-import { isIdle, type Plan } from "../../model/plan.ts";
+import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { statusBadge } from "../document/badge.ts";
 import { type Html, html } from "../document/html.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
-import { indicativeText, latencyText } from "../text/indicative.ts";
+import { indicativeText, latencyText, MARK_LEGEND } from "../text/indicative.ts";
 import { formatTarget } from "../text/target.ts";
 import { unresponsiveText } from "../text/unresponsive.ts";
 import { incidentLinks } from "./incidents/finding-text.ts";
@@ -26,7 +26,7 @@ const CONDITION_LABELS = {
 } as const;
 
 interface SummarizedRun {
-  readonly plan: Pick<Plan, "description" | "phases">;
+  readonly plan: Pick<Plan, "description">;
   readonly samples: Samples;
   readonly verdict: Verdict;
 }
@@ -36,9 +36,8 @@ export function overview(
   scope: Scope | null,
   incidents: readonly Incident[],
 ): Html {
-  const idle = plan.phases.filter(isIdle).map(({ name }) => name);
   const warnings = [
-    ...(verdict.silentPhases ?? []).filter(({ phase }) => !idle.includes(phase)).map(unresponsiveText),
+    ...(verdict.silentPhases ?? []).map(unresponsiveText),
     ...(verdict.interrupted ? ["This run was interrupted, so its results are partial."] : []),
     ...verdict.outcome.notes.flatMap(({ kind, summary }) => (kind === "warning" ? [summary] : [])),
     ...samples.environment.warnings,
@@ -61,11 +60,16 @@ function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
     return html`<div class="overview"><div class="tiles">${failoverTiles(samples)}</div></div>`;
   const indicative = indicativeText(samples);
   const hasDash = scope.conditions.some(({ requests }) => requests.latency.p99Ns === null);
+  const hasMark = scope.conditions.some(
+    ({ requests, watchDelivery }) =>
+      requests.latency.indicative?.some((measure) => ["p50", "p99", "max"].includes(measure)) ||
+      watchDelivery.indicative?.includes("max"),
+  );
   const doubt = html` <span class="caveat">Some are ${indicative}.</span> That does not affect the checks.`;
   return html`<div class="overview"><div class="tiles">${tiles(samples, scope)}</div>
 ${conditionsTable(scope) ?? readModes(samples, verdict, scope)}</div>
 ${comparisonTexts(samples).map((text) => html`<p class="after">${text}.</p>`)}
-<p class="soft after">${scope.text}${hasDash ? ` A dash (${NO_VALUE}) means too few samples.` : ""}${indicative === null ? null : doubt}</p>`;
+<p class="soft after">${scope.text}${hasDash ? ` A dash (${NO_VALUE}) means too few samples.` : ""}${hasMark ? ` ${MARK_LEGEND}.` : ""}${indicative === null ? null : doubt}</p>`;
 }
 
 /** Every reason for the outcome with links to its incidents, unless the headline already shows the only one. */

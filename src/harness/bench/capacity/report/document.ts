@@ -1,10 +1,12 @@
 /** The result of `bench capacity`, as a document. */
+
 import { join } from "node:path";
 import type { Capacity, CapacityResult, RateStep } from "../../../model/capacity.ts";
 import { formatDuration, formatMetric, formatRate, NO_VALUE } from "../../../model/format.ts";
 import { type Html, html } from "../../../report/document/html.ts";
 import type { Block, Fact, ResultDocument, ResultSection } from "../../../report/document/result.ts";
 import { type Column, dataTable, factTable } from "../../../report/document/table.ts";
+import { formatTarget } from "../../../report/text/target.ts";
 import { latencyCurves } from "./curves.ts";
 import { groups, HEAT_STYLE, heatMaps } from "./heat-maps.ts";
 import { beyondText, bottleneckText, cellText, isGridded, rateText, searchName, stepText } from "./text.ts";
@@ -186,7 +188,9 @@ function setup({ plan, phase, leftOut, tookMs, searches }: CapacityResult): Bloc
   const durationsMs = searches.flatMap(({ steps }) => steps.map(({ durationMs }) => durationMs));
   const lengths = new Set([Math.min(...durationsMs), Math.max(...durationsMs)].map((ms) => formatDuration(ms * 1e6)));
   const targets = groups(searches, ({ target }) => target).map(([name, own]) => {
-    return [name, own.find(({ environment }) => environment !== null)?.environment?.target ?? "not started"] as const;
+    // A grid can vary the cluster itself, such as its size.
+    const clusters = new Set(own.flatMap(({ environment }) => (environment ? formatTarget(environment.target) : [])));
+    return [name, [...clusters].join("; ") || "not started"] as const;
   });
   const host = searches.find(({ environment }) => environment !== null)?.environment;
   const facts: (readonly [string, string])[] = [["plan", `${plan}, phase "${phase}"`], ...targets];
