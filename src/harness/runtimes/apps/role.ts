@@ -36,11 +36,12 @@ export interface InstanceValues {
 
 /** Rejects with `TargetError`, or with the signal's reason. */
 export async function findApp(app: App, plan: Plan, context: ResolveContext): Promise<FoundApp> {
-  const { name, dir, path, command = [], prepare = [], user } = app;
+  const { name, dir, path, command = [], prepare = [], verify = [], user } = app;
   const owner = `application ${name}`;
   if (statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true && command.length > 0)
     throw new TargetError(`${owner}: ${dir} is not a folder`);
-  const placeholders = placeholdersIn([...command, ...prepare, ...Object.values(app.env)].map(sparingVariables));
+  const texts = [...command, ...prepare, ...verify, ...Object.values(app.env)];
+  const placeholders = placeholdersIn(texts.map(sparingVariables));
   for (const placeholder of placeholders) {
     const reason = whyNoValue(placeholder, app, plan);
     if (reason !== null)
