@@ -1,22 +1,39 @@
 /** Finds out which processes own which TCP connections, from /proc. Finds none on other systems. */
 import { readlinkSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import type { Socket } from "node:net";
 import { procEntries, procFile } from "./pid.ts";
 
-interface TcpSocket {
-  readonly localPort: number;
-  readonly remotePort: number;
+/** A read takes milliseconds and grows with all the host's connections, those in TIME_WAIT included. */
+const TABLES = ["net/tcp", "net/tcp6"];
+
+/** Matches a row's remote port and inode, given patterns for its ports. The inode is 0 once the socket is closed. */
+function rowPattern(localPort: string, remotePort: string): RegExp {
+  return new RegExp(String.raw`:${localPort} \w+:(${remotePort})(?: +\S+){6} +([1-9]\d*)`, "g");
 }
 
-/** A row of /proc/net/tcp: the local port, the remote port and the inode. */
-const ROW = /^ *\d+: \w+:(\w+) \w+:(\w+)(?: +\S+){6} +(\d+)/gm;
+/** The ports to which these processes are connected. They must share this process's network namespace. */
+export function remotePortsOf(pids: readonly number[]): readonly number[] {
+  const files = new Set(filesOf(pids));
+  return TABLES.flatMap((table) => [...procFile(process.pid, table).matchAll(rowPattern("\\w{4}", "\\w{4}"))])
+    .filter(([, , inode]) => files.has(`socket:[${inode}]`))
+    .map(([, port]) => Number(`0x${port}`));
+}
 
-/** The TCP sockets of these processes, which must share this process's network namespace. */
-export function socketsOf(pids: readonly number[]): readonly TcpSocket[] {
-  const links = new Set(pids.flatMap((pid) => procEntries(`${pid}/fd`).map((fd) => linkOf(`/proc/${pid}/fd/${fd}`))));
-  const table = procFile(process.pid, "net/tcp") + procFile(process.pid, "net/tcp6");
-  return [...table.matchAll(ROW)]
-    .filter(([, , , inode]) => links.has(`socket:[${inode}]`))
-    .map(([, local, remote]) => ({ localPort: Number(`0x${local}`), remotePort: Number(`0x${remote}`) }));
+/** The other end of a connection within this host, as `filesOf` names it. Null if its process has closed it. */
+export async function otherEndOf({ localPort = 0, remotePort = 0 }: Socket): Promise<string | null> {
+  const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, "0");
+  for (const table of TABLES) {
+    const rows = await readFile(`/proc/self/${table}`, "latin1").catch(() => "");
+    const inode = rowPattern(hex(remotePort), hex(localPort)).exec(rows)?.[2];
+    if (inode !== undefined) return `socket:[${inode}]`;
+  }
+  return null;
+}
+
+/** The open files and sockets of these processes. */
+export function filesOf(pids: readonly number[]): readonly string[] {
+  return pids.flatMap((pid) => procEntries(`${pid}/fd`).map((fd) => linkOf(`/proc/${pid}/fd/${fd}`)));
 }
 
 function linkOf(path: string): string {

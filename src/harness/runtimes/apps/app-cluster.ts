@@ -13,7 +13,7 @@ import { reserveInstances } from "../../cluster/roles/layout.ts";
 import type { LaunchRole } from "../../cluster/roles/role.ts";
 import { type ProcessExit, readLogEnd } from "../../host/managed-process.ts";
 import { Ports } from "../../host/ports.ts";
-import { socketsOf } from "../../host/sockets.ts";
+import { remotePortsOf } from "../../host/sockets.ts";
 import { instanceNames } from "../../model/apps.ts";
 import type { LaunchOptions, LocalNetwork } from "../process/local-host.ts";
 import { Gateway, type Listeners } from "./gateway.ts";
@@ -164,16 +164,18 @@ export class RunningApp extends RoleCluster<Host> implements AppCluster {
     return new Map(this.#site.store.members.map(({ name }) => [name, localUrl(linkPorts.get(name) as number)]));
   }
 
-  /** The TCP sockets of the instance and of its descendants. */
-  socketsOf(instance: string): ReturnType<typeof socketsOf> {
-    return socketsOf(this.member(instance).supervisor.localPids);
+  /** The instance's own process, or with it all that stem from it. */
+  pidsOf(instance: string, scope: "own" | "family"): readonly number[] {
+    const { supervisor } = this.member(instance);
+    if (scope === "family") return supervisor.localPids;
+    return supervisor.localPid === null ? [] : [supervisor.localPid];
   }
 
   watchBypass(instance: string): () => string | null {
     const hadStrays = this.#site.watchStrays();
     // A target file's members advertise addresses of their own, which cannot be routed.
     const dialledDirectly = (): string | undefined => {
-      const ports = this.socketsOf(instance).map(({ remotePort }) => String(remotePort));
+      const ports = remotePortsOf(this.pidsOf(instance, "family")).map(String);
       const urls = this.#site.store.members.flatMap((each) => [each.clientEndpoint, each.directClientEndpoint]);
       return urls.find((url) => ports.includes(new URL(url).port));
     };

@@ -8,6 +8,8 @@ import type { LaunchedCluster } from "../../cluster/cluster.ts";
 import { PROXY_NAME } from "../../cluster/host.ts";
 import { localUrl } from "../../cluster/proxies.ts";
 import { exitText } from "../../cluster/ready.ts";
+import type { Instance } from "../../cluster/roles/role.ts";
+import { filesOf, otherEndOf } from "../../host/sockets.ts";
 import { instanceNames } from "../../model/apps.ts";
 import type { LaunchOptions } from "../process/local-host.ts";
 import { type CreateHost, clientAddressOf, createAppCluster, type RunningApp } from "./app-cluster.ts";
@@ -29,7 +31,7 @@ export class AppDeployment implements Applications {
   async advertise(members: readonly string[]): Promise<ReadonlyMap<string, string>> {
     const urls = new Map<string, string>();
     for (const name of members)
-      urls.set(name, localUrl(await this.#listeners.add((socket) => this.#route(socket, name))));
+      urls.set(name, localUrl(await this.#listeners.add((socket) => void this.#route(socket, name))));
     return urls;
   }
 
@@ -116,18 +118,32 @@ export class AppDeployment implements Applications {
     for (const running of this.#apps) if (running.app.command !== undefined) await running.startMembers();
   }
 
-  #route(socket: Socket, member: string): void {
-    const isOtherEnd = (end: { localPort: number; remotePort: number }): boolean =>
-      end.localPort === socket.remotePort && end.remotePort === socket.localPort;
-    for (const running of this.#apps)
-      for (const { name, linkPorts } of running.host.instances)
-        if (linkPorts.has(member) && running.socketsOf(name).some(isOtherEnd)) {
-          running.trafficOf(name).serve(socket, linkPorts.get(member) as number);
-          return;
-        }
+  /**
+   * This thread relays all instances' traffic. If routing held it up, their requests would time out, and each retry
+   * would be another connection to route.
+   */
+  async #route(socket: Socket, member: string): Promise<void> {
+    const end = await otherEndOf(socket);
+    if (socket.destroyed) return;
+    const caller = end === null ? undefined : this.#ownerOf(end);
+    if (caller !== undefined) {
+      const { running, name, linkPorts } = caller;
+      running.trafficOf(name).serve(socket, linkPorts.get(member) as number);
+      return;
+    }
     this.#strays.opened++;
     socket.once("close", () => this.#strays.closed++);
     if (this.#store === null) socket.destroy();
     else relay(socket, socket, clientAddressOf(this.#store, member));
+  }
+
+  /** The instance that has this file open. Finding its daemons takes a search of all processes, so that comes last. */
+  #ownerOf(file: string): (Instance & { readonly running: RunningApp }) | undefined {
+    const instances = this.#apps.flatMap((running) =>
+      running.host.instances.filter(({ role }) => role.name === running.app.name).map((each) => ({ ...each, running })),
+    );
+    const findIn = (scope: "own" | "family") =>
+      instances.find(({ running, name }) => filesOf(running.pidsOf(name, scope)).includes(file));
+    return findIn("own") ?? findIn("family");
   }
 }

@@ -48,9 +48,12 @@ test("application faults hit only their instance, through TLS and authentication
 });
 
 test("a client that discovers the members is still cut off, and a caller of unknown origin is noticed", async (t) => {
-  const apps = [{ name: "a", command: [...APP, "discover"], env }, { name: "idle" }];
+  const child = { name: "child", command: ["sh", "-c", '"$@"; exit', "sh", ...APP, "discover"], env };
+  const apps = [{ name: "a", command: [...APP, "discover"], env }, child, { name: "idle" }];
   await withApps(t, { apps }, async ({ cluster, printed, fault }) => {
-    await printed("a-n1", "watching");
+    await Promise.all([printed("a-n1", "watching"), printed("child-n1", "watching")]);
+    assert.equal(await fault({ partition: { app: "child", isolate: "n1" } }), null);
+    await printed("child-n1", "watching", 2);
     const partition = { partition: { app: "a", isolate: "random" } };
     assert.equal(await fault(partition), null);
     // Healing closes the connections that were cut, so the watch was on one of them.
