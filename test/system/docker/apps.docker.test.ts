@@ -1,0 +1,33 @@
+/** An application from an image, against members in containers. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ensureBase } from "../../../src/harness/runtimes/docker/images/images.ts";
+import { withApps } from "../../harness/runtimes/apps/support.ts";
+import { engineFor, timeout } from "./support.ts";
+
+/** Takes a lease through the JSON gateway, at the URL that the member advertises. */
+const SCRIPT = `
+const post = async (url, path, body) => (await fetch(url + path, { method: "POST", body })).json();
+const list = await post(process.env.ETCD_ENDPOINTS, "/v3/cluster/member/list", "{}");
+await post(list.members[0].clientURLs[0], "/v3/lease/grant", '{"TTL": 600}');
+console.log(fs.existsSync("/.dockerenv") ? "leased in a container" : "leased");
+process.on("SIGTERM", () => process.exit());
+setInterval(() => {}, 1000);`;
+
+test("an instance runs from its image, is recognized at the advertised URL, and takes faults", {
+  timeout,
+}, async (t) => {
+  const engine = await engineFor(t);
+  if (engine === null) return;
+  const context = { environment: engine.environment, log: () => undefined, signal: new AbortController().signal };
+  const { reference: image } = await ensureBase({ ...engine, ...context });
+  const apps = [{ name: "a", image, command: ["node", "-e", `(async () => {${SCRIPT}})()`] }];
+  await withApps(t, { runtime: "docker", proxy: "embedded", apps }, async ({ events, printed, fault }) => {
+    await printed("a-n1", "leased in a container");
+    for (const kind of ["revoke-lease", "pause", "kill"])
+      assert.equal(await fault({ [kind]: { app: "a", member: "n1" } }), null);
+    await printed("a-n1", "leased in a container", 2);
+    const kinds = events.map(({ kind }) => kind).join(" ");
+    assert.equal(kinds, "started output lease-revoked paused resumed exited started output");
+  });
+});
