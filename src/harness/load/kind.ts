@@ -99,11 +99,14 @@ export interface Workload {
    * @internal The recovery probes of shapes that are not gRPC requests. Each resolves with the reason of its error, or
    * null. They run between two calls of `close`.
    */
-  readonly probes?: Readonly<
-    Record<string, (member: LoadMember, key: string, deadlineMs: number) => Promise<string | null>>
-  >;
+  readonly probes?: ShapeProbes;
   /** Removes what the workload left outside `keyPrefix` in an external cluster. Also called after an interrupt. */
   cleanUp?(): Promise<void>;
   /** Ends the workload's own streams, timers and connections. May be called more than once. */
   close?(): void;
 }
+
+/** Recovery probes by the name of their shape. */
+export type ShapeProbes = Readonly<
+  Record<string, (member: LoadMember, key: string, deadlineMs: number) => Promise<string | null>>
+>;

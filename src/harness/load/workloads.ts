@@ -8,7 +8,7 @@ import { settingsOf } from "../plan/workloads.ts";
 import { Accountant } from "./account/accountant.ts";
 import { accountedBy } from "./account/channel.ts";
 import { WORKLOAD_KINDS } from "./catalogue.ts";
-import type { Workload, WorkloadContext, WorkloadKind } from "./kind.ts";
+import type { ShapeProbes, Workload, WorkloadContext, WorkloadKind } from "./kind.ts";
 
 /** The part of a workload's context that the driver supplies. */
 export type DriverContext = Omit<WorkloadContext, "client" | "keyPrefix" | "accountant">;
@@ -65,7 +65,7 @@ export class Workloads {
     return this.#opened.flatMap((workload) => workload.outstanding?.() ?? []);
   }
 
-  get probes(): NonNullable<Workload["probes"]> {
+  get probes(): ShapeProbes {
     return Object.assign({}, ...this.#opened.map(({ probes }) => probes));
   }
 

@@ -1,4 +1,5 @@
 /** The workload `v2`: Jepsen's register test over etcd's v2 API, with reads, writes and compare-and-swap. */
+
 import { Agent, request as httpRequest, type IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
 import { z } from "zod";
@@ -9,7 +10,14 @@ import {
   type V2ReadMode,
   type V2Request,
 } from "../../model/v2-register.ts";
-import { LoadError, type LoadMember, type Workload, type WorkloadContext, type WorkloadKind } from "../kind.ts";
+import {
+  LoadError,
+  type LoadMember,
+  type ShapeProbes,
+  type Workload,
+  type WorkloadContext,
+  type WorkloadKind,
+} from "../kind.ts";
 import { Pauses } from "../pause.ts";
 
 interface V2Settings {
@@ -106,7 +114,7 @@ class V2Registers implements Workload {
     await Promise.all(Array.from({ length: this.#settings.clients }, (_, client) => loop(client)));
   }
 
-  get probes(): NonNullable<Workload["probes"]> {
+  get probes(): ShapeProbes {
     const probe = (request: V2Request) => async (member: LoadMember, key: string, deadlineMs: number) => {
       const outcome = await this.#send(member, key, request, deadlineMs);
       return outcome.kind === "unknown" ? outcome.reason : null;

@@ -2,11 +2,12 @@
  * The recovery probe: shows that each shape of request that the load has sent succeeds again through each member. It
  * runs after the history has ended and on keys of its own, so it can neither hide a lost write nor enter a metric.
  */
+
 import type { Login } from "../../../client/login.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { GrpcError } from "../../../grpc/status.ts";
 import { RECOVERY_STREAK, type RecoveryFailure } from "../../model/account.ts";
-import type { Workload } from "../kind.ts";
+import type { ShapeProbes } from "../kind.ts";
 import { Link, type LinkOptions } from "../link.ts";
 import { Pauses } from "../pause.ts";
 import { type AttemptOptions, ProbeAttempt, type ProbedMember, ProbeError } from "./attempt.ts";
@@ -40,7 +41,7 @@ export interface RecoveryProbeOptions
   /** The login of root, if authentication is on. */
   readonly operator?: Login | undefined;
   /** The probes of shapes that are not gRPC requests. */
-  readonly otherProbes: NonNullable<Workload["probes"]>;
+  readonly otherProbes: ShapeProbes;
   readonly nowNs: () => number;
   readonly signal: AbortSignal;
 }
