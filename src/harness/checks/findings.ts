@@ -1,5 +1,7 @@
 /** Collects a check's findings, and puts them into sentences. */
+
 import { partitionPoint } from "../../base/partition-point.ts";
+import type { Span } from "../metrics/intervals.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, formatTimestamp, plural } from "../model/format.ts";
 import type { OperationRecord } from "../model/history.ts";
@@ -81,6 +83,28 @@ export class Findings {
       ...(rules.length === 0 ? {} : { rules }),
     };
   }
+}
+
+/** A finding whose counterexample has the step that is `wrong`, the one that it contradicts, and any others. */
+export function findingOf(
+  { text, ...rest }: Pick<Finding, "text" | "rule" | "class"> & { readonly atNs?: number },
+  wrong: CounterexampleStep,
+  against?: CounterexampleStep,
+  ...context: readonly CounterexampleStep[]
+): Finding {
+  const steps = [...context, ...(against ? [against] : []), wrong].sort((a, b) => a.startNs - b.startNs);
+  const conflict = { wrong: steps.indexOf(wrong), against: against ? steps.indexOf(against) : null, reason: text };
+  return { text, operations: [], atNs: wrong.endNs, ...rest, counterexample: { steps, conflict } };
+}
+
+/** A step that succeeded, and that is no request to one member. */
+export function plainStep(
+  actor: string,
+  { startNs, endNs }: Span,
+  request: string,
+  response: string,
+): CounterexampleStep {
+  return { actor, member: "", startNs, endNs, outcome: "ok", request, response, revision: null, entries: [] };
 }
 
 function timeOf(finding: Finding): number {

@@ -8,7 +8,7 @@ import { V2_OPERATION, type V2Operation, type V2ReadMode } from "../model/v2-reg
 import type { CheckResult, CounterexampleStep, Finding, VerdictKind } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
 import { type Budget, runPartitions } from "./budget.ts";
-import { Findings } from "./findings.ts";
+import { Findings, findingOf } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { type RegisterInput, registerModel } from "./wgl/models.ts";
 import { type KnownOperation, LinearizationSearch, type UncertainClass } from "./wgl/search.ts";
@@ -104,11 +104,9 @@ function explain(wrong: Operation, history: readonly Operation[], rule: string):
     overwrite === undefined
       ? `${what}, which no order of the concurrent requests explains`
       : `${what}, although ${stepOf(overwrite).request} was acknowledged by ${overwrite.member} at ${formatTimestamp(overwrite.endNs)}`;
-  const proof = [source, overwrite, wrong].flatMap((each) => each ?? []).sort((a, b) => a.startNs - b.startNs);
-  const conflict = { wrong: proof.indexOf(wrong), against: overwrite ? proof.indexOf(overwrite) : null, reason: text };
   const anomaly = overwrite === undefined ? "not linearizable" : "stale read";
-  const counterexample = { steps: proof.map(stepOf), conflict };
-  return { text, operations: [], atNs: wrong.endNs, rule, class: anomaly, counterexample };
+  const context = source === undefined || source === wrong ? [] : [stepOf(source)];
+  return findingOf({ text, rule, class: anomaly }, stepOf(wrong), overwrite && stepOf(overwrite), ...context);
 }
 
 function stepOf({ client, member, key, request, outcome, startNs, endNs }: Operation): CounterexampleStep {

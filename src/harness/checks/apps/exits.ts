@@ -6,8 +6,9 @@ import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
 import { type App, instanceNames } from "../../model/apps.ts";
 import { clip, formatTimestamp, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
+import { findingOf, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
-import { appCheck, exitText, findingOf, stepOf } from "./kind.ts";
+import { appCheck, exitText } from "./kind.ts";
 
 /** A candidate may learn this long after a fault that the fault has cost it its session. */
 const AFTER_FAULT_NS = 30e9;
@@ -38,13 +39,13 @@ export const APP_EXITS: CheckKind = appCheck({
       if (code !== null && isExpected(code, atNs)) continue;
       const text = `${instance} ${exitText(record)} at ${formatTimestamp(atNs)}, which \`exits\` does not allow`;
       const line = lastLines.get(instance);
-      const step = stepOf(
+      const step = plainStep(
         instance,
         { startNs: line?.atNs ?? atNs, endNs: atNs },
         "exit",
         line ? `${exitText(record)} after "${line.text}"` : exitText(record),
       );
-      findings.push(findingOf("unexpected exit", text, atNs, step));
+      findings.push(findingOf({ class: "unexpected exit", text }, step));
     }
     const starts = recordsOfKind(records, "started").length;
     const summary = `${plural(starts, "start")}, ${plural(exits, "exit")} of its own`;
@@ -83,7 +84,11 @@ export const APP_VERIFY: CheckKind = appCheck({
       return { summary: "nothing verified", checked: 1, doubts: [`\`verify\` did not run to its end: ${last}`] };
     const summary = `\`verify\` exited with code ${code}`;
     if (code === 0) return { summary, checked: 1 };
-    const step = stepOf(run.app, { startNs, endNs: atNs }, "verify", `code ${code}: ${last}`);
-    return { summary, checked: 1, findings: [findingOf("failed verification", `it printed "${last}"`, atNs, step)] };
+    const step = plainStep(run.app, { startNs, endNs: atNs }, "verify", `code ${code}: ${last}`);
+    return {
+      summary,
+      checked: 1,
+      findings: [findingOf({ class: "failed verification", text: `it printed "${last}"` }, step)],
+    };
   },
 });

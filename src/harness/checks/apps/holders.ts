@@ -5,8 +5,9 @@ import type { Span } from "../../metrics/intervals.ts";
 import { type AppRecordOf, type Leads, recordsOfKind } from "../../model/app-checks.ts";
 import { formatRoughDuration, formatTimestamp, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
+import { findingOf, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
-import { appCheck, exceeds, findingOf, holdCount, holdDoubts, holdStep, starvedText, stepOf } from "./kind.ts";
+import { appCheck, exceeds, holdCount, holdDoubts, holdStep, starvedText } from "./kind.ts";
 
 const STEP_DOWN_MS = 2000;
 const FENCING = "Guard what the holder writes with a fencing token";
@@ -66,7 +67,8 @@ export const APP_EXCLUSION: CheckKind = appCheck({
       else {
         // Shrinking cuts the plan after `atNs`, so that is when the overlap became a violation.
         const atNs = startNs + allowedNs + leads.outputDelayMs * 1e6;
-        findings.push(findingOf("two holders", `${both}, beyond ${allowed}`, atNs, holdStep(former), holdStep(next)));
+        const text = `${both}, beyond ${allowed}`;
+        findings.push(findingOf({ class: "two holders", text, atNs }, holdStep(former), holdStep(next)));
       }
     }
     return { summary: holdCount(holds), checked: holds.length, findings, warnings, doubts };
@@ -100,9 +102,8 @@ export const APP_FAILOVER: CheckKind = appCheck({
       else if (isLate === "yes") {
         const text = `no instance led for ${formatRoughDuration(gap.endNs - gap.startNs)} from ${formatTimestamp(gap.startNs)} with no fault active (limit ${formatRoughDuration(withinMs * 1e6)})`;
         const last = holdStep(holds.findLast(({ startNs }) => startNs <= gap.startNs) as Hold);
-        findings.push(
-          findingOf("no holder", text, gap.startNs + limitNs, stepOf(app.name, gap, "holder", "none"), last),
-        );
+        const none = plainStep(app.name, gap, "holder", "none");
+        findings.push(findingOf({ class: "no holder", text, atNs: gap.startNs + limitNs }, none, last));
       }
     }
     if (!holds.some(({ end }) => end.kind === "ended")) doubts.push("the run ended without a holder");
@@ -140,10 +141,8 @@ export const APP_FENCING: CheckKind = appCheck({
       const lateness = hold.acting.map((span) =>
         exceeds(span, stepDownNs(leads, span.startNs, [instance], revocations) + leads.outputDelayMs * 1e6, starvation),
       );
-      if (isShared || lateness.includes("yes"))
-        findings.push(
-          findingOf(isShared ? "reused token" : "token regression", text, atNs, holdStep(hold), holdStep(other)),
-        );
+      const found = { class: isShared ? "reused token" : "token regression", text, atNs };
+      if (isShared || lateness.includes("yes")) findings.push(findingOf(found, holdStep(hold), holdStep(other)));
       else if (lateness.includes("starved")) doubts.push(starvedText(hold));
       else warnings.push(`${text}, for no longer than the time allowed to step down.`);
     }

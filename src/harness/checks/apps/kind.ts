@@ -7,7 +7,7 @@ import type { App } from "../../model/apps.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatTimestamp, plural } from "../../model/format.ts";
 import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
-import { FINDINGS_SHOWN_MAX, Findings } from "../findings.ts";
+import { FINDINGS_SHOWN_MAX, Findings, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
 
 /** The evidence about one application. */
@@ -87,14 +87,10 @@ export function starvedText({ startNs }: Span): string {
   return `a limit was exceeded from ${formatTimestamp(startNs)} while the host was starved`;
 }
 
-export function stepOf(actor: string, { startNs, endNs }: Span, request: string, response: string): CounterexampleStep {
-  return { actor, member: "", startNs, endNs, outcome: "ok", request, response, revision: null, entries: [] };
-}
-
 export function holdStep(hold: Hold): CounterexampleStep {
   const { acquired, end } = hold;
   const ending = end.kind === "exited" ? exitText(end) : "text" in end ? `"${end.text}"` : "not seen to step down";
-  return stepOf(acquired.instance, hold, "hold", `"${acquired.text}", then ${ending}`);
+  return plainStep(acquired.instance, hold, "hold", `"${acquired.text}", then ${ending}`);
 }
 
 export function exitText({ code, signal }: { readonly code: number | null; readonly signal: string | null }): string {
@@ -103,17 +99,4 @@ export function exitText({ code, signal }: { readonly code: number | null; reado
 
 export function holdCount(holds: readonly Hold[]): string {
   return `${plural(holds.length, "hold")} of ${plural(new Set(holds.map(({ acquired }) => acquired.instance)).size, "instance")}`;
-}
-
-/** A finding whose counterexample has the step that is `wrong`, and the one that it contradicts. */
-export function findingOf(
-  name: string,
-  text: string,
-  atNs: number,
-  wrong: CounterexampleStep,
-  against?: CounterexampleStep,
-): Finding {
-  const steps = (against === undefined ? [wrong] : [against, wrong]).sort((a, b) => a.startNs - b.startNs);
-  const conflict = { wrong: steps.indexOf(wrong), against: against ? steps.indexOf(against) : null, reason: text };
-  return { text, operations: [], atNs, class: name, counterexample: { steps, conflict } };
 }

@@ -1,9 +1,11 @@
 /** Checks that the copy of the store that each instance prints is right in the end. */
+
 import { type AppRecordOf, recordsOfKind, type View, type ViewDifference } from "../../model/app-checks.ts";
 import { formatRoughDuration, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
+import { findingOf, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
-import { appCheck, exceeds, findingOf, starvedText, stepOf } from "./kind.ts";
+import { appCheck, exceeds, starvedText } from "./kind.ts";
 
 export const APP_VIEW: CheckKind = appCheck({
   name: "app-view",
@@ -38,7 +40,7 @@ function staleView(
   const state = (value: string | null): string =>
     value === null ? `no ${JSON.stringify(key)}` : `${JSON.stringify(key)} = ${JSON.stringify(value)}`;
   const text = `${instance} had ${state(viewed)}, but the store had ${state(stored)} for ${formatRoughDuration(atNs - startNs)} after the load (${plural(stale, "key differs", "keys differ")})`;
-  const view = stepOf(instance, { startNs: viewedNs ?? startNs, endNs: atNs }, "view", state(viewed));
-  const store = stepOf("the store", { startNs, endNs: atNs }, "linearizable reads", state(stored));
-  return findingOf("stale view", text, atNs, view, store);
+  const view = plainStep(instance, { startNs: viewedNs ?? startNs, endNs: atNs }, "view", state(viewed));
+  const store = plainStep("the store", { startNs, endNs: atNs }, "linearizable reads", state(stored));
+  return findingOf({ class: "stale view", text }, view, store);
 }

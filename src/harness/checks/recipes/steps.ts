@@ -1,7 +1,9 @@
 /** The entries of the workload `recipes` with their times, and the findings that rest on them. */
+
 import type { CustomRecord } from "../../model/history.ts";
 import { RECIPES_ENTRY, type RecipeEntry } from "../../model/recipes.ts";
 import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
+import { findingOf, plainStep } from "../findings.ts";
 
 export type Timed<Entry extends RecipeEntry = RecipeEntry> = Entry & {
   readonly startNs: number;
@@ -33,27 +35,12 @@ export function entriesOf(records: readonly CustomRecord[]): Entries {
 
 /** A finding of this rule and class: the entry `wrong` cannot be right, given the entry `against`. */
 export function finding(rule: string, anomaly: string, text: string, wrong: Timed, against?: Timed): Finding {
-  const proof = against === undefined ? [wrong] : [against, wrong].sort((a, b) => a.startNs - b.startNs);
-  const conflict = { wrong: proof.indexOf(wrong), against: against ? proof.indexOf(against) : null, reason: text };
-  const counterexample = { steps: proof.map(stepOf), conflict };
-  return { text, operations: [], atNs: wrong.endNs, rule, class: anomaly, counterexample };
+  return findingOf({ text, rule, class: anomaly }, stepOf(wrong), against && stepOf(against));
 }
 
+/** It has no member, because the library chooses one for each request. */
 function stepOf(entry: Timed): CounterexampleStep {
-  const { client, startNs, endNs } = entry;
-  const [request, response] = describe(entry);
-  // The library chooses the member for each request.
-  return {
-    actor: `client ${client}`,
-    member: "",
-    startNs,
-    endNs,
-    outcome: "ok",
-    request,
-    response,
-    revision: null,
-    entries: [],
-  };
+  return plainStep(`client ${entry.client}`, entry, ...describe(entry));
 }
 
 function describe(entry: RecipeEntry): readonly [request: string, response: string] {
