@@ -297,7 +297,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/harness/stats": ["src/base", "src/harness/model"],
   "src/harness/host": ["src/base", "src/env", "src/env/node", "src/harness/model"],
   "src/harness/plan": ["src/harness/host", "src/base", "src/harness/model", "src/harness/metrics"],
-  "src/harness/starter": ["src/env/node", "src/harness/model", "src/harness/plan", "src/harness/cluster"],
+  "src/harness/starter": ["src/base", "src/env/node", "src/harness/model", "src/harness/plan", "src/harness/cluster"],
   "src/harness/targets": HOSTING,
   "src/harness/cluster": [...HOSTING, "src/harness/targets"],
   "src/harness/runtimes": [...HOSTING, "src/grpc", "src/harness/targets", "src/harness/cluster"],

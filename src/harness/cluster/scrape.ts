@@ -1,4 +1,5 @@
 /** Extracts the few series that a run records from a member's /metrics. */
+import { Exposition } from "../../base/exposition.ts";
 import type { Durations, RaftState } from "../model/server.ts";
 
 /** The recorded metrics, under the names that Go etcd has used since 3.4. */
@@ -19,8 +20,6 @@ const NAMES = {
 export const SCRAPE_PATH: string = `/metrics?${Object.values(NAMES)
   .map((name) => `name%5B%5D=${name}`)
   .join("&")}`;
-/** Matches a line of one of these metrics, and captures its name, labels and value. */
-const SERIES = new RegExp(`\\n((?:${Object.values(NAMES).join("|")})\\w*)(?:\\{(.*)\\})? +(\\S+)`, "g");
 
 /** One reading of /metrics. Counters are totals since the process started. What the server lacks is undefined. */
 export interface Scrape {
@@ -36,22 +35,16 @@ export interface Scrape {
   readonly backendCommit: Durations | undefined;
 }
 
-/** Parses Prometheus's text format. Skips all other series in one pass, to spare the load generator. */
+/** Skips all other series, to spare the load generator. */
 export function parseScrape(text: string): Scrape {
-  const values = new Map<string, number>();
-  const cumulative = new Map<string, [bound: string, count: number][]>();
-  for (const [, name = "", labels = "", written] of `\n${text}`.matchAll(SERIES)) {
-    const value = Number(written);
-    if (!Number.isFinite(value)) continue;
-    const bound = /\ble="([^"]+)"/.exec(labels)?.[1];
-    if (bound === undefined) values.set(name, value);
-    else cumulative.set(name, [...(cumulative.get(name) ?? []), [bound, value]]);
-  }
+  const values = new Exposition(text, Object.values(NAMES));
   const durations = (name: string): Durations | undefined => {
     const [count, sumSeconds] = [values.get(`${name}_count`), values.get(`${name}_sum`)];
     if (count === undefined || sumSeconds === undefined) return undefined;
     // The format lists buckets in increasing order.
-    const buckets = (cumulative.get(`${name}_bucket`) ?? [])
+    const buckets = values
+      .values(`${name}_bucket`, "le")
+      .map((le) => [le, values.sum(`${name}_bucket`, { le })] as const)
       .map(([bound, upTo], i, all) => [bound, upTo - (all[i - 1]?.[1] ?? 0)] as const)
       .filter(([, inside]) => inside > 0);
     return { count, sumSeconds, buckets: Object.fromEntries(buckets) };
@@ -69,7 +62,7 @@ export function parseScrape(text: string): Scrape {
   };
 }
 
-function roleOf(values: ReadonlyMap<string, number>): RaftState | undefined {
+function roleOf(values: Exposition): RaftState | undefined {
   const hasLeader = values.get(NAMES.hasLeader);
   if (hasLeader === undefined) return undefined;
   if (hasLeader === 0) return "leaderless";

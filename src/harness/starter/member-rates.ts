@@ -1,6 +1,7 @@
 /** Turns two readings of one member's /metrics into rates. */
+
+import type { Exposition } from "../../base/exposition.ts";
 import { PlanError } from "../plan/error.ts";
-import type { Exposition } from "./exposition.ts";
 
 export const CALLS = "grpc_server_started_total";
 const STARTED = "process_start_time_seconds";

@@ -1,12 +1,12 @@
 /** Gets two readings of each member's /metrics: from the members themselves, or from saved files. */
 import { statSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
+import { Exposition } from "../../base/exposition.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import { readTextFile } from "../../env/node/text-files.ts";
 import { BODY_MAX_BYTES, MemberHttp } from "../cluster/member-http.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import { PlanError } from "../plan/error.ts";
-import { Exposition } from "./exposition.ts";
 import { type Readings, requireEtcd } from "./member-rates.ts";
 
 const TIMEOUT_MS = 10_000;

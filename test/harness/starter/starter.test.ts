@@ -1,12 +1,12 @@
 /** Tests the plans that `faultline init` derives from two readings of /metrics. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Exposition } from "../../../src/base/exposition.ts";
 import { Prng } from "../../../src/base/prng.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { PlanError } from "../../../src/harness/plan/error.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { Exposition } from "../../../src/harness/starter/exposition.ts";
 import { MemberRates } from "../../../src/harness/starter/member-rates.ts";
 import { observedLoad } from "../../../src/harness/starter/observed-load.ts";
 import { starterPlan } from "../../../src/harness/starter/plan-text.ts";

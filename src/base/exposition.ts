@@ -14,8 +14,9 @@ const LINE_MAX = 2000;
 export class Exposition {
   readonly #series = new Map<string, Series[]>();
 
-  constructor(text: string) {
-    for (const line of text.split("\n")) {
+  /** Takes only the metrics whose names start with one of `prefixes`. One pass skips all others, which is far cheaper. */
+  constructor(text: string, prefixes: readonly string[] = [""]) {
+    for (const [, line = ""] of `\n${text}`.matchAll(new RegExp(`\\n((?:${prefixes.join("|")}).*)`, "g"))) {
       const [, name, labels = "", written] = (line.length <= LINE_MAX && LINE.exec(line)) || [];
       const value = Number(written);
       if (name === undefined || !(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) continue;
@@ -27,6 +28,11 @@ export class Exposition {
 
   has(name: string): boolean {
     return this.#series.has(name);
+  }
+
+  /** The sum of all series of a metric; undefined if there is none. */
+  get(name: string): number | undefined {
+    return this.has(name) ? this.sum(name) : undefined;
   }
 
   /** The sum of the series that have these labels; 0 if there is none. */
