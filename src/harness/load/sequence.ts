@@ -1,4 +1,5 @@
 /** Decides what runs next within a warm-up that waits for a steady rate, and within phases that alternate. */
+import { sum } from "../../base/sum.ts";
 import { groupDurationMs, type PhaseGroup } from "../model/alternation.ts";
 import type { Phase } from "../model/plan.ts";
 
@@ -39,7 +40,6 @@ export async function warmUp(
 
 function isSteady(rates: readonly number[]): boolean {
   if (rates.length < 2 * PERIOD_WINDOWS) return false;
-  const sum = (some: readonly number[]): number => some.reduce((a, b) => a + b, 0);
   const [before, last] = [sum(rates.slice(-2 * PERIOD_WINDOWS, -PERIOD_WINDOWS)), sum(rates.slice(-PERIOD_WINDOWS))];
   // The rate may also dip, while the JIT compiler takes a core.
   return Math.max(before, last) < CHANGE_MAX * Math.min(before, last);

@@ -1,4 +1,5 @@
 /** Which phases are profiled, and the functions that used the most CPU in them. */
+import { sum } from "../../base/sum.ts";
 import type { Frame, Stack } from "../history/profiles/profile.ts";
 import type { Phase } from "../model/plan.ts";
 import { slugOf } from "./intervals.ts";
@@ -48,7 +49,6 @@ export function topFunctions(profiles: readonly (readonly Stack[])[], count: num
         seen.add(key);
       }
     }
-  const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
   const totals = profiles.map((stacks) => sum(stacks.map(({ samples }) => samples)));
   const shareOf = (counts: readonly CpuShare[], samples: number): CpuShare => ({
     self: sum(counts.map(({ self }) => self)) / (samples || 1),

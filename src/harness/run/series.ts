@@ -10,6 +10,9 @@ import { exitCodeOfError } from "./error.ts";
 import type { Interruption, Progress } from "./hooks.ts";
 import { Lanes } from "./lanes.ts";
 
+/** The estimated time of a run outside its phases: launching, settling and checking. */
+export const RUN_OVERHEAD_MS = 3000;
+
 /** What the caller of a series provides. */
 export interface SeriesContext {
   readonly progress: Progress;

@@ -1,4 +1,5 @@
 /** A confidence interval for the mean of an autocorrelated series, from the means of consecutive batches of it. */
+import { mean, sumOfSquares } from "../../base/sum.ts";
 
 /** Few, long batches are closer to independent than many short ones. */
 export const BATCHES_MAX = 8;
@@ -18,9 +19,9 @@ export function batchMeansMargin(batches: readonly number[]): number | null {
   const count = batches.length;
   const critical = CRITICAL_T[count];
   if (critical === undefined) return null;
-  const mean = batches.reduce((sum, value) => sum + value, 0) / count;
-  const deviations = batches.map((value) => value - mean);
-  const squares = deviations.reduce((sum, deviation) => sum + deviation ** 2, 0);
+  const centre = mean(batches);
+  const deviations = batches.map((value) => value - centre);
+  const squares = sumOfSquares(batches);
   const products = deviations.slice(1).reduce((sum, deviation, i) => sum + deviation * (deviations[i] as number), 0);
   // The sample autocorrelation is too low by about 1/n.
   const correlation = Math.max(CORRELATION_MIN, squares === 0 ? 0 : products / squares + 1 / count);

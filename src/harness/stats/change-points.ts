@@ -1,4 +1,5 @@
 /** Change-point detection for the history of a metric. */
+import { mean, sumOfSquares } from "../../base/sum.ts";
 import { median } from "./median.ts";
 import { studentPValue } from "./student-t.ts";
 
@@ -124,17 +125,9 @@ function compare(logs: Float64Array, from: number, position: number, to: number)
 
 /** Student's t-test with pooled variance on two groups of logarithms, which must have at least 3 values together. */
 export function differenceOf(before: Float64Array, after: Float64Array): Difference {
-  const [a, b] = [meanOf(before), meanOf(after)];
+  const [a, b] = [mean(before), mean(after)];
   const degrees = before.length + after.length - 2;
-  const variance = (squaresFrom(before, a) + squaresFrom(after, b)) / degrees;
+  const variance = (sumOfSquares(before) + sumOfSquares(after)) / degrees;
   const error = Math.sqrt(variance * (1 / before.length + 1 / after.length));
   return { before: a, after: b, pValue: a === b ? 1 : studentPValue((b - a) / error, degrees) };
-}
-
-function meanOf(values: Float64Array): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
-}
-
-function squaresFrom(values: Float64Array, mean: number): number {
-  return values.reduce((sum, value) => sum + (value - mean) ** 2, 0);
 }

@@ -1,9 +1,6 @@
 /** The mean of a few independent values with its confidence interval, and Welch's test between two such samples. */
+import { mean, variance } from "../../base/sum.ts";
 import { studentPValue } from "./student-t.ts";
-
-export function mean(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
-}
 
 /** Half the width of Student's confidence interval with the two-sided error probability `alpha`. Null for one value. */
 export function meanMargin(values: readonly number[], alpha: number): number | null {
@@ -26,9 +23,4 @@ export function welchPValue(a: readonly number[], b: readonly number[], deviatio
   const [ofA, ofB] = [errorOf(a), errorOf(b)];
   const degrees = (ofA + ofB) ** 2 / (ofA ** 2 / (a.length - 1) + ofB ** 2 / (b.length - 1));
   return studentPValue((mean(a) - mean(b)) / Math.sqrt(ofA + ofB), degrees);
-}
-
-function variance(values: readonly number[]): number {
-  const centre = mean(values);
-  return values.reduce((sum, value) => sum + (value - centre) ** 2, 0) / (values.length - 1);
 }

@@ -1,4 +1,5 @@
 /** Decides whether the store caused a step's miss, or the harness or the host that it runs on. */
+import { sum } from "../../../base/sum.ts";
 import { wasSaturated } from "../../load/saturation.ts";
 import { latenciesOf } from "../../metrics/percentiles.ts";
 import type { Limiter, ResourceUse } from "../../model/capacity.ts";
@@ -60,7 +61,7 @@ export function largestUser(resources: ResourceUse, host: Host): Limiter | null 
 }
 
 function serverCores({ memberCores }: ResourceUse): number {
-  return Object.values(memberCores).reduce((sum, used) => sum + used, 0);
+  return sum(Object.values(memberCores));
 }
 
 function hasGeneratorFallenBehind({ phase, samples, missed, onlyDropped, timeoutNs }: Miss): boolean {

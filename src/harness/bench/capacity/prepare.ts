@@ -1,8 +1,10 @@
 /** Expands the targets and the grid into searches, and divides the time budget between them. Launches nothing. */
+
 import type { Cell } from "../../model/capacity.ts";
 import { RATE_MAX } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
 import { CELLS_MAX, cellCount, cellsOf, type Varied } from "../../plan/grid.ts";
+import { RUN_OVERHEAD_MS } from "../../run/series.ts";
 import type { BenchTarget } from "../target.ts";
 import { choosePhase, Design, rampMs, warmUpsOf } from "./design.ts";
 import { variedPaths, withCell } from "./parameters.ts";
@@ -14,8 +16,6 @@ const DEFAULT_STEPS_MIN = 10;
 /** The steps that a search needs for a first bracket, and for a confirmed one on a somewhat noisy host. */
 const STEPS = { min: 5, planned: 22 } as const;
 const STEP_MS = { min: 2000, max: 60_000 } as const;
-/** The estimated time of a step outside its phases: launching, settling and checking. */
-const RUN_OVERHEAD_MS = 3000;
 
 export interface CapacityOptions {
   /** At least one: the plan on each target, for each `cell` of the varied paths if there are any. */

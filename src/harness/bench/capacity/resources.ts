@@ -1,5 +1,7 @@
 /** Measures what a step uses: the members from the run's samples, and the host and the proxy from the OS. */
+
 import { cpus } from "node:os";
+import { sum } from "../../../base/sum.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { stolenSeconds } from "../../host/cpu-times.ts";
 import { processUsage } from "../../host/pid.ts";
@@ -34,7 +36,7 @@ export class ResourceMeter {
     this.#readings.push({
       atNs: event.atNs,
       generator: (user + system) / 1e6,
-      host: busyMs.length === 0 ? null : busyMs.reduce((sum, ms) => sum + ms) / 1000,
+      host: busyMs.length === 0 ? null : sum(busyMs) / 1000,
       stolen: stolenSeconds(),
       helpers: (launched?.helperPids ?? []).map((pid) => processUsage(pid)?.cpuSeconds),
     });

@@ -1,5 +1,6 @@
 /** The statistics of a comparison: how a metric changed over the pairs, and whether that exceeds its limit. */
 
+import { variance } from "../../../base/sum.ts";
 import type { MetricUnit } from "../../model/metric.ts";
 import { median } from "../../stats/median.ts";
 import { hodgesLehmann } from "../../stats/signed-rank.ts";
@@ -76,7 +77,7 @@ export function changeOf(pairs: readonly Pair[], figure: string, unit: MetricUni
     median: Math.expm1(center),
     low: finite(low),
     high: finite(high),
-    spread: deviation(logs),
+    spread: Math.sqrt(variance(logs)),
   };
 }
 
@@ -102,11 +103,4 @@ export function evaluateChange(change: Change, limit: Limit): LimitResult {
     large: false,
     pairsNeeded: isOpen ? Math.max(1, Math.ceil(all) - change.pairs) : null,
   };
-}
-
-/** The sample standard deviation, or 0 for a single value. */
-function deviation(values: readonly number[]): number {
-  const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
-  const squares = values.reduce((sum, value) => sum + (value - mean) ** 2, 0);
-  return Math.sqrt(squares / Math.max(1, values.length - 1));
 }

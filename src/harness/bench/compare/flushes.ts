@@ -4,8 +4,10 @@
  * (Documentation/admin-guide/iostats.rst, field 16). Other processes inflate the total, but do not flush during every
  * put.
  */
+
 import { closeSync, fdatasyncSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { sum } from "../../../base/sum.ts";
 
 const DISK_STATS = "/proc/diskstats";
 /** The index of the flush count in a line, which starts with the major number, minor number and device name. */
@@ -23,7 +25,7 @@ export function flushesDone(statistics: string = readStatistics()): number | nul
     .split("\n")
     .map((line) => Number(line.trim().split(/\s+/)[FLUSHES_COLUMN]));
   const known = counts.filter((count) => Number.isFinite(count));
-  return known.length === 0 ? null : known.reduce((sum, count) => sum + count, 0);
+  return known.length === 0 ? null : sum(known);
 }
 
 /** Whether the disk under `folder` counts flushes. A disk without a write cache does not, and neither does tmpfs. */

@@ -1,4 +1,5 @@
 /** The plans that a comparison derives from the user's plan: their phases, rates and durations. */
+import { sum } from "../../../base/sum.ts";
 import { planMetrics } from "../../metrics/known.ts";
 import { samplesNeeded } from "../../metrics/percentiles.ts";
 import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
@@ -68,7 +69,7 @@ export function sustainableRate(capacityPerSecond: number): number {
 
 /** How long to measure so that the percentiles among `metrics` get enough samples: from `MEASURED_MS` to a minute. */
 export function measuredMs({ mix }: Phase, ratePerSecond: number, metrics: readonly string[]): number {
-  const total = Object.values(mix).reduce((sum, weight) => sum + weight, 0);
+  const total = sum(Object.values(mix));
   const weights: Readonly<Record<string, number>> = { ...mix, request: total };
   const neededMs = metrics.flatMap((metric) => {
     const { what = "", measure = "" } = splitMetricName(standardName(metric)) ?? {};

@@ -1,4 +1,5 @@
 /** The metrics of `run --vary` and `run --repeat`: which ones to show, and what their values over several runs say. */
+import { mean } from "../../../base/sum.ts";
 import { knownMetrics, planMetrics } from "../../metrics/known.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { readThresholds, unknownMetricText, valueWithTimeouts } from "../../metrics/thresholds.ts";
@@ -6,7 +7,7 @@ import { type Metric, type MetricUnit, standardName, WHOLE_RUN } from "../../mod
 import type { Plan } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
 import type { RunResult } from "../../run/options.ts";
-import { mean, meanMargin, welchPValue } from "../../stats/welch.ts";
+import { meanMargin, welchPValue } from "../../stats/welch.ts";
 
 /** The error probability of an interval, and of all differences in one metric together. */
 const ALPHA = 0.05;

@@ -7,14 +7,12 @@ import { PlanError } from "../../plan/error.ts";
 import { settingsOfCell } from "../../plan/grid.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
-import { evidenceOfRun, Series, type SeriesContext } from "../../run/series.ts";
+import { evidenceOfRun, RUN_OVERHEAD_MS, Series, type SeriesContext } from "../../run/series.ts";
 import { type Measured, measure } from "./metrics.ts";
 
 const DEFAULT_BUDGET_MS = 600_000;
 /** The rounds that an interval needs, that the default budget grows to allow, and that a budget alone can ask for. */
 export const ROUNDS = { min: 2, byDefault: 3, max: 30 } as const;
-/** The estimated time of a run outside its phases: launching, settling and checking. */
-const RUN_OVERHEAD_MS = 3000;
 
 /** One combination of the varied settings, and its plan. */
 export interface Variant {

@@ -2,12 +2,14 @@
  * Simulates a power loss on ext4 with the EXT4_IOC_SHUTDOWN ioctl: from that instant nothing more is written, neither
  * dirty pages nor the journal's open transaction. Node has no ioctl, so libc is called through koffi.
  */
+
 import { spawnSync } from "node:child_process";
 import { closeSync, fstatSync, openSync, readdirSync, realpathSync, writeSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { getSystemErrorName } from "node:util";
+import { sum } from "../../../base/sum.ts";
 import { deviceOf, loopBackingFile } from "../../host/device.ts";
 
 /** The architectures for which the ioctl and syscall numbers below are valid. */
@@ -84,7 +86,7 @@ export async function cutPower(disks: readonly Mounted[], kill: () => Promise<un
     ended = kill();
     for (const canary of canaries) libc.shutDown(canary);
     const dirty = files.map((file) => libc.dirtyBytes(file));
-    return dirty.every((bytes) => bytes !== null) ? dirty.reduce((sum, bytes) => sum + bytes, 0) : null;
+    return dirty.every((bytes) => bytes !== null) ? sum(dirty) : null;
   } finally {
     for (const file of opened) closeSync(file);
     await ended;

@@ -1,6 +1,8 @@
 /** The fault `admin`: the Maintenance, Cluster and Auth requests that the load does not send, which it may abandon. */
+
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
+import { sum } from "../../../base/sum.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import type { CallOptions } from "../../../client/retry.ts";
 import { AlarmAction, DowngradeAction } from "../../../proto/gen/etcdserverpb.ts";
@@ -117,7 +119,7 @@ export const ADMIN: FaultKind<Admin> = {
       description: `each member gets an admin request every ${admin.everyMs} ms: ${admin.requests.join(", ")}`,
       async sustain(ended) {
         const counts = await Promise.all(members.map((member) => keepSending(member, admin, operator, context, ended)));
-        const value = counts.reduce((sum, count) => sum + count, 0);
+        const value = sum(counts);
         context.metric({ name: "admin requests", value, unit: "count" });
         if (value === 0) throw new Error("no admin request succeeded");
       },

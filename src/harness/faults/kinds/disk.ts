@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
+import { sum } from "../../../base/sum.ts";
 import { readMetrics } from "../../../client/metrics.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
@@ -175,7 +176,7 @@ const slow: InjectMode = async (members, diskName, { cluster, undo, metric }, sy
       // A target file's store need not have etcd's metrics, so the kernel is asked instead.
       if (cluster.builds.initial.role !== undefined) {
         const writes = members.map((member) => cluster.disks.delayedWrites?.(member) ?? 0);
-        metric({ name: "writes delayed", value: writes.reduce((sum, count) => sum + count, 0), unit: "count" });
+        metric({ name: "writes delayed", value: sum(writes), unit: "count" });
         return writes.includes(0) ? `no write of ${members[writes.indexOf(0)]} was delayed` : null;
       }
       const after = await readAll();

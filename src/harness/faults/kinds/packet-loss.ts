@@ -1,6 +1,7 @@
 /** The fault `packet-loss`: imitates lost packets by the stalls that TCP makes of them. */
 
 import { z } from "zod";
+import { sum } from "../../../base/sum.ts";
 import { rttMsBetween } from "../../model/topology.ts";
 import type { FaultKind } from "../fault.ts";
 import {
@@ -64,8 +65,9 @@ export const PACKET_LOSS: FaultKind<PacketLoss> = {
       members,
       description: `${text}: ${loss.percent} % packet loss`,
       async verifyAtEnd() {
-        const counts = await Promise.all(toxics.map(({ proxy, toxic }) => toxiproxy.lostPackets(proxy, toxic.name)));
-        const value = counts.reduce((sum, count) => sum + count, 0);
+        const value = sum(
+          await Promise.all(toxics.map(({ proxy, toxic }) => toxiproxy.lostPackets(proxy, toxic.name))),
+        );
         metric({ name: "packets lost", value, unit: "count" });
         return value > 0 ? null : "the links carried too few packets to lose one";
       },

@@ -1,6 +1,7 @@
 /** Measures round-trip times to members with requests that change nothing. */
 
 import type { Prng } from "../../../base/prng.ts";
+import { mean } from "../../../base/sum.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import type { Login } from "../../../client/login.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
@@ -62,7 +63,7 @@ export async function measureRoundTrips(
  * for a late timer with a burst.
  */
 export function roundTripMs(samplesMs: readonly number[], bytes: number): number {
-  return bytes === 0 ? Math.min(...samplesMs) : samplesMs.reduce((sum, ms) => sum + ms, 0) / samplesMs.length;
+  return bytes === 0 ? Math.min(...samplesMs) : mean(samplesMs);
 }
 
 async function timed(client: EtcdClient, probe: RoundTripProbe): Promise<number> {

@@ -1,5 +1,7 @@
 /** V8's CPU profiles (.cpuprofile): `Profiler.Profile` of the DevTools protocol, in JSON. */
+
 import type { Profiler } from "node:inspector";
+import { sum } from "../../../base/sum.ts";
 import type { Frame, MergedProfile, Stack } from "./profile.ts";
 
 /** The most samples kept, which is 200 s at V8's rate. Beyond it, every other sample is dropped. */
@@ -27,7 +29,7 @@ export class V8Profile implements MergedProfile {
   #skippedMicros = 0;
 
   get durationNs(): number {
-    return this.#deltas.reduce((sum, micros) => sum + micros, 0) * 1000;
+    return sum(this.#deltas) * 1000;
   }
 
   add(bytes: Uint8Array): void {
