@@ -1,8 +1,10 @@
 /** Derives from the records of one application who held its lock or leadership when, and how long failovers took. */
+
 import type { AppRecord, AppRecordOf } from "../model/app-checks.ts";
 import type { RunEvent } from "../model/events.ts";
 import { type FaultSpan, faultSpans } from "../model/fault-spans.ts";
 import type { Span } from "./intervals.ts";
+import { SpanSet } from "./span-set.ts";
 
 /** The time for which one instance said that it was the holder. */
 export interface Hold extends Span {
@@ -23,7 +25,7 @@ export function holdsOf(records: readonly AppRecord[]): readonly Hold[] {
     if (acquired === undefined) return;
     open.delete(instance);
     const span = { startNs: acquired.atNs, endNs: end.atNs };
-    holds.push({ ...span, acquired, end, acting: without(span, pauses.get(instance) ?? []) });
+    holds.push({ ...span, acquired, end, acting: new SpanSet(pauses.get(instance) ?? []).gapsIn(span) });
   };
   for (const record of records) {
     if (record.kind === "ended") for (const instance of [...open.keys()]) close(instance, record);
@@ -60,18 +62,6 @@ export function faultTimes(events: readonly RunEvent[]): readonly (Span & Pick<F
     startNs: fromNs,
     endNs: toNs ?? Number.POSITIVE_INFINITY,
   }));
-}
-
-/** The parts of `span` outside all `holes`, in order. */
-export function without({ startNs, endNs }: Span, holes: readonly Span[]): readonly Span[] {
-  const parts: Span[] = [];
-  let fromNs = startNs;
-  const inside = holes.filter((hole) => hole.startNs < endNs && hole.endNs > startNs);
-  for (const hole of inside.sort((a, b) => a.startNs - b.startNs)) {
-    if (hole.startNs > fromNs) parts.push({ startNs: fromNs, endNs: hole.startNs });
-    fromNs = Math.max(fromNs, hole.endNs);
-  }
-  return fromNs < endNs ? [...parts, { startNs: fromNs, endNs }] : parts;
 }
 
 /**

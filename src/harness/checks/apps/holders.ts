@@ -1,7 +1,8 @@
 /** The checks of an application's lock or leadership: mutual exclusion, failover and fencing tokens. */
 
-import { failoversOf, faultTimes, type Hold, holdsOf, without } from "../../metrics/holds.ts";
+import { failoversOf, faultTimes, type Hold, holdsOf } from "../../metrics/holds.ts";
 import type { Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
 import { type AppRecordOf, type Leads, recordsOfKind } from "../../model/app-checks.ts";
 import { formatRoughDuration, formatTimestamp, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
@@ -90,10 +91,10 @@ export const APP_FAILOVER: CheckKind = appCheck({
     if (doubts.length > 0) return { ...report, doubts };
     // The time before the first holder is the application's startup.
     const run = { startNs: holds[0]?.startNs ?? 0, endNs: records.at(-1)?.atNs ?? 0 };
-    const covered = [...holds.flatMap(({ acting }) => acting), ...faultTimes(events)];
+    const covered = new SpanSet([...holds.flatMap(({ acting }) => acting), ...faultTimes(events)]);
     const isUp = recordsOfKind(records, "started").length > recordsOfKind(records, "exited").length;
     const findings: Finding[] = [];
-    for (const gap of without(run, covered)) {
+    for (const gap of covered.gapsIn(run)) {
       const limitNs = (withinMs + outputDelayMs) * 1e6;
       const isLate = exceeds(gap, limitNs, starvation);
       // An exit on lost leadership is correct, so it is the plan that left no candidate.

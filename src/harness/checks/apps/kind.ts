@@ -1,7 +1,8 @@
 /** What the checks of applications share: one result over all applications that a check applies to, and findings. */
 
-import { type Hold, without } from "../../metrics/holds.ts";
-import { lengthOf, type Span } from "../../metrics/intervals.ts";
+import type { Hold } from "../../metrics/holds.ts";
+import type { Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
 import type { AppRecord } from "../../model/app-checks.ts";
 import type { App } from "../../model/apps.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -17,7 +18,7 @@ interface AppHistory {
   readonly records: readonly AppRecord[];
   readonly events: readonly RunEvent[];
   /** The times in which the host was too busy for timing to prove anything. */
-  readonly starvation: readonly Span[];
+  readonly starvation: SpanSet;
 }
 
 interface AppReport {
@@ -50,7 +51,7 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
         const records = all.filter((record) => record.app === app.name);
         const report: AppReport =
           records.at(-1)?.kind === "ended"
-            ? check({ app, records, events, starvation })
+            ? check({ app, records, events, starvation: new SpanSet(starvation) })
             : { summary: "nothing checked", checked: 0, doubts: ["its records are incomplete"] };
         const { findings: found = [], doubts: [doubt] = [] } = report;
         for (const finding of found) findings.addFinding(finding);
@@ -78,9 +79,9 @@ export function holdDoubts(records: readonly AppRecord[], holds: readonly Hold[]
 }
 
 /** Whether `span` is longer than `limitNs`: certainly, only with the time in which the host was starved, or not. */
-export function exceeds(span: Span, limitNs: number, starvation: readonly Span[]): "yes" | "starved" | "no" {
+export function exceeds(span: Span, limitNs: number, starvation: SpanSet): "yes" | "starved" | "no" {
   if (span.endNs - span.startNs <= limitNs) return "no";
-  return lengthOf(without(span, starvation)) > limitNs ? "yes" : "starved";
+  return starvation.freeNs(span) > limitNs ? "yes" : "starved";
 }
 
 export function starvedText({ startNs }: Span): string {

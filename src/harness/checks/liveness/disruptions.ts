@@ -1,10 +1,10 @@
 /** Computes when a cluster is exempt from liveness: during faults, and for a recovery time after them. */
 import type { Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
 import { CLOCK_FAULT } from "../../model/clock.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { hasQuorumWithout } from "../../model/exempt.ts";
 import type { PlannedFault } from "../../model/plan.ts";
-import { SpanSet } from "./span-set.ts";
 
 const FOREVER = Number.POSITIVE_INFINITY;
 

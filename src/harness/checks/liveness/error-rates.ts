@@ -5,12 +5,12 @@
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { Interval, Span } from "../../metrics/intervals.ts";
+import type { SpanSet } from "../../metrics/span-set.ts";
 import { classesOf } from "../../metrics/tally.ts";
 import { type AccountEntry, MIX } from "../../model/account.ts";
 import { isBackpressure, isCompacted, isTimeout } from "../../model/history.ts";
 import type { Phase } from "../../model/plan.ts";
 import type { Disruptions } from "./disruptions.ts";
-import type { SpanSet } from "./span-set.ts";
 
 /** Number of successes slower than half the deadline that indicates queueing: the store is saturated, not stuck. */
 const QUEUED_MIN = 10;

@@ -6,6 +6,7 @@
 
 import { groupBy } from "../../../base/group-by.ts";
 import type { Interval } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
 import { type AccountEntry, MIX, shapeLabel } from "../../model/account.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatCount, plural } from "../../model/format.ts";
@@ -19,7 +20,6 @@ import { type Disruptions, disruptionsOf, withoutClockFaults } from "./disruptio
 import { type ClassTotal, classTotals, type ErrorRate, errorRates, seeksCapacity } from "./error-rates.ts";
 import { type LivenessHistory, type Overdue, overdue } from "./overdue.ts";
 import { checkRecovery } from "./recovery.ts";
-import { SpanSet } from "./span-set.ts";
 import { evidence, failure, oneLine, percent, seconds, starvationText } from "./texts.ts";
 
 /** Number of election timeouts for which errors after a fault are not counted. The recovery probe follows. */

@@ -3,12 +3,12 @@
 import { groupBy } from "../../../base/group-by.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import type { Span } from "../../metrics/intervals.ts";
+import type { SpanSet } from "../../metrics/span-set.ts";
 import type { Call, CallResult } from "../../model/calls.ts";
 import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
 import { EXPIRIES_PER_SECOND, isAlive, ttlOf } from "../lease.ts";
 import { headOf, isAcquire } from "../lock.ts";
 import type { MemberClocks } from "../member-clocks.ts";
-import type { SpanSet } from "./span-set.ts";
 
 /** Go etcd drops a progress request that finds a watcher unsynced, so only repeated ones must be answered. */
 const PROGRESS_REQUESTS_MIN = 3;

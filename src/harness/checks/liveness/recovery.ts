@@ -1,13 +1,13 @@
 /** Checks the end of a run: every member must serve again, and pass the recovery probe. */
 import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { exemptMembers } from "../../model/exempt.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Starvation } from "../../model/samples.ts";
 import type { Disruptions } from "./disruptions.ts";
 import type { LivenessHistory } from "./overdue.ts";
-import { SpanSet } from "./span-set.ts";
 import { failure, oneLine, seconds, starvationText } from "./texts.ts";
 
 /** Returns a failure or inconclusive evidence if `step`, the event that ends one of the two, shows a problem. */

@@ -7,8 +7,8 @@ const PAST_A_LEASE = [3000, 15_000] as const;
 /** A fault that acts once still needs a duration, during which the instance gets no other fault of its kind. */
 const ONCE = [500, 3000] as const;
 
-const leads = (app: App): boolean => "leads" in app && app.leads !== undefined;
-const hasView = (app: App): boolean => "view" in app && app.view !== undefined;
+const leads = (app: App): boolean => app.leads !== undefined;
+const hasView = (app: App): boolean => app.view !== undefined;
 const hasProcess = ({ command }: App): boolean => command !== undefined;
 
 /** Draws an application that `fits`, and one of its instances as the setting `key`. Null if none fits. */

@@ -1,6 +1,6 @@
 /** A set of time ranges with fast overlap queries. */
-import { partitionPoint } from "../../../base/partition-point.ts";
-import type { Span } from "../../metrics/intervals.ts";
+import { partitionPoint } from "../../base/partition-point.ts";
+import { lengthOf, type Span } from "./intervals.ts";
 
 export class SpanSet {
   /** The set's time ranges, disjoint and sorted. */
@@ -23,7 +23,7 @@ export class SpanSet {
 
   /** How much of `span` is not in the set. */
   freeNs(span: Span): number {
-    return this.gapsIn(span).reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
+    return lengthOf(this.gapsIn(span));
   }
 
   /** The parts of `span` that are not in the set. */
