@@ -80,7 +80,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   };
   // A safety plan that a target file rules out would otherwise be refused only after the capacity run.
   for (const { target } of [request.a, request.b]) {
-    const reason = whyNotOnRoles(withTarget(request.safety, target, request.registry));
+    const reason = whyNotOnRoles(withTarget(request.safety, target, request.registry), request.registry.faults);
     if (reason !== null)
       throw new CommandError(`safety plan ${request.safety.name}: ${reason}; choose another with --safety-plan`);
   }

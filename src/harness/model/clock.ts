@@ -1,6 +1,5 @@
 /** What the fault `clock` and the checks share. */
 
-export const CLOCK_FAULT = "clock";
 /** The limits of a monotonic clock's rate. */
 export const RATE_MIN = 0.01;
 export const RATE_MAX = 100;

@@ -32,6 +32,8 @@ export interface FaultSpec<Settings = unknown> {
   readonly settings: z.ZodType<Settings>;
   /** How `faultline hunt` uses the fault. Default: with any settings that the schema allows. */
   readonly ranges?: FaultRanges<Settings>;
+  /** Set when a plugin is loaded: what is known about a built-in fault of the same name does not apply. */
+  readonly isFromPlugin?: true;
   /** The smallest cluster that the fault can be injected into. Default: 1. */
   minMembers?(settings: Settings): number;
   /** Checks the settings against the rest of the plan. Error paths start at the fault's settings. */
@@ -53,9 +55,11 @@ export interface WrittenFault extends Omit<MaybeNamed, "atMs" | "durationMs"> {
 
 /** The schema of a list of faults, each of exactly one of these kinds. */
 export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly WrittenFault[]> {
-  const settings = Object.fromEntries(
+  // A plugin for release e8000bac, which lacks the key `until`, may have a fault of that name. Its value is a map.
+  const { until: namesake, ...settings } = Object.fromEntries(
     kinds.map(({ name, description, settings }) => [name, settings.describe(description).optional()]),
   );
+  const condition = z.enum(FAULT_CONDITIONS);
   const fault = z
     .strictObject({
       ...settings,
@@ -82,15 +86,15 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
         .optional(),
       at: durationOrZero.describe("Delay from the start of the phase, or from the trigger. Default: 0s.").optional(),
       duration: duration.describe("How long the fault lasts. Default: until the phase ends.").optional(),
-      until: z
-        .enum(FAULT_CONDITIONS)
+      until: (namesake === undefined ? condition : z.union([condition, namesake.unwrap()]))
         .describe(
           `Heal as soon as this happens, which it must within \`duration\`. For \`${NEEDS_SNAPSHOT}\`, the other members append entries until they have compacted those that the affected ones lack, however long that takes.`,
         )
         .optional(),
     })
-    .transform(({ name, phase, role, after, until, at, duration, ...byKind }, context): WrittenFault => {
-      const given = Object.entries(byKind).filter(([, settings]) => settings !== undefined);
+    .transform(({ name, phase, role, after, at, duration, ...byKind }, context): WrittenFault => {
+      const until = condition.safeParse(byKind.until).data;
+      const given = Object.entries(byKind).filter(([, settings]) => typeof settings === "object");
       const [first] = given;
       if (first === undefined || given.length > 1) {
         const names = kinds.map((kind) => `\`${kind.name}\``).join(", ");

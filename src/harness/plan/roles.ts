@@ -1,4 +1,5 @@
 /** Decides which faults and settings of a plan are possible on the roles of a target file. */
+
 import {
   type Fault,
   isFileTarget,
@@ -12,6 +13,7 @@ import {
 } from "../model/plan.ts";
 import type { Action, Role } from "../model/roles.ts";
 import { suggestion } from "./advice.ts";
+import type { FaultSpec } from "./faults.ts";
 
 /** Faults that set etcd's flags or know its files, which a target file does not describe. */
 const ETCD_ONLY = ["corrupt", "fall-behind", "quota", "replace-member", "shrink", "grow", "upgrade", "failpoint"];
@@ -37,9 +39,9 @@ export function isRaftRole(setting: unknown): boolean {
   return MEMBER_ROLES.some((word) => word === setting);
 }
 
-/** Returns why the fault is impossible on this role, or null if it is possible. */
-export function whyNotOnRole(fault: Fault, role: Role): string | null {
-  return whyNoCommands(fault, role) ?? whyNotByDesign(fault, role);
+/** Returns why the fault is impossible on this role, or null if it is possible. `spec` is its kind. */
+export function whyNotOnRole(fault: Fault, role: Role, spec?: FaultSpec): string | null {
+  return whyNoCommands(fault, role) ?? whyNotByDesign(spec?.isFromPlugin ? { ...fault, kind: "" } : fault, role);
 }
 
 function whyNoCommands(fault: Fault, { actions, count }: Role): string | null {
@@ -64,7 +66,7 @@ function whyNotByDesign(fault: Fault, { name, hasApi, hasLeader, hasPeers, links
   if (!hasLeader && NEED_LEADER.includes(kind)) return `${name} has no leader`;
   if (!hasLeader && Object.values(fault).some(isRaftRole))
     return `${name} has no leader and no followers; select a member by its name, such as n1`;
-  const isOneLink = typeof between === "string" && between.includes("/");
+  const isOneLink = ["latency", "packet-loss"].includes(kind) && typeof between === "string" && between.includes("/");
   if (!hasPeers && (NEED_PEERS.includes(kind) || isOneLink))
     return `the members of ${name} do not connect to each other`;
   if (kind === "latency" && !hasApi)
@@ -77,6 +79,7 @@ function whyNotByDesign(fault: Fault, { name, hasApi, hasLeader, hasPeers, links
 /** Returns why the plan cannot run on its target's roles, in one line, or null if it can. */
 export function whyNotOnRoles(
   plan: Pick<Plan, "target" | "faults" | "phases" | "peerTls" | "topology" | "apps">,
+  kinds: readonly FaultSpec[],
 ): string | null {
   const serving = roleOf(plan.target);
   if (serving !== undefined && plan.peerTls === true)
@@ -89,7 +92,7 @@ export function whyNotOnRoles(
   if (serving?.hasLeader === false && byRaftRole !== undefined)
     return `phase ${byRaftRole.name}: ${serving.name} has no leader and no followers; remove \`via\``;
   for (const planned of plan.faults) {
-    const reason = whyNotPlanned(planned, plan);
+    const reason = whyNotPlanned(planned, plan, kinds);
     if (reason !== null) return `fault ${planned.name}: ${reason}`;
   }
   return null;
@@ -98,6 +101,7 @@ export function whyNotOnRoles(
 function whyNotPlanned(
   { fault, role: name, after, until }: PlannedFault,
   { target, apps }: Pick<Plan, "target" | "apps">,
+  kinds: readonly FaultSpec[],
 ): string | null {
   if (fault["app"] !== undefined && apps !== undefined)
     return name === undefined ? null : "`role` and `app` exclude each other";
@@ -111,5 +115,9 @@ function whyNotPlanned(
     return `\`until: ${until}\` needs etcd's own flags, so it does not work on a target file`;
   if (until !== undefined && roleOf(target)?.hasLeader !== true)
     return `${names.at(-1)} has no leader, so \`until: ${until}\` never happens`;
-  return whyNotOnRole(fault, role);
+  return whyNotOnRole(
+    fault,
+    role,
+    kinds.find((kind) => kind.name === fault.kind),
+  );
 }

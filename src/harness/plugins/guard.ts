@@ -73,6 +73,7 @@ export function guardFault(kind: FaultKind): FaultKind {
   ] as const;
   return {
     ...withHooks(kind, `fault ${kind.name}`, hooks),
+    isFromPlugin: true,
     ...(kind.ranges && { ranges: withHooks(kind.ranges, `fault ${kind.name}`, ["settings", "until"]) }),
     async inject(settings, context) {
       const undo = (step: () => Promise<void>): void => context.undo(() => settle("undo", step));

@@ -67,7 +67,8 @@ export function withPlugin(given: Registry, exported: unknown, source: string): 
     targets,
     registry.targets.map(({ name }) => name),
   );
-  requireFree(source, "fault", faults, Object.keys(keys.properties.faults.items.properties));
+  const faultKeys = Object.keys(keys.properties.faults.items.properties).filter((key) => key !== "until");
+  requireFree(source, "fault", faults, [...faultKeys, ...registry.faults.map(({ name }) => name)]);
   requireFree(source, "workload", workloads, Object.keys(keys.properties));
   requireFree(source, "check", checks, [...RESERVED_CHECK_NAMES, ...registry.checks.map(({ name }) => name)]);
   return {

@@ -114,7 +114,7 @@ function isConfirmedDisposable({ plan, registry }: LoadedPlan, { disposable: con
     throw new PlanError(`--disposable ${confirmed}: ${target.source} describes the cluster ${target.name}`);
   const impossible = parts.includes("clients.users")
     ? "clients.users needs a cluster that faultline launches; log in with --user"
-    : whyNotOnRoles(plan);
+    : whyNotOnRoles(plan, registry.faults);
   if (impossible !== null) throw new PlanError(impossible);
   return true;
 }

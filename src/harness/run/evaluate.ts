@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { LivenessOptions } from "../checks/liveness/liveness.ts";
 import { runChecks } from "../checks/run-checks.ts";
 import { amendVerdict } from "../checks/verdict.ts";
-import { CLOCK } from "../faults/kinds/clock.ts";
+import { clockRatesOf } from "../faults/kinds/clock.ts";
 import type { Recorder } from "../history/recorder.ts";
 import {
   historyOf,
@@ -96,7 +96,7 @@ export function livenessOptionsOf(
   return {
     intervals,
     faults: plan.faults,
-    isClockReplaced: !registry.faults.includes(CLOCK),
+    clockRates: clockRatesOf(plan.faults, registry.faults),
     thresholds: readThresholds(plan).thresholds,
     electionTimeoutMs: electionTimeoutMsOf(plan, registry),
     deadlineMs: plan.clients.deadlineMs,

@@ -74,7 +74,7 @@ export function refuseTargets(plan: Plan, registry: Registry, target: LaunchedTa
 
 /** Throws `RunError` if one of the plan's faults is impossible with these builds. */
 export function refuseBuilds(plan: Plan, registry: Registry, builds: ClusterBuilds): void {
-  const impossible = whyNotOnRoles(plan);
+  const impossible = whyNotOnRoles(plan, registry.faults);
   if (impossible !== null) throw new RunError(impossible, "usage");
   for (const { name, fault, role: roleName } of plan.faults) {
     const role = roleOf(plan.target, roleName);

@@ -17,5 +17,5 @@ test("a fault that lasts until a snapshot is needed gets a short log, and needs 
   assert.equal(memberFlags(planWith("members: 3"), BUILT_IN)["--snapshot-count"], 300);
   assert.throws(() => planWith("members: 2"), / members: /);
   assert.throws(() => planWith("members: 3", "closed: { concurrency: 1 }"), / faults\.0\.phase: /);
-  assert.notEqual(whyNotOnRoles(planWith("target: kine-postgres")), null);
+  assert.notEqual(whyNotOnRoles(planWith("target: kine-postgres"), BUILT_IN.faults), null);
 });

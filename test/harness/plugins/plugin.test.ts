@@ -1,4 +1,5 @@
 /** A plugin is validated when it is added, and its bugs never turn into a pass or a hang. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
@@ -8,7 +9,9 @@ import { Recorder } from "../../../src/harness/history/recorder.ts";
 import { readHeader, readRecord } from "../../../src/harness/history/records.ts";
 import type { WorkloadContext, WorkloadKind } from "../../../src/harness/load/kind.ts";
 import { workloadPrefix } from "../../../src/harness/load/workloads.ts";
-import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { duration } from "../../../src/harness/plan/duration.ts";
+import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
+import { whyNotOnRoles } from "../../../src/harness/plan/roles.ts";
 import { PLUGIN_TIMEOUT_MS } from "../../../src/harness/plugins/guard.ts";
 import { withPlugin } from "../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
@@ -235,5 +238,36 @@ test("a plugin keeps a name that a built-in kind took after release e8000bac, bu
     named.map(({ description }) => description),
     ["Mine.", "Mine."],
   );
+  assert.throws(() => withPlugin(registry, plugin, "q.mjs"), /the name is already in use$/);
+});
+
+test("a plugin's fault does not need of a role what the built-in one of its name needs", () => {
+  const reasonOf = (fault: object, registry = BUILT_IN): string | null => {
+    const plan = { ...PLAN, target: "kine-postgres", faults: [{ ...fault, phase: "a" }] };
+    return whyNotOnRoles(
+      parsePlan(JSON.stringify(plan), "p", () => 1, registry),
+      registry.faults,
+    );
+  };
+  const settings = z.strictObject({ between: z.string().optional() });
+  const registry = add({ faults: ["admin", "cut-link"].map((name) => ({ ...FAULT, name, settings })) });
+  for (const fault of [{ admin: {}, role: "database" }, { "cut-link": { between: "n1/n2" } }]) {
+    assert.match(reasonOf(fault) ?? "", /does not serve etcd's API|do not connect to each other/);
+    assert.equal(reasonOf(fault, registry), null);
+  }
+});
+
+test("a plugin's fault may be named `until`, beside faults that have a condition", () => {
+  const settings = z.strictObject({ revision: z.int().default(7), wait: duration.optional() });
+  const plugin = { faults: [{ ...FAULT, name: "until", settings }] };
+  const registry = add(plugin);
+  const parse = (text: string) => parsePlan(text, "p", () => 1, registry);
+  const written = [{ until: { wait: "2s" } }, { pause: { member: "n1" }, until: "leader-change" }];
+  const plan = parse(JSON.stringify({ ...PLAN, faults: written.map((fault) => ({ ...fault, phase: "a" })) }));
+  assert.deepEqual(
+    plan.faults.map(({ fault, until }) => until ?? fault),
+    [{ kind: "until", revision: 7, wait: 2000 }, "leader-change"],
+  );
+  for (const text of [JSON.stringify(plan), planText(plan, registry)]) assert.deepEqual(parse(text), plan);
   assert.throws(() => withPlugin(registry, plugin, "q.mjs"), /the name is already in use$/);
 });

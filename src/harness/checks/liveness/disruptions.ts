@@ -1,7 +1,6 @@
 /** Computes when a cluster is exempt from liveness: during faults, and for a recovery time after them. */
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
-import { CLOCK_FAULT } from "../../model/clock.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { hasQuorumWithout } from "../../model/exempt.ts";
 import type { PlannedFault } from "../../model/plan.ts";
@@ -15,17 +14,6 @@ export interface Disruptions {
   readonly lostNs: ReadonlyMap<string, number>;
   /** Faults that were still active when the run ended. */
   readonly unhealed: readonly string[];
-}
-
-/** Leaves out the events of the clock faults whose rate `isHarmless`. */
-export function withoutClockFaults(
-  events: readonly RunEvent[],
-  faults: readonly PlannedFault[],
-  isHarmless: (rate: number) => boolean,
-): readonly RunEvent[] {
-  const harmless = faults.filter(({ fault }) => fault.kind === CLOCK_FAULT && isHarmless(Number(fault["rate"] ?? 1)));
-  const names = new Set<string | undefined>(harmless.map(({ name }) => name));
-  return events.filter((event) => !("fault" in event && names.has(event.fault)));
 }
 
 /** `events` must be sorted by time. `members` are the initial members. */

@@ -16,7 +16,7 @@ import type { PlannedFault } from "../../model/plan.ts";
 import type { Starvation } from "../../model/samples.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import { MemberClocks } from "../member-clocks.ts";
-import { type Disruptions, disruptionsOf, withoutClockFaults } from "./disruptions.ts";
+import { type Disruptions, disruptionsOf } from "./disruptions.ts";
 import { type ClassTotal, classTotals, type ErrorRate, errorRates, seeksCapacity } from "./error-rates.ts";
 import { type LivenessHistory, type Overdue, overdue } from "./overdue.ts";
 import { checkRecovery } from "./recovery.ts";
@@ -40,8 +40,8 @@ export interface LivenessOptions {
   /** The measured intervals, sorted by time. */
   readonly intervals: readonly Interval[];
   readonly faults: readonly PlannedFault[];
-  /** A plugin has replaced the fault `clock`, which then disrupts like any other. Default: false. */
-  readonly isClockReplaced?: boolean;
+  /** For each fault that only changes clocks, by its name: the rate of the monotonic clock. Default: none. */
+  readonly clockRates?: ReadonlyMap<string, number>;
   /** The plan's thresholds. One on `errors` raises the error-rate limit for the requests that it covers. */
   readonly thresholds: readonly Threshold[];
   readonly electionTimeoutMs: number;
@@ -67,9 +67,11 @@ export function checkLiveness(run: LivenessHistory, options: LivenessOptions): r
   const electionNs = options.electionTimeoutMs * 1e6;
   const recoveryNs = RECOVERY_ELECTIONS * electionNs;
   const clocks = new MemberClocks(run);
-  const builtIn = options.isClockReplaced === true ? [] : options.faults;
-  const disruptionsBeside = (isHarmless: (rate: number) => boolean): Disruptions =>
-    disruptionsOf(withoutClockFaults(events, builtIn, isHarmless), header.members, options.faults, recoveryNs);
+  const disruptionsBeside = (isHarmless: (rate: number) => boolean): Disruptions => {
+    const harmless = [...(options.clockRates ?? [])].flatMap(([name, rate]) => (isHarmless(rate) ? name : []));
+    const others = events.filter((event) => !("fault" in event && harmless.some((name) => name === event.fault)));
+    return disruptionsOf(others, header.members, options.faults, recoveryNs);
+  };
   // A jump of the wall clock excuses nothing. A slow clock excuses errors, but only stretches deadlines.
   const disruptions = disruptionsBeside((rate) => rate === 1);
   const withoutDeadlines = disruptionsBeside((rate) => rate <= 1);

@@ -1,7 +1,9 @@
 /** The fault `clock`: changes the rate of a member's monotonic clock, or makes its wall clock jump. */
+
 import { z } from "zod";
-import { CLOCK_FAULT, CLOCK_RATE_ENTRY, type ClockRate, RATE_MAX, RATE_MIN } from "../../model/clock.ts";
+import { CLOCK_RATE_ENTRY, type ClockRate, RATE_MAX, RATE_MIN } from "../../model/clock.ts";
 import { formatRoughDuration } from "../../model/format.ts";
+import type { PlannedFault } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
 import { type MembersChoice, someMembers, validateMember } from "../members/choose.ts";
@@ -36,7 +38,7 @@ const settings: z.ZodType<Settings> = z
   .refine(({ jump, direction }) => jump !== undefined || direction === undefined, "`direction` requires `jump`");
 
 export const CLOCK: FaultKind<Settings> = {
-  name: CLOCK_FAULT,
+  name: "clock",
   description: "Changes a member's [clocks](#clocks-and-lock-sites), also across its restarts.",
   settings,
   ranges: {
@@ -84,3 +86,12 @@ export const CLOCK: FaultKind<Settings> = {
     };
   },
 };
+
+/** The rate of each of these faults that is a `CLOCK`, by its name. A plugin may have given that name to another kind. */
+export function clockRatesOf(
+  faults: readonly PlannedFault[],
+  kinds: readonly FaultKind[],
+): ReadonlyMap<string, number> {
+  const own = kinds.includes(CLOCK) ? faults.filter(({ fault }) => fault.kind === CLOCK.name) : [];
+  return new Map(own.map(({ name, fault }) => [name, Number(fault["rate"] ?? 1)]));
+}

@@ -110,7 +110,7 @@ function randomFault(
       role?.hasLeader === false ? byName(written, members, prng) : written,
     ) as object;
     const fault = { kind: kind.name, ...settings };
-    reason = (role === undefined ? null : whyNotOnRole(fault, role)) ?? kind.refuse?.(settings, builds) ?? null;
+    reason = (role === undefined ? null : whyNotOnRole(fault, role, kind)) ?? kind.refuse?.(settings, builds) ?? null;
     // A single member has no minority to isolate.
     const isEmpty = members < 3 && Object.values(settings).includes("minority");
     if (reason === null && !isEmpty && fewestMembers(kind, settings, role) <= members) return fault;
