@@ -43,7 +43,7 @@ export interface AppCluster extends LaunchedCluster {
   /** The URL of the proxy on each of the instance's links, by member. */
   linkUrlsOf(instance: string): ReadonlyMap<string, string>;
   /** Returns a function that says how the instance has reached a member past its proxies since now, or null. */
-  watchBypass(instance: string): () => string | null;
+  watchBypass(instance: string): () => Promise<string | null>;
   announceRevocation(instance: string, ttlMs: number): void;
 }
 

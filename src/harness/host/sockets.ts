@@ -2,9 +2,9 @@
 import { readlinkSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import type { Socket } from "node:net";
-import { procEntries, procFile } from "./pid.ts";
+import { procEntries } from "./pid.ts";
 
-/** A read takes milliseconds and grows with all the host's connections, those in TIME_WAIT included. */
+/** A read takes milliseconds and grows with all the host's connections, those in TIME_WAIT included, so none blocks. */
 const TABLES = ["net/tcp", "net/tcp6"];
 
 /** Matches a row's remote port and inode, given patterns for its ports. The inode is 0 once the socket is closed. */
@@ -12,10 +12,15 @@ function rowPattern(localPort: string, remotePort: string): RegExp {
   return new RegExp(String.raw`:${localPort} \w+:(${remotePort})(?: +\S+){6} +([1-9]\d*)`, "g");
 }
 
+function readTable(table: string): Promise<string> {
+  return readFile(`/proc/self/${table}`, "latin1").catch(() => "");
+}
+
 /** The ports to which these processes are connected. They must share this process's network namespace. */
-export function remotePortsOf(pids: readonly number[]): readonly number[] {
+export async function remotePortsOf(pids: readonly number[]): Promise<readonly number[]> {
   const files = new Set(filesOf(pids));
-  return TABLES.flatMap((table) => [...procFile(process.pid, table).matchAll(rowPattern("\\w{4}", "\\w{4}"))])
+  const rows = (await Promise.all(TABLES.map(readTable))).join("");
+  return [...rows.matchAll(rowPattern("\\w{4}", "\\w{4}"))]
     .filter(([, , inode]) => files.has(`socket:[${inode}]`))
     .map(([, port]) => Number(`0x${port}`));
 }
@@ -24,8 +29,7 @@ export function remotePortsOf(pids: readonly number[]): readonly number[] {
 export async function otherEndOf({ localPort = 0, remotePort = 0 }: Socket): Promise<string | null> {
   const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, "0");
   for (const table of TABLES) {
-    const rows = await readFile(`/proc/self/${table}`, "latin1").catch(() => "");
-    const inode = rowPattern(hex(remotePort), hex(localPort)).exec(rows)?.[2];
+    const inode = rowPattern(hex(remotePort), hex(localPort)).exec(await readTable(table))?.[2];
     if (inode !== undefined) return `socket:[${inode}]`;
   }
   return null;

@@ -18,7 +18,7 @@ test("the other end of a connection is a file of its process, until that closes 
   const end = (await otherEndOf(accepted)) ?? "none";
   assert.ok(filesOf([process.pid]).includes(end));
   assert.notEqual(await otherEndOf(client), end);
-  assert.ok(remotePortsOf([process.pid]).includes(accepted.localPort as number));
+  assert.ok((await remotePortsOf([process.pid])).includes(accepted.localPort as number));
   await once(client.destroy(), "close");
   assert.equal(await otherEndOf(accepted), null);
 });

@@ -68,7 +68,7 @@ export async function onUsedLinks(cluster: AppCluster, inject: () => Promise<Act
   return {
     ...effect,
     async verifyAtEnd() {
-      const bypass = bypasses.map((why) => why()).find((reason) => reason !== null);
+      const bypass = (await Promise.all(bypasses.map((why) => why()))).find((reason) => reason !== null);
       if (bypass !== undefined)
         return `its proxies were bypassed: ${bypass}; turn off the client's discovery of members`;
       if (effect.members.every((instance) => cluster.trafficOf(instance).opened === closedBefore.get(instance)))

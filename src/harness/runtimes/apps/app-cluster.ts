@@ -171,17 +171,17 @@ export class RunningApp extends RoleCluster<Host> implements AppCluster {
     return supervisor.localPid === null ? [] : [supervisor.localPid];
   }
 
-  watchBypass(instance: string): () => string | null {
+  watchBypass(instance: string): () => Promise<string | null> {
     const hadStrays = this.#site.watchStrays();
     // A target file's members advertise addresses of their own, which cannot be routed.
-    const dialledDirectly = (): string | undefined => {
-      const ports = remotePortsOf(this.pidsOf(instance, "family")).map(String);
+    const dialledDirectly = async (): Promise<string | undefined> => {
+      const ports = (await remotePortsOf(this.pidsOf(instance, "family"))).map(String);
       const urls = this.#site.store.members.flatMap((each) => [each.clientEndpoint, each.directClientEndpoint]);
       return urls.find((url) => ports.includes(new URL(url).port));
     };
     const before = dialledDirectly();
-    return () => {
-      const url = before ?? dialledDirectly();
+    return async () => {
+      const url = (await before) ?? (await dialledDirectly());
       if (url !== undefined) return `${instance} is connected to ${url}`;
       return hadStrays() ? "a process that may belong to it has dialled a member's advertised URL" : null;
     };

@@ -92,6 +92,7 @@ test("instances are restarted as the plan says, and their events are in order", 
         .filter((event) => event.app === app)
         .map((event) => (event.kind === "exited" ? `${event.signal ?? event.code} ${event.planned}` : event.kind));
     await Promise.all([printed("failed-n1", "failed-n1 1", 2), printed("held-n1", "up")]);
+    await eventually(() => story("never").length >= 3 && story("done").length >= 3);
     assert.deepEqual(story("failed").slice(0, 4), ["started", "output", "3 false", "started"]);
     assert.deepEqual(story("never"), ["started", "output", "1 false"]);
     assert.deepEqual(story("done"), ["started", "output", "0 false"]);
