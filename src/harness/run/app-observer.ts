@@ -1,10 +1,12 @@
 /** Collects the evidence about a run's applications: what they print, their keys, and their state after the load. */
+
 import type { Prng } from "../../base/prng.ts";
 import { Etcd } from "../../client/app/etcd.ts";
 import { WatchError } from "../../client/watch.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { unfinished } from "../checks/apps/exits.ts";
+import { isSteppingDown } from "../checks/apps/holders.ts";
 import type { Applications } from "../cluster/applications.ts";
 import { clientOptionsOf } from "../cluster/client.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -55,7 +57,7 @@ export class AppObserver {
   }
 
   /**
-   * After the load, with all faults healed: waits for a holder, compares the views, and runs `verify`. Resolves with
+   * After the load, with all faults healed: waits for one holder, compares the views, and runs `verify`. Resolves with
    * all records in order of time.
    */
   async finish(): Promise<readonly AppRecord[]> {
@@ -67,6 +69,7 @@ export class AppObserver {
         app.view && this.#compare(app.view, recorder),
       ]);
       if (app.verify !== undefined && !this.#context.signal.aborted) await this.#verify(app, app.verify, recorder);
+      if (app.leads !== undefined) await this.#awaitStepDown(app.leads, recorder);
       // The holder may have changed meanwhile.
       if (app.leads !== undefined && recorder.holder === null) await this.#awaitHolder(app.leads, recorder);
       recorder.end();
@@ -111,6 +114,13 @@ export class AppObserver {
     await pollUntil(isOver, { clock: nodeClock, intervalMs: POLL_MS, signal });
   }
 
+  /** While two instances lead, waits until that is over or has become a violation, for at most `leads.within`. */
+  async #awaitStepDown(leads: Leads, { records }: AppRecorder): Promise<void> {
+    const { journal, signal } = this.#context;
+    const polling = { clock: nodeClock, intervalMs: POLL_MS, timeoutMs: leads.withinMs, signal };
+    await pollUntil(() => !isSteppingDown(leads, records, journal.nowNs()), polling);
+  }
+
   /**
    * The instances keep running and may keep writing, so a view need not equal the store at any one moment. A key is
    * right if it agrees with the store in any comparison.
@@ -133,7 +143,7 @@ export class AppObserver {
         const keys = pending.get(instance) ?? [];
         const stale = keys.filter((key) => first.get(key)?.modRevision === last.get(key)?.modRevision);
         const reason = view.isIncomplete
-          ? "printed output that exceeded the limits or could not be read"
+          ? "printed output that exceeded the limits or could not be read, such as an object as a value"
           : !view.hasReported
             ? `printed no key under ${prefix} in a line that matches \`view\``
             : stale.length > 0 && view.startedNs > startNs

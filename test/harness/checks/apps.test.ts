@@ -1,6 +1,8 @@
 /** The checks of applications, from scripted output through the recorder to the verdict. */
+
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { isSteppingDown } from "../../../src/harness/checks/apps/holders.ts";
 import type { RunChecksOptions } from "../../../src/harness/checks/run-checks.ts";
 import { APP_LIMITS, type AppLimits, AppRecorder } from "../../../src/harness/history/apps/recorder.ts";
 import { failoversOf } from "../../../src/harness/metrics/holds.ts";
@@ -123,6 +125,14 @@ test("after a revocation the holder has one TTL, but neither another's revocatio
   equal(exclusion([A, B, [15, "a", revoked(20)], down(20)]), "two holders");
 });
 
+test("an overlap that outlasts the run within the time to step down is waited for, and is no pass", () => {
+  const steps: Step[] = [A, [9.9, "a", revoked(100)], B];
+  equal(exclusion(steps), "unknown");
+  const waitsAt = (seconds: number, ...more: Step[]): boolean =>
+    isSteppingDown(LEADS, recorded([...steps, ...more]).records.slice(0, -1), seconds * 1e9);
+  deepEqual([waitsAt(110), waitsAt(111), waitsAt(30, down(20))], [true, false, false]);
+});
+
 test("an overlap that only a starved host makes too long is inconclusive", () => {
   equal(exclusion([A, B, down(14)], { starved: [11, 13] }), "unknown");
   equal(exclusion([A, B, down(20)], { starved: [11, 13] }), "two holders");
@@ -157,6 +167,7 @@ test("only the time without a fault counts against the limit of a failover", () 
   equal(failover([[40, "a", "leading 1"]]), "valid");
   const gone = [..."abc"].map((instance): Step => [5, instance, exit(1)]);
   equal(failover([A, ...gone], { app: { restart: "never" } }), "unknown");
+  equal(failover([A, ...gone], { app: { restart: "never" }, events: fault(30, 35, "n1") }), "unknown");
   equal(failover([A, ...gone]), "no holder");
 });
 

@@ -74,10 +74,14 @@ test("a view differs on missing, surplus and wrong keys, within its prefix", () 
   ]);
 });
 
-test("a view with too many keys or an unreadable snapshot is incomplete until the next snapshot", () => {
+test("a view with too many keys or an unreadable snapshot or value is incomplete until the next snapshot", () => {
   const full = ["put k1", "put k2", "put k3", "put k3"];
   deepEqual(
     [full, [...full, "put k4"], ["all {"], [...full, "put k4", "all"]].map((lines) => viewOf(...lines).isIncomplete),
     [false, true, true, false],
+  );
+  deepEqual(
+    ["null", '{"a":1}', "9007199254740993"].map((value) => viewOf(`all {"k1":${value}}`).isIncomplete),
+    [false, true, true],
   );
 });

@@ -3,7 +3,7 @@
 import { failoversOf, faultTimes, type Hold, holdsOf } from "../../metrics/holds.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
-import { type AppRecordOf, type Leads, recordsOfKind } from "../../model/app-checks.ts";
+import { type AppRecord, type AppRecordOf, type Leads, recordsOfKind } from "../../model/app-checks.ts";
 import { formatRoughDuration, formatTimestamp, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
 import { findingOf, plainStep } from "../findings.ts";
@@ -30,8 +30,13 @@ function stepDownNs(
   return untilNs - startNs;
 }
 
-/** Each time in which two instances acted as the holder. */
-function* overlapsOf(holds: readonly Hold[]): Generator<Span & { readonly former: Hold; readonly next: Hold }> {
+/** A time in which two instances acted as the holder. */
+interface Overlap extends Span {
+  readonly former: Hold;
+  readonly next: Hold;
+}
+
+function* overlapsOf(holds: readonly Hold[]): Generator<Overlap> {
   let open: Hold[] = [];
   for (const next of holds) {
     open = open.filter(({ endNs }) => endNs > next.startNs);
@@ -43,6 +48,16 @@ function* overlapsOf(holds: readonly Hold[]): Generator<Span & { readonly former
         }
     open.push(next);
   }
+}
+
+/** Whether two instances act as the holder at `nowNs`, and one of them may yet step down in time. */
+export function isSteppingDown(leads: Leads, records: readonly AppRecord[], nowNs: number): boolean {
+  const revocations = recordsOfKind(records, "lease-revoked");
+  const holds = holdsOf([...records, { kind: "ended", app: "", atNs: nowNs, omitted: 0 }]);
+  return [...overlapsOf(holds)].some(({ former, next, startNs, endNs }) => {
+    const allowedNs = stepDownNs(leads, startNs, [former.acquired.instance, next.acquired.instance], revocations);
+    return endNs === nowNs && endNs - startNs <= allowedNs + leads.outputDelayMs * 1e6;
+  });
 }
 
 export const APP_EXCLUSION: CheckKind = appCheck({
@@ -63,7 +78,8 @@ export const APP_EXCLUSION: CheckKind = appCheck({
       const both = `${instances.join(" and ")} both led for ${formatRoughDuration(endNs - startNs)} from ${formatTimestamp(startNs)}`;
       const allowed = `the ${formatRoughDuration(allowedNs)} allowed to step down`;
       const isLate = exceeds(overlap, allowedNs + leads.outputDelayMs * 1e6, starvation);
-      if (isLate === "no") warnings.push(`${both}, within ${allowed}. ${FENCING}.`);
+      if (isLate === "no" && endNs === records.at(-1)?.atNs) doubts.push(`${both} until the end, within ${allowed}`);
+      else if (isLate === "no") warnings.push(`${both}, within ${allowed}. ${FENCING}.`);
       else if (isLate === "starved") doubts.push(starvedText(overlap));
       else {
         // Shrinking cuts the plan after `atNs`, so that is when the overlap became a violation.
@@ -89,17 +105,18 @@ export const APP_FAILOVER: CheckKind = appCheck({
     const report = { summary: `${plural(failovers.length, "failover")}${longest}`, checked: holds.length };
     const doubts = holdDoubts(records, holds);
     if (doubts.length > 0) return { ...report, doubts };
+    // An exit on lost leadership is correct, so after the last one it is the plan that leaves no candidate.
+    const exits = recordsOfKind(records, "exited");
+    const isDeserted = app.restart !== "always" && exits.length >= recordsOfKind(records, "started").length;
+    if (isDeserted) doubts.push("every instance exited for good");
     // The time before the first holder is the application's startup.
-    const run = { startNs: holds[0]?.startNs ?? 0, endNs: records.at(-1)?.atNs ?? 0 };
+    const run = { startNs: holds[0]?.startNs ?? 0, endNs: (isDeserted ? exits : records).at(-1)?.atNs ?? 0 };
     const covered = new SpanSet([...holds.flatMap(({ acting }) => acting), ...faultTimes(events)]);
-    const isUp = recordsOfKind(records, "started").length > recordsOfKind(records, "exited").length;
     const findings: Finding[] = [];
     for (const gap of covered.gapsIn(run)) {
       const limitNs = (withinMs + outputDelayMs) * 1e6;
       const isLate = exceeds(gap, limitNs, starvation);
-      // An exit on lost leadership is correct, so it is the plan that left no candidate.
-      if (gap.endNs === run.endNs && !isUp && app.restart !== "always") doubts.push("every instance exited for good");
-      else if (isLate === "starved") doubts.push(starvedText(gap));
+      if (isLate === "starved") doubts.push(starvedText(gap));
       else if (isLate === "yes") {
         const text = `no instance led for ${formatRoughDuration(gap.endNs - gap.startNs)} from ${formatTimestamp(gap.startNs)} with no fault active (limit ${formatRoughDuration(withinMs * 1e6)})`;
         const last = holdStep(holds.findLast(({ startNs }) => startNs <= gap.startNs) as Hold);

@@ -94,7 +94,13 @@ export class PrintedView {
     if (!key.startsWith(this.#prefix)) return;
     this.hasReported = true;
     const value = scalarText(printed);
-    if (key.length > KEY_MAX_CHARACTERS || (this.#entries.size >= this.#keysMax && !this.#entries.has(key)))
+    // An object or a rounded integer cannot be compared with the stored text, and must not count as equal.
+    const isUnreadable = value === undefined && printed !== undefined && printed !== null;
+    if (
+      isUnreadable ||
+      key.length > KEY_MAX_CHARACTERS ||
+      (this.#entries.size >= this.#keysMax && !this.#entries.has(key))
+    )
       this.isIncomplete = true;
     else this.#entries.set(detached(key), { value: value === undefined ? value : shortValue(value), atNs });
   }
