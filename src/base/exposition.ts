@@ -14,7 +14,7 @@ const LINE_MAX = 2000;
 export class Exposition {
   readonly #series = new Map<string, Series[]>();
 
-  /** Takes only the metrics whose names start with one of `prefixes`. One pass skips all others, which is far cheaper. */
+  /** Takes only the metrics whose names start with one of `prefixes`. One pass skips all others cheaply. */
   constructor(text: string, prefixes: readonly string[] = [""]) {
     for (const [, line = ""] of `\n${text}`.matchAll(new RegExp(`\\n((?:${prefixes.join("|")}).*)`, "g"))) {
       const [, name, labels = "", written] = (line.length <= LINE_MAX && LINE.exec(line)) || [];

@@ -87,7 +87,7 @@ export const CLOCK: FaultKind<Settings> = {
   },
 };
 
-/** The rate of each of these faults that is a `CLOCK`, by its name. A plugin may have given that name to another kind. */
+/** The rate of each of these faults that is a `CLOCK`, by its name. A plugin may have replaced that kind. */
 export function clockRatesOf(
   faults: readonly PlannedFault[],
   kinds: readonly FaultKind[],
