@@ -226,7 +226,7 @@ class SamplesBuilder {
         name,
         startNs,
         endNs,
-        classes: tally.summaries(() => overlapNs(this.#open, { startNs, endNs }), STANDARD_PERCENTILES),
+        classes: tally.summaries(() => overlapNs(this.#loaded, { startNs, endNs }), STANDARD_PERCENTILES),
         watchDelivery: summaryOf(tally.deliveries),
       })),
       bucketNs: this.#bucketNs,
@@ -303,7 +303,8 @@ class SamplesBuilder {
     const percentiles = this.#percentiles;
     const durationNs = lengthOf(spans);
     const tally = this.#sum((interval) => spans.includes(interval));
-    // The throughput of a class is not diluted by phases that do not send it.
+    // A throughput is not diluted by phases that send no such requests.
+    const loadedNs = lengthOf(spans.filter(({ phase }) => !isIdle(phase))) || durationNs;
     const sentNs = (name: OperationClass): number =>
       lengthOf(spans.filter(({ phase }) => (phase.mix[name] ?? 0) > 0)) || durationNs;
     const cpu = cpuIn(spans, this.#input.cpu);
@@ -315,7 +316,7 @@ class SamplesBuilder {
     const summary = {
       durationNs,
       classes: tally.summaries(sentNs, percentiles),
-      requests: tally.requests.summary(durationNs, percentiles),
+      requests: tally.requests.summary(loadedNs, percentiles),
       watchDelivery: summaryOf(tally.deliveries, percentiles),
       watchLag: summaryOf(tally.lags, percentiles),
       serverCpuMicrosPerOperation: perOperation(cpu?.serverMicros, tally),

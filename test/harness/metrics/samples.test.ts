@@ -780,7 +780,7 @@ test("only the latencies of which the scheduling delay is a tenth are indicative
   assert.doesNotMatch(sectionsMarkdown(metricsSections(slower)), /~/);
 });
 
-test("a phase without load is no outage, before or after one with load", () => {
+test("a phase without load is no outage and lowers no throughput, before or after one with load", () => {
   const writes = (phase: string, fromNs: number, count: number): readonly HistoryRecord[] =>
     Array.from({ length: count }, (_, i) => operation(phase, fromNs + i * 100 * MS, MS, put(`${i}`)));
   const first = { ...warmUp, measured: true };
@@ -791,4 +791,9 @@ test("a phase without load is no outage, before or after one with load", () => {
   const after = samplesOf(input(FAULT, { phases: [first, { ...steady, ...IDLE }] }), writes("warm-up", 2 * SECOND, 20));
   assert.deepEqual([before.total?.outagesNs, after.total?.outagesNs], [{ put: 100 * MS }, { put: 100 * MS }]);
   assert.deepEqual([after.outage, after.overview?.faultOutages], [null, []]);
+  for (const { total, overview, windows } of [before, after])
+    assert.deepEqual(
+      [total?.requests, overview?.requests, windows[0]?.classes[0]].map((one) => one?.perSecond),
+      [10, 10, 10],
+    );
 });
