@@ -28,5 +28,6 @@ test("every combination runs with its settings, and the folder has the result an
     );
   }
   assert.equal(metrics[0].name, "request.s.throughput");
-  for (const file of ["vary.html", "charts.svg"]) assert.match(read(file), /request.s.throughput by keys.count/);
+  for (const file of ["vary.html", "charts.svg"])
+    assert.match(read(file), /over keys.count.*request.s.throughput|request.s.throughput.*over keys.count/s);
 });

@@ -92,6 +92,19 @@ test("the table tells a difference from noise, and names what meets the threshol
   assert.ok(page.includes("limit 12.0 ms") && page.includes("#3: &lt;c&gt;") && !page.includes("<c>"));
 });
 
+test("two rounds show the runs' own values instead of intervals, and call no difference noise", async () => {
+  const { text, headline, document } = await vary({ a: [10, 14], b: [20, 30] }, { rounds: 2 });
+  assert.equal(headline, "All runs passed, but they are too few to compare");
+  assert.match(text, /#2 +b +24.5 ms +20.0 ms, 30.0 ms +2.07 times \(too few runs\)\nAn interval needs 3 runs/);
+  assert.doesNotMatch(text + (await resultPage(document)), /noise|95 %/i);
+  assert.match((await vary({ a: [10, 10.1], b: [90, 91] }, { rounds: 2 })).text, /9.00 times \(worse\)/);
+});
+
+test("a chart fits a phone, whatever its labels", async () => {
+  const page = await resultPage((await vary({ ["long ".repeat(30)]: [] }, { rounds: 3, limit: "12ms" })).document);
+  assert.ok(Number(/<svg[^>]* width="(\d+)"/.exec(page)?.[1]) < 390);
+});
+
 test("without thresholds, the headline names a winner only if it beats every other combination", async () => {
   const [a, b, c] = [
     [20, 21, 19],
@@ -124,6 +137,11 @@ test("a combination that cannot start is dropped, and the others are still compa
     metrics[0]?.estimates.map(({ values }) => values.length),
     [0, 3],
   );
+});
+
+test("if no combination starts, only the causes are given", async () => {
+  const { outcome, text } = await vary({ a: [new RunError("no", "environment")] }, { rounds: 2 });
+  assert.deepEqual([outcome.reasons.length, text.includes("Metrics")], [1, false]);
 });
 
 test("timeouts count as slow requests, and an interrupted run has no metrics", async () => {

@@ -7,8 +7,9 @@ import type { MetricSummary } from "./metrics.ts";
 
 /** Not a variable of the page, because the chart is also saved alone. It suits light and dark backgrounds. */
 const COLOUR = "#3987e5";
-const [WIDTH, ROW_HEIGHT, LABEL_MAX] = [560, 28, 48];
-/** The interval of two runs can be many times wider than their range, so the axis ends this far beyond the values. */
+/** With each label above its row, the chart fits a phone. */
+const [WIDTH, ROW_HEIGHT, LABEL_MAX] = [330, 40, 36];
+/** The interval of a few runs can be many times wider than their range, so the axis ends this far beyond the values. */
 const HEADROOM = 1.3;
 
 export interface MetricChart extends Chart {
@@ -38,7 +39,7 @@ export function metricSpec(
     type: "nominal",
     title: null,
     scale: { domain: labels },
-    axis: { labelLimit: 0, ticks: false, labelPadding: 8 },
+    axis: { labelLimit: 0, ticks: false, labelAlign: "left", labelPadding: -4, labelOffset: -14, maxExtent: 0 },
   } as const;
   return {
     width: WIDTH,
@@ -49,13 +50,17 @@ export function metricSpec(
         type: "quantitative",
         title,
         scale: { domain: [0, end / size || 1], nice: false },
-        axis: { tickCount: 6 },
+        axis: { tickCount: 5, ...(unit === "count" && { tickMinStep: 1 }) },
       },
       description: { field: "text" },
     },
     layer: [
       { data: { values: lines }, mark: { type: "rule", color: "currentColor", opacity: 0.6, strokeDash: [3, 3] } },
-      { data: { values: lines }, mark: { type: "text", y: -8, align: "left" }, encoding: { text: { field: "text" } } },
+      {
+        data: { values: lines },
+        mark: { type: "text", y: "height", dx: 3, dy: -6, align: "left" },
+        encoding: { text: { field: "text" } },
+      },
       {
         data: { values: intervals },
         mark: { type: "rule", color: COLOUR, opacity: 0.3, strokeWidth: 12 },
@@ -64,7 +69,7 @@ export function metricSpec(
       { data: { values: runs }, mark: { type: "circle", color: COLOUR, size: 45 }, encoding: { y } },
       {
         data: { values: means },
-        mark: { type: "tick", color: "currentColor", opacity: 1, thickness: 2, size: 18 },
+        mark: { type: "tick", color: "currentColor", opacity: 1, thickness: 2, size: 16 },
         encoding: { y },
       },
     ],

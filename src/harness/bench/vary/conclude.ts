@@ -51,7 +51,8 @@ export function conclude(
     ...runs.flat().flatMap((run) => run.evidence),
     ...short,
     ...thresholdEvidence(combinations),
-    ...unmeasured.map(
+    // Runs without a verdict have given their own cause.
+    ...(runs.flat().some(({ run }) => run !== null) ? unmeasured : []).map(
       (name): Evidence => ({
         subject: name,
         kind: metrics.length === 0 ? "inconclusive" : "warning",

@@ -7,17 +7,19 @@ import { type ResultDocument, statusText, type Text, type TextBlock } from "../.
 import { measuredText } from "../../report/text/threshold.ts";
 import { type MetricChart, metricSpec } from "./chart.ts";
 import { type Combination, isSuitable, type VaryResult } from "./conclude.ts";
-import { type Estimate, isRelative, type MetricSummary } from "./metrics.ts";
+import { type Estimate, INTERVAL_RUNS_MIN, isRelative, type MetricSummary } from "./metrics.ts";
 import { variantName } from "./rounds.ts";
 
-const ESTIMATE_COLUMNS = ["mean", "95 % interval", "runs"];
 const NOISE_NOTE =
   "Noise: these runs cannot tell the two apart (Welch's test, 5 % false alarms per metric). More rounds may.";
+const FEW_RUNS_NOTE = `An interval needs ${INTERVAL_RUNS_MIN} runs, and fewer show only large differences: raise --repeat or --budget.`;
+const STYLE = `figure { display: inline-block; vertical-align: top; width: min(100%, 506px); margin: 0 10px 12px 0; }
+figure h3 { overflow-wrap: anywhere; } .chart svg { min-width: 0; } .facts td:first-child { width: 50%; }`;
 
 /** The mean and the interval of each metric over the runs of one plan. */
 export function repeatTable(metrics: readonly MetricSummary[]): TextBlock {
   return {
-    columns: [{ title: "metric", kind: "name" }, ...ESTIMATE_COLUMNS, "min", "max"],
+    columns: [{ title: "metric", kind: "name" }, "mean", "95 % interval", "runs", "min", "max"],
     rows: metrics.flatMap(({ name, unit, estimates }) =>
       estimates.map((one) => {
         const range = [Math.min(...one.values), Math.max(...one.values)];
@@ -31,6 +33,7 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
   const { outcome, combinations } = result;
   const paths = Object.keys(combinations[0]?.settings ?? {});
   const runs = plural(combinations.flatMap((one) => one.runs).length, "run");
+  const note = hasIntervals(result) ? (combinations.length > 1 ? NOISE_NOTE : null) : FEW_RUNS_NOTE;
   return {
     name: plan,
     outcome,
@@ -38,25 +41,31 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
     command,
     json: { command, plan, ...result },
     sections: [
-      { title: "Metrics", blocks: [table(result, paths), combinations.length > 1 ? NOISE_NOTE : null] },
+      { title: "Metrics", blocks: result.metrics.length === 0 ? [] : [table(result, paths), note] },
       { title: "Thresholds", blocks: [{ facts: combinations.flatMap(thresholdFacts) }] },
       { title: "Charts", blocks: varyCharts(result) },
       { title: "Runs", only: ["page"], blocks: [runsTable(combinations)] },
     ],
     terminal: { headlineLast: true },
-    page: { about: `${plan}: ${runs} over ${paths.join(", ")}` },
+    page: { about: `${plan}: ${runs} over ${paths.join(", ")}`, style: STYLE },
   };
 }
 
-export function varyCharts({ combinations, metrics }: VaryResult): readonly MetricChart[] {
+function hasIntervals({ metrics }: VaryResult): boolean {
+  return metrics.some(({ estimates }) => estimates.some(({ interval }) => interval !== null));
+}
+
+export function varyCharts(result: VaryResult): readonly MetricChart[] {
+  const { combinations, metrics } = result;
+  const bar = hasIntervals(result) ? ", the bar its 95 % interval" : "";
   const names = combinations.map(({ settings }, i) => `#${i + 1}: ${Object.values(settings).join(", ")}`);
   const paths = Object.keys(combinations[0]?.settings ?? {}).join(", ");
   const thresholds = combinations.flatMap(({ runs }) => runs[0]?.thresholds ?? []);
   return metrics.map((metric) => {
     const limits = thresholds.flatMap(({ figure, limit }) => (standardName(figure) === metric.name ? limit : []));
     return {
-      title: `${metric.name} by ${paths}`,
-      caption: `A dot is a run, the tick their mean, and the bar its 95 % interval; ${metric.better} is better.`,
+      title: metric.name,
+      caption: `By ${paths}; ${metric.better} is better. A dot is a run, the tick their mean${bar}.`,
       spec: metricSpec(metric, names, [...new Set(limits)]),
     };
   });
@@ -77,34 +86,42 @@ function answerText({ combinations, metrics }: VaryResult): string {
   });
   if (differences.length > 0) return `Beyond the noise: ${differences.join("; ")}`;
   const isCompared = metrics.some(({ estimates }) => estimates.filter(({ interval }) => interval !== null).length > 1);
-  return isCompared ? "All differences are within the noise" : "All runs passed; there are too few to compare";
+  return isCompared ? "All differences are within the noise" : "All runs passed, but they are too few to compare";
 }
 
-function table({ combinations, metrics }: VaryResult, paths: readonly string[]): TextBlock {
+/** Without intervals, it has the runs' own values, and calls no difference noise. */
+function table(result: VaryResult, paths: readonly string[]): TextBlock {
+  const { combinations, metrics } = result;
+  const isFull = hasIntervals(result);
   const rows = metrics.flatMap((metric) =>
     metric.estimates.map((one, i) => {
       const alike = metric.estimates.flatMap(({ interval }, other) =>
         other === i || interval === null || one.differsFrom.includes(other) ? [] : `#${other + 1}`,
       );
+      const [mean, ...spread] = estimateCells(one, metric.unit);
+      const values = one.values.map((value) => formatMetric({ value, unit: metric.unit })).join(", ");
+      const noise = alike.length > 1 && one.differsFrom.length === 0 ? "all" : alike.join(" ");
       return [
         i === 0 ? metric.name : "",
         `#${i + 1}`,
         ...Object.values(combinations[i]?.settings ?? {}).map(String),
-        ...estimateCells(one, metric.unit),
+        mean,
+        ...(isFull ? spread : [values]),
         i === 0 ? "" : changeCell(metric, one),
-        one.interval === null ? NO_VALUE : alike.length > 1 && one.differsFrom.length === 0 ? "all" : alike.join(" "),
+        ...(isFull ? [one.interval === null ? NO_VALUE : noise] : []),
       ];
     }),
   );
-  return {
-    columns: [{ title: "metric", kind: "name" }, "#", ...paths, ...ESTIMATE_COLUMNS, "against #1", "within noise of"],
-    rows,
-  };
+  const rest = isFull ? ["95 % interval", "runs", "against #1", "within noise of"] : ["each run", "against #1"];
+  return { columns: [{ title: "metric", kind: "name" }, "#", ...paths, "mean", ...rest], rows };
 }
 
-function estimateCells({ mean, interval, values }: Estimate, unit: MetricUnit): readonly string[] {
+function estimateCells({ mean, interval, values }: Estimate, unit: MetricUnit): readonly [string, string, string] {
   const format = (value: number): string => formatMetric({ value, unit });
-  return [mean === null ? NO_VALUE : format(mean), interval?.map(format).join(" to ") ?? NO_VALUE, `${values.length}`];
+  // Equal values do not show that the next one is the same, as "0 to 0" would claim.
+  const range =
+    interval === null ? NO_VALUE : new Set(values).size > 1 ? interval.map(format).join(" to ") : "all equal";
+  return [mean === null ? NO_VALUE : format(mean), range, `${values.length}`];
 }
 
 function changeCell(
@@ -116,8 +133,8 @@ function changeCell(
     isRelative(unit) && mean > 0 && first.mean > 0
       ? formatChange(mean / first.mean)
       : `${mean < first.mean ? "-" : "+"}${formatMetric({ value: Math.abs(mean - first.mean), unit })}`;
-  if (interval === null || first.interval === null) return text;
-  if (!differsFrom.includes(0)) return { text: `${text} (noise)`, style: "soft" };
+  const doubt = interval === null || first.interval === null ? "too few runs" : "noise";
+  if (!differsFrom.includes(0)) return { text: `${text} (${doubt})`, style: "soft" };
   return mean < first.mean === (better === "lower")
     ? { text: `${text} (better)`, style: "good" }
     : { text: `${text} (worse)`, style: "bad" };

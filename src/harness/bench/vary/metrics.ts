@@ -11,6 +11,8 @@ import { meanMargin, welchPValue } from "../../stats/welch.ts";
 
 /** The error probability of an interval, and of all differences in one metric together. */
 const ALPHA = 0.05;
+/** The interval of two values is 13 times as wide as their range, which says less than the values do. */
+export const INTERVAL_RUNS_MIN = 3;
 /** The least spread that is assumed between runs: 1 % of a positive metric, and the rounding error of a count. */
 const DEVIATION_MIN = { relative: 0.01, share: 1e-4, count: 0.3 } as const;
 
@@ -21,7 +23,7 @@ export interface Estimate {
   readonly values: readonly number[];
   /** Geometric, unless the metric is a share or a count, or has a zero. Null without values. */
   readonly mean: number | null;
-  /** The 95 % confidence interval of `mean`. Null with fewer than two values. */
+  /** The 95 % confidence interval of `mean`. Null with fewer than `INTERVAL_RUNS_MIN` values. */
   readonly interval: readonly [low: number, high: number] | null;
   /** The indexes of the other estimates from which this one differs by more than noise. */
   readonly differsFrom: readonly number[];
@@ -108,9 +110,9 @@ function estimatesOf(samples: readonly (readonly number[])[], unit: MetricUnit):
   const compared = scaled.filter((values) => values.length > 1).length;
   const alpha = ALPHA / ((compared * (compared - 1)) / 2);
   return scaled.map((own, index) => {
-    const [centre, margin] = [mean(own), meanMargin(own, ALPHA)];
+    const [centre, margin] = [mean(own), own.length < INTERVAL_RUNS_MIN ? null : meanMargin(own, ALPHA)];
     const differs = (other: readonly number[]): boolean =>
-      margin !== null && other.length > 1 && welchPValue(own, other, deviationMin) < alpha;
+      own.length > 1 && other.length > 1 && welchPValue(own, other, deviationMin) < alpha;
     return {
       values: samples[index] as readonly number[],
       mean: own.length === 0 ? null : unscale(centre),

@@ -11,7 +11,7 @@ import { evidenceOfRun, RUN_OVERHEAD_MS, Series, type SeriesContext } from "../.
 import { type Measured, measure } from "./metrics.ts";
 
 const DEFAULT_BUDGET_MS = 600_000;
-/** The rounds that an interval needs, that the default budget grows to allow, and that a budget alone can ask for. */
+/** The rounds that a comparison needs, that the default budget grows to allow, and that a budget alone can ask for. */
 export const ROUNDS = { min: 2, byDefault: 3, max: 30 } as const;
 
 /** One combination of the varied settings, and its plan. */

@@ -54,8 +54,10 @@ export async function varyRuns<One extends Variant & LoadedPlan>(
     json: ["vary.json", document.json],
     linked: async () => {
       const { chartsImage } = await import("../../report/document/chart.ts");
-      const vconcat = varyCharts(result).map(({ title, spec }) => ({ ...spec, title }));
-      if (vconcat.length > 0) writeFileSync(join(folder, "charts.svg"), await chartsImage({ vconcat }));
+      const concat = varyCharts(result).map(({ title, spec }) => ({ ...spec, title }));
+      const title = { text: document.page?.about ?? name, offset: 16 };
+      if (concat.length > 0)
+        writeFileSync(join(folder, "charts.svg"), await chartsImage({ title, concat, columns: 3 }));
     },
   });
 }
