@@ -1,4 +1,4 @@
-/** `faultline validate`: checks a plan, a suite with its plans, or a target file, without starting anything. */
+/** `faultline validate`: checks a plan, a suite with its plans, or a target file, without starting a cluster. */
 
 import { displayName } from "../env/node/text-files.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench/compare/limits.ts";
@@ -10,7 +10,7 @@ import { fileKindsOf } from "../harness/plan/file-kind.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";
 import { accessOf } from "../harness/run/access.ts";
-import { refuseTargets } from "../harness/run/extra-targets.ts";
+import { refuseFlags, refuseTargets } from "../harness/run/extra-targets.ts";
 import { findPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
 import { refuseOutsideProfile } from "../harness/run/requirements.ts";
 import { loadSuite } from "../harness/suite/load.ts";
@@ -88,6 +88,7 @@ async function validatePlan(file: string, text: string, options: Options): Promi
   const disposable = isDeclaredDisposable(plan.target) ? plan.target.name : undefined;
   if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true, disposable });
   else refuseTargets(plan, registry, plan.target);
+  await refuseFlags(plan, registry);
   return { kind: "plan", name: plan.name, plans: [described(plan.name, plan, [])] };
 }
 
@@ -106,6 +107,7 @@ async function validateSuite(
     ...(lacksBaseline ? { against: "ts" } : {}),
   };
   const { name, entries } = await loadSuite(file, overrides, text);
+  for (const { plan, registry } of entries) await refuseFlags(plan, registry);
   const plans = entries.flatMap(({ name, part, plan, thresholds, limits }) => {
     const phase = part === "compare" ? comparedPhase(plan) : null;
     if (phase === null) return LISTS.some((one) => one === part) ? [described(name, plan, thresholds)] : [];

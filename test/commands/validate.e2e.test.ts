@@ -77,6 +77,7 @@ test("misspelt keys, values and metrics get a suggestion, at any depth of a plan
     [PLAN, "linearizable", "linearisable"],
     [PLAN, "put.steady.p99", "put.stedy.p99"],
     [`${PLAN}target: etcd\n`, "target: etcd", "target: etdc", "etcd"],
+    [`${PLAN}flags: { snapshot-count: 9 }\n`, "snapshot-count", "snapshot-cuont", "--snapshot-count"],
     [SUITE, "budget", "budjet"],
     [SUITE, "duration", "duraton"],
     [SUITE, "limits", "limit"],

@@ -120,12 +120,14 @@ const OTHER_PROGRAMS: ReadonlySet<string> = new Set(["gateway", "grpc-proxy"]);
 /** Parses the configuration without any I/O. `argv` excludes the Node executable and the script. */
 export function parseConfig(argv: readonly string[], env: Environment): ConfigResult {
   if (argv.some((word) => /^--?(help|h)$/.test(word))) return { kind: "help", text: helpText() };
-  if (argv.some((word) => /^--?version$/.test(word))) return { kind: "version" };
   return orError(() => {
     const [word = ""] = argv;
     if (OTHER_PROGRAMS.has(word))
       throw new ConfigError(`the "${word}" subcommand is not supported: use Go etcd for it`);
-    const given = readArguments(argv);
+    const others = argv.filter((one) => !/^--?version$/.test(one));
+    const given = readArguments(others);
+    // As in etcd, an unknown flag is an error even beside --version.
+    if (others.length < argv.length) return { kind: "version" };
     const file = configFile(given, env);
     if (file !== null) return { kind: "file", ...file };
     const flags = readFlags(given, env);

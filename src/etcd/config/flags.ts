@@ -3,6 +3,7 @@
  * value`), and from ETCD_* environment variables.
  */
 import { parseBoolean } from "../../base/boolean.ts";
+import { nearest } from "../../base/nearest.ts";
 import { type FlagRow, GATES, ONCE_EXPERIMENTAL, TABLE, type UnsupportedFlag } from "./table.ts";
 
 /** An invalid configuration. The message names the flag, the problem and the fix. */
@@ -80,7 +81,10 @@ export function readArguments(argv: readonly string[]): GivenFlags {
     if (match === null) throw new ConfigError(`unexpected argument "${argument}": flags look like --name=value`);
     const name = match[1] as string;
     const flag = FLAGS.get(name);
-    if (flag === undefined) throw new ConfigError(`unknown flag --${name}: --help lists the flags`);
+    if (flag === undefined) {
+      const meant = nearest(name, [...FLAGS.keys()]);
+      throw new ConfigError(`unknown flag --${name}: ${meant ? `did you mean --${meant}?` : "--help lists the flags"}`);
+    }
     const row = TABLE[flag] as FlagRow;
     const value = match[2] ?? (row.isSwitch ? "true" : argv[++at]);
     if (value === undefined) throw new ConfigError(`--${name} needs a value: --${name}=${placeholderOf(row)}`);

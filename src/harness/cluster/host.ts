@@ -1,5 +1,6 @@
 /** What a runtime implements to host a cluster. A host knows where processes run, and a role what they run. */
 import type { ProcessExit } from "../host/managed-process.ts";
+import { refusedFlag } from "../targets/crash-signature.ts";
 import { LaunchError, type MemberExit } from "./cluster.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { MemberFailpoints } from "./failpoints.ts";
@@ -87,5 +88,8 @@ export class ClusterEvents {
 /** During the launch, no process may exit. Rejects with `LaunchError` if one has. */
 export async function throwIfExited(host: Host): Promise<void> {
   const exit = host.events.firstExit;
-  if (exit !== null) throw new LaunchError(`${exit.member} ${exitText(exit)}; ${await host.logTail(exit.member)}`);
+  if (exit === null) return;
+  const tail = await host.logTail(exit.member);
+  const refused = refusedFlag(tail);
+  throw new LaunchError(`${exit.member} ${refused ? `did not start: ${refused}` : `${exitText(exit)}; ${tail}`}`);
 }

@@ -5,13 +5,18 @@ import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import { SHORT_LOG_FLAGS } from "../faults/members/behind.ts";
 import { mergeDiskNeeds, mergeFlags } from "../faults/members/requirements.ts";
-import { type LaunchedTarget, NEEDS_SNAPSHOT, type Plan, roleOf } from "../model/plan.ts";
+import { type CommandFailure, runCommand } from "../host/exec.ts";
+import { isExternal, type LaunchedTarget, NEEDS_SNAPSHOT, type Plan, roleOf } from "../model/plan.ts";
 import { whyNotOnRoles } from "../plan/roles.ts";
 import { formatTarget, readLaunchedTarget } from "../plan/target.ts";
 import type { Registry } from "../registry.ts";
+import { formatFlags } from "../targets/command-line.ts";
+import { refusedFlag } from "../targets/crash-signature.ts";
 import { describeTarget } from "../targets/resolve.ts";
 import type { MemberFlags } from "../targets/target.ts";
 import { RunError } from "./error.ts";
+
+const FLAG_CHECK_TIMEOUT_MS = 20_000;
 
 /** The targets that the plan's faults switch members to, keyed as the plan writes them. */
 export function otherTargets({ faults }: Plan, registry: Registry): ReadonlyMap<string, LaunchedTarget> {
@@ -70,6 +75,19 @@ export function refuseTargets(plan: Plan, registry: Registry, target: LaunchedTa
     [...otherTargets(plan, registry)].map(([name, one]) => [name, describeTarget(one, registry.targets)]),
   );
   refuseBuilds(plan, registry, { initial: describeTarget(target, registry.targets), others });
+}
+
+/** Rejects with `RunError` if the target can tell without a cluster that it lacks one of the plan's flags. */
+export async function refuseFlags(plan: Plan, registry: Registry): Promise<void> {
+  if (isExternal(plan.target) || Object.keys(plan.flags ?? {}).length === 0) return;
+  const build = describeTarget(plan.target, registry.targets);
+  if (build.flagCheck === undefined) return;
+  const options = { environment: process.env, signal: new AbortController().signal, timeoutMs: FLAG_CHECK_TIMEOUT_MS };
+  await runCommand([...build.flagCheck, ...formatFlags(build, memberFlags(plan, registry))], options).catch(
+    ({ stderr, message }: CommandFailure) => {
+      throw new RunError(`${plan.name}: flags: ${refusedFlag(stderr) ?? message}`, "usage");
+    },
+  );
 }
 
 /** Throws `RunError` if one of the plan's faults is impossible with these builds. */

@@ -16,6 +16,9 @@ const JOB_PANICKED = "execute job failed";
 const VERIFIED_WITHOUT_WAL = /^Verification failed: .*\/wal: no such file/;
 /** The cause of such an exit in 3.5, which does not log it. */
 const FAILED_START = "the start failed before the WAL was created";
+/** The line with which Go's flag package or etcd-ts refuses a flag or its value. */
+const REFUSED_FLAG =
+  /^(?:flag provided but not defined: |invalid .* for (?:flag )?-).*|(?<=^etcd-ts: )(?:unknown flag )?--.*/m;
 /** A function in a Go stack trace, as the runtime prints it (with arguments) or zap (without). */
 const GO_FRAME = /^(?:[\w.-]+\/)*([\w-]+\.\S+?)(?:\([^()]*\))?$/;
 
@@ -47,6 +50,11 @@ export class CrashReasons {
  */
 export function foundNoCluster(reason: string | null): boolean {
   return reason !== null && (NO_CLUSTER.test(reason) || reason === FAILED_START);
+}
+
+/** The line in which a program that exited at its start refused one of its flags; null if there is none. */
+export function refusedFlag(output: string): string | null {
+  return REFUSED_FLAG.exec(output)?.[0] ?? null;
 }
 
 /**

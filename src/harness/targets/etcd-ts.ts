@@ -99,6 +99,7 @@ function ownBuild(mutant: string | null): Partial<ServerBuild> {
   return {
     ...ANY_PACKAGE,
     capabilities: [...ANY_PACKAGE.capabilities, "disk-hooks", "catch-up-entries", "failpoints", "clock", "peer-tls"],
+    flagCheck: [...etcdTsCommand(null), "--version"],
     variations: { flags: variedFlags(7, 0), ...(mutant === "tiny-knobs" && { seedVariable: "FAULTLINE_KNOBS" }) },
     async image(context, builder) {
       const variant = variantOf(mutant, context);

@@ -138,6 +138,8 @@ export interface ServerBuild extends HasTraits {
   readonly peerDialing: "socks5" | "routes";
   /** The arguments that configure one member. Default: Go etcd's flags. */
   flags(member: MemberSettings): readonly string[];
+  /** A command that exits at once, and fails if a flag that is appended to it is unknown. Default: none. */
+  readonly flagCheck?: readonly string[];
   /** Whether a new cluster is up, given each member's status (null: no response). Default: all name the same leader. */
   isReady(statuses: readonly (MemberStatus | null)[]): boolean;
   /**

@@ -127,7 +127,8 @@ test("boolean flags need no value, and accept Go's spellings", () => {
 
 test("an invalid flag gets a one-line error with its name and the fix", () => {
   const refused: readonly (readonly [readonly string[], RegExp])[] = [
-    [["--nmae=a"], /unknown flag --nmae: --help lists the flags/],
+    [["--nmae=a"], /unknown flag --nmae: did you mean --name\?/],
+    [["--nonsense", "--version"], /unknown flag --nonsense: --help lists the flags/],
     [["serve"], /unexpected argument "serve"/],
     [["--name"], /--name needs a value/],
     [["--name=a,b"], /--name/],

@@ -3,13 +3,29 @@ import assert from "node:assert/strict";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { CrashReasons, crashSignature, foundNoCluster } from "../../../src/harness/targets/crash-signature.ts";
+import {
+  CrashReasons,
+  crashSignature,
+  foundNoCluster,
+  refusedFlag,
+} from "../../../src/harness/targets/crash-signature.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
 const info = (msg: string): string => JSON.stringify({ level: "info", ts: "2026-12-24T02:55:27.9Z", msg });
 const fatal = (level: string, msg: string, error?: string): string =>
   JSON.stringify({ level, ts: "2026-12-24T02:55:27.9Z", msg, error, stacktrace: "main.main\n\tmain.go:9" });
 const TRACE = ["", "goroutine 1 [running]:", "main.main()", "\t/src/main.go:9 +0x1d", ""];
+
+test("a refused flag is found in the output of Go etcd and etcd-ts", () => {
+  const go = [
+    "flag provided but not defined: -electon-timeout",
+    'invalid value "x" for flag -snapshot-count: parse error',
+  ];
+  for (const line of go) assert.equal(refusedFlag(`the end of n1.log:\n${line}\nUsage:\n...`), line);
+  const own = ["unknown flag --nmae: did you mean --name?", '--enable-v2: "x" must be true or false'];
+  for (const line of own) assert.equal(refusedFlag(`etcd-ts: ${line}\n`), line);
+  assert.equal(refusedFlag("etcd-ts: the WAL is corrupt\nUsage:\n  --name 'default'"), null);
+});
 
 test("the fatal message is found in each log format", () => {
   const cases: readonly (readonly [string, readonly string[]])[] = [

@@ -137,9 +137,9 @@ test("a process that is not ready in time is named with the limit that it hit, a
 });
 
 test("a program that rejects a flag is quoted from before its usage text", async () => {
-  const script = "echo flag provided but not defined: -timout; echo Usage:; seq 100; exit 2";
+  const script = "echo no such option: -timout; echo Usage:; seq 100; exit 2";
   await assert.rejects(
     launch([{ name: "store", command: ["sh", "-c", script, "{client}"] }]),
-    /exited with code 2; .*\nflag provided but not defined: -timout\nUsage:\n\.\.\.\n96\n97\n98\n99\n100$/,
+    /exited with code 2; .*\nno such option: -timout\nUsage:\n\.\.\.\n96\n97\n98\n99\n100$/,
   );
 });
