@@ -166,8 +166,10 @@ function changeText({ ratio, kind }: RunDifference): Html {
   return kind === "" ? html`${text}` : html`<b class="${kind}">${text}</b>`;
 }
 
-function noiseText({ noise }: RunDifference): string {
-  return noise === null ? "unknown" : formatChange(noise).replace("+", "±");
+/** The noise is a factor, so its two sides differ: -67 % is beyond "+83 %". */
+export function noiseText({ noise }: Pick<RunDifference, "noise">): string {
+  if (noise === null) return "unknown";
+  return noise < 2 ? `${formatChange(1 / noise)} to ${formatChange(noise)}` : formatChange(noise);
 }
 
 /** Both values, with a shared unit written once: "8.37 → 15.0 ms". */

@@ -28,7 +28,7 @@ body { max-width: 1320px; } header { overflow-wrap: anywhere; } .warning { max-w
 @media screen and (min-width: 821px) { .pairs td, .pairs th { padding: 5px 6px; } }
 @media screen and (max-width: 820px) {
   .pairs tr { grid-template-columns: repeat(auto-fill, minmax(104px, 1fr)); } .sides tr { grid-template-columns: 1fr 1fr; }
-  .changes b { white-space: nowrap; } .changes tr { grid-template-columns: 1fr 1fr 1.2fr 1fr 1fr; }
+  .changes b { white-space: nowrap; } .changes tr { grid-template-columns: repeat(auto-fill, minmax(96px, 1fr)); }
   .pairs [data-label], .sides [data-label] { justify-content: start; }
 }
 `;

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
 import { busyHost } from "../../../../src/harness/metrics/indicative.ts";
 import type { Metric } from "../../../../src/harness/model/metric.ts";
-import { changesTable } from "../../../../src/harness/report/pair/metrics.ts";
+import { changesTable, noiseText } from "../../../../src/harness/report/pair/metrics.ts";
 import { differenceOf, isTooBusyToCompare } from "../../../../src/harness/report/pair/noise.ts";
 import type { PairedRun } from "../../../../src/harness/report/pair/runs.ts";
 import { normal } from "../../metrics/trends/noise.ts";
@@ -124,4 +124,8 @@ test("a busy host is measured at a percentile that both runs have, and can make 
   assert.equal(busyHost(lag(30e6, 820e6), lag(null, null)), null);
   assert.match(summaryOf({}, { lagNs: 20e6 }, "p50"), /^ The runs are not comparable: [^.]*\. The noise is/);
   assert.match(summaryOf({}, { lagNs: 3e6 }, "p50"), /^ None of 1 /);
+});
+
+test("a noise below a factor of 2 is shown with both of its bounds", () => {
+  assert.equal(noiseText({ noise: 1.83 }), "-45 % to +83 %");
 });
