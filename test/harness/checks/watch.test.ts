@@ -240,6 +240,21 @@ test("after the final wait every watcher must have every acknowledged write, unl
   match(missing.summary, /the history has no record of watcher 1/);
 });
 
+test("a watch that starts after the final wait need not catch up, unless the watcher was behind", () => {
+  const verdictOf = (history: HistoryBuilder, waitedMs: number): string => {
+    const events = [
+      { atNs: 60e6, kind: "converged", converged: true, revisions: { n0: 4 } },
+      { atNs: waitedMs * 1e6, kind: "watchers-waited", caughtUp: true },
+    ] as const;
+    return checkOne("watch", { ...history, events, header: { watchers: 1, members: ["n0"] } }).verdict;
+  };
+  const behind = (): HistoryBuilder => written().opened(0, 3, 0).event(0, "a", "2", 3, 2, 31);
+  const replaying = behind().event(0, "a", null, 4, 0, 51).opened(0, 2, 80).event(0, "a", "1", 2, 1, 81);
+  equal(verdictOf(replaying, 70), "valid");
+  equal(verdictOf(replaying, 90), "invalid");
+  equal(verdictOf(behind().opened(0, 4, 80), 70), "invalid");
+});
+
 test("the check is inconclusive without any event", () => {
   expect(written().opened(1, 2, 0), "unknown");
 });

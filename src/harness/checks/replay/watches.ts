@@ -16,6 +16,7 @@ export function checkWatches(replay: Replay, compactions: Compactions): string |
   const { sessions, store, recorded } = replay.history;
   if (recorded.header.watchEventsLost > 0) return null;
   const selected = new Map<string, readonly KeyChange[]>();
+  const waitedNs = recorded.events.find(({ kind }) => kind === "watchers-waited")?.atNs ?? Number.POSITIVE_INFINITY;
   const latest = new Map<number, SessionCheck>();
   for (const session of sessions) {
     const { from, to, kinds } = session.selects;
@@ -24,7 +25,10 @@ export function checkWatches(replay: Replay, compactions: Compactions): string |
     selected.set(name, expected);
     const check = new SessionCheck(replay, compactions, session, expected);
     check.run();
-    latest.set(session.watcher, check);
+    // The run does not wait for a watch that starts after its wait, such as a replay after a reconnect.
+    const isLate = (session.opened?.atNs ?? 0) > waitedNs;
+    const earlier = latest.get(session.watcher);
+    if (!isLate || earlier === undefined || earlier.lastMissing() !== undefined) latest.set(session.watcher, check);
   }
   return checkCatchUp(recorded, latest);
 }
