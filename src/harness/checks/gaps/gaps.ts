@@ -23,7 +23,7 @@ export class Gaps {
   readonly candidates: Candidates;
   /** A timeline for each key that a gap may change unobserved. Empty if responses reveal every gap. */
   readonly timelines: Map<Key, KeyTimeline> = new Map();
-  /** The keys that the log changes by a guess that does not fit the responses, each with the first such revision. */
+  /** The keys that a guess which does not fit the responses may have left wrong, each with the first such revision. */
   readonly guessedFrom: Map<Key, number> = new Map();
   /** The number of keys that existed before the history, and whether there may be others. */
   readonly oldKeys: number;

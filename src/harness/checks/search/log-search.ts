@@ -150,8 +150,10 @@ export class LogSearch {
     // Without a proof, a write that contradicts a watch is a worse guess than none.
     const isBaseless = gap.why === "undelivered" && !isHopeless && !this.isRefuted;
     const guess: Unexplained = isBaseless ? { ...gap, why: "empty", candidate: null, changes: [] } : gap;
-    if (!isHopeless)
-      for (const { key } of guess.changes) this.#gaps.guessedFrom.set(key, this.#gaps.guessedFrom.get(key) ?? revision);
+    // A guess can be wrong by what it changes, and by a pinned change that it leaves out.
+    const { guessedFrom, observed } = this.#gaps;
+    for (const { key } of isHopeless ? [] : [...guess.changes, ...(observed.pins.get(revision) ?? [])])
+      guessedFrom.set(key, guessedFrom.get(key) ?? revision);
     this.unexplained.set(revision, { ...guess, isProven: isHopeless });
     this.#apply(guess);
     this.#revision = revision + gap.count;

@@ -50,6 +50,18 @@ export class Prover {
     return this.#gaps.timelines.get(key)?.isRefutedAt(revision) === true;
   }
 
+  /** Whether the lease that the log ends at `revision` is the only explanation of a delete that is pinned there. */
+  isLeaseEnd(revision: number): boolean {
+    const { observed, candidates, clock } = this.#gaps;
+    const mayDelete = ({ action, deletes, startsNs, revisions }: CandidateWrite, key: Key): boolean =>
+      typeof action === "string"
+        ? !revisions.includes(revision) && !this.isCertain(key, revision - 1)
+        : deletes.includes(key) && (startsNs[0] as number) <= clock.deadlineNs(revision);
+    return (observed.pins.get(revision) ?? []).some(
+      ({ key }) => !candidates.byKey.get(key)?.some((one) => mayDelete(one, key)),
+    );
+  }
+
   /** Whether `difference` in the response to `call`, executed at `revision`, is certainly wrong. */
   proves(difference: Difference, call: Call, revision: number): boolean {
     if (difference.kind === "field" && difference.isMalformed) return true;
