@@ -25,7 +25,7 @@ const METRIC = "put.run.mean";
 const planWith = (...set: string[]) => parsePlan(PLAN, "p", () => 0, BUILT_IN, { set });
 
 /** A run's mean latency in milliseconds, or what else becomes of it. */
-type End = number | "violation" | "timeouts" | "SIGINT" | Error;
+type End = number | "violation" | "undecided" | "timeouts" | "SIGINT" | Error;
 
 /** Each key of `ends` is a combination, with the end of its run in each round. A run takes 10 s. */
 async function vary(
@@ -54,7 +54,7 @@ async function vary(
       serverCpuMicrosPerOperation: null,
     };
     const samples = { run: "r", command: "again", total } as unknown as Samples;
-    const kind = end === "violation" ? "invalid" : "valid";
+    const kind = end === "violation" ? "invalid" : end === "undecided" ? "unknown" : "valid";
     const checked = combine({
       run: "r",
       planned: [],
@@ -128,6 +128,15 @@ test("only thresholds may be missed, and not by every combination", async () => 
   assert.equal(await codeOf([9, 1], [1, 9]), 1);
   assert.equal(await codeOf([1, "violation"], [1, 1]), 2);
   assert.equal(await codeOf([1, 1], [1, "SIGINT"]), 130);
+});
+
+test("a combination with an inconclusive run is not recommended", async () => {
+  const { combinations, text } = await vary({ a: [1, "undecided"], b: [1, 1] }, { rounds: 2, limit: "5ms" });
+  assert.deepEqual(
+    combinations.map(({ thresholds }) => thresholds),
+    ["inconclusive", "met"],
+  );
+  assert.match(text, /#1 description=a +a run was inconclusive\n/);
 });
 
 test("a combination that cannot start is dropped, and the others are still compared", async () => {

@@ -8,7 +8,7 @@ import { ROUNDS, runName, type Variant, type VariedRun, variantName } from "./ro
 
 export interface Combination {
   readonly settings: Cell;
-  /** `met` if every run has met every threshold, `missed` if any run has missed one. Null without thresholds. */
+  /** `met` if every run was conclusive and met every threshold, `missed` if any missed one. Null without thresholds. */
   readonly thresholds: ThresholdResult["verdict"] | null;
   /** Whether a run had a violation, a crash or a liveness failure. */
   readonly hasFailed: boolean;
@@ -76,10 +76,16 @@ export function isSuitable({ thresholds, hasFailed }: Combination): boolean {
   return thresholds === "met" && !hasFailed;
 }
 
+export function isInconclusive({ evidence }: VariedRun): boolean {
+  return evidence.some(({ kind }) => statusOf(kind) === "INCONCLUSIVE");
+}
+
 function combinationOf({ cell, plan }: Variant, runs: readonly VariedRun[], needed: number): Combination {
   const evaluated = runs.filter(({ thresholds }) => thresholds.length > 0);
   const verdicts = evaluated.flatMap(({ thresholds }) => thresholds.map(({ verdict }) => verdict));
-  const isMet = evaluated.length >= needed && verdicts.every((verdict) => verdict === "met");
+  // A run whose fault had no effect meets its thresholds too easily.
+  const isMet =
+    evaluated.length >= needed && verdicts.every((verdict) => verdict === "met") && !evaluated.some(isInconclusive);
   const verdict = verdicts.includes("missed") ? "missed" : isMet ? "met" : "inconclusive";
   return {
     settings: cell,

@@ -6,7 +6,7 @@ import { headlineOf, statusOf } from "../../model/outcome.ts";
 import { type ResultDocument, statusText, type Text, type TextBlock } from "../../report/document/result.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { type MetricChart, metricSpec } from "./chart.ts";
-import { type Combination, isSuitable, type VaryResult } from "./conclude.ts";
+import { type Combination, isInconclusive, isSuitable, type VaryResult } from "./conclude.ts";
 import { type Estimate, INTERVAL_RUNS_MIN, isRelative, type MetricSummary } from "./metrics.ts";
 import { variantName } from "./rounds.ts";
 
@@ -152,7 +152,8 @@ function thresholdFacts(combination: Combination, index: number): readonly (read
     const cause = thresholds === "missed" ? "" : `: ${measuredText(own[0] as (typeof own)[number])}`;
     return `${text} ${thresholds} in ${own.length} of ${plural(evaluated.length, "run")}${cause}`;
   });
-  const text = hasFailed && thresholds !== "missed" ? "a run failed" : parts.join("; ") || "too few runs";
+  const otherwise = evaluated.some(isInconclusive) ? "a run was inconclusive" : "too few runs";
+  const text = hasFailed && thresholds !== "missed" ? "a run failed" : parts.join("; ") || otherwise;
   return [[name, { text, style: hasFailed || thresholds === "missed" ? "bad" : "warning" }]];
 }
 
