@@ -99,12 +99,12 @@ export const ADMIN: FaultKind<Admin> = {
     "Sends every member the requests of monitors and administrators. A temporary user and role are deleted when the fault ends.",
   settings,
   ranges: {
-    weight: 4,
+    weight: 5,
     durationMs: "phase",
     settings(draw) {
       const isMonitor = draw.chance(0.6);
       return {
-        requests: draw.some(isMonitor ? CHEAP : GROUPS, 4),
+        requests: isMonitor ? CHEAP : draw.some(GROUPS, 4),
         every: isMonitor ? draw.duration(1, 20) : draw.duration(100, 1000),
         ...draw.sometimes({ abandonAfter: draw.duration(1, 200) }, 0.3),
       };

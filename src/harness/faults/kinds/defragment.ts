@@ -34,7 +34,7 @@ export const DEFRAGMENT: FaultKind<Defragment> = {
   description: "Defragments each member in turn, and compares the members' hashes after each defragmentation.",
   settings,
   ranges: {
-    weight: 3,
+    weight: 2.5,
     durationMs: "phase",
     settings: (draw) => ({ every: draw.duration(20, 2000), ...draw.sometimes({ concurrency: draw.integer(1, 64) }) }),
   },

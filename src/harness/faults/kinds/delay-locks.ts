@@ -53,9 +53,9 @@ export const DELAY_LOCKS: FaultKind<Settings> = {
   description: "Makes goroutines sleep at random [lock sites](#clocks-and-lock-sites), which exposes races.",
   settings,
   ranges: {
-    weight: 60,
+    weight: 12,
     durationMs: "phase",
-    settings: (draw) => ({ sleep: draw.duration(5, 200), percent: draw.integer(4, 25) }),
+    settings: (draw) => ({ sleep: draw.duration(5, 80), percent: draw.integer(4, 20) }),
   },
   usesInstruments: () => true,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),

@@ -33,7 +33,7 @@ export const GROW: FaultKind<Grow> = {
   description: "Adds members with empty disks one by one, and removes them, still running, when the fault ends.",
   settings,
   ranges: {
-    weight: 2.5,
+    weight: 4,
     durationMs: [100, 2000],
     repeats: 1,
     settings: (draw) =>

@@ -38,7 +38,7 @@ export const KILL_AT_LOCK: FaultKind<Settings> = {
     "Kills a member with SIGKILL at a [lock site](#clocks-and-lock-sites), and restarts it when the fault ends.",
   settings,
   ranges: {
-    weight: 8,
+    weight: 5,
     durationMs: [300, 3000],
     settings: (draw) => ({ member: draw.pick(["leader", "follower"]), visit: draw.integer(1, 8) }),
   },

@@ -16,7 +16,7 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
   name: "pause",
   description: "Freezes a member's process (SIGSTOP). Its connections stay open and its clock keeps running.",
   settings: z.strictObject({ app: optionalApp, member: oneMemberOrInstance }),
-  ranges: { weight: 5, durationMs: [200, 6000], until: ({ member }) => conditionsWithout(member) },
+  ranges: { weight: 7, durationMs: [500, 6000], until: ({ member }) => conditionsWithout(member) },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,
   async inject({ member: choice }, context) {

@@ -13,6 +13,8 @@ import type { Upgrade } from "./server-setup.ts";
 
 const DURATION_MS = [100, 5000] as const;
 const REPEATS = 8;
+/** The share of plans that have a background fault of weight 1, and the highest share that any has. */
+const BACKGROUND_SHARE = { each: 0.07, max: 0.8 } as const;
 /** How often settings are drawn before a kind is taken not to apply. */
 const TRIES = 10;
 
@@ -40,18 +42,28 @@ export function randomFaults(options: ScheduleOptions): {
   const { ground, plan, prng, upgrade } = options;
   const schedule = new Schedule(options);
   const draw = options.drawFor(plan);
-  const wanted = draw.pick([0, 1, 2, 2, 2, 3, 3, 3, 3, 3, 3, 4, 4, 4, 4, 5]);
+  const wanted = draw.pick([0, 1, 1, 1, 2, 2, 2, 2, 3, 3]);
   const kinds: FaultKind[] = [];
-  for (const kind of weightedOrder(ground.faults, prng)) {
+  const disruptions = ground.faults.filter((kind) => !isBackground(kind));
+  for (const kind of weightedOrder(disruptions, prng)) {
     if (kinds.length === wanted) break;
     const isAlone = kind.ranges?.isAlone === true;
     if ((isAlone && (kinds.length > 0 || upgrade !== undefined)) || !schedule.addSeries(kind)) continue;
     kinds.push(kind);
     if (isAlone) return { faults: schedule.faults, kinds };
   }
+  // Maintenance and monitoring go on whatever else happens, so they do not compete with the disruptions for a place.
+  for (const kind of ground.faults.filter(isBackground)) {
+    const share = Math.min(BACKGROUND_SHARE.each * (kind.ranges?.weight ?? 1), BACKGROUND_SHARE.max);
+    if (draw.chance(share) && schedule.addSeries(kind)) kinds.push(kind);
+  }
   if (kinds.length > 0 && draw.chance(0.6)) schedule.addTriggered(draw.pick(kinds));
   if (draw.chance(0.5)) schedule.addRestart();
   return { faults: [...(upgrade === undefined ? [] : [upgrade.fault]), ...schedule.faults], kinds };
+}
+
+function isBackground({ ranges }: FaultKind): boolean {
+  return ranges?.durationMs === "phase";
 }
 
 /** A random order in which each next kind is chosen in proportion to its weight. */
@@ -92,7 +104,7 @@ class Schedule {
       const until = this.#conditionOf(kind, settings);
       // A fault with a condition needs a generous duration, and the next one must not count on its end.
       const durationMs = Math.min(phaseMs - atMs, until === undefined ? draw.integer(...range) : phaseMs);
-      this.faults.push({ ...entry, phase: FAULT_PHASE, at: `${atMs}ms`, duration: `${durationMs}ms`, until });
+      this.faults.push({ phase: FAULT_PHASE, at: `${atMs}ms`, duration: `${durationMs}ms`, until, ...entry });
       atMs += (until === undefined ? durationMs : phaseMs / 2) + draw.integer(200, 2000);
     }
     return true;
@@ -125,7 +137,7 @@ class Schedule {
     const conditions = plan.members < 3 || isFileTarget(plan.target) ? [] : (kind.ranges?.until?.(settings) ?? []);
     // A leader does not compact its log for a while after it has sent a snapshot, so one such fault is enough.
     const fresh = conditions.filter((one) => one !== NEEDS_SNAPSHOT || !this.#triggers.includes(SNAPSHOT));
-    if (fresh.length === 0 || !this.#draw.chance(0.25)) return undefined;
+    if (fresh.length === 0 || !this.#draw.chance(0.4)) return undefined;
     const until = this.#draw.pick(fresh);
     if (until === NEEDS_SNAPSHOT) this.#triggers.push(SNAPSHOT);
     return until;
@@ -160,7 +172,7 @@ class Schedule {
     const isRejected =
       fewestMembers(kind, settings, role) > members ||
       (members < 3 && Object.values(written).includes("minority")) ||
-      (role !== undefined && whyNotOnRole({ kind: kind.name, ...(settings as object) }, role) !== null) ||
+      (role !== undefined && whyNotOnRole({ kind: kind.name, ...(settings as object) }, role, kind) !== null) ||
       (kind.validate?.(settings, { ...plan, members }) ?? []).length > 0 ||
       (kind.refuse?.(settings, builds) ?? null) !== null;
     const named = role === undefined || role === roleOf(plan.target) ? {} : { role: role?.name };

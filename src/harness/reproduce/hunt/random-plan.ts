@@ -28,6 +28,8 @@ const WRITTEN_BYTES_MAX = 12_000_000;
 const LISTED_BYTES_MAX = 2_000_000;
 /** A base plan lengthens the faults' phase up to this. */
 const PHASE_MAX_MS = 60_000;
+/** More revisions than any plan writes, so a watch that starts this far ahead must receive nothing. */
+const FAR_AHEAD = 1_000_000;
 
 /** The plan of this seed. One that a kind or the target rejects is drawn again. Throws the last error if all are. */
 export function randomPlan(seed: number, name: string, ground: Ground, prng: Prng = namedPrng(seed, "plan")): Plan {
@@ -141,7 +143,9 @@ function randomMix(draw: Draw, isEtcd: boolean): Partial<Record<OperationClass, 
 function randomWatchers(draw: Draw, keys: number, bytesPerSecond: number): Written {
   const watchersPerMember = draw.pick([0, 1, 1, 1, 2, 2, 4]);
   if (watchersPerMember === 0) return { watchersPerMember };
-  const starts = draw.avoids("watch-start-revision") ? [] : ["oldest", "oldest", draw.integer(1, 100), 1_000_000];
+  const starts = draw.avoids("watch-start-revision")
+    ? []
+    : ["oldest", "oldest", draw.integer(1, 100), FAR_AHEAD, FAR_AHEAD];
   const watchFrom = draw.pick(["next", "next", "next", ...starts]);
   // Each new watch from the oldest revision is sent the whole history again.
   const rewatchShare = watchFrom === "oldest" ? Number(bytesPerSecond < 300_000) : 0.25;
