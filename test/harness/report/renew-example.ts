@@ -5,7 +5,7 @@
  */
 
 import { spawnSync } from "node:child_process";
-import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
@@ -41,6 +41,9 @@ function runAgain(folder: string): void {
     throw new Error(`the run ended with exit code ${status}: the example is unchanged`);
   rmSync(folder, { recursive: true });
   renameSync(join(reports, run), folder);
+  // Members log their data directories, and the example must not name a folder of this machine.
+  for (const log of readdirSync(join(folder, "logs")).map((name) => join(folder, "logs", name)))
+    writeFileSync(log, readFileSync(log, "utf8").replaceAll(`${process.cwd()}/`, ""));
 }
 
 /** Saves a picture for the README: the part of a report from the element `first` to the element `last`. */
