@@ -90,7 +90,7 @@ async function forceSnapshot(
     await cluster.terminate(member);
     metric({
       name: "entries behind",
-      value: await appendEntries(operator, others, behind, untilMs, context),
+      value: await appendEntries(operator, others, behind, { untilMs }, context),
       unit: "count",
     });
     const storeBytes = await compact(others.map((other) => operator.at(other)));

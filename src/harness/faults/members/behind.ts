@@ -19,6 +19,11 @@ export const SHORT_LOG_FLAGS: FlagNumbers = {
 export const FALL_BEHIND_TIMEOUT_MS = 90_000;
 /** The entries that may wait in the connections of a member that is paused, and reach it afterwards. */
 const BUFFERED_ENTRIES = 1500;
+/**
+ * After this long without an entry, the fault itself is taken to deny the quorum, as it does while a member is being
+ * added. Holding it on would keep that member from starting, which would look like the store's failure.
+ */
+const STALL_MS = 15_000;
 const WRITERS = 64;
 const WRITE_TIMEOUT_MS = 5000;
 
@@ -33,33 +38,36 @@ export async function leaveBehind(members: readonly string[], context: FaultCont
   const { cluster, metric } = context;
   const others = initialMemberNames(cluster).filter((name) => !members.includes(name));
   if (others.length <= members.length) throw new Error("the unaffected members have no quorum to append entries");
-  const [behind, untilMs] = [
-    entriesToFallBehind(cluster) + BUFFERED_ENTRIES,
-    performance.now() + FALL_BEHIND_TIMEOUT_MS,
-  ];
-  const value = await appendEntries(new Operator(context), others, behind, untilMs, context);
+  const behind = entriesToFallBehind(cluster) + BUFFERED_ENTRIES;
+  const limits = { untilMs: performance.now() + FALL_BEHIND_TIMEOUT_MS, stallMs: STALL_MS };
+  const value = await appendEntries(new Operator(context), others, behind, limits, context);
   metric({ name: "entries behind", value, unit: "count" });
 }
 
 /**
  * Appends transactions that change nothing, so that the checks still know every revision. Resolves with their number.
- * Rejects if `performance.now()` passes `untilMs` first.
+ * Rejects if `performance.now()` passes `untilMs` first, or if none succeeds for `stallMs`.
  */
 export async function appendEntries(
   operator: Operator,
   members: readonly string[],
   behind: number,
-  untilMs: number,
+  { untilMs, stallMs = Infinity }: { readonly untilMs: number; readonly stallMs?: number },
   { interrupted }: FaultContext,
 ): Promise<number> {
   let written = 0;
+  let lastMs = performance.now();
   let reason = "";
   const write = async (_: unknown, writer: number): Promise<void> => {
     const { kv } = operator.at(members[writer % members.length] ?? "");
     while (written < behind && !interrupted.aborted) {
-      if (performance.now() > untilMs) throw new Error(`the other members appended only ${written} entries: ${reason}`);
+      if (performance.now() > Math.min(untilMs, lastMs + stallMs))
+        throw new Error(`the other members appended only ${written} entries: ${reason}`);
       await kv.txn(noOpTxn(0), { timeoutMs: WRITE_TIMEOUT_MS }).then(
-        () => written++,
+        () => {
+          written++;
+          lastMs = performance.now();
+        },
         (error: Error) => (reason = error.message),
       );
     }

@@ -84,7 +84,7 @@ async function leaveBehind(context: TriggerContext): Promise<void> {
     await cut.place();
     // Members compact their logs only up to what their backends have persisted, so later attempts write more.
     const entries = 4 * SNAPSHOT_COUNT * Math.min(attempt + 1, 3);
-    await appendEntries(operator, others, entries, performance.now() + WORK_TIMEOUT_MS, context);
+    await appendEntries(operator, others, entries, { untilMs: performance.now() + WORK_TIMEOUT_MS }, context);
   } finally {
     await cut.lift().finally(unlock);
   }
