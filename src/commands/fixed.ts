@@ -2,15 +2,17 @@
 
 import { InvalidArgumentError } from "commander";
 import { EXIT } from "../harness/model/exit.ts";
+import { isExternal, memberCount } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
-import { loadPlanFile } from "../harness/run/plan-file.ts";
+import { type LoadedPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "./shared/command.ts";
-import { argument, option, type Values } from "./shared/option.ts";
+import { CommandError } from "./shared/exit.ts";
+import { argument, option, repeatable, type Values } from "./shared/option.ts";
 import { jsonOption, outOption, SET } from "./shared/options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
@@ -23,8 +25,12 @@ const EXITS: Readonly<Record<FixedResult["kind"], number>> = {
 
 const OPTIONS = {
   plan: argument("<plan>", "a plan that fails on the old build, or the folder of such a run"),
-  old: option("<target>", `the build that has the bug: ${TARGET_FORMS}`).required(),
-  new: option("<target>", "the build that should fix it").required(),
+  old: option("<target>", `the build that has the bug: ${TARGET_FORMS}`),
+  new: option("<target>", "the build that should fix it"),
+  newSet: repeatable(
+    "<path=value>",
+    "a setting that should fix it, such as an application's command; --old and --new then default to the plan's target",
+  ),
   oldRate: option(
     "<k/n>",
     "the old build failed in k of n earlier runs, so one failure here is enough",
@@ -41,23 +47,31 @@ type Options = Values<typeof OPTIONS>;
 export const FIXED: Command = defineCommand({ name: "fixed", options: OPTIONS, run: fixed });
 
 async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promise<Printout> {
+  const { set = [], newSet = [] } = options;
+  if (newSet.length === 0 && (options.old === undefined || options.new === undefined))
+    throw new CommandError("name both builds with --old and --new, or the fix with --new-set");
   const plugins = await pluginsOf(options);
-  const read = (flag: "old" | "new") =>
-    readLaunchedTarget(options[flag], plugins.registry.targets, `faultline: --${flag}`);
-  const targets = { old: read("old"), new: read("new") };
-  const { plan, registry } = await loadPlanFile(options.plan, {
-    ...plugins,
-    set: options.set,
-    target: targets.old,
-    seed: null,
+  const [oldTarget, newTarget] = (["old", "new"] as const).map((flag) => {
+    const text = options[flag];
+    return text === undefined ? undefined : readLaunchedTarget(text, plugins.registry.targets, `faultline: --${flag}`);
   });
+  // Standard input can be read only once.
+  const text = options.plan === "-" ? await readInputFile("-") : undefined;
+  const load = (more: readonly string[]): Promise<LoadedPlan> =>
+    loadPlanFile(options.plan, { ...plugins, text, set: [...set, ...more], target: oldTarget, seed: null });
+  const { plan, registry } = await load([]);
+  const { plan: changed } = await load(newSet);
+  const target = newTarget ?? changed.target;
+  const plans = { old: plan, new: { ...changed, target, members: memberCount(target, changed.members) } };
+  if (isExternal(plan.target) || isExternal(target))
+    throw new CommandError("the plan's target is an external cluster; name builds to launch with --old and --new");
   const known = { failure: recordedFailures(options.plan)?.[0] ?? null, oldRate: options.oldRate ?? null };
   const pluginArguments = line.words(PLUGIN_OPTIONS);
   const trials = { registry, reportsDir: options.out, pluginArguments, endsAt: endingAt(known.failure) };
   return await withSeriesContext("stopping", async (context) => {
     // One run at a time: a failure rate depends on the load of the host, which must be the same for both builds.
     const series = new Series(context, { firstSeed: plan.seed });
-    const result = await verifyFix(plan, targets, known, new TrialRunner(series, trials));
+    const result = await verifyFix(plans, known, new TrialRunner(series, trials));
     return { text: result.text, json: result, exitCode: EXITS[result.kind] };
   });
 }

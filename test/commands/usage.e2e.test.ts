@@ -54,6 +54,7 @@ test("an unknown flag, command or seed gives a one-line error and exit code 64",
     [["shrink", place.plan, "--promise", "wach"], /^--check wach: expected crash or one of the checks/],
     [["shrink", place.plan, "--check", "watch", "--promise", "watch"], /--promise.*cannot be used with.*--check/],
     [["fixed", place.plan, "--old", "ts", "--new", "ts", "--old-rate", "1/2", "--was", "1/2"], /--was.*cannot be used/],
+    [["fixed", place.plan, "--old", "ts"], /^faultline: name both builds with --old and --new/],
     [["schema", "verdict"], /^faultline: unknown schema "verdict"; expected one of: plan, suite/],
   ] as const) {
     const { code, stdout, stderr } = await faultline(...args);

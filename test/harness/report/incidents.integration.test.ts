@@ -256,6 +256,8 @@ test("the commands start faultline as the run did, and name the failure to shrin
   assert.match(text, /Repeat the run node main\.js run steady --seed 7 /);
   assert.match(text, /node main\.js shrink \S+run-\w+ --check 'watch \(Reliable\)' --plugin '\/my plugin\.js' /);
   assert.match(text, /node main\.js shrink \S+ --check crash .* node main\.js pack \S+ > run\.yaml/);
+  const trusted = await pageOf({ ...run, samples: { ...run.samples, command: "faultline run steady --trust" } });
+  assert.match(textOf(sectionOf(trusted, "violations")), /--check crash .* --trust .* pack \S+ --trust > run\.yaml/);
   const external = { ...RUN, plan: { ...RUN.plan, target: { kind: "endpoints", endpoints: [] } as const } };
   assert.doesNotMatch(sectionOf(await pageOf(external), "violations"), /shrink/);
 });

@@ -1,6 +1,6 @@
 /** The statistical test behind `faultline fixed`: whether a new build no longer shows a failure of an old one. */
 
-import { memberCount, type Plan, type Target } from "../../model/plan.ts";
+import type { Plan } from "../../model/plan.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
 import { type Failure, failureName, includesFailure } from "./failure.ts";
@@ -40,21 +40,20 @@ const OLD_RUNS = 15;
 
 /** Runs `testFix` on real clusters. Rejects with `RunError` if no run can start, or if it is interrupted. */
 export function verifyFix(
-  plan: Plan,
-  targets: { readonly old: Target; readonly new: Target },
+  plans: { readonly old: Plan; readonly new: Plan },
   known: Pick<FixedOptions, "failure" | "oldRate">,
   trials: TrialRunner,
 ): Promise<FixedResult> {
   const { progress, interruption } = trials.series.context;
-  const runOn = (target: Target) => async (): Promise<Trial> => {
-    const trial = await trials.run({ ...plan, target, members: memberCount(target, plan.members) });
+  const runOn = (plan: Plan) => async (): Promise<Trial> => {
+    const trial = await trials.run(plan);
     throwIfInterrupted(interruption, "there was a result");
     return trial;
   };
   return testFix({
     ...known,
-    old: runOn(targets.old),
-    new: runOn(targets.new),
+    old: runOn(plans.old),
+    new: runOn(plans.new),
     log: (text) => progress.log(text),
   });
 }

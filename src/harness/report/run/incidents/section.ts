@@ -183,13 +183,16 @@ function commandsFor(
   const line = (...words: string[]): string => shellLine(program, words);
   const rule = finding.rule !== undefined && check?.rules?.includes(finding.rule) ? ` (${finding.rule})` : "";
   const plugins = (plan.plugins ?? []).flatMap((file) => ["--plugin", file]);
-  const shrink = line("shrink", folder, "--check", check === null ? "crash" : check.check + rule, ...plugins);
+  // A plan that needed consent to run needs it to be shrunk, and its applications' files to be packed.
+  const trust = command.split(" ").includes("--trust") ? ["--trust"] : [];
+  const failure = check === null ? "crash" : check.check + rule;
+  const shrink = line("shrink", folder, "--check", failure, ...plugins, ...trust);
   const pattern = `"type":"operation","id":(${operations.join("|")}),`;
   const records = shellLine("zgrep", ["-E", pattern, join(folder, RUN_FILES.history)]);
   return [
     ["Repeat the run", command],
     ...(isExternal(plan.target) ? [] : [["Shrink it", shrink] as const]),
-    ["Pack it for a bug report", `${line("pack", folder)} > run.yaml`],
+    ["Pack it for a bug report", `${line("pack", folder, ...trust)} > run.yaml`],
     ...(operations.length === 0 ? [] : [["Print the operations", records] as const]),
   ];
 }
