@@ -269,7 +269,10 @@ class Shrinker {
         const times = Math.min(STRETCH_MAX, Math.ceil(runsToFail((failed + 1) / (runs + 2))));
         for (const plan of [fullSize.plan, stretched(fullSize.plan, times)]) {
           const larger = await this.#measureResult(plan, () => OFTEN_PASSES);
-          if (isOften(larger.rate) && this.#decide("a larger plan", this.#candidateOf(plan), true)) return larger;
+          // The budget may end the measurement of a plan that has failed every time.
+          const isAlways = larger.rate.failed === larger.rate.runs && larger.rate.failed > Math.max(1, failed);
+          if ((isOften(larger.rate) || isAlways) && this.#decide("a larger plan", this.#candidateOf(plan), true))
+            return larger;
         }
       }
       if (failed >= CONFIRMED_FAILURES || this.#accepted.length === 1 || this.#isSpent(1)) return result;

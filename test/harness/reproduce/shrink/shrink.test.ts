@@ -111,6 +111,20 @@ test("a result that is too short to fail often is stretched", async () => {
   assert.deepEqual([loadMsOf(shrunk.plan), shrunk.after], [4000, { failed: 5, runs: 5 }]);
 });
 
+test("a stretched plan that has always failed is kept when the runs end before it is confirmed", async () => {
+  const shrunkWithin = (runsMax: number) => {
+    const seen = new Map<string, number>();
+    const probability = (candidate: Plan): number => {
+      const runs = seen.get(JSON.stringify(candidate)) ?? 0;
+      seen.set(JSON.stringify(candidate), runs + 1);
+      return Number(loadMsOf(candidate) >= 3000 || runs === 0);
+    };
+    return shrunkOn(probability, { runsMax });
+  };
+  const { runs } = await shrunkWithin(200);
+  assert.deepEqual((await shrunkWithin(runs - 2)).after, { failed: 3, runs: 3 });
+});
+
 test("steps that were accepted by luck are undone", async () => {
   // Every candidate without the flag fails once, and never with the default checks that the confirmation has.
   const shrunk = await shrunkOn((one) => Number(one.flags?.["snapshot-count"] === 10 || one.checks.length === 1));
