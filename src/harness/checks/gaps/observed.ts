@@ -71,7 +71,18 @@ export class ObservedChanges {
 
   /** Whether watches would have delivered any put (or delete) of `key` from `first` through `last`. */
   isWatched(key: Key, isDelete: boolean, first: number, last: number): boolean {
-    if (this.#watched.size === 0) return false;
+    return (this.#spanFrom(key, isDelete, first)?.last ?? -1) >= last;
+  }
+
+  /** The last revision up to `revision` at which no watch would have delivered a put (or delete) of `key`. */
+  lastUnwatched(key: Key, isDelete: boolean, revision: number): number {
+    const span = this.#spanFrom(key, isDelete, revision);
+    return span !== undefined && span.last >= revision ? span.first - 1 : revision;
+  }
+
+  /** The last span of watched puts (or deletes) of `key` that starts at or before `first`. */
+  #spanFrom(key: Key, isDelete: boolean, first: number): RevisionSpan | undefined {
+    if (this.#watched.size === 0) return undefined;
     const spansOf = (deletes: boolean): RevisionSpan[] =>
       merged(
         [...this.#watched.values()].flatMap((one) => (isSelected(one.selects, deletes, key.name) ? one.spans : [])),
@@ -79,7 +90,7 @@ export class ObservedChanges {
     const both = this.#watchedByKey.get(key) ?? [spansOf(false), spansOf(true)];
     this.#watchedByKey.set(key, both);
     const spans = both[isDelete ? 1 : 0];
-    return (spans[partitionPoint(spans, (span) => span.first <= first) - 1]?.last ?? -1) >= last;
+    return spans[partitionPoint(spans, (span) => span.first <= first) - 1];
   }
 
   /** Whether a watch covered this change in a gap, but none delivered it. */

@@ -176,7 +176,7 @@ export class Choices {
 
   /** The keys that need a write and can have it at `revision`, the most urgent first. */
   #dueAt(revision: number): Due[] {
-    const { timelines, candidates } = this.#gaps;
+    const { timelines, candidates, observed } = this.#gaps;
     const keys = new Set(this.#raised);
     let at = partitionPoint(this.#needs, ({ need }) => need.to < revision);
     for (; (this.#earliestFrom[at] ?? revision) < revision; at++) {
@@ -186,8 +186,11 @@ export class Choices {
     const due: Due[] = [];
     for (const key of keys) {
       const timeline = timelines.get(key) as KeyTimeline;
-      const { count, from, to } = timeline.needAfter(key.current, revision - 1);
+      const { count, isDelete, from, to: shownAt } = timeline.needAfter(key.current, revision - 1);
       if (count === 0 || from >= revision || !Number.isFinite(count)) continue;
+      // An unobserved write must come before the revisions that a watch covers.
+      const unwatched = observed.lastUnwatched(key, isDelete, shownAt);
+      const to = unwatched < revision ? shownAt : unwatched;
       const promotion = this.#promoted.get(key);
       const rank = promotion !== undefined && promotion.revision >= revision ? promotion.rank : 0;
       // A conditional write may be the only one that is left, and it can take effect only until the key changes.
