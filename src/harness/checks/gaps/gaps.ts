@@ -59,6 +59,12 @@ export class Gaps {
     return this.history.gapsBetween(from, Math.min(to, this.clock.lastRevision));
   }
 
+  /** Whether a pin leaves its key's state open: it lacks the value, or is a delete that an unseen put may follow. */
+  isVague({ key, kind, value, modRevision }: Fact): boolean {
+    if (kind === "put") return value === UNKNOWN;
+    return this.candidates.recreated.has(key) && !this.observed.isWatched(key, false, modRevision, modRevision);
+  }
+
   /** Whether a put attaches its key to a lease that, according to the log, does not exist at its revision. */
   isOnDeadLease({ lease: id, modRevision }: KeyChange): boolean {
     const lease = id ? this.leases.get(id) : undefined;
@@ -78,11 +84,9 @@ export class Gaps {
     );
     this.observed.addPins(compared);
     const facts = new Map<Key, Fact[]>();
-    const hasPinWithoutValue = [...this.observed.pins.values()]
-      .flat()
-      .some(({ kind, value }) => kind === "put" && value === UNKNOWN);
+    const hasVaguePin = [...this.observed.pins.values()].flat().some((pin) => this.isVague(pin));
     for (const key of candidates.byKey.keys())
-      if (hasPinWithoutValue || this.room(key, history.initialRevision, clock.lastRevision) > 0) facts.set(key, []);
+      if (hasVaguePin || this.room(key, history.initialRevision, clock.lastRevision) > 0) facts.set(key, []);
     if (facts.size === 0) return;
     const lastCreation = new Map<Key, number>();
     forEachFact(history, (fact) => {

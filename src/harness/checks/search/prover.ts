@@ -8,7 +8,7 @@ import type { CandidateWrite } from "../gaps/candidates.ts";
 import type { Gaps } from "../gaps/gaps.ts";
 import { comparisons, rangesOf } from "../index/calls.ts";
 import type { Difference } from "../model/difference.ts";
-import { type Key, UNKNOWN } from "../model/store.ts";
+import type { Key } from "../model/store.ts";
 import type { Unexplained } from "./unexplained.ts";
 
 export class Prover {
@@ -33,7 +33,7 @@ export class Prover {
     if (this.#gaps.openBetween(since, revision) > 0) return false;
     return observed.pinned.slice(observed.pinnedThrough(since), observed.pinnedThrough(revision)).every((gap) => {
       const own = observed.pins.get(gap)?.findLast((pin) => pin.key === key);
-      if (own !== undefined) return own.kind === "delete" || own.value !== UNKNOWN;
+      if (own !== undefined) return !this.#gaps.isVague(own);
       const reserved = candidates.reserved.get(gap);
       if (reserved !== undefined) return !reserved.puts.includes(key) && !reserved.deletes.includes(key);
       return !candidates.coupled.has(key) || isWatched(gap, gap);
@@ -93,7 +93,9 @@ export class Prover {
       return [...timelines.keys()].every(isWatched) || this.#exceedsVersions(revision);
     }
     const reserved = candidates.reserved.get(revision);
-    if (reserved !== undefined && (why === "early" || why === "repeated")) return true;
+    // A write that is pinned to this gap alone is in the log already only if a guess took it.
+    const isTaken = reserved?.onlyAt === revision && reserved.puts.some((key) => this.#gaps.guessedFrom.has(key));
+    if (reserved !== undefined && (why === "early" || (why === "repeated" && !isTaken))) return true;
     if (pins.some((pin) => pin.kind === "put" && !candidates.mayPut(pin.key, pin.value))) return true;
     const possible = reserved === undefined ? pins.flatMap(({ key }) => candidates.byKey.get(key) ?? []) : [reserved];
     return possible.every((candidate) => this.#behavesCertainly(candidate, revision));
