@@ -8,6 +8,8 @@ export type KnownIssue =
    * A watch from a compacted revision misses its delete (18089), or one from a future revision gets old events (20221).
    */
   | "watch-start-revision"
+  /** A member that catches up by snapshot sends its watchers events again (15271). */
+  | "snapshot-repeats-events"
   /** A waiter acquires a lock although its lease has expired (11456). */
   | "lock-without-lease"
   /** A transaction that reads a compacted revision fails on one member and is applied on the others (18667). */

@@ -140,6 +140,7 @@ function knownIssuesOf(minor: number, patch: number): readonly KnownIssue[] {
   ];
   if (predates({ 4: 31, 5: 13 })) issues.push("progress-overtakes-events");
   if (predates({ 4: 38, 5: 22, 6: 2 })) issues.push("watch-start-revision");
+  if (predates({ 4: 25, 5: 8 })) issues.push("snapshot-repeats-events");
   if (minor < 5) issues.push("lock-without-lease", "lease-wall-clock");
   if (minor < 7) issues.push("compacted-read-in-txn");
   return issues;

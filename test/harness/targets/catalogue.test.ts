@@ -8,6 +8,7 @@ test("each known issue of Go etcd ends with the release that fixed it", () => {
   const fixes: readonly (readonly [KnownIssue, affected: string, fixed: string])[] = [
     ["progress-overtakes-events", "3.4.30", "3.4.31"],
     ["progress-overtakes-events", "3.5.12", "3.5.13"],
+    ["snapshot-repeats-events", "3.5.7", "3.5.8"],
     ["watch-start-revision", "3.5.21", "3.5.22"],
     ["watch-start-revision", "3.6.1", "3.6.2"],
     ["lock-without-lease", "3.4.38", "3.5.0"],

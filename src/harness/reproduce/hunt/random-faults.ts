@@ -136,7 +136,8 @@ class Schedule {
     const { plan } = this.#options;
     const conditions = plan.members < 3 || isFileTarget(plan.target) ? [] : (kind.ranges?.until?.(settings) ?? []);
     // A leader does not compact its log for a while after it has sent a snapshot, so one such fault is enough.
-    const fresh = conditions.filter((one) => one !== NEEDS_SNAPSHOT || !this.#triggers.includes(SNAPSHOT));
+    const allowsSnapshot = !this.#triggers.includes(SNAPSHOT) && !this.#draw.avoids("snapshot-repeats-events");
+    const fresh = conditions.filter((one) => one !== NEEDS_SNAPSHOT || allowsSnapshot);
     if (fresh.length === 0 || !this.#draw.chance(0.4)) return undefined;
     const until = this.#draw.pick(fresh);
     if (until === NEEDS_SNAPSHOT) this.#triggers.push(SNAPSHOT);

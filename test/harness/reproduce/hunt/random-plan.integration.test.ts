@@ -81,6 +81,7 @@ test("features that trigger a target's known bugs are avoided", () => {
     assert.ok(!hasStep(settingsOf(plan, API)?.mix ?? {}, "watch-progress", "watch-past"));
     assert.ok(!hasOperation(plan, "look-back") && !hasOperation(plan, "rewrite") && !hasFault(plan, "grow", "corrupt"));
     assert.equal(settingsOf(plan, LEASES)?.ttlSeconds ?? 30, 30);
+    assert.ok(plan.faults.every(({ until }) => until !== "needs-snapshot"));
   }
 });
 
