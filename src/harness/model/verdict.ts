@@ -60,7 +60,7 @@ export interface Finding {
   readonly rule?: string;
   /** The class of anomaly: "stale read", "lost write", "duplicate write", "missed event". */
   readonly class?: string;
-  /** The kind of KV request whose response is wrong: "range", "put", "delete" or "txn". */
+  /** The kind of response that is wrong: "range", "put", "delete", "txn" or "progress notification". */
   readonly shape?: string;
   /** The number of anomalies of this class. `atNs` is the time of the earliest. */
   readonly count?: number;

@@ -51,6 +51,10 @@ test("an acknowledged write missing between two events, or before a progress not
   expect(first, "invalid", ["Resumable", "missed event", "it never received a = 1 (mod revision 2, version 1)"]);
   const progress = written().opened(1, 2, 0).event(1, "a", "1", 2, 1, 11).progress(1, 3, 60);
   expect(progress, "invalid", ["Reliable", "missed event", "it never received a = 2 (mod revision 3, version 2)"]);
+  deepEqual(
+    [gap, progress].map((one) => check(one).findings[0]?.shape),
+    [undefined, "progress notification"],
+  );
 });
 
 test("a missing write of unknown outcome is reported if another watcher received it", () => {

@@ -72,6 +72,8 @@ export function findingOf(
   const { startNs } = steps[wrong] as CounterexampleStep;
   const record = typeof source === "number" ? history.record(source) : source;
   const isRequest = record.type === "operation" || record.type === "call" || record.type === "list";
+  // A notification that comes too early and an event that is skipped have different causes.
+  const isPassedByProgress = explanation.class === "missed event" && record.type === "watcher";
   return {
     text: `${heading}: ${sentenceOf(steps[wrong] as CounterexampleStep)}, but ${reason}${proof}`,
     operations: sources.flatMap((one) => ordered.find((each) => each.one === one)?.step.operation ?? []),
@@ -79,6 +81,7 @@ export function findingOf(
     rule,
     class: explanation.class,
     ...(isRequest && { shape: callOfRecord(record).call.kind }),
+    ...(isPassedByProgress && { shape: "progress notification" }),
     counterexample: { steps, conflict: { wrong, against: other < 0 ? null : other, reason } },
   };
 }

@@ -11,7 +11,7 @@ export type Failure =
       readonly rule?: string | undefined;
       /** The class of anomaly: "stale read". Absent if the check has none, or the verdict is too old. */
       readonly class?: string | undefined;
-      /** The kind of request with the wrong response, such as "txn". Absent for all but KV requests. */
+      /** The kind of response that is wrong, such as "txn". Absent if the finding names none. */
       readonly shape?: string | undefined;
     }
   /** `site` is the crash signature without what differs from run to run; null if the member logged none. */
