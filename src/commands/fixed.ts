@@ -49,7 +49,7 @@ export const FIXED: Command = defineCommand({ name: "fixed", options: OPTIONS, r
 async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promise<Printout> {
   const { set = [], newSet = [] } = options;
   if (newSet.length === 0 && (options.old === undefined || options.new === undefined))
-    throw new CommandError("name both builds with --old and --new, or the fix with --new-set");
+    throw new CommandError("faultline: name both builds with --old and --new, or the fix with --new-set");
   const plugins = await pluginsOf(options);
   const [oldTarget, newTarget] = (["old", "new"] as const).map((flag) => {
     const text = options[flag];
