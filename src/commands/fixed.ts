@@ -4,7 +4,7 @@ import { InvalidArgumentError } from "commander";
 import { EXIT } from "../harness/model/exit.ts";
 import { isExternal, memberCount } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
-import { type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
+import { changedTest, type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { type LoadedPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series.ts";
@@ -61,6 +61,9 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
     loadPlanFile(options.plan, { ...plugins, text, set: [...set, ...more], target: oldTarget, seed: null });
   const { plan, registry } = await load([]);
   const { plan: changed } = await load(newSet);
+  const lost = changedTest(plan, changed);
+  if (lost !== null)
+    throw new CommandError(`faultline: --new-set must keep the plan's ${lost}, or clean runs would prove no fix`);
   const target = newTarget ?? changed.target;
   const plans = { old: plan, new: { ...changed, target, members: memberCount(target, changed.members) } };
   if (isExternal(plan.target) || isExternal(target))

@@ -2,8 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import type { Failure } from "../../../../src/harness/reproduce/trials/failure.ts";
-import { type FixedResult, testFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
+import { changedTest, type FixedResult, testFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
 import type { Trial } from "../../../../src/harness/reproduce/trials/trial.ts";
 import type { Rate } from "../../../../src/harness/stats/binomial.ts";
 import { EXPIRY, WRONG_TTL } from "../failures.ts";
@@ -47,4 +49,20 @@ test("the result is unknown if the old build does not fail, or if runs are incon
   assert.equal((await verify(runs("PASS"), runs("PASS"))).kind, "unknown");
   assert.equal((await verify(runs("INCONCLUSIVE"), runs("PASS"))).kind, "unknown");
   assert.equal((await verify(runs(EXPIRY), runs("INCONCLUSIVE"))).kind, "unknown");
+});
+
+test("the new side may change settings and commands, but not what is tested", () => {
+  const app = { name: "worker", command: ["old"], leads: { from: "^leading", until: "^stepped down" } };
+  const phase = { name: "p", open: { ratePerSecond: 10 }, duration: "5s", mix: { put: 1 } };
+  const written = { name: "fix", apps: [app], phases: [phase], faults: [{ pause: { member: "leader" }, phase: "p" }] };
+  const planWith = (more) => parsePlan(JSON.stringify({ ...written, ...more }), "fix", () => 1, BUILT_IN);
+  const changed = (more) => changedTest(planWith({}), planWith(more));
+  assert.equal(changed({ flags: { "election-timeout": 2000 }, apps: [{ ...app, command: ["new"] }] }), null);
+  assert.equal(changed({ faults: [] }), "faults");
+  assert.equal(changed({ phases: [{ ...phase, open: { ratePerSecond: 1 } }] }), "phases");
+  assert.equal(changed({ clients: { watchersPerMember: 0 } }), "check watch");
+  assert.equal(
+    changed({ apps: [{ ...app, leads: { ...app.leads, stepDown: "1h" } }] }),
+    "checks of the application worker",
+  );
 });
