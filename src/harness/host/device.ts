@@ -9,9 +9,10 @@ export function deviceOf(dev: number): string {
 
 /**
  * Returns the disk that a partition belongs to, or `device` itself if it is no partition. `devices` is the sysfs folder
- * that lists devices by number.
+ * that lists devices by number. Throws for a file system without a block device, whose major number is 0.
  */
 export function wholeDiskOf(device: string, devices = "/sys/dev/block"): string {
+  if (device.startsWith("0:")) throw new Error("the data is on no block device, as with the tmpfs of a `full` disk");
   const folder = join(devices, device);
   if (!existsSync(join(folder, "partition"))) return device;
   return readFileSync(join(realpathSync(folder), "..", "dev"), "utf8").trim();

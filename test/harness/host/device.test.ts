@@ -20,4 +20,5 @@ test("a partition belongs to the disk above it in sysfs, and a disk to itself", 
   symlinkSync("nvme0n1/nvme0n1p2", join(devices, "259:2"));
   assert.equal(wholeDiskOf("259:2", devices), "259:0");
   assert.equal(wholeDiskOf("259:0", devices), "259:0");
+  assert.throws(() => wholeDiskOf("0:27", devices), /on no block device/);
 });

@@ -52,7 +52,7 @@ export const TRIGGERS: Readonly<Record<FailpointTrigger, Trigger>> = {
     waitMs: 200,
   },
   snapshot: {
-    pull: leaveBehind,
+    pull: cutOffUntilBehind,
     waitMs: 3000,
     // A Go etcd leader does not compact its log for 30 s after it has sent a snapshot.
     attemptsMin: 12,
@@ -71,7 +71,7 @@ async function compact({ operator, member }: TriggerContext): Promise<void> {
 }
 
 /** Cuts the running member off until its peers have compacted the entries that it lacks. */
-async function leaveBehind(context: TriggerContext): Promise<void> {
+async function cutOffUntilBehind(context: TriggerContext): Promise<void> {
   const { cluster, member, operator, attempt } = context;
   const links = allMemberNames(cluster).flatMap((other) =>
     other === member ? [] : [...peerLinks(member, other), ...peerLinks(other, member)],
