@@ -54,6 +54,30 @@ test("a delete shows the end of a lease only if no request can have made it", ()
   deepEqual(verdictsOf({ ...history, calls: puts }), ["invalid", "invalid"]);
 });
 
+test("a put that is pinned beside a delete does not show the end of a lease", () => {
+  // Revision 3 put y, which lets the transaction delete a. If the search puts z there, it guesses the lease's end.
+  const leases: LeaseRecord[] = [
+    { type: "lease", lease: "7", action: "grant", ...TIMES, outcome: { kind: "ok", ttlSeconds: 60 } },
+    { type: "lease", lease: "7", action: "revoke", ...TIMES, outcome: TIMEOUT },
+  ];
+  const compare = [{ key: "y", target: "version", result: "=", operand: 1 } as const];
+  const put: Call = { kind: "put", key: "c", value: "x" };
+  const txn: Call = { kind: "txn", compare, success: [{ kind: "delete", key: "a" }, put], failure: [] };
+  const puts = ["a", "b"].map((key): Call => ({ kind: "put", key, value: "x", lease: "7" }));
+  const { operations, watchers, watchEvents } = new HistoryBuilder()
+    .put("y", "1", "unknown", { at: [12, 13] })
+    .put("z", "2", "unknown", { at: [14, 15] })
+    .opened(0, 2, 0, { from: "a", to: "d", kinds: "all" })
+    .event(0, "a", "x", 2, 1, 20)
+    .event(0, "a", null, 4, 0, 21)
+    .event(0, "c", "x", 4, 1, 21)
+    .event(0, "b", "x", 5, 1, 22)
+    .get("d", null, 5, { at: [30, 31] });
+  const leased = watchEvents.map((one) => (one.kind === "put" && one.key !== "c" ? { ...one, lease: "7" } : one));
+  const calls = [...puts, txn, put].map(timedOut);
+  deepEqual(verdictsOf({ operations, leases, watchers, watchEvents: leased, calls }), ["valid", "unknown"]);
+});
+
 test("a write is no duplicate because a guess took it for an earlier gap", () => {
   // Revision 2 put y, which lets the first transaction create a. The search tries the later put of z first.
   const put = (key: string, value: string): Call => ({ kind: "put", key, value });

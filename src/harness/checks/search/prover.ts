@@ -58,7 +58,7 @@ export class Prover {
         ? !revisions.includes(revision) && !this.isCertain(key, revision - 1)
         : deletes.includes(key) && (startsNs[0] as number) <= clock.deadlineNs(revision);
     return (observed.pins.get(revision) ?? []).some(
-      ({ key }) => !candidates.byKey.get(key)?.some((one) => mayDelete(one, key)),
+      ({ key, kind }) => kind === "delete" && !candidates.byKey.get(key)?.some((one) => mayDelete(one, key)),
     );
   }
 
