@@ -36,6 +36,8 @@ export interface Anomaly {
 
 export interface Explanation {
   readonly class: string;
+  /** The kind of response that is wrong, if the source is no request. */
+  readonly shape?: string | undefined;
   /** Why the response is wrong. It follows "but". */
   readonly reason: string;
   /** The request that it contradicts, and others that the proof needs. Negative indexes are ignored. */
@@ -72,16 +74,14 @@ export function findingOf(
   const { startNs } = steps[wrong] as CounterexampleStep;
   const record = typeof source === "number" ? history.record(source) : source;
   const isRequest = record.type === "operation" || record.type === "call" || record.type === "list";
-  // A notification that comes too early and an event that is skipped have different causes.
-  const isPassedByProgress = explanation.class === "missed event" && record.type === "watcher";
+  const shape = isRequest ? callOfRecord(record).call.kind : explanation.shape;
   return {
     text: `${heading}: ${sentenceOf(steps[wrong] as CounterexampleStep)}, but ${reason}${proof}`,
     operations: sources.flatMap((one) => ordered.find((each) => each.one === one)?.step.operation ?? []),
     atNs: startNs,
     rule,
     class: explanation.class,
-    ...(isRequest && { shape: callOfRecord(record).call.kind }),
-    ...(isPassedByProgress && { shape: "progress notification" }),
+    ...(shape !== undefined && { shape }),
     counterexample: { steps, conflict: { wrong, against: other < 0 ? null : other, reason } },
   };
 }

@@ -124,7 +124,7 @@ class SessionCheck {
     const { events, notices, opened } = this.session;
     const last =
       events.length > 0 ? this.#replay.history.eventIndex(events.at(-1) as number) : (opened as WatcherRecord);
-    this.#miss("Reliable", notices.at(-1)?.record ?? last, missing, "stalled watch");
+    this.#miss("Reliable", notices.at(-1)?.record ?? last, missing, { class: "stalled watch" });
   }
 
   #event(row: number): void {
@@ -326,7 +326,9 @@ class SessionCheck {
         opened !== null &&
         (this.#expected[firstDelivered]?.modRevision ?? 0) > change.modRevision &&
         firstDelivered >= this.#begin;
-      this.#miss(isAtStart ? "Resumable" : "Reliable", source, change, "missed event");
+      // A notification that comes too early and an event that is skipped have different causes.
+      const shape = source === this.#progress ? "progress notification" : undefined;
+      this.#miss(isAtStart ? "Resumable" : "Reliable", source, change, { class: "missed event", shape });
     }
   }
 
@@ -342,7 +344,7 @@ class SessionCheck {
     return this.#compactions.mayHaveReached(revision, Math.min(eventNs, progress?.record.atNs ?? eventNs), revision);
   }
 
-  #miss(rule: string, source: AnomalySource, change: KeyChange, name: string): void {
+  #miss(rule: string, source: AnomalySource, change: KeyChange, kind: Pick<Explanation, "class" | "shape">): void {
     const { history, prover, gaps, unexplained, sharedKeys, anomalies } = this.#replay;
     const { key, modRevision: revision, version, writer } = change;
     if (sharedKeys.has(key)) return;
@@ -355,7 +357,7 @@ class SessionCheck {
         prover.isCertain(key, revision - 1);
     const what = version === 0 ? `the delete of ${key.name} (revision ${revision})` : stateText(key.name, change);
     const context = this.session.opened === null ? [] : [this.session.opened];
-    const explain = (): Explanation => ({ class: name, reason: `it never received ${what}`, against: writer, context });
+    const explain = (): Explanation => ({ ...kind, reason: `it never received ${what}`, against: writer, context });
     anomalies.add({ check: "watch", rule, source, key, revision, isProven, explain });
   }
 
