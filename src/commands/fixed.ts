@@ -6,7 +6,7 @@ import { isExternal, memberCount } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { changedTest, type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
-import { type LoadedPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
+import { type LoadedPlan, loadPlanFile, readPlanOnce } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
@@ -55,19 +55,18 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
     const text = options[flag];
     return text === undefined ? undefined : readLaunchedTarget(text, plugins.registry.targets, `faultline: --${flag}`);
   });
-  // Standard input can be read only once.
-  const text = options.plan === "-" ? await readInputFile("-") : undefined;
+  const text = await readPlanOnce(options.plan);
   const load = (more: readonly string[]): Promise<LoadedPlan> =>
     loadPlanFile(options.plan, { ...plugins, text, set: [...set, ...more], target: oldTarget, seed: null });
   const { plan, registry } = await load([]);
   const { plan: changed } = await load(newSet);
-  const lost = changedTest(plan, changed);
+  const lost = changedTest(plan, changed, registry);
   if (lost !== null)
     throw new CommandError(`faultline: --new-set must keep the plan's ${lost}, or clean runs would prove no fix`);
   const target = newTarget ?? changed.target;
   const plans = { old: plan, new: { ...changed, target, members: memberCount(target, changed.members) } };
   if (isExternal(plan.target) || isExternal(target))
-    throw new CommandError("the plan's target is an external cluster; name builds to launch with --old and --new");
+    throw new CommandError("faultline: the plan's target is an external cluster; name builds with --old and --new");
   const known = { failure: recordedFailures(options.plan)?.[0] ?? null, oldRate: options.oldRate ?? null };
   const pluginArguments = line.words(PLUGIN_OPTIONS);
   const trials = { registry, reportsDir: options.out, pluginArguments, endsAt: endingAt(known.failure) };

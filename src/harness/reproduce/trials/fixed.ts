@@ -1,8 +1,8 @@
 /** The statistical test behind `faultline fixed`: whether a new build no longer shows a failure of an old one. */
 
 import { isDeepStrictEqual } from "node:util";
-import type { AppChecks } from "../../model/app-checks.ts";
 import type { Plan } from "../../model/plan.ts";
+import type { Registry } from "../../registry.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
 import { type Failure, failureName, includesFailure } from "./failure.ts";
@@ -39,26 +39,23 @@ export interface FixedResult {
 /** The probability that each conclusion is wrong. */
 const ERROR_PROBABILITY = 0.01;
 const OLD_RUNS = 15;
+const TESTED_OF_APP = ["count", "leads", "view", "exits", "finishWithin", "verify"] as const;
 
 /**
  * What the new side no longer tests as the old one does, such as "faults". Null if there is nothing. A plan that has
- * lost its faults or a check passes whether or not the bug is fixed.
+ * lost its faults, its load or a check passes whether or not the bug is fixed.
  */
-export function changedTest(old: Plan, changed: Plan): string | null {
+export function changedTest(old: Plan, changed: Plan, { workloads }: Registry): string | null {
   const lost = old.checks.find((check) => !changed.checks.includes(check));
   if (lost !== undefined) return `check ${lost}`;
-  for (const key of ["faults", "phases"] as const) if (!isDeepStrictEqual(old[key], changed[key])) return key;
-  const expected = ({ leads, view, exits, finishWithin, verify }: AppChecks = {}): unknown[] => [
-    leads,
-    view,
-    exits,
-    finishWithin,
-    verify,
-  ];
-  const app = old.apps?.find(
-    (one) => !isDeepStrictEqual(expected(one), expected(changed.apps?.find(({ name }) => name === one.name))),
-  );
-  return app === undefined ? null : `checks of the application ${app.name}`;
+  for (const key of ["faults", "phases", "keys", "clients", ...workloads.map(({ name }) => name)])
+    if (!isDeepStrictEqual(old[key], changed[key])) return key;
+  for (const app of old.apps ?? []) {
+    const other = changed.apps?.find(({ name }) => name === app.name);
+    const key = TESTED_OF_APP.find((one) => !isDeepStrictEqual(app[one], other?.[one]));
+    if (key !== undefined) return `apps.${app.name}.${key}`;
+  }
+  return null;
 }
 
 /** Runs `testFix` on real clusters. Rejects with `RunError` if no run can start, or if it is interrupted. */

@@ -52,17 +52,24 @@ test("the result is unknown if the old build does not fail, or if runs are incon
 });
 
 test("the new side may change settings and commands, but not what is tested", () => {
-  const app = { name: "worker", command: ["old"], leads: { from: "^leading", until: "^stepped down" } };
+  const app = { name: "worker", count: 2, command: ["old"], leads: { from: "^leading", until: "^stepped down" } };
   const phase = { name: "p", open: { ratePerSecond: 10 }, duration: "5s", mix: { put: 1 } };
-  const written = { name: "fix", apps: [app], phases: [phase], faults: [{ pause: { member: "leader" }, phase: "p" }] };
+  const written = {
+    name: "fix",
+    api: { mix: { put: 1, watch: 1 } },
+    apps: [app],
+    phases: [phase],
+    faults: [{ pause: { member: "leader" }, phase: "p" }],
+  };
   const planWith = (more) => parsePlan(JSON.stringify({ ...written, ...more }), "fix", () => 1, BUILT_IN);
-  const changed = (more) => changedTest(planWith({}), planWith(more));
+  const changed = (more) => changedTest(planWith({}), planWith(more), BUILT_IN);
   assert.equal(changed({ flags: { "election-timeout": 2000 }, apps: [{ ...app, command: ["new"] }] }), null);
   assert.equal(changed({ faults: [] }), "faults");
   assert.equal(changed({ phases: [{ ...phase, open: { ratePerSecond: 1 } }] }), "phases");
-  assert.equal(changed({ clients: { watchersPerMember: 0 } }), "check watch");
-  assert.equal(
-    changed({ apps: [{ ...app, leads: { ...app.leads, stepDown: "1h" } }] }),
-    "checks of the application worker",
-  );
+  assert.equal(changed({ checks: ["linearizable"] }), `check ${planWith({}).checks[1]}`);
+  assert.equal(changed({ api: { mix: { put: 1 } } }), "api");
+  assert.equal(changed({ keys: { count: 100_000 } }), "keys");
+  assert.equal(changed({ clients: { watchFrom: "oldest" } }), "clients");
+  assert.equal(changed({ apps: [{ ...app, leads: { ...app.leads, stepDown: "1h" } }] }), "apps.worker.leads");
+  assert.equal(changed({ apps: [{ ...app, count: 1 }] }), "apps.worker.count");
 });
