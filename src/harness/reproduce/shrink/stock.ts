@@ -10,6 +10,7 @@ import type { Rate } from "../../stats/binomial.ts";
 import { describeTarget } from "../../targets/resolve.ts";
 import { type Failure, includesFailure } from "../trials/failure.ts";
 import type { Trial } from "../trials/trial.ts";
+import { withFaults } from "./schedule.ts";
 
 const STOCK_RUNS_MAX = 10;
 
@@ -28,14 +29,16 @@ export function stockPlan(plan: Plan, { targets, faults: kinds }: Registry): Pla
   const target = isExternal(plan.target) ? undefined : describeTarget(plan.target, targets).stock;
   if (target === undefined) return null;
   const builds = { initial: describeTarget(target, targets), others: new Map() };
-  const faults = plan.faults.flatMap((planned) => {
-    const { fault } = planned;
-    if (fault.kind === KILL_AT_LOCK.name) return { ...planned, fault: { kind: KILL.name, member: fault["member"] } };
+  const faults = plan.faults.map((planned) => {
+    const { kind, member } = planned.fault;
+    return kind === KILL_AT_LOCK.name ? { ...planned, fault: { kind: KILL.name, member } } : planned;
+  });
+  const kept = faults.filter(({ fault }) => {
     const kind = kinds.find(({ name }) => name === fault.kind);
     const needsHooks = kind?.usesInstruments?.(fault) || kind?.usesFailpoints?.(fault);
-    return needsHooks && kind?.refuse?.(fault, builds) ? [] : planned;
+    return !(needsHooks && kind?.refuse?.(fault, builds));
   });
-  return { ...plan, target, faults };
+  return withFaults({ ...plan, target, faults }, kept);
 }
 
 /** Runs a `stockPlan` until it has the failure, as far as the series has time. Rejects as `run` does. */

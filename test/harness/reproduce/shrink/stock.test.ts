@@ -8,14 +8,16 @@ import { stockPlan, tryOnStock } from "../../../../src/harness/reproduce/shrink/
 import type { Failure } from "../../../../src/harness/reproduce/trials/failure.ts";
 import type { Trial } from "../../../../src/harness/reproduce/trials/trial.ts";
 
-function planOn(target: string): Plan {
-  const faults = [
-    "delay-locks: {}",
-    "kill-at-lock: { member: leader }",
-    "clock: { member: all, rate: 2 }",
-    "failpoint: { point: afterCommit }",
-    "pause: { member: n1 }",
-  ].map((fault) => `{ ${fault}, phase: p }`);
+const FAULTS = [
+  "delay-locks: {}",
+  "kill-at-lock: { member: leader }",
+  "clock: { member: all, rate: 2 }",
+  "failpoint: { point: afterCommit }",
+  "pause: { member: n1 }",
+];
+
+function planOn(target: string, written: readonly string[] = FAULTS): Plan {
+  const faults = written.map((fault) => `{ ${fault}, phase: p }`);
   const phases = "[{ name: p, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1 } }]";
   return parsePlan(`name: a\ntarget: ${target}\nphases: ${phases}\nfaults: [${faults}]`, "a", () => 1, BUILT_IN);
 }
@@ -31,6 +33,17 @@ test("the stock plan keeps what an unmodified build can take, and a kill at a lo
     ],
   );
   assert.equal(stockPlan(planOn("ts"), BUILT_IN), null);
+});
+
+test("a fault that followed one that the stock build cannot take keeps its time", () => {
+  const plan = planOn("etcd@3.7.5+instrumented", [
+    "clock: { member: all, rate: 2 }, name: fast, duration: 300ms",
+    "pause: { member: n1 }, after: fast, at: 100ms, duration: 200ms",
+  ]);
+  assert.deepEqual(
+    stockPlan(plan, BUILT_IN)?.faults.map(({ after, atMs }) => [after, atMs]),
+    [[undefined, 400]],
+  );
 });
 
 test("only the same failure counts, and an inconclusive run does not", async () => {
