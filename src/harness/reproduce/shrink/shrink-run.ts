@@ -10,7 +10,7 @@ import { parsePlan, planText, validatePlan } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { makeFolder } from "../../run/folder.ts";
-import { type Failure, failureName, includesFailure } from "../trials/failure.ts";
+import { type Failure, failureName, failureText, includesFailure } from "../trials/failure.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { rateText, type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "./shrink.ts";
@@ -103,9 +103,9 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
 }
 
 /** Keeps the latest run with the wanted failure and the first with each other one, and deletes the rest. */
-class KeptRuns {
+export class KeptRuns {
   readonly #wanted: Failure;
-  /** By the failure's name. */
+  /** By the failure's text, which has its class. */
   readonly #folders = new Map<string, string>();
 
   constructor(wanted: Failure) {
@@ -116,10 +116,10 @@ class KeptRuns {
     return new Set(this.#folders.values());
   }
 
-  /** Returns the names of the other failures that no earlier run had. */
+  /** Returns the texts of the other failures that no earlier run had. */
   add({ failures, folder }: TrialRecord): readonly string[] {
     const before = this.folders;
-    const others = failures.filter((one) => !includesFailure([one], this.#wanted)).map(failureName);
+    const others = failures.filter((one) => !includesFailure([one], this.#wanted)).map(failureText);
     const fresh = [...new Set(others)].filter((name) => !this.#folders.has(name));
     for (const name of fresh) this.#folders.set(name, folder);
     if (others.length < failures.length) this.#folders.set("", folder);

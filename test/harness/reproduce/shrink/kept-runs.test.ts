@@ -1,0 +1,23 @@
+/** The run folders that shrinking keeps. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { KeptRuns } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
+import type { Failure } from "../../../../src/harness/reproduce/trials/failure.ts";
+import type { TrialRecord } from "../../../../src/harness/reproduce/trials/trial.ts";
+
+test("the last run with the wanted failure is kept, and the first with each other class of the same rule", (t) => {
+  const parent = mkdtempSync(join(tmpdir(), "kept-runs-"));
+  t.after(() => rmSync(parent, { recursive: true }));
+  const failureOf = (name: string): Failure => ({ kind: "violation", check: "linearizable", class: name });
+  const kept = new KeptRuns(failureOf("stale read"));
+  const announced = ["stale read", "lost write", "duplicate write", "lost write", "stale read"].flatMap((name, run) => {
+    const folder = join(parent, `${run}`);
+    mkdirSync(folder);
+    return kept.add({ folder, failures: [failureOf(name)] } as unknown as TrialRecord);
+  });
+  assert.deepEqual(announced, ["linearizable, lost write", "linearizable, duplicate write"]);
+  assert.deepEqual(readdirSync(parent).sort(), ["1", "2", "4"]);
+});
