@@ -53,6 +53,8 @@ test("an error is expected only for a request that can cause it", () => {
   const noLease = new GrpcError(StatusCode.NOT_FOUND, "etcdserver: requested lease not found");
   assert.equal(call(KV.Put, PutRequest.create({ key, lease: 5n }), noLease), "put-with-lease expected");
   assert.equal(call(KV.Put, PutRequest.create({ key }), noLease), "put failed");
+  assert.equal(call(Lock.Lock, {}, COMPACTED), "lock expected");
+  assert.equal(call(Lock.Unlock, {}, COMPACTED), "unlock failed");
   assert.equal(call(Maintenance.Status, {}, null), "Maintenance/Status ok");
 });
 

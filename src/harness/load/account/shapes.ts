@@ -33,14 +33,15 @@ const MAY_BE_SILENT: ReadonlySet<string> = new Set<KnownShape>(["lock", "campaig
 
 const OUT_OF_HISTORY = /required revision (has been compacted|is a future revision)/;
 const NO_LEASE = /requested lease not found/;
-const NO_SESSION = /requested lease not found|session is expired/;
+/** A waiter watches the key ahead of it from a past revision, and etcd gives up if that has been compacted. */
+const WAIT_ENDED = /requested lease not found|session is expired|required revision has been compacted/;
 
 /** The errors that depend on the store's state, by the method whose requests can meet that state. */
 const STATE_ERRORS: ReadonlyMap<string, RegExp> = new Map([
   [KV.Compact.path, OUT_OF_HISTORY],
   [Lease.LeaseRevoke.path, NO_LEASE],
-  [Lock.Lock.path, NO_SESSION],
-  [Election.Campaign.path, NO_SESSION],
+  [Lock.Lock.path, WAIT_ENDED],
+  [Election.Campaign.path, WAIT_ENDED],
   [Election.Proclaim.path, /election: not leader|requested lease not found/],
   [Election.Leader.path, /election: no leader/],
 ]);
