@@ -80,7 +80,8 @@ export function verifyFix(
 
 /**
  * Tests whether the new build fixes the failure. The old build must reproduce it first, and its failure rate sets how
- * many clean runs the new build needs. Any violation or crash of the new build ends the test. Rejects as the runs do.
+ * many clean runs the new build needs. A violation, crash or liveness failure of the new build ends the test. Rejects
+ * as the runs do.
  */
 export async function testFix(options: FixedOptions): Promise<FixedResult> {
   const { oldRate, log } = options;
@@ -108,8 +109,8 @@ export async function testFix(options: FixedOptions): Promise<FixedResult> {
   log(`${old.failed} of ${old.runs} runs of the old build failed (${name}): the new build needs ${needed} clean runs`);
   let clean = 0;
   for (let inconclusive = 0; clean < needed; ) {
-    const { status, failures } = await options.new();
-    const [first] = failures;
+    const { status, failures, anomalies } = await options.new();
+    const first = failures[0] ?? anomalies.find(({ kind }) => kind === "liveness");
     if (first !== undefined) {
       const what = includesFailure(failures, failure)
         ? `still fails (${name})`

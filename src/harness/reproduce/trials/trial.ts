@@ -7,6 +7,7 @@ import type { Anomaly, Failure } from "./failure.ts";
 export interface Trial {
   readonly status: Status;
   readonly failures: readonly Failure[];
+  readonly anomalies: readonly Anomaly[];
 }
 
 /** A trial with the details that `hunt` reports. */
@@ -16,7 +17,6 @@ export interface TrialRecord extends Trial {
   readonly unproven: readonly string[];
   /** The checks that had nothing to check. */
   readonly idle: readonly string[];
-  readonly anomalies: readonly Anomaly[];
   /** The run's folder, or "" if it ended without one. It is deleted if the run has no failure or anomaly. */
   readonly folder: string;
 }

@@ -15,7 +15,9 @@ function runs(...results: readonly (Failure | "PASS" | "INCONCLUSIVE")[]): () =>
   let made = 0;
   return async () => {
     const result = results[made++ % results.length]!;
-    return typeof result === "string" ? { status: result, failures: [] } : { status: "FAIL", failures: [result] };
+    return typeof result === "string"
+      ? { status: result, failures: [], anomalies: [] }
+      : { status: "FAIL", failures: [result], anomalies: [] };
   };
 }
 
@@ -43,6 +45,13 @@ test("any failure of the new build ends the test", async () => {
   assert.deepEqual([still.kind, still.new], ["broken", { failed: 1, runs: 2 }]);
   assert.match(still.text, /still fails \(lease \(Expiry\)\), in run 2/);
   assert.match((await verify(runs(EXPIRY), runs(WRONG_TTL))).text, /in another way \(lease \(TTL\)\)/);
+});
+
+test("a new build that hangs now and then is not a fix", async () => {
+  const hung = { status: "FAIL", failures: [], anomalies: [{ kind: "liveness", cause: "unavailable" }] };
+  const results = [await runs("PASS")(), hung];
+  const { kind, text } = await verify(runs(EXPIRY), async () => results.shift() ?? (await runs("PASS")()));
+  assert.deepEqual([kind, text], ["broken", "the new build fails in another way (liveness failure), in run 2"]);
 });
 
 test("the result is unknown if the old build does not fail, or if runs are inconclusive", async () => {
