@@ -11,6 +11,13 @@ const TIMEOUTS = [200, 300, 500, 300, 2000, 300].map((ms) => ({
   "election-timeout": ms,
 }));
 
+/** One group, because the backend commits at whichever of the two comes first. */
+const BATCHES: readonly PlanFlags[] = [
+  ...each("backend-batch-interval", ["10s", "10s", "10s"]),
+  ...each("backend-batch-limit", [1, 10]),
+  ...each("backend-batch-interval", ["1s", "5ms"]),
+];
+
 /** The groups of flags that etcd 3.`minor`.`patch` accepts. */
 export function variedFlags(minor: number, patch: number): ServerVariations["flags"] {
   const stable = (name: string): string => (minor >= 6 ? name : `experimental-${name}`);
@@ -19,8 +26,7 @@ export function variedFlags(minor: number, patch: number): ServerVariations["fla
   return [
     TIMEOUTS,
     each("snapshot-count", [1, 2, 10, 50, 500]),
-    each("backend-batch-interval", ["10s", "10s", "1s", "100ms", "5ms"]),
-    each("backend-batch-limit", [1000, 1, 10, 1000]),
+    BATCHES,
     // Saves the 5 s that etcd otherwise requires between two membership changes.
     each("strict-reconfig-check", [false]),
     ...since({ 4: 0, 5: 0 }, each(stable("compaction-batch-limit"), [1, 1, 10, 100, 1000])),

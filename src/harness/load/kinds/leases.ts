@@ -63,7 +63,7 @@ export const LEASES: WorkloadKind<LeasePlan> = {
   description: "Leases that clients hold and keep alive while the phases run.",
   settings,
   ranges: {
-    weight: 2,
+    weight: 2.5,
     settings: (draw) => ({
       count: draw.integer(2, 50),
       ttl: draw.leaseTtl(),

@@ -42,7 +42,8 @@ export function randomFaults(options: ScheduleOptions): {
   const { ground, plan, prng, upgrade } = options;
   const schedule = new Schedule(options);
   const draw = options.drawFor(plan);
-  const wanted = draw.pick([0, 1, 1, 1, 2, 2, 2, 2, 3, 3]);
+  // Half of the plans have one kind: a kill erases what a pause left in memory, and several kinds deny the quorum.
+  const wanted = draw.pick([0, 1, 1, 1, 1, 1, 2, 2, 2, 3]);
   const kinds: FaultKind[] = [];
   const disruptions = ground.faults.filter((kind) => !isBackground(kind));
   for (const kind of weightedOrder(disruptions, prng)) {
@@ -63,7 +64,7 @@ export function randomFaults(options: ScheduleOptions): {
 }
 
 function isBackground({ ranges }: FaultKind): boolean {
-  return ranges?.durationMs === "phase";
+  return ranges?.durationMs === "phase" && ranges.isAlone !== true;
 }
 
 /** A random order in which each next kind is chosen in proportion to its weight. */

@@ -6,7 +6,7 @@ import { namedPrng } from "../../../base/named-prng.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { randomSettings } from "../../faults/random-settings.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
-import { isFileTarget, memberCount, type Plan, roleOf } from "../../model/plan.ts";
+import { isFileTarget, memberCount, NEEDS_SNAPSHOT, type Plan, roleOf } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { PlanError } from "../../plan/error.ts";
 import { parsePlan } from "../../plan/plan.ts";
@@ -28,6 +28,8 @@ const WRITTEN_BYTES_MAX = 12_000_000;
 const LISTED_BYTES_MAX = 2_000_000;
 /** A base plan lengthens the faults' phase up to this. */
 const PHASE_MAX_MS = 60_000;
+/** Long enough for a member to reconnect, to receive a snapshot, and to apply the writes after it. */
+const CATCH_UP_MS = 2500;
 /** More revisions than any plan writes, so a watch that starts this far ahead must receive nothing. */
 const FAR_AHEAD = 1_000_000;
 
@@ -51,8 +53,8 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
     }),
     target,
   });
-  // A heavy load would take the CPU from the applications.
-  const scale = prng.float() * (start.apps === undefined ? 1 : 0.4);
+  // Light loads are cheaper, so they get more plans. A heavy one would take the CPU from the applications.
+  const scale = prng.float() ** 1.5 * (start.apps === undefined ? 1 : 0.4);
   const drawFor = (plan: Plan, members = plan.members): Draw => new Draw(prng, { plan, members, scale, avoided });
   const members = ground.base?.members ?? memberCount(target, prng.pick([1, 1, 3, 3, 3, 3, 3, 3, 3, 5]));
   const draw = drawFor(start, members);
@@ -61,15 +63,23 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
   const phaseMs = upgrade?.durationMs ?? Math.max(draw.integer(6000, 9000), Math.min(baseMs, PHASE_MAX_MS));
   const builds = [ground.builds.initial, ...(upgrade === undefined ? [] : [upgrade.build])];
   const { peerTls, ...setup } = randomSetup(draw, builds, seed);
+  const load = randomLoad(draw, phaseMs);
   // Faults and short deadlines are meant to cause errors, so any rate of them is allowed. Members must still recover.
-  const drawn = { name, members, ...setup, ...randomLoad(draw, phaseMs), thresholds: ["request.run.errors <= 100%"] };
+  const drawn = { name, members, ...setup, ...load, thresholds: ["request.run.errors <= 100%"] };
   const bare = overridden(drawn, kept);
   const loaded = { ...randomWorkloads(drawFor(read(bare)), ground, prng), ...bare };
   const plan = read(loaded);
   const { faults, kinds } = randomFaults({ ground, plan, prng, drawFor, phaseMs, upgrade });
   // Members write their self-signed certificates into the data directory, and Go etcd does not sync them.
   const hasTls = peerTls && kinds.every(({ diskNeeds }) => diskNeeds === undefined);
-  const whole = read({ ...(hasTls && { peerTls }), ...loaded, faults });
+  // Such a fault may outlast its phase, and what a snapshot did to a member shows only under load.
+  const catchesUp = faults.some(({ until }) => until === NEEDS_SNAPSHOT);
+  const phases = load.phases.flatMap((phase) =>
+    catchesUp && phase["name"] === FAULT_PHASE
+      ? [phase, { ...phase, name: "catch-up", duration: `${CATCH_UP_MS}ms` }]
+      : [phase],
+  );
+  const whole = read({ ...(hasTls && { peerTls }), ...loaded, phases, faults });
   refuseSetup(whole, registry, target);
   return whole;
 }
@@ -83,7 +93,7 @@ function overridden(drawn: Written, kept: Written): Written {
   return { ...drawn, ...Object.fromEntries(merged) };
 }
 
-function randomLoad(draw: Draw, phaseMs: number): Written {
+function randomLoad(draw: Draw, phaseMs: number): Written & { readonly phases: readonly Written[] } {
   const { members, plan } = draw;
   const isEtcd = traitsOf(plan.target).profile === "etcd";
   const ratePerSecond = draw.scaled(3, 1500);

@@ -41,6 +41,17 @@ test("plans are deterministic and dense, and together use every feature", () => 
   assert.ok(plans.every((plan) => !hasFault(plan, "corrupt") || plan.faults.length === 1));
 });
 
+test("a member that a fault leaves behind catches up under load, and background faults join any plan", () => {
+  const plans = plansFor("ts", 100);
+  const catchesUp = plans.map((plan) => plan.faults.some(({ until }) => until === "needs-snapshot"));
+  assert.ok(catchesUp.includes(true));
+  assert.deepEqual(
+    plans.map(({ phases }) => phases.at(-2)?.name),
+    catchesUp.map((does) => (does ? "catch-up" : "steady")),
+  );
+  assert.ok(plans.filter((plan) => hasFault(plan, "admin")).length > 20);
+});
+
 test("each target accepts its plans, which can be repeated without consent", async () => {
   for (const target of [
     "etcd@3.5.0",
