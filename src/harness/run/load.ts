@@ -62,6 +62,8 @@ export interface LoadContext {
   readonly recordsSnapshots?: boolean | undefined;
   /** A CPU profile covers whole seconds of one phase, so phases do not alternate while profiles are taken. */
   readonly isProfiled?: boolean;
+  /** Whether the run is one of many short ones, as in a hunt. Default: false. */
+  readonly isTrial?: boolean;
   /** Takes the place of the first phase, which must be the only one, and of its faults. */
   readonly session?: ((session: Session) => Promise<void>) | undefined;
   /** Called once all clients are connected, before the first request. */

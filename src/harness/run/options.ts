@@ -36,8 +36,8 @@ export interface RunOptions {
   /** Skip the HTML report whatever the outcome; `writeReport` can write it later. Default: false. */
   readonly noPage?: boolean;
   /**
-   * For a run that only asks whether the plan fails. The disk's latency is not measured, and the run ends without
-   * settling at the first event that `endsAt`.
+   * For a run that only asks whether the plan fails. The disk's latency is not measured, the recovery probe is brief,
+   * and the run ends without settling at the first event that `endsAt`.
    */
   readonly trial?: { readonly endsAt: (event: RunEvent) => boolean };
   /** Whether to write the metrics and time series as CSV files too. Default: false. */

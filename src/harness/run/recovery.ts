@@ -54,6 +54,7 @@ interface RecoveryContext {
   readonly registry: Registry;
   readonly journal: Journal;
   readonly signal: AbortSignal;
+  readonly isTrial?: boolean;
 }
 
 /**
@@ -99,7 +100,7 @@ function isProbed({ workload, shape, outcomes: { ok, failed, unknown } }: ShapeT
 
 /** Resolves with null for a run of only the mix, without faults or errors: each of its requests has shown enough. */
 async function probe(
-  { plan, registry, journal }: RecoveryContext,
+  { plan, registry, journal, isTrial }: RecoveryContext,
   driver: LoadDriver,
   members: readonly string[],
   endedNs: number,
@@ -121,6 +122,8 @@ async function probe(
     ],
     // A cluster that others use gets no burst that its plan did not ask for.
     isThorough: isDoubted && !isExternal(plan.target),
+    // Whole streaks cost more CPU time than most trials' load, and the many trials of a series add up to as much.
+    isBrief: isTrial,
     deadlineMs: Math.max(plan.clients.deadlineMs, PROBE_DEADLINE_MIN_MS),
     timeoutMs: recoveryMsOf(plan, registry),
     expiryBacklogMs: Math.ceil((Math.max(0, sum("lease-grant") - sum("lease-revoke")) / EXPIRIES_PER_SECOND) * 1000),

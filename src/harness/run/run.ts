@@ -152,6 +152,7 @@ class Run {
         diskFolder: isExternal(plan.target) || inPod !== undefined ? undefined : this.#folder,
         session: session && ((given) => session({ ...given, folder: this.#folder })),
         isProfiled: profile,
+        isTrial: this.#options.trial !== undefined,
         recordsSnapshots: this.#options.recordsSnapshots,
         onEvent: (event, cluster) => {
           profiler?.happened(event);

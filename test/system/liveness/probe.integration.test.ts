@@ -94,6 +94,21 @@ for (const breakage of BREAKAGES.filter(({ from }) => from === "start"))
     if (how === "errors") for (const { reason } of failures) assert.equal(reason, "internal: broken on purpose");
   });
 
+test("a brief probe makes one batch of attempts instead of eight", async () => {
+  const attempts = async (isBrief: boolean): Promise<number> => {
+    let sent = 0;
+    const otherProbes = {
+      counted: async () => {
+        sent++;
+        return null;
+      },
+    };
+    await probe(null, { shapes: ["counted"], otherProbes, isBrief });
+    return sent;
+  };
+  assert.deepEqual([await attempts(true), await attempts(false)], [8, 64]);
+});
+
 test("a store that recovers in time passes, and the result has its last error", async () => {
   let errors = 0;
   const tolerates = (): boolean => {

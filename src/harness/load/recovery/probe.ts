@@ -25,6 +25,8 @@ export interface ProbeSettings extends Pick<AttemptOptions, "deadlineMs"> {
   readonly shapes: readonly string[];
   /** Whether each shape needs a whole streak. If not, one attempt at a time shows that the store answers it at all. */
   readonly isThorough: boolean;
+  /** Whether one batch is a whole streak. Default: false. */
+  readonly isBrief?: boolean | undefined;
   /** No streak begins after this long. One that has begun may finish. */
   readonly timeoutMs: number;
   /** How much longer than `timeoutMs` an expiry may take, because of other leases that expire first. */
@@ -56,7 +58,7 @@ export interface ProbeResult {
 
 /** Never rejects because of the store. After an abort, the result says nothing. */
 export async function probeRecovery(options: RecoveryProbeOptions): Promise<ProbeResult> {
-  const { members, isThorough, timeoutMs, expiryBacklogMs, signal } = options;
+  const { members, isThorough, isBrief, timeoutMs, expiryBacklogMs, signal } = options;
   const known: Record<string, RecoveryProbe> = { ...PROBES };
   for (const [shape, send] of Object.entries(options.otherProbes))
     known[shape] = async ({ options: { member, name, deadlineMs } }) => {
@@ -69,7 +71,9 @@ export async function probeRecovery(options: RecoveryProbeOptions): Promise<Prob
     WRITING_SHAPES.some((shape) => shapes.includes(shape)),
   );
   const probes = [...new Set(shapes.map((shape) => known[shape] as RecoveryProbe))];
-  const streak = isThorough ? { batches: RECOVERY_STREAK / BATCH, width: BATCH } : { batches: 2, width: 1 };
+  const streak = isThorough
+    ? { batches: isBrief ? 1 : RECOVERY_STREAK / BATCH, width: BATCH }
+    : { batches: 2, width: 1 };
   const onEachMember = (probe: RecoveryProbe, length = streak, through = members): Promise<void>[] =>
     through.map((member) => prober.untilStreak(probe, member, length));
   const expiry: RecoveryProbe = (attempt) => probeExpiry(attempt, timeoutMs + expiryBacklogMs, signal);
