@@ -1,7 +1,9 @@
 /** Finds external programs, and runs short-lived ones with a timeout. */
+
 import { spawn } from "node:child_process";
 import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, resolve } from "node:path";
+import { withTimeout } from "../../base/with-timeout.ts";
 
 const OUTPUT_KEPT_CHARACTERS = 64 * 1024;
 
@@ -29,7 +31,7 @@ export class CommandFailure extends Error {
  */
 export async function runCommand(command: readonly string[], options: CommandOptions): Promise<string | null> {
   const [program = "", ...args] = command;
-  const ends = AbortSignal.any([options.signal, AbortSignal.timeout(options.timeoutMs)]);
+  const ends = withTimeout(options.signal, options.timeoutMs);
   ends.throwIfAborted();
   // A separate process group lets us kill its children too, and keeps Ctrl-C from reaching it directly.
   const child = spawn(program, args, {

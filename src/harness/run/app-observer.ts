@@ -1,6 +1,7 @@
 /** Collects the evidence about a run's applications: what they print, their keys, and their state after the load. */
 
 import type { Prng } from "../../base/prng.ts";
+import { withTimeout } from "../../base/with-timeout.ts";
 import { Etcd } from "../../client/app/etcd.ts";
 import { WatchError } from "../../client/watch.ts";
 import { nodeClock } from "../../env/node/clock.ts";
@@ -170,7 +171,7 @@ export class AppObserver {
   async #verify({ name }: App, command: readonly string[], recorder: AppRecorder): Promise<void> {
     const { apps, journal, signal } = this.#context;
     const startNs = journal.nowNs();
-    const stop = AbortSignal.any([signal, AbortSignal.timeout(VERIFY_TIMEOUT_MS)]);
+    const stop = withTimeout(signal, VERIFY_TIMEOUT_MS);
     const { code, output } = await apps.run(name, command, stop).then(
       (exit) => {
         if (stop.aborted) return { code: null, output: signal.aborted ? "interrupted" : "timed out" };

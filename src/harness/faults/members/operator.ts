@@ -2,6 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
+import { withTimeout } from "../../../base/with-timeout.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import { clientOf } from "../../cluster/client.ts";
 import { memberOf } from "../../cluster/cluster.ts";
@@ -109,7 +110,7 @@ export class Operator {
    * own.
    */
   async #withTimeout(member: string, work: (member: string) => Promise<void>): Promise<void> {
-    const over = AbortSignal.any([this.#context.interrupted, AbortSignal.timeout(TASK_TIMEOUT_MS)]);
+    const over = withTimeout(this.#context.interrupted, TASK_TIMEOUT_MS);
     const cancel = (): void => this.#closeClients();
     over.addEventListener("abort", cancel);
     await work(member).finally(() => over.removeEventListener("abort", cancel));

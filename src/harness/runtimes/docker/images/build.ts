@@ -1,5 +1,7 @@
 /** Inspects, pulls and builds images through the engine's API, and prunes old ones. */
+
 import { createHash } from "node:crypto";
+import { withTimeout } from "../../../../base/with-timeout.ts";
 import { credentialsFor } from "../engine/credentials.ts";
 import { ImageError, type ImageOptions } from "./model.ts";
 import { packTar, type TarFile } from "./tar.ts";
@@ -23,7 +25,7 @@ export async function inspectImage(
   { dockerode, signal }: ImageOptions,
 ): Promise<{ readonly id: string; readonly labels: Readonly<Record<string, string>> } | null> {
   try {
-    const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(INSPECT_TIMEOUT_MS)]);
+    const abortSignal = withTimeout(signal, INSPECT_TIMEOUT_MS);
     // dockerode's types omit `abortSignal` for this call.
     const limits: object = { abortSignal };
     const found = await dockerode.getImage(reference).inspect(limits);
@@ -83,7 +85,7 @@ export async function buildImage(recipe: Recipe, options: ImageOptions): Promise
   const reference = `faultline-${kind}:${hash.digest("hex").slice(0, 16)}`;
   if ((await inspectImage(reference, options)) !== null) return reference;
   log(`building the image ${reference}`);
-  const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(BUILD_TIMEOUT_MS)]);
+  const abortSignal = withTimeout(signal, BUILD_TIMEOUT_MS);
   const output: string[] = [];
   let failure: string | null;
   try {
@@ -119,7 +121,7 @@ export async function builtImage(
   { dockerode, signal }: ImageOptions,
 ): Promise<string | null> {
   const filters = { label: [`${KIND_LABEL}=${kind}`, `${VERSION_LABEL}=${version}`] };
-  const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(INSPECT_TIMEOUT_MS)]);
+  const abortSignal = withTimeout(signal, INSPECT_TIMEOUT_MS);
   const found = await dockerode.listImages({ filters, abortSignal });
   return found.sort((a, b) => b.Created - a.Created)[0]?.RepoTags?.[0] ?? null;
 }
@@ -131,7 +133,7 @@ async function removeOlder(
   kept: number,
   { dockerode, signal }: ImageOptions,
 ): Promise<void> {
-  const abortSignal = AbortSignal.any([signal, AbortSignal.timeout(INSPECT_TIMEOUT_MS)]);
+  const abortSignal = withTimeout(signal, INSPECT_TIMEOUT_MS);
   const found = await dockerode.listImages({ filters, abortSignal });
   for (const { Id, RepoTags } of found.sort((a, b) => b.Created - a.Created).slice(kept)) {
     // An image from the build cache keeps its old creation time, so the one just built may sort among the oldest.
