@@ -6,6 +6,7 @@ import type { Login } from "../../client/login.ts";
 import { compare, op } from "../../client/txn.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { HashKVResponse, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
+import { isCompacted } from "../model/history.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { MemberStatus } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
@@ -121,11 +122,22 @@ export class MemberProbe {
   async hash(revision: number): Promise<string | null> {
     try {
       const { hash, compactRevision } = await this.#hashKv(revision);
-      const compaction = compactRevision > 0 ? `compacted at ${compactRevision}` : "never compacted";
-      return `${hash.toString(16).padStart(8, "0")}, ${compaction}`;
+      const text = hash.toString(16).padStart(8, "0");
+      if (compactRevision <= 0) return `${text}, never compacted`;
+      // Without a key, Go etcd also hashes what its compaction has yet to remove, which differs between members.
+      return `${(await this.#isEmpty(revision)) ? "no keys" : text}, compacted at ${compactRevision}`;
     } catch {
       return null;
     }
+  }
+
+  /** Rejects if the revision has been compacted meanwhile. After any other error, the hash counts as it is. */
+  async #isEmpty(revision: number): Promise<boolean> {
+    const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), revision, countOnly: true, serializable: true };
+    return await this.#client.kv.range(all, { timeoutMs: HASH_TIMEOUT_MS }).then(
+      ({ count }) => count === 0,
+      (error: Error) => (isCompacted(error.message) ? Promise.reject(error) : false),
+    );
   }
 
   /**
