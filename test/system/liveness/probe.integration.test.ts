@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { parse } from "yaml";
 import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/node.ts";
@@ -107,6 +108,22 @@ test("a brief probe makes one batch of attempts instead of eight", async () => {
     return sent;
   };
   assert.deepEqual([await attempts(true), await attempts(false)], [8, 64]);
+});
+
+test("after timeouts, the probe no longer sends more than a slow store can serve", async () => {
+  let [inFlight, sent] = [0, 0];
+  const send = async () => {
+    if (++sent > 1000) throw new Error("the probe keeps the store overloaded");
+    inFlight++;
+    await setImmediate();
+    const isOverloaded = inFlight > 8;
+    await setImmediate();
+    inFlight--;
+    return isOverloaded ? "deadline exceeded" : null;
+  };
+  const otherProbes = { a: send, b: send, c: send };
+  const { failures } = await probe(null, { shapes: ["a", "b", "c"], otherProbes, isBrief: true, timeoutMs: 60_000 });
+  assert.deepEqual([failures, sent], [[], 48]);
 });
 
 test("a store that recovers in time passes, and the result has its last error", async () => {

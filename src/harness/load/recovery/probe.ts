@@ -7,6 +7,7 @@ import type { Login } from "../../../client/login.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { GrpcError } from "../../../grpc/status.ts";
 import { RECOVERY_STREAK, type RecoveryFailure } from "../../model/account.ts";
+import { isTimeout } from "../../model/history.ts";
 import type { ShapeProbes } from "../kind.ts";
 import { Link, type LinkOptions } from "../link.ts";
 import { Pauses } from "../pause.ts";
@@ -17,7 +18,7 @@ import { PROBES, probeExpiry, type RecoveryProbe, WRITING_SHAPES } from "./probe
 const BATCH = 8;
 /** The pause after an error. It limits the number of streaks that a failing store can try. */
 const RETRY_MS = 100;
-const CONNECT_POLL_MS = 10;
+const POLL_MS = 10;
 
 /** What the run decides about its probe. */
 export interface ProbeSettings extends Pick<AttemptOptions, "deadlineMs"> {
@@ -97,7 +98,7 @@ async function asOperator(
   const own = members.map((member) => ({ ...member, link: new Link({ ...member, network, clock, prng, login }) }));
   try {
     const isConnected = (): boolean => own.every(({ link }) => link.connection !== null);
-    await pollUntil(isConnected, { clock, intervalMs: CONNECT_POLL_MS, timeoutMs: deadlineMs });
+    await pollUntil(isConnected, { clock, intervalMs: POLL_MS, timeoutMs: deadlineMs });
     return await use(own);
   } finally {
     for (const { link } of own) link.close();
@@ -112,6 +113,8 @@ class Prober {
   readonly #mayWrite: boolean;
   readonly #pauses: Pauses;
   #lanes = 0;
+  /** The batches in flight of the probes that have had a timeout. */
+  #slowBatches = 0;
 
   constructor(options: RecoveryProbeOptions, mayWrite: boolean) {
     this.#options = options;
@@ -119,7 +122,10 @@ class Prober {
     this.#pauses = new Pauses(options.clock, options.signal);
   }
 
-  /** Repeats the probe until `batches` batches of `width` attempts have succeeded in a row, or the time is up. */
+  /**
+   * Repeats the probe until `batches` batches of `width` attempts have succeeded in a row, or the time is up. After a
+   * timeout it takes turns with the other such probes, or their retries could keep a slow store overloaded.
+   */
   async untilStreak(
     probe: RecoveryProbe,
     member: ProbedMember,
@@ -128,13 +134,19 @@ class Prober {
     const { clock, timeoutMs, nowNs } = this.#options;
     const untilMs = clock.monotonicMs() + timeoutMs;
     let lane = this.#lanes++;
+    let isSlow = false;
     for (let left = batches; left > 0 && !this.#pauses.over; left--) {
+      while (isSlow && this.#slowBatches > 0 && clock.monotonicMs() < untilMs && !this.#pauses.over)
+        await this.#pauses.wait(POLL_MS);
+      if (isSlow) this.#slowBatches++;
       const attempts = Array.from({ length: width }, (_, variant) => {
         const options = { ...this.#options, member, mayWrite: this.#mayWrite, name: `${lane}-${variant}`, variant };
         return this.#errorOf(probe, new ProbeAttempt(options));
       });
       const error = (await Promise.all(attempts)).find((one) => one !== null);
+      if (isSlow) this.#slowBatches--;
       if (error === undefined) continue;
+      isSlow ||= isTimeout(error.message);
       if (clock.monotonicMs() >= untilMs)
         return this.#failed({ shape: error.shape, member: member.name, reason: error.message });
       this.lastErrorNs = nowNs();
