@@ -1,6 +1,6 @@
 /** `shrink` and `fixed` on a failed run, with real members. Their search algorithms are tested in harness/reproduce. */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { faultline, Workspace } from "../support/faultline.ts";
@@ -27,11 +27,13 @@ test("shrink writes a plan for a failed run, and fixed tells the healthy server 
   const [run = ""] = workspace.runs();
   const flags = ["--out", workspace.reports, "--json"];
 
+  writeFileSync(join(run, "shrunk.yaml"), "earlier");
   const shrunk = await faultline("shrink", run, "--runs", "3", "--json");
   assert.equal(shrunk.code, 0, shrunk.stderr);
   const { failure, runs, text } = JSON.parse(shrunk.stdout);
   const file = join(run, "shrunk.yaml");
   assert.deepEqual([failure, runs, text], ["linearizable", 3, readFileSync(file, "utf8")]);
+  assert.equal(readFileSync(join(run, "previous-shrunk.yaml"), "utf8"), "earlier");
   const kept = readdirSync(`${run}-shrink`);
   assert.equal(kept.length, 1);
   assert.ok(existsSync(join(`${run}-shrink`, `${kept[0]}`, "report.html")));

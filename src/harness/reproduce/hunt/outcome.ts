@@ -36,11 +36,13 @@ export function outcomeOfHunt({ plans, passed, partial, failed, kinds, idle }: H
   );
   // Random faults can interfere with each other, so some inconclusive runs are normal; a majority of them is not.
   const undecided = plans - passed - partial - failed;
-  const isCovered = plans > 0 && undecided * 2 <= plans;
+  const isCovered = passed + failed > 0 && undecided * 2 <= plans;
   const coverage: Evidence = {
     subject: SUBJECT,
     kind: isCovered ? "pass" : "inconclusive",
-    summary: isCovered ? `${passed} of ${plans} runs passed` : `${undecided} of ${plans} runs were inconclusive`,
+    summary: isCovered
+      ? `${passed} of ${plans} runs passed`
+      : `${plans - passed - failed} of ${plans} runs were inconclusive`,
     durationMs: facts.durationMs,
   };
   const outcome = decideOutcome(

@@ -1,6 +1,6 @@
 /** Shrinks a plan on real clusters: picks the failure to preserve, runs the search, and writes the smaller plan. */
 
-import { readdirSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, renameSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { plural } from "../../model/format.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -62,7 +62,9 @@ export async function shrinkRun(
     throw new RunError(`${source}: ${name}: not reproduced by any new run of this plan`, "inconclusive");
   const text = shrunkText(shrunk, original.failure, options.registry);
   // The search may have taken hours, so its result should outlive the terminal.
-  writeFileSync(join(original.source, SHRUNK_FILE), text);
+  const file = join(original.source, SHRUNK_FILE);
+  if (existsSync(file)) renameSync(file, join(original.source, `previous-${SHRUNK_FILE}`));
+  writeFileSync(file, text);
   return { failure: name, ...shrunk, text };
 }
 

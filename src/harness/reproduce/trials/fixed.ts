@@ -48,6 +48,7 @@ const TESTED_OF_APP = ["count", "leads", "view", "exits", "finishWithin", "verif
 export function changedTest(old: Plan, changed: Plan, { workloads }: Registry): string | null {
   const lost = old.checks.find((check) => !changed.checks.includes(check));
   if (lost !== undefined) return `check ${lost}`;
+  if (changed.members < old.members) return "members";
   for (const key of ["faults", "phases", "keys", "clients", ...workloads.map(({ name }) => name)])
     if (!isDeepStrictEqual(old[key], changed[key])) return key;
   for (const app of old.apps ?? []) {

@@ -100,6 +100,13 @@ test("a run whose fault had no effect is reported, and does not count as passed"
   assert.deepEqual(log, ["p: fault kill could not be verified: n1 runs"]);
 });
 
+test("runs that verified only some of their faults do not make a hunt pass by themselves", () => {
+  const facts = { interruptedBy: null, durationMs: 1, detailsOf: () => [] };
+  const statusOf = (passed: number, partial: number) =>
+    outcomeOfHunt({ plans: 3, passed, partial, failed: 0, kinds: [], idle: [] }, facts).status;
+  assert.deepEqual([statusOf(1, 2), statusOf(0, 3)], ["PASS", "INCONCLUSIVE"]);
+});
+
 test("a check with nothing to check is reported, and counts as idle if that happens in most of its runs", async () => {
   const log: string[] = [];
   const idle = { idle: ["watch"] };

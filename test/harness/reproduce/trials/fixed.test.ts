@@ -73,6 +73,7 @@ test("the new side may change settings and commands, but not what is tested", ()
   const planWith = (more) => parsePlan(JSON.stringify({ ...written, ...more }), "fix", () => 1, BUILT_IN);
   const changed = (more) => changedTest(planWith({}), planWith(more), BUILT_IN);
   assert.equal(changed({ flags: { "election-timeout": 2000 }, apps: [{ ...app, command: ["new"] }] }), null);
+  assert.deepEqual([changed({ members: 5 }), changed({ members: 1 })], [null, "members"]);
   assert.equal(changed({ faults: [] }), "faults");
   assert.equal(changed({ phases: [{ ...phase, open: { ratePerSecond: 1 } }] }), "phases");
   assert.equal(changed({ checks: ["linearizable"] }), `check ${planWith({}).checks[1]}`);
