@@ -153,9 +153,11 @@ function randomMix(draw: Draw, isEtcd: boolean): Partial<Record<OperationClass, 
 function randomWatchers(draw: Draw, keys: number, bytesPerSecond: number): Written {
   const watchersPerMember = draw.pick([0, 1, 1, 1, 2, 2, 4]);
   if (watchersPerMember === 0) return { watchersPerMember };
-  const starts = draw.avoids("watch-start-revision")
+  const drawn = draw.avoids("watch-start-revision")
     ? []
     : ["oldest", "oldest", draw.integer(1, 100), FAR_AHEAD, FAR_AHEAD];
+  // Kubernetes never watches from a future revision, and kine rejects such a watch.
+  const starts = drawn.filter((start) => start === "oldest" || traitsOf(draw.plan.target).profile === "etcd");
   const watchFrom = draw.pick(["next", "next", "next", ...starts]);
   // Each new watch from the oldest revision is sent the whole history again.
   const rewatchShare = watchFrom === "oldest" ? Number(bytesPerSecond < 300_000) : 0.25;

@@ -66,6 +66,7 @@ test("each target accepts its plans, which can be repeated without consent", asy
       refuseOutsideProfile(plan, BUILT_IN);
       assert.deepEqual((await loadPlanText(planText(plan, BUILT_IN), "saved", ".", {})).plan, plan);
     }
+  assert.ok(plansFor("kine", 30).every(({ clients }) => typeof clients.watchFrom !== "number"));
   assert.ok(plansFor("kine-postgres", 12).some(({ faults }) => faults.some(({ role }) => role !== undefined)));
 });
 
