@@ -160,12 +160,13 @@ export class Supervisor {
 
   /** Sends SIGKILL. The member stays down until it is started. */
   async kill(): Promise<void> {
-    await this.#end(() => this.#options.process.kill());
+    await this.#end(() => this.#options.process.kill(), true);
   }
 
   /** Sends the stop signal, and SIGKILL after `graceMs`. The member stays down until it is started. */
   async terminate(graceMs: number): Promise<void> {
-    await this.#end(() => this.#options.process.stop(graceMs));
+    // Many programs exit with an error on a second stop signal, which would count as a crash before the final `stop`.
+    await this.#end(() => this.#options.process.stop(graceMs), this.#stopped);
   }
 
   /** Like `terminate`, but the member cannot be started again. */
@@ -243,10 +244,10 @@ export class Supervisor {
     return isCrash(exit) && !foundNoCluster(reason);
   }
 
-  async #end(request: () => Promise<unknown>): Promise<void> {
+  async #end(request: () => Promise<unknown>, isUrgent: boolean): Promise<void> {
     this.#cancelRestart();
-    // The grace period of an earlier request must not delay this one, so it is also sent out of turn.
-    const hastened = this.#up && this.#exitRequested ? request() : undefined;
+    // The grace period of an earlier request must not delay an urgent one, so it is also sent out of turn.
+    const hastened = isUrgent && this.#up && this.#exitRequested ? request() : undefined;
     const ended = this.#enqueue(async () => {
       this.#cancelRestart();
       if (!this.#up) return;

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import type { MemberExit } from "../../../../src/harness/cluster/cluster.ts";
 import { isCrash, RESTART_DELAY_MS, Supervisor } from "../../../../src/harness/cluster/supervisor.ts";
 import { logTail, ManagedProcess } from "../../../../src/harness/host/managed-process.ts";
@@ -127,6 +128,22 @@ test("a kill does not wait for the grace period of an earlier stop", { timeout }
   await eventually(() => logTail(logFile) === "up\nbusy");
   await Promise.all([supervisor.kill(), terminated]);
   assert.deepEqual(exits, [{ member: "n1", code: null, signal: "SIGKILL", planned: true, crashed: false }]);
+});
+
+test("overlapping stops send one signal", { timeout }, async (t) => {
+  const code = `let stops = 0; setTimeout(() => {}, 60_000);
+    process.on('SIGTERM', () => (++stops > 1 ? process.exit(1) : console.log('busy')));
+    process.on('SIGWINCH', () => process.exit(0)); console.log('up')`;
+  const { supervisor, exits, pids, logFile } = supervise(t, [process.execPath, "-e", code]);
+  await supervisor.start();
+  await eventually(() => logTail(logFile) === "up");
+  const first = supervisor.terminate(2 * timeout);
+  await eventually(() => logTail(logFile) === "up\nbusy");
+  const second = supervisor.terminate(2 * timeout);
+  await setImmediate();
+  process.kill(pids[0] as number, "SIGWINCH");
+  await Promise.all([first, second]);
+  assert.deepEqual(exits, [{ member: "n1", code: 0, signal: null, planned: true, crashed: false }]);
 });
 
 test("requested exits are planned: after kill a member can be started again, after stop it cannot", {
