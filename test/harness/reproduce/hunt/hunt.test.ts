@@ -100,7 +100,7 @@ test("a run whose fault had no effect is reported, and does not count as passed"
   assert.deepEqual(log, ["p: fault kill could not be verified: n1 runs"]);
 });
 
-test("runs that verified only some of their faults do not make a hunt pass by themselves", () => {
+test("runs that verified only some of their faults do not make a hunt pass", () => {
   const facts = { interruptedBy: null, durationMs: 1, detailsOf: () => [] };
   const statusOf = (passed: number, partial: number) =>
     outcomeOfHunt({ plans: 3, passed, partial, failed: 0, kinds: [], idle: [] }, facts).status;
