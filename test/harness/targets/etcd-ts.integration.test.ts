@@ -43,8 +43,8 @@ test("a checkout, the package built from it and one built from its archive name 
   const [checkout, archive] = [temporaryDirectory(t), temporaryDirectory(t)];
   const stamper = "dist/src/harness/targets/stamp-main.js";
   write(checkout, { "package.json": manifest, [MAIN]: "", ".gitattributes": `${stamper} export-subst\n` });
-  for (const file of [stamper, "dist/src/harness/targets/package-identity.js", "dist/src/harness/host/exec.js"])
-    cpSync(file, join(checkout, file));
+  const imported = ["harness/targets/package-identity.js", "harness/host/exec.js", "base/with-timeout.js"];
+  for (const file of [stamper, ...imported.map((one) => `dist/src/${one}`)]) cpSync(file, join(checkout, file));
   const git = (...words: string[]): Buffer =>
     execFileSync("git", ["-C", checkout, "-c", "user.name=t", "-c", "user.email=t@localhost", ...words]);
   git("init", "-q");
