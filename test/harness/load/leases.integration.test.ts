@@ -204,7 +204,8 @@ test("replaced leases are revoked oldest first, and then queried to verify that 
     // A lease's age is the order in which the grants returned, which need not be the order of their IDs or members.
     const granted = records().flatMap(({ action, lease }) => (action === "grant" ? [lease] : []));
     const revoked = servers.flatMap((server) => server.revoked.map(leaseName));
-    assert.ok(revoked.length >= 3 && revoked.length < granted.length);
+    // No lease is left if the load ends while all three are being replaced.
+    assert.ok(revoked.length >= 3);
     assert.deepEqual(revoked.toSorted(), granted.slice(0, revoked.length).toSorted());
     assert.deepEqual(earlyExpiries(records()), []);
     for (const lease of revoked) {
