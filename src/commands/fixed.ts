@@ -7,7 +7,7 @@ import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { changedTest, type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce } from "../harness/run/plan-file.ts";
-import { Series } from "../harness/run/series.ts";
+import { Series } from "../harness/run/series/series.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "./shared/command.ts";

@@ -3,7 +3,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { parse } from "node:path";
 import { formatDuration } from "../harness/model/format.ts";
-import { tlsOf } from "../harness/run/access.ts";
+import { tlsOf } from "../harness/run/launch/access.ts";
 import { MemberRates, type Readings } from "../harness/starter/member-rates.ts";
 import { observedLoad } from "../harness/starter/observed-load.ts";
 import { starterPlan } from "../harness/starter/plan-text.ts";

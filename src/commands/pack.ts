@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { RUN_FILES } from "../harness/history/run-files.ts";
 import { EXIT } from "../harness/model/exit.ts";
-import { packRun } from "../harness/run/pack.ts";
+import { packRun } from "../harness/reproduce/pack/pack.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option, toggle } from "./shared/option.ts";

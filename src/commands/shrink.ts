@@ -5,7 +5,7 @@ import { isExternal } from "../harness/model/plan.ts";
 import { shrinkRun } from "../harness/reproduce/shrink/shrink-run.ts";
 import { TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
-import { Series } from "../harness/run/series.ts";
+import { Series } from "../harness/run/series/series.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";

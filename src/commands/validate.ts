@@ -9,10 +9,10 @@ import { isDeclaredDisposable, isExternal, type Plan } from "../harness/model/pl
 import { fileKindsOf } from "../harness/plan/file-kind.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";
-import { accessOf } from "../harness/run/access.ts";
-import { refuseFlags, refuseTargets } from "../harness/run/extra-targets.ts";
+import { accessOf } from "../harness/run/launch/access.ts";
+import { refuseFlags, refuseTargets } from "../harness/run/launch/extra-targets.ts";
+import { refuseOutsideProfile } from "../harness/run/launch/requirements.ts";
 import { findPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
-import { refuseOutsideProfile } from "../harness/run/requirements.ts";
 import { loadSuite } from "../harness/suite/load.ts";
 import { LISTS } from "../harness/suite/schema.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";

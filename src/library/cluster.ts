@@ -16,7 +16,7 @@ import {
   spareCount,
   usesFailpoints,
   usesInstruments,
-} from "../harness/run/extra-targets.ts";
+} from "../harness/run/launch/extra-targets.ts";
 import { clusterPlanText } from "../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText } from "../harness/run/plan-file.ts";
 import { type HeldCluster, holdCluster } from "./hold.ts";

@@ -1,8 +1,8 @@
 /** Keeps a cluster running for a caller whose use of it is not one function. */
 import { once } from "node:events";
 import { shellLine } from "../base/shell-word.ts";
-import type { Session } from "../harness/run/load.ts";
 import { withManagedCluster } from "../harness/run/managed-cluster.ts";
+import type { Session } from "../harness/run/observe/load.ts";
 import type { LoadedPlan } from "../harness/run/plan-file.ts";
 import { runPlan } from "../harness/run/run.ts";
 import type { OutputOptions } from "./options.ts";

@@ -23,7 +23,7 @@ import { BUILT_IN } from "../../src/harness/registry.ts";
 import { TrialRunner } from "../../src/harness/reproduce/trials/runner.ts";
 import { INCONCLUSIVE_MAX } from "../../src/harness/reproduce/trials/trial.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
-import { Series } from "../../src/harness/run/series.ts";
+import { Series } from "../../src/harness/run/series/series.ts";
 import { MUTANTS, SIMULATED } from "../../src/mutants/catalogue.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
 

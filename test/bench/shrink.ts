@@ -22,8 +22,8 @@ import { BUILT_IN } from "../../src/harness/registry.ts";
 import { searchOptionsOf, shrinkRun } from "../../src/harness/reproduce/shrink/shrink-run.ts";
 import { TrialRunner } from "../../src/harness/reproduce/trials/runner.ts";
 import { RunError } from "../../src/harness/run/error.ts";
-import { TRIAL_LANES_MAX } from "../../src/harness/run/lanes.ts";
-import { Series } from "../../src/harness/run/series.ts";
+import { TRIAL_LANES_MAX } from "../../src/harness/run/series/lanes.ts";
+import { Series } from "../../src/harness/run/series/series.ts";
 import { median } from "../../src/harness/stats/median.ts";
 
 const FOLDER = join(PACKAGE_FOLDER, "workloads", "bugs");

@@ -15,9 +15,9 @@ import { Interrupt } from "../../src/commands/shared/interrupt.ts";
 import { Progress } from "../../src/commands/shared/progress.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { TrialRunner } from "../../src/harness/reproduce/trials/runner.ts";
-import { TRIAL_LANES_MAX } from "../../src/harness/run/lanes.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
-import { Series } from "../../src/harness/run/series.ts";
+import { TRIAL_LANES_MAX } from "../../src/harness/run/series/lanes.ts";
+import { Series } from "../../src/harness/run/series/series.ts";
 import { median } from "../../src/harness/stats/median.ts";
 
 const { values } = parseArgs({

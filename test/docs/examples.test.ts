@@ -19,7 +19,7 @@ import { run as runEtcdctl } from "../../src/etcdctl/program.ts";
 import { readRecord } from "../../src/harness/history/records.ts";
 import { parsePlan, planText } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
-import { checkHistory } from "../../src/harness/run/evaluate.ts";
+import { checkHistory } from "../../src/harness/run/evaluate/evaluate.ts";
 import { loadSuite } from "../../src/harness/suite/load.ts";
 import { parseTargetFile } from "../../src/harness/targets/file/parse.ts";
 import { type Block, type Example, readPage, readPages, wordsOf } from "./markdown.ts";

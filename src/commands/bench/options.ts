@@ -3,7 +3,7 @@
 import type { BenchTarget } from "../../harness/bench/target.ts";
 import { isExternal, type ProxyChoice, type Runtime } from "../../harness/model/plan.ts";
 import { formatTarget } from "../../harness/plan/target.ts";
-import { type AccessOptions, accessOf, targetOf } from "../../harness/run/access.ts";
+import { type AccessOptions, accessOf, targetOf } from "../../harness/run/launch/access.ts";
 import type { LoadedPlan, PlanFileOptions } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { type Option, option, repeatable } from "../shared/option.ts";

@@ -1,6 +1,6 @@
 /** `faultline fetch <namespace>`: ends a run on Kubernetes whose own command could not, and publishes its outcome. */
 
-import { fetchRun } from "../../harness/run/kubernetes/fetch-run.ts";
+import { fetchRun } from "../../harness/worker/remote-run/fetch-run.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { KUBE_OPTIONS, kubernetesOptionsOf } from "../shared/kubernetes-options.ts";

@@ -6,7 +6,7 @@ import { EXIT } from "../../harness/model/exit.ts";
 import { formatCount, formatDuration } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
-import type { RepeatedRun, RepeatResult } from "../../harness/run/repeat.ts";
+import type { RepeatedRun, RepeatResult } from "../../harness/run/series/repeat.ts";
 import { blockLines, statusLine } from "../shared/outcome-text.ts";
 import { paint } from "../shared/table.ts";
 import { leaseLines } from "./lease-text.ts";

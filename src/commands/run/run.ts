@@ -10,11 +10,11 @@ import { addVaried, loadGrid, settingsOfCell } from "../../harness/plan/grid.ts"
 import { withThresholds } from "../../harness/plan/overrides.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
-import { accessOf, targetOf } from "../../harness/run/access.ts";
+import { accessOf, targetOf } from "../../harness/run/launch/access.ts";
 import type { RunOptions } from "../../harness/run/options.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce, readThresholdFile } from "../../harness/run/plan-file.ts";
-import { repeatRuns } from "../../harness/run/repeat.ts";
 import { runPlan } from "../../harness/run/run.ts";
+import { repeatRuns } from "../../harness/run/series/repeat.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";

@@ -3,8 +3,8 @@ import { InvalidArgumentError } from "commander";
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { MEMBERS_MAX, type ProxyChoice, type Runtime, WORKERS_MAX } from "../../harness/model/plan.ts";
 import type { Varied } from "../../harness/plan/grid.ts";
-import type { AccessOptions } from "../../harness/run/access.ts";
-import { TRIAL_LANES_MAX } from "../../harness/run/lanes.ts";
+import type { AccessOptions } from "../../harness/run/launch/access.ts";
+import { TRIAL_LANES_MAX } from "../../harness/run/series/lanes.ts";
 import { choice, type Declared, type Option, option, repeatable, section, toggle } from "./option.ts";
 
 const LABEL_MAX_CHARACTERS = 100;

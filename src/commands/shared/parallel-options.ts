@@ -1,6 +1,6 @@
 /** `--runtime kubernetes --parallel N`, for the series that can fan out to pods. */
 
-import type { SeriesContext } from "../../harness/run/series.ts";
+import type { SeriesContext } from "../../harness/run/series/series.ts";
 import { kubernetesSettings } from "../../harness/runtimes/kubernetes/settings.ts";
 import type { FanOutRuntime } from "../../harness/worker/fan-out.ts";
 import { CommandError } from "./exit.ts";

@@ -1,5 +1,5 @@
 /** Sets up progress output and signal handling for a command that runs a series. */
-import type { SeriesContext } from "../../harness/run/series.ts";
+import type { SeriesContext } from "../../harness/run/series/series.ts";
 import { Interrupt } from "./interrupt.ts";
 import { Progress } from "./progress.ts";
 

@@ -1,6 +1,6 @@
 /** Simulates seeds in the pods of a fan-out, and adds up their results as they arrive. */
 import type { Shard } from "../../harness/model/suite-run.ts";
-import type { SeriesContext } from "../../harness/run/series.ts";
+import type { SeriesContext } from "../../harness/run/series/series.ts";
 import { type FanOutRuntime, fanOut, type ShardResults } from "../../harness/worker/fan-out.ts";
 import { NO_INPUTS } from "../../harness/worker/inputs.ts";
 import type { Task } from "../../harness/worker/protocol.ts";

@@ -11,7 +11,7 @@ import {
   interruptEvidence,
 } from "../../harness/model/outcome.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
-import type { SeriesContext } from "../../harness/run/series.ts";
+import type { SeriesContext } from "../../harness/run/series/series.ts";
 import { SeedShare, seedsOf, shareSize } from "../../harness/worker/split.ts";
 import { type Mutant, SIMULATED } from "../../mutants/catalogue.ts";
 import { type Edit, formatEdit, NO_EDIT, parseEdit } from "../../sim/edit.ts";

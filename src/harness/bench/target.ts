@@ -1,10 +1,10 @@
 /** The stores that a benchmark measures. */
 import { isExternal } from "../model/plan.ts";
 import { unlessInterrupted } from "../run/hooks.ts";
-import type { Access } from "../run/launch.ts";
+import type { Access } from "../run/launch/launch.ts";
+import { runtimeOfPlan } from "../run/launch/prepare.ts";
 import type { LoadedPlan } from "../run/plan-file.ts";
-import { runtimeOfPlan } from "../run/plan-runtime.ts";
-import type { SeriesContext } from "../run/series.ts";
+import type { SeriesContext } from "../run/series/series.ts";
 
 /** A plan that is bound to the target, and the credentials to reach it. */
 export interface BenchTarget extends LoadedPlan {

@@ -3,7 +3,7 @@
 import type { BenchTarget } from "../bench/target.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../model/outcome.ts";
 import { type Deviation, type Profile, traitsOf } from "../model/store-traits.ts";
-import { evidenceOfFailure, Series, type SeriesContext } from "../run/series.ts";
+import { evidenceOfFailure, Series, type SeriesContext } from "../run/series/series.ts";
 import type { Row } from "./row.ts";
 import { runRows } from "./runner.ts";
 import { type Subject, type SubjectOptions, withSubject } from "./subject.ts";

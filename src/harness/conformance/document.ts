@@ -6,7 +6,7 @@ import { type Html, html } from "../report/document/html.ts";
 import type { ResultDocument } from "../report/document/result.ts";
 import { dataTable } from "../report/document/table.ts";
 import { makeRunFolder } from "../run/folder.ts";
-import { saveResult } from "../run/save-result.ts";
+import { saveResult } from "../run/series/save-result.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
 import { cellText, countsText, isForKubernetes, linesOf, matrixSections } from "./matrix.ts";
 import { type Exchange, type Json, type RowStatus, statusText } from "./result.ts";

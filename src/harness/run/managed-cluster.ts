@@ -17,14 +17,14 @@ import { isExternal, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
 import { topologyText } from "../model/topology.ts";
 import { eventText } from "../report/text/event.ts";
 import { RunError } from "./error.ts";
-import { Filler } from "./filler.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { type Interruption, unlessInterrupted } from "./hooks.ts";
-import type { SystemUnderTest } from "./launch.ts";
-import type { Session } from "./load.ts";
-import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
-import { type PlanRuntimeOptions, runtimeOfPlan } from "./plan-runtime.ts";
-import { withCluster } from "./with-cluster.ts";
+import type { SystemUnderTest } from "./launch/launch.ts";
+import { type PlanRuntimeOptions, runtimeOfPlan } from "./launch/prepare.ts";
+import { withCluster } from "./launch/with-cluster.ts";
+import { Filler } from "./observe/filler.ts";
+import type { Session } from "./observe/load.ts";
+import { FaultsOnDemand, type InjectedFault } from "./observe/on-demand.ts";
 
 interface ManagedClusterOptions extends Omit<PlanRuntimeOptions, "target" | "signal"> {
   readonly interruption: Interruption;

@@ -9,9 +9,9 @@ import type { Registry } from "../registry.ts";
 import type { LiveRun } from "../report/prometheus.ts";
 import type { LeaseEvidence } from "../report/run/lease-evidence.ts";
 import type { Interruption, Progress } from "./hooks.ts";
-import type { Access } from "./launch.ts";
-import type { LoadContext, Session } from "./load.ts";
-import type { Runtime, RuntimeOptions } from "./runtime-options.ts";
+import type { Access } from "./launch/launch.ts";
+import type { Runtime, RuntimeOptions } from "./launch/model.ts";
+import type { LoadContext, Session } from "./observe/load.ts";
 
 export interface RunOptions {
   readonly plan: Plan;

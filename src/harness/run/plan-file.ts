@@ -22,7 +22,7 @@ import { loadNamedPlugins, type NamedPlugins } from "../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { isTargetPath } from "../targets/file/kind.ts";
-import { unpackFiles } from "./pack-files.ts";
+import { unpackFiles } from "./embedded-files.ts";
 
 /** Random seeds have at most six digits, so that they are easy to copy. */
 const SEED_BOUND = 1_000_000;

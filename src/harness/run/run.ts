@@ -28,20 +28,20 @@ import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
 import { writeCsv } from "../report/csv.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
-import { checkRecorded } from "./evaluate.ts";
+import { checkRecorded } from "./evaluate/evaluate.ts";
+import { headerOf, samplesOfRun } from "./evaluate/samples.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
-import { HistoryLog } from "./history-log.ts";
 import { throwIfInterrupted, unlessForced } from "./hooks.ts";
 import { Journal } from "./journal.ts";
-import type { Connection, SystemUnderTest } from "./launch.ts";
-import { type LoadResult, runLoad } from "./load.ts";
+import type { Connection, SystemUnderTest } from "./launch/launch.ts";
+import type { Runtime } from "./launch/model.ts";
+import { runtimeOfPlan } from "./launch/prepare.ts";
+import { partsRequiring, refuseOutsideProfile } from "./launch/requirements.ts";
+import { withCluster } from "./launch/with-cluster.ts";
+import { HistoryLog } from "./observe/history-log.ts";
+import { type LoadResult, runLoad } from "./observe/load.ts";
+import { Profiler, requireProfiledPhase } from "./observe/profiler.ts";
 import type { RunOptions, RunResult } from "./options.ts";
-import { runtimeOfPlan } from "./plan-runtime.ts";
-import { Profiler, requireProfiledPhase } from "./profiler.ts";
-import { partsRequiring, refuseOutsideProfile } from "./requirements.ts";
-import type { Runtime } from "./runtime-options.ts";
-import { withCluster } from "./with-cluster.ts";
-import { headerOf, samplesOfRun } from "./write.ts";
 import { toWriteError } from "./write-error.ts";
 
 /**
@@ -67,7 +67,7 @@ async function executePlan(options: RunOptions): Promise<RunResult> {
   if (!isRemote || isExternal(plan.target))
     return await unlessForced(new Run(options).execute(), interruption, { aftermath });
   // Imported lazily, because other runtimes need none of it.
-  const { RemoteRun } = await import("./kubernetes/remote-run.ts");
+  const { RemoteRun } = await import("../worker/remote-run/remote-run.ts");
   const run = new RemoteRun(options, plan.target);
   return await unlessForced(run.execute(), interruption, { aftermath, kill: () => run.kill() });
 }

@@ -10,8 +10,9 @@ import { readLaunchedTarget, readTarget } from "../plan/target.ts";
 import { isFile } from "../plugins/files.ts";
 import type { Registry } from "../registry.ts";
 import { EMPTY_PLAN } from "../reproduce/hunt/ground.ts";
-import { accessOf } from "../run/access.ts";
 import { exitCodeOfError } from "../run/error.ts";
+import { accessOf } from "../run/launch/access.ts";
+import { refuseOutsideProfile } from "../run/launch/requirements.ts";
 import {
   findPlan,
   type LoadedPlan,
@@ -21,7 +22,6 @@ import {
   readInputFile,
   readThresholdFile,
 } from "../run/plan-file.ts";
-import { refuseOutsideProfile } from "../run/requirements.ts";
 import { fingerprintOf, isRevisedSinceRelease } from "./fingerprint.ts";
 import { type PlanFinder, type PlanRequest, parseSuite } from "./parse.ts";
 import type { Suite } from "./suite.ts";

@@ -9,7 +9,7 @@ import { isFileTarget } from "../model/plan.ts";
 import type { Shard } from "../model/suite-run.ts";
 import { RunError } from "../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../run/folder.ts";
-import type { SeriesContext } from "../run/series.ts";
+import type { SeriesContext } from "../run/series/series.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 import { createJournal, type JournalHeader, readJournals, type SuiteJournal, takeOwnership } from "./journal.ts";

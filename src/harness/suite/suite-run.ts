@@ -9,7 +9,7 @@ import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
 import { type Evidence, interruptEvidence, statusOf } from "../model/outcome.ts";
 import type { HistoryGate, SuiteRun } from "../model/suite-run.ts";
 import { writeDashboard } from "../report/dashboard/write.ts";
-import { resultOf, Series } from "../run/series.ts";
+import { resultOf, Series } from "../run/series/series.ts";
 import { historyEvidence, missedAgainstBaseline } from "./against-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { historyEntries } from "./history-entries.ts";

@@ -4,7 +4,7 @@ import type { Clock } from "../../env/clock.ts";
 import { EXIT } from "../model/exit.ts";
 import { decideOutcome, type Evidence, evidenceOf, type Outcome } from "../model/outcome.ts";
 import { RunError } from "../run/error.ts";
-import type { SeriesContext } from "../run/series.ts";
+import type { SeriesContext } from "../run/series/series.ts";
 import type { PodInputs } from "./inputs.ts";
 import { JobPoller, type ShardJob } from "./job.ts";
 import { RemoteShard, type ShardContext, ShardEnded, shardSubject } from "./remote-shard.ts";

@@ -3,7 +3,7 @@
 import { nodeClock } from "../../env/node/clock.ts";
 import { plural } from "../model/format.ts";
 import { unlessInterrupted } from "../run/hooks.ts";
-import type { SeriesContext } from "../run/series.ts";
+import type { SeriesContext } from "../run/series/series.ts";
 import type { Pod } from "../runtimes/kubernetes/api/objects.ts";
 import type { Permission } from "../runtimes/kubernetes/api/permissions.ts";
 import { PodAdmitter } from "../runtimes/kubernetes/namespace/pod-admitter.ts";

@@ -5,7 +5,7 @@
  */
 import type { StopSignal } from "../model/events.ts";
 import type { SuiteHost } from "../model/suite-run.ts";
-import type { SeriesContext } from "../run/series.ts";
+import type { SeriesContext } from "../run/series/series.ts";
 
 /** The worker's volume. */
 export const WORK_FOLDER = "/faultline";

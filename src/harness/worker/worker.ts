@@ -6,7 +6,7 @@ import { filesystemOf, inspectMachine } from "../host/environment.ts";
 import type { StopSignal } from "../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
 import type { Interruption } from "../run/hooks.ts";
-import { Series, type SeriesContext } from "../run/series.ts";
+import { Series, type SeriesContext } from "../run/series/series.ts";
 import {
   HEARTBEAT_MS,
   INBOX,

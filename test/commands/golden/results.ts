@@ -18,7 +18,7 @@ import type { ResultDocument } from "../../../src/harness/report/document/result
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
 import type { Failure } from "../../../src/harness/reproduce/trials/failure.ts";
 import type { RunResult } from "../../../src/harness/run/options.ts";
-import { saveResult } from "../../../src/harness/run/save-result.ts";
+import { saveResult } from "../../../src/harness/run/series/save-result.ts";
 import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
 import { queue, simulate } from "../../harness/bench/capacity/simulated.ts";
 import { CPU, findingsOf, pairOf } from "../../harness/bench/compare/simulated.ts";

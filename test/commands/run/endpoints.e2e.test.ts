@@ -17,8 +17,8 @@ import { connectEndpoints } from "../../../src/harness/cluster/external-cluster.
 import { openHistory } from "../../../src/harness/history/reader.ts";
 import { readEvents, readSamples, readServer } from "../../../src/harness/history/run-files.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { type AccessOptions, accessOf } from "../../../src/harness/run/access.ts";
-import { checkHistory } from "../../../src/harness/run/evaluate.ts";
+import { checkHistory } from "../../../src/harness/run/evaluate/evaluate.ts";
+import { type AccessOptions, accessOf } from "../../../src/harness/run/launch/access.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 import { TargetError } from "../../../src/harness/targets/target.ts";
 import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";

@@ -8,8 +8,8 @@ import { combine } from "../../../src/harness/checks/verdict.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { RunError } from "../../../src/harness/run/error.ts";
 import type { RunResult } from "../../../src/harness/run/options.ts";
-import { repeatRuns } from "../../../src/harness/run/repeat.ts";
-import { FakeContext } from "../../harness/run/series-context.ts";
+import { repeatRuns } from "../../../src/harness/run/series/repeat.ts";
+import { FakeContext } from "../../harness/run/series/series-context.ts";
 
 const KINDS = { 0: "valid", 1: "valid", 2: "invalid", 3: "unknown", 130: "unknown" } as const;
 

@@ -14,10 +14,10 @@ import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { resultPage } from "../../../src/harness/report/document/page.ts";
 import { RunError } from "../../../src/harness/run/error.ts";
-import { gate } from "../../../src/harness/run/gate.ts";
+import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import type { RunResult } from "../../../src/harness/run/options.ts";
 import { meanMargin, welchPValue } from "../../../src/harness/stats/welch.ts";
-import { FakeContext } from "../run/series-context.ts";
+import { FakeContext } from "../run/series/series-context.ts";
 
 const PLAN =
   "{ name: p, seed: 7, phases: [{ name: steady, open: { ratePerSecond: 9 }, duration: 7s, mix: { put: 1 } }] }";

@@ -12,7 +12,7 @@ import { test } from "node:test";
 import { type RunChecksOptions, runChecks } from "../../../src/harness/checks/run-checks.ts";
 import { historyOf, readEvents } from "../../../src/harness/history/run-files.ts";
 import type { VerdictKind } from "../../../src/harness/model/verdict.ts";
-import { readTables } from "../../../src/harness/run/read-tables.ts";
+import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
 
 interface Recorded {
   readonly target: string;

@@ -7,7 +7,7 @@ import type { Call, CallResult } from "../../../src/harness/model/calls.ts";
 import { CLOCK_RATE_ENTRY } from "../../../src/harness/model/clock.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { CallRecord, CustomRecord, LeaseRecord } from "../../../src/harness/model/history.ts";
-import { readTables } from "../../../src/harness/run/read-tables.ts";
+import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
 import { synthesize } from "../../bench/checks/synthetic.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 import { checkOne, checkSome, type PartialHistory } from "./check-one.ts";

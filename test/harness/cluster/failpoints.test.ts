@@ -6,7 +6,7 @@ import type { LaunchedTarget } from "../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { formatTarget, readTarget } from "../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { refuseSetup, refuseTargets } from "../../../src/harness/run/extra-targets.ts";
+import { refuseSetup, refuseTargets } from "../../../src/harness/run/launch/extra-targets.ts";
 import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
 import { crashSignature } from "../../../src/harness/targets/crash-signature.ts";
 

@@ -11,7 +11,7 @@ import { readRecord } from "../../../src/harness/history/records.ts";
 import { PUT_KIND, UPDATE } from "../../../src/harness/load/kv.ts";
 import type { Call } from "../../../src/harness/model/calls.ts";
 import type { CallRecord, HistoryRecord, OperationRecord } from "../../../src/harness/model/history.ts";
-import { type ReadTables, readTables } from "../../../src/harness/run/read-tables.ts";
+import { type ReadTables, readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
 
 const FIXTURE = readFileSync(new URL("../../../../test/harness/history/whole-api.jsonl", import.meta.url), "utf8");
 const [HEADER, ...RECORDS] = FIXTURE.trimEnd()

@@ -9,7 +9,7 @@ import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { samplesOfRun } from "../../../src/harness/run/write.ts";
+import { samplesOfRun } from "../../../src/harness/run/evaluate/samples.ts";
 
 const PLAN = parsePlan(
   `name: p

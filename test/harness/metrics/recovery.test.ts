@@ -7,7 +7,7 @@ import { recoveryNsOf } from "../../../src/harness/metrics/recovery.ts";
 import { samplesOf } from "../../../src/harness/metrics/samples.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import { DEADLINE_REASON } from "../../../src/harness/model/history.ts";
-import { thresholdEvidence } from "../../../src/harness/run/gate.ts";
+import { thresholdEvidence } from "../../../src/harness/run/evaluate/gate.ts";
 import { asNoisy } from "../../../src/harness/suite/noise.ts";
 
 const S = 1e9;

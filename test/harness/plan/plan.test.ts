@@ -9,7 +9,7 @@ import type { Plan } from "../../../src/harness/model/plan.ts";
 import { PlanError } from "../../../src/harness/plan/error.ts";
 import { parsePlan, planJsonSchema, planText } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { memberFlags } from "../../../src/harness/run/extra-targets.ts";
+import { memberFlags } from "../../../src/harness/run/launch/extra-targets.ts";
 
 const quickstart = readFileSync("workloads/quickstart.yaml", "utf8");
 

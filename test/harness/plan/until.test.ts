@@ -5,7 +5,7 @@ import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { whyNotOnRoles } from "../../../src/harness/plan/roles.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { memberFlags } from "../../../src/harness/run/extra-targets.ts";
+import { memberFlags } from "../../../src/harness/run/launch/extra-targets.ts";
 
 function planWith(settings: string, loop = "open: { ratePerSecond: 1 }"): Plan {
   const text = `{ name: p, ${settings}, phases: [{ name: p, ${loop}, duration: 9s, mix: { update: 1 } }],

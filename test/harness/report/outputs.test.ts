@@ -10,7 +10,7 @@ import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
 import { junitOf } from "../../../src/harness/report/ci/junit.ts";
 import { detailedOutcome } from "../../../src/harness/report/ci/run-result.ts";
 import { codeBlock, markdownOf, plain } from "../../../src/harness/report/document/markdown.ts";
-import { gate } from "../../../src/harness/run/gate.ts";
+import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import fc from "../../support/fast-check.ts";
 
 const FOLDER = "test/harness/report/released-run";

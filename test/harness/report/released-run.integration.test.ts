@@ -11,7 +11,7 @@ import { after, test } from "node:test";
 import { readVerdict } from "../../../src/harness/history/run-files.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
-import { checkRunFolder } from "../../../src/harness/run/evaluate.ts";
+import { checkRunFolder } from "../../../src/harness/run/evaluate/evaluate.ts";
 import { legendOf, textOf } from "./pages.ts";
 
 const RELEASED = "test/harness/report/released-run";

@@ -12,7 +12,7 @@ import { parseArgs } from "node:util";
 import { readVerdict, writeVerdict } from "../../../src/harness/history/run-files.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
-import { checkRunFolder } from "../../../src/harness/run/evaluate.ts";
+import { checkRunFolder } from "../../../src/harness/run/evaluate/evaluate.ts";
 import { chromiumPath, Page } from "../../support/chromium.ts";
 
 export const EXAMPLE = "reports/example";

@@ -8,8 +8,8 @@ import type { MemberExit } from "../../../src/harness/cluster/cluster.ts";
 import { memberLogFile } from "../../../src/harness/cluster/paths.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { Journal } from "../../../src/harness/run/journal.ts";
-import { launchMembers } from "../../../src/harness/run/launch.ts";
-import type { Runtime } from "../../../src/harness/run/runtime-options.ts";
+import { launchMembers } from "../../../src/harness/run/launch/launch.ts";
+import type { Runtime } from "../../../src/harness/run/launch/model.ts";
 import { crashSignature } from "../../../src/harness/targets/crash-signature.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 

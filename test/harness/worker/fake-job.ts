@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { StopSignal } from "../../../src/harness/model/events.ts";
-import type { SeriesContext } from "../../../src/harness/run/series.ts";
+import type { SeriesContext } from "../../../src/harness/run/series/series.ts";
 import type { FanOutRuntime, JobNeeds } from "../../../src/harness/worker/fan-out.ts";
 import type { JobState, PodState, ShardJob } from "../../../src/harness/worker/job.ts";
 import {

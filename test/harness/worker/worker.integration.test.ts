@@ -15,7 +15,7 @@ import { UNSHARDED } from "../../../src/harness/suite/shard.ts";
 import type { FanOutRuntime } from "../../../src/harness/worker/fan-out.ts";
 import { InputCollector } from "../../../src/harness/worker/inputs.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
-import { FakeContext } from "../run/series-context.ts";
+import { FakeContext } from "../run/series/series-context.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-worker-"));
 after(() => rmSync(root, { recursive: true, force: true }));

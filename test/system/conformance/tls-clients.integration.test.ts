@@ -14,7 +14,7 @@ import { SILENT } from "../../../src/env/trace.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import { resolveInitialCluster } from "../../../src/etcd/server/discovery.ts";
 import { MemberProbe } from "../../../src/harness/cluster/probe.ts";
-import { targetOf } from "../../../src/harness/run/access.ts";
+import { targetOf } from "../../../src/harness/run/launch/access.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { issue } from "../../support/pki.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LaunchedCluster } from "../../../src/harness/cluster/cluster.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { findContainers } from "../../../src/harness/run/runtime-docker.ts";
+import { findContainers } from "../../../src/harness/run/launch/containers.ts";
 import { clientOf, temporaryDirectory } from "../../harness/cluster/support.ts";
 import { begin } from "../../harness/faults/support.ts";
 import { clustersOf, engineFor, eventually, labelled, timeout } from "./support.ts";

@@ -11,7 +11,7 @@ import { isExternal } from "../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { parseTarget } from "../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { type AccessOptions, accessOf } from "../../../src/harness/run/access.ts";
+import { type AccessOptions, accessOf } from "../../../src/harness/run/launch/access.ts";
 import { at, type Fields, type Json, type Manifest } from "./manifests.ts";
 
 const POD = "/spec/template/spec";

@@ -15,7 +15,7 @@ import { probeRecovery, type RecoveryProbeOptions } from "../../../src/harness/l
 import { PROBES } from "../../../src/harness/load/recovery/probes.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { toleranceOf } from "../../../src/harness/run/recovery.ts";
+import { toleranceOf } from "../../../src/harness/run/observe/recovery.ts";
 import { AlarmAction, AlarmType } from "../../../src/proto/gen/etcdserverpb.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Cleanups } from "../../support/owner.ts";

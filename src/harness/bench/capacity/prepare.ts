@@ -4,7 +4,7 @@ import type { Cell } from "../../model/capacity.ts";
 import { RATE_MAX } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
 import { CELLS_MAX, cellCount, cellsOf, type Varied } from "../../plan/grid.ts";
-import { RUN_OVERHEAD_MS } from "../../run/series.ts";
+import { RUN_OVERHEAD_MS } from "../../run/series/series.ts";
 import type { BenchTarget } from "../target.ts";
 import { choosePhase, Design, rampMs, warmUpsOf } from "./design.ts";
 import { variedPaths, withCell } from "./parameters.ts";

@@ -6,7 +6,7 @@ import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Environment } from "../../model/samples.ts";
 import type { Progress } from "../../run/hooks.ts";
-import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series.ts";
+import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series/series.ts";
 import { median } from "../../stats/median.ts";
 import type { Prepared, SearchSubject } from "./prepare.ts";
 import { searchName, stepText } from "./report/text.ts";

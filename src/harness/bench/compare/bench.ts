@@ -14,14 +14,14 @@ import { ABOUT_RUN, type Evidence, statusOf } from "../../model/outcome.ts";
 import { memberCount, type Phase, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Registry } from "../../registry.ts";
-import { livenessOptionsOf } from "../../run/evaluate.ts";
+import { livenessOptionsOf } from "../../run/evaluate/evaluate.ts";
+import { headerOf } from "../../run/evaluate/samples.ts";
 import { type Interruption, type Progress, throwIfInterrupted } from "../../run/hooks.ts";
 import { Journal } from "../../run/journal.ts";
-import type { SystemUnderTest } from "../../run/launch.ts";
-import { type LoadResult, runLoad } from "../../run/load.ts";
-import type { Runtime } from "../../run/runtime-options.ts";
-import type { ClusterTarget } from "../../run/with-cluster.ts";
-import { headerOf } from "../../run/write.ts";
+import type { SystemUnderTest } from "../../run/launch/launch.ts";
+import type { Runtime } from "../../run/launch/model.ts";
+import type { ClusterTarget } from "../../run/launch/with-cluster.ts";
+import { type LoadResult, runLoad } from "../../run/observe/load.ts";
 
 /** The metrics of a run without checks, which therefore has no staleness. */
 export function uncheckedMetrics(samples: Samples): readonly Metric[] {

@@ -7,7 +7,7 @@ import type { LaunchedTarget } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { Progress } from "../../run/hooks.ts";
-import { resultOf, Series } from "../../run/series.ts";
+import { resultOf, Series } from "../../run/series/series.ts";
 import { type BenchResult, stopComparingIfInterrupted, uncheckedMetrics } from "./bench.ts";
 import { type Calibration, calibrationOf, type Round } from "./calibration.ts";
 import { runDuet } from "./duet.ts";

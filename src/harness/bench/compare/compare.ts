@@ -11,7 +11,7 @@ import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced } from "../../run/hooks.ts";
-import { resultOf, Series } from "../../run/series.ts";
+import { resultOf, Series } from "../../run/series/series.ts";
 import { stopComparingIfInterrupted, uncheckedMetrics } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "./conclude.ts";

@@ -4,7 +4,7 @@ import { evaluateThresholds } from "../../metrics/thresholds.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
-import { thresholdEvidence } from "../../run/gate.ts";
+import { thresholdEvidence } from "../../run/evaluate/gate.ts";
 import { median } from "../../stats/median.ts";
 import { changeOf, evaluateLimits, isLarge } from "./changes.ts";
 import type { Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";

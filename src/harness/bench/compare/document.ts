@@ -8,7 +8,7 @@ import { decideOutcome, evidenceOf, headlineOf, interruptEvidence } from "../../
 import { THRESHOLD_STATUS } from "../../model/threshold.ts";
 import { type Block, type ResultDocument, statusText, type Text } from "../../report/document/result.ts";
 import { measuredText } from "../../report/text/threshold.ts";
-import { saveResult } from "../../run/save-result.ts";
+import { saveResult } from "../../run/series/save-result.ts";
 import type { Calibration } from "./calibration.ts";
 import { limitChart } from "./chart.ts";
 import type { Build, Change, Comparison, LimitResult } from "./comparison.ts";

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
-import type { Runtime } from "../../run/runtime-options.ts";
-import { allEnded, withClusters } from "../../run/with-cluster.ts";
+import type { Runtime } from "../../run/launch/model.ts";
+import { allEnded, withClusters } from "../../run/launch/with-cluster.ts";
 import { Bench, type BenchOptions, type BenchResult } from "./bench.ts";
 
 interface DuetBuild {

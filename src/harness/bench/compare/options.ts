@@ -3,7 +3,7 @@
 import type { LaunchedTarget, Phase, Plan } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import type { Registry } from "../../registry.ts";
-import type { SeriesContext } from "../../run/series.ts";
+import type { SeriesContext } from "../../run/series/series.ts";
 import type { Limit } from "./comparison.ts";
 
 export interface CompareOptions extends SeriesContext {

@@ -5,7 +5,7 @@ import type { Verdict } from "../../model/verdict.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
-import { resultOf, Series, type SeriesContext } from "../../run/series.ts";
+import { resultOf, Series, type SeriesContext } from "../../run/series/series.ts";
 import type { SafetyResult } from "./comparison.ts";
 
 /**

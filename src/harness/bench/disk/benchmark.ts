@@ -7,7 +7,7 @@ import { filesystemOf, isInMemory } from "../../host/environment.ts";
 import { formatCount } from "../../model/format.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import { RunError } from "../../run/error.ts";
-import { Series, type SeriesContext } from "../../run/series.ts";
+import { Series, type SeriesContext } from "../../run/series/series.ts";
 import {
   DISK_TESTS,
   type DiskTest,

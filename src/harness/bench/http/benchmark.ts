@@ -7,7 +7,7 @@ import { formatCount, formatRate } from "../../model/format.ts";
 import { STANDARD_PERCENTILES } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import type { RequestSummary } from "../../model/samples.ts";
-import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series.ts";
+import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series/series.ts";
 import { READ_MODES, type ReadMode } from "../read-modes/options.ts";
 import type { BenchTarget } from "../target.ts";
 import { type OpenCluster, withOpenCluster, writeKey } from "./connect.ts";

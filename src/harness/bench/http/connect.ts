@@ -5,9 +5,9 @@ import { clientOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { isExternal } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
+import { withCluster } from "../../run/launch/with-cluster.ts";
 import { withManagedCluster } from "../../run/managed-cluster.ts";
-import type { SeriesContext } from "../../run/series.ts";
-import { withCluster } from "../../run/with-cluster.ts";
+import type { SeriesContext } from "../../run/series/series.ts";
 import type { BenchTarget } from "../target.ts";
 
 const SETUP_TIMEOUT_MS = 5000;

@@ -8,7 +8,7 @@ import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
 import { randomSeed } from "../../run/plan-file.ts";
 import { runPlan } from "../../run/run.ts";
-import type { SeriesContext } from "../../run/series.ts";
+import type { SeriesContext } from "../../run/series/series.ts";
 import { saveReadModes } from "./document.ts";
 import type { BenchmarkConfig } from "./options.ts";
 import type { WrittenPlan } from "./plan.ts";

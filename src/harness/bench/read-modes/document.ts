@@ -3,7 +3,7 @@ import { relative } from "node:path";
 import { formatDuration } from "../../model/format.ts";
 import { headlineOf } from "../../model/outcome.ts";
 import type { Block, Fact, ResultDocument } from "../../report/document/result.ts";
-import { saveResult } from "../../run/save-result.ts";
+import { saveResult } from "../../run/series/save-result.ts";
 import { chartOf } from "./chart.ts";
 import { conclusionsOf } from "./conclusions.ts";
 import type { ReadModesResult } from "./series.ts";

@@ -4,7 +4,7 @@ import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from ".
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
-import { evidenceOfRun, Series, type SeriesContext } from "../../run/series.ts";
+import { evidenceOfRun, Series, type SeriesContext } from "../../run/series/series.ts";
 import { type ModeMetrics, metricsOfRun } from "./metrics.ts";
 import { type BenchmarkConfig, type ClusterSetup, clusterText, setupsOf } from "./options.ts";
 import { planOf, type WrittenPlan } from "./plan.ts";

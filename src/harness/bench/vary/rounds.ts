@@ -7,7 +7,7 @@ import { PlanError } from "../../plan/error.ts";
 import { settingsOfCell } from "../../plan/grid.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
-import { evidenceOfRun, RUN_OVERHEAD_MS, Series, type SeriesContext } from "../../run/series.ts";
+import { evidenceOfRun, RUN_OVERHEAD_MS, Series, type SeriesContext } from "../../run/series/series.ts";
 import { type Measured, measure } from "./metrics.ts";
 
 const DEFAULT_BUDGET_MS = 600_000;

@@ -9,7 +9,7 @@ import { loadPlugins } from "../../plugins/load.ts";
 import { BUILT_IN } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir } from "../../run/folder.ts";
-import type { SeriesContext } from "../../run/series.ts";
+import type { SeriesContext } from "../../run/series/series.ts";
 import { type FanOutRuntime, fanOut, type ShardResults } from "../../worker/fan-out.ts";
 import { InputCollector, portablePath, portablePlugins } from "../../worker/inputs.ts";
 import type { Task } from "../../worker/protocol.ts";

@@ -12,7 +12,7 @@ import { planText } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { unlessInterrupted } from "../../run/hooks.ts";
-import { Series, type SeriesContext } from "../../run/series.ts";
+import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { describeTarget, findProgram } from "../../targets/resolve.ts";
 import type { Program } from "../../targets/target.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";

@@ -1,5 +1,5 @@
 /** The strategy of `faultline hunt`: how the budget is split between running random plans and shrinking failures. */
-import type { Series } from "../../run/series.ts";
+import type { Series } from "../../run/series/series.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { type Anomaly, type Failure, failureKey, failureText, includesFailure } from "../trials/failure.ts";
 import type { TrialRecord } from "../trials/trial.ts";

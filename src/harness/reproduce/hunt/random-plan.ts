@@ -14,7 +14,7 @@ import { Draw } from "../../plan/ranges.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { PluginError } from "../../plugins/error.ts";
 import { RunError } from "../../run/error.ts";
-import { refuseSetup } from "../../run/extra-targets.ts";
+import { refuseSetup } from "../../run/launch/extra-targets.ts";
 import { FAULT_PHASE, type Ground, QUIET_PHASE, type Written } from "./ground.ts";
 import { randomFaults } from "./random-faults.ts";
 import { randomSetup, upgradeOf } from "./server-setup.ts";

@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { formatDuration, plural } from "../../model/format.ts";
 import type { Plan, PlannedFault } from "../../model/plan.ts";
-import type { Series } from "../../run/series.ts";
+import type { Series } from "../../run/series/series.ts";
 import type { Rate } from "../../stats/binomial.ts";
 import { cutAfter, repeated, stretched } from "./schedule.ts";
 import { type PlanBasics, withOnlyCheck } from "./simplifications.ts";

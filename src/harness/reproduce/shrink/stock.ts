@@ -5,7 +5,7 @@ import { plural } from "../../model/format.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
 import { formatTarget } from "../../plan/target.ts";
 import type { Registry } from "../../registry.ts";
-import type { Series } from "../../run/series.ts";
+import type { Series } from "../../run/series/series.ts";
 import type { Rate } from "../../stats/binomial.ts";
 import { describeTarget } from "../../targets/resolve.ts";
 import { type Failure, includesFailure } from "../trials/failure.ts";

@@ -9,7 +9,7 @@ import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { runPlan } from "../../run/run.ts";
-import type { Series } from "../../run/series.ts";
+import type { Series } from "../../run/series/series.ts";
 import { anomaliesOf, type Failure, failuresOf, idleChecksOf, includesFailure } from "./failure.ts";
 import type { TrialRecord } from "./trial.ts";
 

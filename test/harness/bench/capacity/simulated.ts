@@ -19,8 +19,8 @@ import type { Phase, Plan } from "../../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../../src/harness/model/samples.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { thresholdEvidence } from "../../../../src/harness/run/gate.ts";
-import { FakeContext } from "../../run/series-context.ts";
+import { thresholdEvidence } from "../../../../src/harness/run/evaluate/gate.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
 
 /** How a store and the load generator behave in one step. */
 export interface Behaviour {

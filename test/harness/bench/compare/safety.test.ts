@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { runSafety } from "../../../../src/harness/bench/compare/safety.ts";
 import { combine, type VerdictInput } from "../../../../src/harness/checks/verdict.ts";
 import type { RunResult } from "../../../../src/harness/run/options.ts";
-import { FakeContext } from "../../run/series-context.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
 
 function result(input: Partial<VerdictInput>): RunResult {
   const check = { check: "watch", verdict: "valid", summary: "", findings: [], findingsTotal: 0, tookMs: 0 } as const;

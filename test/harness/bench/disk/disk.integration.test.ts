@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { benchmarkDisk } from "../../../../src/harness/bench/disk/benchmark.ts";
 import { filesystemOf } from "../../../../src/harness/host/environment.ts";
-import { FakeContext } from "../../run/series-context.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
 
 function folderIn(t: TestContext, parent: string): string {
   const folder = mkdtempSync(join(parent, "faultline-test-"));

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { timeOperations } from "../../../../src/harness/bench/disk/benchmark.ts";
 import { DISK_TESTS, type DiskTest, evidenceOfTest, resultOfTest } from "../../../../src/harness/bench/disk/tests.ts";
-import { Series } from "../../../../src/harness/run/series.ts";
-import { FakeContext } from "../../run/series-context.ts";
+import { Series } from "../../../../src/harness/run/series/series.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
 
 const [WAL, COMMIT] = DISK_TESTS as [DiskTest, DiskTest];
 

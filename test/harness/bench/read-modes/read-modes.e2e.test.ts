@@ -26,7 +26,7 @@ import { RunError } from "../../../../src/harness/run/error.ts";
 import type { RunResult } from "../../../../src/harness/run/options.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
 import { onlyOwnScripts } from "../../report/scripts-of-page.ts";
-import { FakeContext } from "../../run/series-context.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
 
 const CONFIG: BenchmarkConfig = { targets: ["ts", "etcd@3.7.3"], members: [1, 3], delaysMs: [0, 5], pace: 1 };
 

@@ -10,8 +10,8 @@ import { nodeClock } from "../../../../src/env/node/clock.ts";
 import { whyNoData } from "../../../../src/harness/faults/members/data.ts";
 import { isStopped, processStart } from "../../../../src/harness/host/pid.ts";
 import { clusterPlanText } from "../../../../src/harness/run/managed-cluster.ts";
+import { ServerMeter } from "../../../../src/harness/run/observe/server-meter.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
-import { ServerMeter } from "../../../../src/harness/run/server-meter.ts";
 import { holdCluster } from "../../../../src/library/hold.ts";
 import { eventually } from "../../../support/etcd-server.ts";
 

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { memberFlags } from "../../../../src/harness/run/extra-targets.ts";
+import { memberFlags } from "../../../../src/harness/run/launch/extra-targets.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import type { MemberFlags } from "../../../../src/harness/targets/target.ts";
 import { ETCD_TS } from "../../cluster/programs.ts";

@@ -8,7 +8,7 @@ import { downgradeVersion, whyNoUpgrade } from "../../../../src/harness/faults/m
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { otherTargets, refuseBuilds } from "../../../../src/harness/run/extra-targets.ts";
+import { otherTargets, refuseBuilds } from "../../../../src/harness/run/launch/extra-targets.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { describeTarget } from "../../../../src/harness/targets/resolve.ts";
 import type { Program, ServerBuild } from "../../../../src/harness/targets/target.ts";

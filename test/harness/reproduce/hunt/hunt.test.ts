@@ -10,8 +10,8 @@ import { type HuntResult, hunt } from "../../../../src/harness/reproduce/hunt/hu
 import { huntJson, outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/outcome.ts";
 import { anomaliesOf } from "../../../../src/harness/reproduce/trials/failure.ts";
 import type { TrialRecord } from "../../../../src/harness/reproduce/trials/trial.ts";
-import { Series } from "../../../../src/harness/run/series.ts";
-import { FakeContext } from "../../run/series-context.ts";
+import { Series } from "../../../../src/harness/run/series/series.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
 import { CRASH, EXPIRY, UNDECIDED, UNORDERED, UNRESPONSIVE, WRONG_TTL } from "../failures.ts";
 
 const plan = parsePlan(

@@ -5,8 +5,8 @@ import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "../../../../src/harness/reproduce/shrink/shrink.ts";
 import { searchOptionsOf } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
 import type { Sighting } from "../../../../src/harness/reproduce/shrink/steps.ts";
-import { Series } from "../../../../src/harness/run/series.ts";
-import { FakeContext } from "../../run/series-context.ts";
+import { Series } from "../../../../src/harness/run/series/series.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
 
 /** What a run takes besides its load. */
 const OVERHEAD_MS = 3000;

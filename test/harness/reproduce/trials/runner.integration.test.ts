@@ -7,9 +7,9 @@ import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { TrialRunner } from "../../../../src/harness/reproduce/trials/runner.ts";
-import { Series } from "../../../../src/harness/run/series.ts";
+import { Series } from "../../../../src/harness/run/series/series.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
-import { FakeContext } from "../../run/series-context.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
 
 const ABORT: FaultKind = {
   name: "abort",

@@ -6,9 +6,9 @@ import type { AppEvent, Applications } from "../../../../src/harness/cluster/app
 import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { Injection } from "../../../../src/harness/faults/injection.ts";
 import type { LaunchedTarget, PlannedFault } from "../../../../src/harness/model/plan.ts";
+import { runtimeOfPlan } from "../../../../src/harness/run/launch/prepare.ts";
+import { withCluster } from "../../../../src/harness/run/launch/with-cluster.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
-import { runtimeOfPlan } from "../../../../src/harness/run/plan-runtime.ts";
-import { withCluster } from "../../../../src/harness/run/with-cluster.ts";
 import { ToxiproxyClient } from "../../../../src/toxiproxy/client.ts";
 import { eventually, temporaryDirectory } from "../../cluster/support.ts";
 

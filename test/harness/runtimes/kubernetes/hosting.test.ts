@@ -6,7 +6,6 @@ import { dirname, join, normalize } from "node:path";
 import { test } from "node:test";
 import { parseAllDocuments } from "yaml";
 import { routesOf } from "../../../../src/harness/cluster/roles/layout.ts";
-import { RUN_PERMISSIONS } from "../../../../src/harness/run/kubernetes/remote-run.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
 import { runPlan } from "../../../../src/harness/run/run.ts";
 import {
@@ -17,6 +16,7 @@ import { layoutOf, routedPorts } from "../../../../src/harness/runtimes/kubernet
 import { memberPod } from "../../../../src/harness/runtimes/kubernetes/hosting/manifests.ts";
 import { buildOf } from "../../../../src/harness/runtimes/kubernetes/pods/same-build.ts";
 import { kubernetesSettings } from "../../../../src/harness/runtimes/kubernetes/settings.ts";
+import { RUN_PERMISSIONS } from "../../../../src/harness/worker/remote-run/remote-run.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 
 const server = (image: string) => ({ image, command: ["etcd"] });

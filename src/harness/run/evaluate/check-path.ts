@@ -1,0 +1,131 @@
+/** Checks a run folder or a history file again, with the plugins that its run had, or checks another tool's history. */
+import { existsSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { getHeapStatistics } from "node:v8";
+import { displayName, STANDARD_INPUT } from "../../../env/node/text-files.ts";
+import { DEFAULT_STEPS } from "../../checks/budget.ts";
+import { checkImported } from "../../checks/imported/check.ts";
+import { scalarOf } from "../../history/import/edn.ts";
+import { type HistoryFormat, importFile, jepsenFileIn, openSource } from "../../history/import/formats.ts";
+import { excerpt, type ImportedHistory } from "../../history/import/imported.ts";
+import { importReportFolder, isRobustnessReport } from "../../history/import/robustness.ts";
+import { HistoryError } from "../../history/reader.ts";
+import { historyOf, RUN_FILES, readPlan } from "../../history/run-files.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { loadNamedPlugins } from "../../plugins/load.ts";
+import type { Registry } from "../../registry.ts";
+import { RunError } from "../error.ts";
+import { checkHistory, checkRunFolder } from "./evaluate.ts";
+
+const SEARCH_TIMEOUT_MS = 60_000;
+const MEMORY_POLL_MS = 10;
+const HEAP_SHARE_MAX = 0.75;
+/** Maximum memory outside the heap, where the searches keep their visited configurations. */
+const EXTERNAL_MAX_BYTES = 2 ** 30;
+
+/** What the user says about a history. */
+interface HistoryOptions {
+  /** Default: guessed from the content. */
+  readonly format?: HistoryFormat | undefined;
+  /** The initial value of the registers in a Jepsen history, in EDN or JSON. Default: nil. */
+  readonly initial?: string | undefined;
+}
+
+/** The files in which Jepsen stores a whole test, in binary formats. */
+const JEPSEN_BINARY_FILES = ["test.jepsen", "test.fressian"];
+
+/**
+ * `path` is a run folder, whose verdict.json is rewritten, another tool's folder, a history file, or "-" for standard
+ * input. `trust` allows the plugins that the folder's plan names. Rejects with `RunError` or `PluginError`
+ * for input that cannot be checked.
+ */
+export async function checkPath(
+  path: string,
+  registry: Registry,
+  trust: boolean,
+  { format, initial }: HistoryOptions = {},
+): Promise<Verdict> {
+  if (path !== STANDARD_INPUT && !existsSync(path))
+    throw new RunError(`${path} does not exist: expected a run folder or a history file`, "usage");
+  const value = initial === undefined ? null : scalarOf(initial);
+  if (initial !== undefined && value === null)
+    throw new RunError(
+      `--initial: expected one scalar, such as 0, nil or "a", got ${JSON.stringify(excerpt(initial))}`,
+      "usage",
+    );
+  const refuseInitial = (what: string): void => {
+    if (value !== null)
+      throw new HistoryError(`--initial applies only to Jepsen's plain registers, and ${displayName(path)} is ${what}`);
+  };
+  const checkOther = (history: ImportedHistory): Verdict => {
+    if (history.model !== "register") refuseInitial(`a history of the ${history.model} model`);
+    return checkWithinLimits(history, value);
+  };
+  try {
+    if ((format ?? "faultline") === "faultline" && existsSync(historyOf(path))) {
+      refuseInitial("a run folder");
+      return await checkRunFolder(path, await registryOfRun(path, registry, trust));
+    }
+    if (path !== STANDARD_INPUT && statSync(path).isDirectory()) return checkOther(await importFolder(path, format));
+    const source = await openSource(path, format);
+    if (source.format !== "faultline") return checkOther(await importFile(path, source.format, source.bytes));
+    const verdict = await checkHistory(path, registry, undefined, source.bytes);
+    refuseInitial("one of faultline's histories");
+    return verdict;
+  } catch (error) {
+    if (error instanceof HistoryError) throw new RunError(error.message, "usage");
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code !== undefined) throw new RunError(`cannot read ${path}: ${message}`, "usage");
+    throw error;
+  }
+}
+
+/** Reads a folder that is not a run folder: a report of etcd's robustness tests, or a Jepsen run. */
+async function importFolder(folder: string, format: HistoryFormat | undefined): Promise<ImportedHistory> {
+  if (format === "etcd-robustness" || (format === undefined && isRobustnessReport(folder)))
+    return await importReportFolder(folder);
+  const jepsen = jepsenFileIn(folder, format);
+  if (jepsen !== null) return await importFile(jepsen.file, jepsen.format);
+  const binary = JEPSEN_BINARY_FILES.find((name) => existsSync(join(folder, name)));
+  if (binary !== undefined && format === undefined)
+    throw new HistoryError(`${folder} is a Jepsen run without history.edn, and its ${binary} is unsupported`);
+  if (format === undefined || format === "faultline")
+    throw new HistoryError(
+      `${folder} has no ${RUN_FILES.history}: expected the folder of a run whose load started, or of a Jepsen run with history.edn`,
+    );
+  throw new HistoryError(`${folder} is a folder: expected a file for the format ${format}`);
+}
+
+/**
+ * Loads the plugins that the run's plan names. Rejects if a check is still unknown, since the stored verdict would be
+ * replaced by an inconclusive one.
+ */
+async function registryOfRun(folder: string, given: Registry, trust: boolean): Promise<Registry> {
+  if (!existsSync(join(folder, RUN_FILES.plan))) return given;
+  const { plugins: paths = [], checks } = readPlan(folder);
+  const registry = await loadNamedPlugins(given, { paths, folder, source: folder, trust });
+  const unknown = checks.find((check) => !registry.checks.some(({ name }) => name === check));
+  if (unknown === undefined) return registry;
+  throw new RunError(`${folder}: unknown check ${unknown}; pass the plugin that defines it with --plugin`, "usage");
+}
+
+/** `initial` is as for `checkImported`. */
+function checkWithinLimits(history: ImportedHistory, initial: string | null): Verdict {
+  const nowMs = (): number => performance.now();
+  const deadlineMs = nowMs() + SEARCH_TIMEOUT_MS;
+  const externalBefore = getHeapStatistics().external_memory;
+  let nextPollMs = 0;
+  let isExpired = false;
+  const expired = (): boolean => {
+    const atMs = nowMs();
+    if (isExpired || atMs < nextPollMs) return isExpired;
+    nextPollMs = atMs + MEMORY_POLL_MS;
+    const heap = getHeapStatistics();
+    isExpired =
+      atMs > deadlineMs ||
+      heap.used_heap_size > HEAP_SHARE_MAX * heap.heap_size_limit ||
+      heap.external_memory - externalBefore > EXTERNAL_MAX_BYTES;
+    return isExpired;
+  };
+  return checkImported(history, { steps: DEFAULT_STEPS, expired }, nowMs, initial);
+}

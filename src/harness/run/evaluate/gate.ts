@@ -1,0 +1,59 @@
+/** Adds a run's thresholds to the verdict of its checks. */
+import { amendVerdict } from "../../checks/verdict.ts";
+import type { Interval } from "../../metrics/intervals.ts";
+import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { about, type Evidence } from "../../model/outcome.ts";
+import type { Phase } from "../../model/plan.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { measuredText } from "../../report/text/threshold.ts";
+
+const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
+/** Measures that are maxima or counts: a longer run could only have raised them. */
+const MAXIMA: readonly string[] = [
+  "max",
+  "outage",
+  "staleness",
+  "failover",
+  "memory",
+  "elections",
+  "elections-without-fault",
+];
+
+/** Returns the verdict with the threshold results added and its outcome updated. */
+export function gate(verdict: Verdict, results: readonly ThresholdResult[]): Verdict {
+  if (results.length === 0) return verdict;
+  return { ...amendVerdict(verdict, results.map(thresholdEvidence)), thresholds: results };
+}
+
+/** Converts one threshold's result into evidence for an outcome. */
+export function thresholdEvidence(result: ThresholdResult): Evidence {
+  return {
+    ...about("threshold", result.text),
+    kind: KINDS[result.verdict],
+    summary: `Threshold ${result.verdict}: ${result.text}, measured: ${measuredText(result)}`,
+  };
+}
+
+/**
+ * Adjusts the threshold results of an interrupted run. A threshold on an interval that was cut short becomes
+ * inconclusive, unless it bounds a maximum that has already exceeded its limit.
+ */
+export function afterInterrupt(
+  results: readonly ThresholdResult[],
+  phases: readonly Phase[],
+  intervals: readonly Interval[],
+): readonly ThresholdResult[] {
+  const incomplete = new Set<string>();
+  for (const { name, durationMs } of phases.filter(({ measured }) => measured)) {
+    const own = intervals.filter(({ phase }) => phase.name === name);
+    if (own.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0) >= durationMs * 1e6) continue;
+    incomplete.add(WHOLE_RUN).add(own.at(-1)?.name ?? WHOLE_RUN);
+  }
+  return results.map((result) => {
+    const { where = "", measure = "" } = splitMetricName(standardName(result.figure)) ?? {};
+    const isExceeded = result.verdict === "missed" && result.comparison.startsWith("<") && MAXIMA.includes(measure);
+    if (result.verdict === "inconclusive" || isExceeded || !incomplete.has(where)) return result;
+    return { ...result, verdict: "inconclusive", reason: "the run was interrupted" };
+  });
+}

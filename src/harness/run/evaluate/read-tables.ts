@@ -1,0 +1,64 @@
+/** Loads a history file into the in-memory tables that the checks use, within a memory limit. */
+import { getHeapStatistics } from "node:v8";
+import { Operations, TRUNCATED_REASON } from "../../history/operations.ts";
+import { HistoryError, openHistory } from "../../history/reader.ts";
+import { bytesOf, type ObjectRecord, recordLists } from "../../history/record-lists.ts";
+import type { RunHistory } from "../../history/run-history.ts";
+import { WatchEvents } from "../../history/watch-events.ts";
+import type { RunEvent } from "../../model/events.ts";
+
+const TOO_LONG =
+  "too many records for Node's heap; run `faultline check` with NODE_OPTIONS=--max-old-space-size=16384 (16 GB)";
+
+export interface ReadTables extends RunHistory {
+  /** Reasons why a pass would be inconclusive, such as a truncated history. Absent if there are none. */
+  readonly doubts?: readonly string[];
+}
+
+/**
+ * Reads a history file. For the truncated history of a killed run, responses after the last request's start are
+ * discarded, since they could reflect missing operations. Rejects with `HistoryError`, including when the records would
+ * exceed `bytesMax`. `content` is the file's bytes, if the caller has already opened it.
+ */
+export async function readTables(
+  file: string,
+  events: readonly RunEvent[],
+  bytesMax: number = getHeapStatistics().heap_size_limit,
+  content?: AsyncIterable<Uint8Array>,
+): Promise<ReadTables> {
+  const { header, records } = await openHistory(file, content);
+  const operations = new Operations();
+  const watchEvents = new WatchEvents(operations.texts);
+  let others: ObjectRecord[] = [];
+  let bytes = 0;
+  let lastNs = 0;
+  const doubts: string[] = [];
+  try {
+    for await (const record of records) {
+      bytes += bytesOf(record);
+      if (bytes > bytesMax) throw new HistoryError(`${file}: ${TOO_LONG}`);
+      if (record.type === "operation") operations.add(record);
+      else if (record.type === "event") watchEvents.add(record);
+      else others.push(record);
+      if (record.type === "operation" || record.type === "call") lastNs = Math.max(lastNs, record.startNs);
+    }
+  } catch (error) {
+    // Only a history recorded by faultline is known to be complete up to the start of its last request.
+    if (!(error instanceof HistoryError && error.truncated) || header.run === "") throw error;
+    operations.endAt(lastNs);
+    others = others.map((record) => endedAt(record, lastNs));
+    doubts.push(error.message);
+  }
+  return { header, operations, watchEvents, events, ...recordLists(others), doubts };
+}
+
+/**
+ * Gives a request that is placed by its start an unknown outcome if it ended after `ns`. The other records are placed
+ * by their end, so every write that they can reflect precedes them in the file.
+ */
+function endedAt(record: ObjectRecord, ns: number): ObjectRecord {
+  const isPlacedByStart =
+    record.type === "call" || record.type === "compaction" || (record.type === "lease" && record.action === "revoke");
+  if (!isPlacedByStart || record.endNs <= ns || record.outcome.kind === "unknown") return record;
+  return { ...record, outcome: { kind: "unknown", reason: TRUNCATED_REASON } };
+}

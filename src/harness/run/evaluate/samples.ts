@@ -1,0 +1,112 @@
+/** Builds a run's history header and its samples.json. */
+
+import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
+import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
+import type { LoadDriver } from "../../load/driver.ts";
+import { saturationWarning } from "../../load/saturation.ts";
+import { failoversOf } from "../../metrics/holds.ts";
+import { samplesOf } from "../../metrics/samples.ts";
+import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";
+import type { HistoryHeader } from "../../model/history.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Samples } from "../../model/samples.ts";
+import { traitsField, traitsOf } from "../../model/store-traits.ts";
+import { settingsOf } from "../../plan/workloads.ts";
+import type { Registry } from "../../registry.ts";
+import type { Journal } from "../journal.ts";
+import type { SystemUnderTest } from "../launch/launch.ts";
+import { type LoadResult, sharesStore } from "../observe/load.ts";
+import { electionTimeoutMsOf } from "../observe/recovery.ts";
+
+const PROFILED = "the members ran under a CPU profiler, which adds to their CPU time and latency";
+
+interface Recorded {
+  readonly plan: Plan;
+  readonly registry: Registry;
+  readonly command: string;
+  readonly version: string;
+  readonly label?: string | undefined;
+  readonly profile?: boolean | undefined;
+  readonly subject: SystemUnderTest;
+  readonly load: LoadResult;
+  readonly journal: Journal;
+}
+
+export function headerOf(
+  run: string,
+  plan: Plan,
+  registry: Registry,
+  driver: LoadDriver,
+  { cluster }: SystemUnderTest,
+): HistoryHeader {
+  const hasUnrecordedWrites = registry.workloads.some(
+    (kind) => !kind.recordsAllWrites && settingsOf(plan, kind) !== null,
+  );
+  return {
+    type: "history",
+    version: 1,
+    run,
+    members: cluster.members.map(({ name }) => name),
+    initialRevision: driver.initialRevision,
+    watchers: plan.clients.watchersPerMember * plan.members,
+    watchEventsLost: 0,
+    ...(sharesStore(plan) || hasUnrecordedWrites ? { exclusive: false } : {}),
+    ...traitsField(traitsOf(plan.target)),
+  };
+}
+
+/** Computes the metrics of a run that has just ended. */
+export function samplesOfRun(run: string, recorded: Recorded): Samples {
+  const { plan, registry, command, version, label, subject, load, journal } = recorded;
+  const { cluster, machine, description, build, buildName } = subject;
+  const { operations, watchEvents } = load.driver.recorder;
+  const { events } = journal;
+  const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry) * 1e6;
+  const members = cluster.members.map(({ name }) => name);
+  const disrupted = disruptionsOf(events, members, plan.faults, recoveryNs).spans;
+  const samples = samplesOf(
+    {
+      run,
+      command,
+      startedAt: journal.startedAt.toISOString(),
+      durationNs: journal.nowNs(),
+      environment: {
+        ...machine,
+        warnings: [
+          ...machine.warnings,
+          ...load.saturated.map(saturationWarning),
+          ...(recorded.profile === true ? [PROFILED] : []),
+        ],
+        ...(load.saturated.length === 0 ? {} : { saturated: load.saturated }),
+        faultlineVersion: version,
+        target: description,
+        build,
+        ...(buildName === undefined ? {} : { buildName }),
+        ...(label === undefined ? {} : { label }),
+        proxy: cluster.proxyVersion,
+      },
+      unsent: load.unsent,
+      entries: load.driver.recorder.account.entries,
+      phases: plan.phases,
+      events,
+      cpu: load.cpu,
+      isDisrupted: (atNs) => disrupted.touches(atNs, atNs),
+      percentiles: percentilesIn(readThresholds(plan).thresholds),
+    },
+    operations,
+    watchEvents,
+  );
+  const failovers = (plan.apps ?? []).flatMap(({ name }) => {
+    const all = failoversOf(
+      load.appRecords.filter(({ app }) => app === name),
+      events,
+    );
+    return all.length === 0 ? [] : { app: name, count: all.length, maxNs: Math.max(...all) };
+  });
+  return {
+    ...samples,
+    starvation: load.starvation,
+    realTimeNs: load.realTimeNs,
+    ...(failovers.length === 0 ? {} : { failovers }),
+  };
+}

@@ -1,0 +1,98 @@
+/** The container runtime: connects to the Docker engine, and finds or builds the cluster's images. */
+import { join } from "node:path";
+import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
+import { proxyProgram } from "../../faults/network/proxy-program.ts";
+import { RUN_FILES } from "../../history/run-files.ts";
+import { inspectEnvironment, inspectMachine, storageEnvironment } from "../../host/environment.ts";
+import { type FileTarget, isFileTarget } from "../../model/plan.ts";
+import { formatTarget } from "../../plan/target.ts";
+import type { CreateHost } from "../../runtimes/apps/app-cluster.ts";
+import { sweepEngine } from "../../runtimes/docker/cleanup.ts";
+import { whyNoDiskFault } from "../../runtimes/docker/disks.ts";
+import { connectEngine, type Engine } from "../../runtimes/docker/engine/engine.ts";
+import { findMemberImage, findProxyImage, requireImage } from "../../runtimes/docker/images/images.ts";
+import { ContainerHost, launchOnHostNetwork, whyNoRoleDiskFault } from "../../runtimes/docker/local-host.ts";
+import { launchInContainers } from "../../runtimes/docker/star-host.ts";
+import { findRoles } from "../../targets/file/programs.ts";
+import { describeFound, describeTarget, findServers } from "../../targets/resolve.ts";
+import { TargetError } from "../../targets/target.ts";
+import type { Runtime, RuntimeOptions } from "./model.ts";
+
+/** Prepares a launch in containers, on the engine that the Docker CLI would use. */
+export async function findContainers(options: RuntimeOptions): Promise<Runtime> {
+  if (isFileTarget(options.target)) return await findRoleContainers(options.target, options);
+  const { log, signal, disks } = options;
+  const kinds = options.registry.targets;
+  for (const target of [options.target, ...(options.others?.values() ?? [])])
+    if (describeTarget(target, kinds).image === undefined)
+      throw new TargetError(`${formatTarget(target, kinds)} has no container image: run it without --runtime docker`);
+  const engine = await connectEngine(options.environment);
+  for (const line of await sweepEngine(engine)) log(`cleaned up: ${line}`);
+  const { dockerode, environment } = engine;
+  const imageOptions = { dockerode, environment, log, signal, diskHooks: disks?.injectable === true };
+  const { target, others } = await findServers(options, (one) => findMemberImage(one, kinds, imageOptions));
+  const launchOptions = {
+    ...options,
+    engine,
+    target,
+    others,
+    proxy: await findProxyImage(options.proxy, imageOptions),
+    connect: (url: string) => new ToxiproxyClient(url),
+    resources: { ...options.resources, dataMegabytes: options.resources.dataMegabytes ?? disks?.megabytes ?? null },
+    keepData: options.keep,
+  };
+  return {
+    label: target.label,
+    identity: target.identity,
+    builds: { initial: target, others, whyNoDiskFault: (fault) => whyNoDiskFault(target, fault) },
+    launch: async (runDir, seed, extras) => {
+      const cluster = await launchInContainers({ ...launchOptions, ...extras, runDir, seed });
+      const machine = { ...inspectMachine(), ...(await cluster.host.storage()) };
+      return { cluster, machine, runsAs: `containers (Docker ${engine.version})` };
+    },
+  };
+}
+
+/** Prepares a target file's roles, whose containers share this host's network with a proxy that is a process. */
+async function findRoleContainers(file: FileTarget, options: RuntimeOptions): Promise<Runtime> {
+  const { log, signal, resources, environment } = options;
+  const { roles, ...name } = await findRoles(file, { environment, log, signal }, "docker");
+  if (resources.dataMegabytes !== null)
+    throw new TargetError("resources.dataMegabytes does not apply to a target file, whose data is in the run folder");
+  const engine = await connectLocalEngine("a target file's", environment);
+  for (const line of await sweepEngine(engine)) log(`cleaned up: ${line}`);
+  for (const { image = "" } of roles) await requireImage(image, { ...engine, log, signal });
+  const target = { ...describeFound(file, options.registry.targets, name), command: [] };
+  const proxy = proxyProgram(options.proxy, environment);
+  const needsOwnDisks = options.disks?.powerLoss === true || options.disks?.megabytes !== undefined;
+  const hasOwnDisks = needsOwnDisks && whyNoRoleDiskFault(target, "power-loss") === null;
+  const disks = hasOwnDisks ? { ...options.disks, powerLoss: true } : {};
+  const launchOptions = { ...options, engine, target, roles, others: new Map(), disks, proxy, keepData: options.keep };
+  return {
+    ...name,
+    builds: { initial: target, others: new Map(), whyNoDiskFault: (fault) => whyNoRoleDiskFault(target, fault) },
+    launch: async (runDir, seed) => {
+      const mounted = hasOwnDisks ? storageEnvironment("ext4 on a loop device", null) : {};
+      const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data)), ...mounted };
+      const cluster = await launchOnHostNetwork({ ...launchOptions, runDir, seed });
+      return { cluster, machine, runsAs: "containers on the host's network" };
+    },
+  };
+}
+
+/** Prepares an application's containers, which also share this host's network. The members' limits do not apply. */
+export async function findAppContainers(
+  image: string,
+  { environment, log, signal }: RuntimeOptions,
+): Promise<CreateHost> {
+  const engine = await connectLocalEngine("an application's", environment);
+  await requireImage(image, { ...engine, log, signal });
+  const resources = { cpus: null, memoryMegabytes: null, dataMegabytes: null };
+  return (launch, network) => new ContainerHost({ ...launch, engine, resources, log }, network);
+}
+
+async function connectLocalEngine(whose: string, environment: NodeJS.ProcessEnv): Promise<Engine> {
+  const engine = await connectEngine(environment);
+  if (process.platform === "linux" && engine.url.startsWith("unix:")) return engine;
+  throw new TargetError(`${whose} containers need a local engine on Linux, and this one is at ${engine.url}`);
+}

@@ -1,0 +1,58 @@
+/** Prepares a cluster's launch in the plan's runtime: finds the target, the proxy and what the host supports. */
+
+import { join } from "node:path";
+import { whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
+import { proxyProgram } from "../../faults/network/proxy-program.ts";
+import { RUN_FILES } from "../../history/run-files.ts";
+import { inspectEnvironment, storageEnvironment } from "../../host/environment.ts";
+import { sweep } from "../../host/sweep.ts";
+import { isFileTarget } from "../../model/plan.ts";
+import { launchCluster } from "../../runtimes/process/launch.ts";
+import { findRoles } from "../../targets/file/programs.ts";
+import { describeFound, findProgram, findServers } from "../../targets/resolve.ts";
+import { RunError } from "../error.ts";
+import type { Runtime, RuntimeOptions } from "./model.ts";
+
+/**
+ * Cleans up after killed runs, in `reportsDir` and in the Docker engine, and finds or builds what the cluster needs.
+ */
+export async function findRuntime(options: RuntimeOptions, reportsDir: string): Promise<Runtime> {
+  if (options.runtime === "kubernetes")
+    throw new RunError("this command cannot launch members on Kubernetes: use the runtime process or docker", "usage");
+  for (const line of await sweep(reportsDir)) options.log(`cleaned up: ${line}`);
+  if (options.runtime === "process") return await findProcesses(options);
+  // Imported lazily, because most runs need none of the code for containers.
+  const { findContainers } = await import("./containers.ts");
+  return await findContainers(options);
+}
+
+async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
+  const { environment, log, signal, registry } = options;
+  const { megabytes, ...needs } = options.disks ?? {};
+  const diskHooks = [needs.injectable, options.failpoints, options.instruments].includes(true);
+  const context = { environment, log, signal, diskHooks };
+  const described = isFileTarget(options.target) ? await findRoles(options.target, context, "process") : null;
+  const { target, others } = await findServers(options, async (one) =>
+    described !== null && one === options.target
+      ? { ...describeFound(one, registry.targets, described), command: [] }
+      : await findProgram(one, registry.targets, context),
+  );
+  // Disks that this host cannot provide are left out: a fault that needs one is refused, and a nemesis picks another.
+  const isSmall = megabytes !== undefined && whyNoDiskFault(target, "full") === null;
+  const powerLoss = needs.powerLoss === true && whyNoDiskFault(target, "power-loss") === null;
+  const disks = { ...needs, powerLoss, ...(isSmall ? { megabytes } : {}) };
+  const proxy = proxyProgram(options.proxy, environment);
+  const launchOptions = { ...options, target, roles: described?.roles, others, disks, proxy, keepData: options.keep };
+  return {
+    label: target.label,
+    identity: target.identity,
+    builds: { initial: target, others, whyNoDiskFault: (fault) => whyNoDiskFault(target, fault) },
+    launch: async (runDir, seed, extras) => {
+      const mounted =
+        powerLoss || isSmall ? storageEnvironment(powerLoss ? "ext4 on a loop device" : "tmpfs", null) : {};
+      const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data), options.measuresSyncs), ...mounted };
+      const cluster = await launchCluster({ ...launchOptions, ...extras, runDir, seed });
+      return { cluster, machine, runsAs: "processes" };
+    },
+  };
+}

@@ -1,0 +1,142 @@
+/** Launches or connects to a run's cluster, and records its members' starts and exits. */
+
+import { assert } from "../../../base/assert.ts";
+import type { Prng } from "../../../base/prng.ts";
+import type { Credentials } from "../../../client/credentials.ts";
+import { nodeStreams } from "../../../env/node/streams.ts";
+import type { TlsOptions } from "../../../env/node/streams-tls.ts";
+import type { StreamNetwork } from "../../../env/streams.ts";
+import { allProcessNames, type Cluster, type LaunchedCluster } from "../../cluster/cluster.ts";
+import { connectDisposable } from "../../cluster/commanded-cluster.ts";
+import { connectEndpoints } from "../../cluster/external-cluster.ts";
+import { memberLogFile } from "../../cluster/paths.ts";
+import { inspectMachine } from "../../host/environment.ts";
+import { logTail } from "../../host/managed-process.ts";
+import type { BuildIdentity } from "../../model/build.ts";
+import { isDeclaredDisposable, isExternal, type Plan } from "../../model/plan.ts";
+import type { MachineEnvironment } from "../../model/samples.ts";
+import type { AppDeployment } from "../../runtimes/apps/applications.ts";
+import { CrashReasons } from "../../targets/crash-signature.ts";
+import type { Journal } from "../journal.ts";
+import type { Runtime } from "./model.ts";
+
+/** Credentials for an external cluster. */
+export interface Access {
+  /** The TLS settings for https endpoints. */
+  readonly tls: TlsOptions;
+  /** The user to log in as. Required if authentication is enabled. */
+  readonly user?: Credentials | undefined;
+  /** The target file declares the cluster disposable, and the user has confirmed that. Default: false. */
+  readonly disposable?: boolean;
+}
+
+/** How to use an external cluster. */
+export interface Connection {
+  readonly access: Access;
+  /** The prefix of all keys that are written, which no other client uses. They are deleted afterwards. */
+  readonly keyPrefix: string;
+  readonly log: (text: string) => void;
+}
+
+/** The cluster under load, and what the report says about it. */
+export interface SystemUnderTest {
+  readonly cluster: Cluster;
+  /** Absent if the plan has none. */
+  readonly apps?: AppDeployment | undefined;
+  /** The network for connections to the members' `clientEndpoint`. */
+  readonly network: StreamNetwork;
+  /** What `network` was made with, if it speaks TLS. */
+  readonly tls?: TlsOptions;
+  /** The plan, with the key prefix that the load uses. */
+  readonly plan: Plan;
+  /** Describes the cluster for the report. */
+  readonly description: string;
+  readonly build: BuildIdentity;
+  /** The build's display name. Absent for an external cluster. */
+  readonly buildName?: string;
+  readonly machine: MachineEnvironment;
+}
+
+/** The number of log lines shown after an unplanned exit. */
+const LAST_LINES = 5;
+/** The storage of an external cluster cannot be measured. */
+const UNKNOWN_STORAGE = { filesystem: "unknown", fsyncP99Ns: null, warnings: [] } as const;
+
+/**
+ * Launches the cluster in the run folder, and records each start and unplanned exit in the journal. Rejects as
+ * `Runtime.launch` does.
+ */
+export async function launchMembers(
+  runtime: Runtime,
+  plan: Plan,
+  folder: string,
+  prng: Prng,
+  journal?: Journal,
+): Promise<SystemUnderTest> {
+  const onBroken = (reason: string): void => journal?.record({ atNs: journal.nowNs(), kind: "harness-broke", reason });
+  const { cluster, apps, machine, runsAs } = await runtime.launch(folder, prng.uint32(), { onBroken });
+  if (journal !== undefined) recordMembers(cluster, folder, journal);
+  const description = `${runtime.label}, ${cluster.members.length} members, ${runsAs}`;
+  return {
+    cluster,
+    apps,
+    network: nodeStreams,
+    plan,
+    description,
+    build: runtime.identity,
+    buildName: runtime.label,
+    machine,
+  };
+}
+
+function recordMembers(cluster: LaunchedCluster, folder: string, journal: Journal): void {
+  for (const { name, pid } of cluster.members)
+    if (pid !== null) journal.record({ atNs: 0, kind: "member-started", member: name, pid });
+  cluster.onStart((member, pid) => journal.record({ atNs: journal.nowNs(), kind: "member-started", member, pid }));
+  const reasons = new CrashReasons((log) => cluster.builds.initial.crashSignature(log));
+  cluster.onExit(({ member, code, signal, planned, crashed, cause }) => {
+    const atNs = journal.nowNs();
+    const log = memberLogFile(folder, member);
+    const reason = reasons.ended(log, crashed);
+    if (planned) return;
+    if (allProcessNames(cluster).includes(member)) {
+      const exit = { atNs, kind: "member-exited", member, code, signal, planned, crashed } as const;
+      journal.record(reason === null ? exit : { ...exit, reason });
+      journal.note(`the end of ${member}'s log:\n${logTail(log, LAST_LINES)}`);
+    } else
+      journal.record({
+        atNs,
+        kind: "harness-broke",
+        reason: cause ?? `${member} exited during the run (${signal ?? code ?? "connection lost"})`,
+      });
+  });
+}
+
+/** Connects to the plan's endpoints. Rejects with `TargetError`. */
+export async function connectMembers(
+  { access, keyPrefix, log }: Connection,
+  plan: Plan,
+  folder: string,
+  prng: Prng,
+): Promise<SystemUnderTest> {
+  const disposable = access.disposable === true && isDeclaredDisposable(plan.target) ? plan.target : null;
+  assert(isExternal(plan.target), "the target is external");
+  const { endpoints, traits } = plan.target;
+  const options = { endpoints, traits, ...access, keyPrefix, prng: prng.fork(), log };
+  const cluster = await (disposable === null
+    ? connectEndpoints(options)
+    : connectDisposable(disposable, folder, options));
+  const description = `version ${cluster.version} at ${endpoints.join(", ")}, external cluster`;
+  const machine = { ...inspectMachine(), ...UNKNOWN_STORAGE };
+  // The Status RPC reports a version and no commit.
+  const build = { version: cluster.version, commit: null, dirty: false };
+  return {
+    cluster,
+    network: cluster.network,
+    tls: access.tls,
+    plan: { ...plan, keys: { ...plan.keys, prefix: keyPrefix } },
+    description,
+    build,
+    machine,
+  };
+}

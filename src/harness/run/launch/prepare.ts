@@ -1,0 +1,72 @@
+/** Resolves everything needed to launch a plan's cluster, including the member settings that its faults require. */
+import { makeLogins } from "../../cluster/credentials.ts";
+import type { LoadedPlan } from "../plan-file.ts";
+import {
+  diskNeeds,
+  memberFlags,
+  otherTargets,
+  refuseBuilds,
+  refuseProfiling,
+  refuseSetup,
+  refuseTargets,
+  spareCount,
+  usesFailpoints,
+  usesInstruments,
+} from "./extra-targets.ts";
+import { findRuntime } from "./find-runtime.ts";
+import type { Runtime, RuntimeOptions } from "./model.ts";
+
+export interface PlanRuntimeOptions
+  extends LoadedPlan,
+    Pick<RuntimeOptions, "target" | "port" | "keep" | "environment" | "log" | "signal" | "measuresSyncs"> {
+  /** The parent of the run folders. Leftovers of killed runs in it are cleaned up first. */
+  readonly reportsDir: string;
+  /** Makes the members serve CPU profiles. Default: false. */
+  readonly profile?: boolean | undefined;
+  /** Supplies the runtime where the members' places exist already, as in a run's pods. */
+  readonly findRuntime?: typeof findRuntime | undefined;
+}
+
+/**
+ * Resolves the runtime without launching anything. Rejects with `RunError` if the target does not support one of the
+ * faults, and with the errors of `findRuntime`.
+ */
+export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtime> {
+  const wanted = runtimeOptionsOf(options);
+  const runtime = await (options.findRuntime ?? findRuntime)(wanted, options.reportsDir);
+  refuseBuilds(options.plan, options.registry, runtime.builds);
+  if (options.plan.apps === undefined) return runtime;
+  // Imported lazily, because most plans have no applications.
+  const { withApps } = await import("./apps.ts");
+  return await withApps(runtime, options.plan, wanted);
+}
+
+/** What the plan asks of its runtime. Throws `RunError` if its targets are already known not to support that. */
+export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
+  const { plan, registry, target, keep, environment, log, signal, profile = false } = options;
+  refuseTargets(plan, registry, target);
+  refuseSetup(plan, registry, target);
+  if (profile) refuseProfiling(plan, registry, target);
+  const { users = 0 } = plan.clients;
+  return {
+    ...plan,
+    // Faults need the embedded proxy: only it counts the traffic that it blocked, which is how network faults are
+    // verified.
+    proxy: plan.proxy === "auto" && plan.faults.length > 0 ? "embedded" : plan.proxy,
+    registry,
+    target,
+    others: otherTargets(plan, registry),
+    flags: { ...memberFlags(plan, registry), ...(profile && { "--enable-pprof": true }) },
+    disks: diskNeeds(plan, registry),
+    failpoints: usesFailpoints(plan, registry),
+    instruments: usesInstruments(plan, registry),
+    spares: spareCount(plan, registry),
+    logins: users > 0 ? makeLogins(users) : undefined,
+    port: options.port,
+    keep,
+    measuresSyncs: options.measuresSyncs,
+    environment,
+    log,
+    signal,
+  };
+}

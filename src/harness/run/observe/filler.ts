@@ -1,0 +1,41 @@
+/** Generates large writes for the faults that fill the store, when faultline is not generating load. */
+import { Prng } from "../../../base/prng.ts";
+import type { EtcdClient } from "../../../client/client.ts";
+import { clientOf } from "../../cluster/client.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+
+const KEY = "faultline/filler";
+const VALUE_BYTES = 512 * 1024;
+
+export class Filler {
+  readonly #cluster: Pick<Cluster, "members">;
+  #client: EtcdClient | null = null;
+  #isBusy = false;
+
+  constructor(cluster: Pick<Cluster, "members">) {
+    this.#cluster = cluster;
+  }
+
+  /**
+   * Overwrites one key with a large value, bypassing the proxies. Returns false while the previous put is in flight.
+   */
+  readonly putLarge = (): boolean => {
+    if (this.#isBusy) return false;
+    this.#isBusy = true;
+    const endpoints = this.#cluster.members.map((member) => member.directClientEndpoint);
+    // Probes would add requests to the measured load.
+    this.#client ??= clientOf(endpoints, { prng: new Prng(0), healthChecks: false });
+    void this.#client.kv
+      .put({ key: KEY, value: new Uint8Array(VALUE_BYTES) })
+      // Errors are expected: the goal is to fill the store.
+      .catch(() => undefined)
+      .then(() => {
+        this.#isBusy = false;
+      });
+    return true;
+  };
+
+  close(): void {
+    this.#client?.close();
+  }
+}

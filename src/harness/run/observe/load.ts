@@ -1,0 +1,287 @@
+/** Drives a plan's load and faults against a running cluster. */
+
+import { assert } from "../../../base/assert.ts";
+import type { Prng } from "../../../base/prng.ts";
+import { parseEndpoint } from "../../../client/endpoints.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
+import type { TlsOptions } from "../../../env/node/streams-tls.ts";
+import type { StreamNetwork } from "../../../env/streams.ts";
+import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
+import type { Applications } from "../../cluster/applications.ts";
+import type { Cluster, ClusterMember, LaunchedCluster, SpareMember } from "../../cluster/cluster.ts";
+import { FaultController } from "../../faults/controller.ts";
+import type { InjectionOptions } from "../../faults/injection.ts";
+import { watchLeaders } from "../../faults/members/leaders.ts";
+import { watchSnapshots } from "../../faults/members/snapshots.ts";
+import { GeneratorPriority, hostScheduler } from "../../host/priority.ts";
+import { StarvationMeter, unionOf } from "../../host/starvation-meter.ts";
+import { LoadDriver } from "../../load/driver.ts";
+import type { LoadMember } from "../../load/kind.ts";
+import type { PhaseRun } from "../../load/phase-runner.ts";
+import { saturatedPhases } from "../../load/saturation.ts";
+import { LiveMeter } from "../../metrics/live.ts";
+import { type PhaseGroup, phaseGroups } from "../../model/alternation.ts";
+import type { AppRecord } from "../../model/app-checks.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { formatCount, formatDuration, formatRate } from "../../model/format.ts";
+import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../../model/plan.ts";
+import type { Starvation } from "../../model/samples.ts";
+import { traitsOf } from "../../model/store-traits.ts";
+import type { Registry } from "../../registry.ts";
+import type { Progress } from "../hooks.ts";
+import type { Journal } from "../journal.ts";
+import { AppObserver } from "./app-observer.ts";
+import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
+import { recoveryMsOf, verifyRecovery } from "./recovery.ts";
+import { ServerMeter, type ServerReadings } from "./server-meter.ts";
+import { lateWrites, settle } from "./settle.ts";
+
+const STATUS_INTERVAL_MS = 200;
+
+export interface LoadContext {
+  readonly plan: Plan;
+  readonly registry: Registry;
+  readonly cluster: Cluster;
+  /** They are started just before the first phase. */
+  readonly apps?: Applications | undefined;
+  /** The network used to dial each member's `clientEndpoint`. */
+  readonly network: StreamNetwork;
+  /** What `network` was made with, if it speaks TLS. */
+  readonly tls?: TlsOptions | undefined;
+  readonly prng: Prng;
+  readonly journal: Journal;
+  readonly signal: AbortSignal;
+  readonly progress: Progress;
+  /** A folder on the members' disk, used to detect disk stalls. If absent, stalls are not detected. */
+  readonly diskFolder?: string | undefined;
+  /** The interval between scrapes of each member's /metrics. Default: 2 s. */
+  readonly scrapeEveryMs?: number;
+  /** Receives every event of the load as it happens. */
+  readonly onEvent?: ((event: RunEvent, cluster: Cluster) => void) | undefined;
+  /** Records snapshot transfers in every plan with faults, even if none waits for one. Default: false. */
+  readonly recordsSnapshots?: boolean | undefined;
+  /** A CPU profile covers whole seconds of one phase, so phases do not alternate while profiles are taken. */
+  readonly isProfiled?: boolean;
+  /** Whether the run is one of many short ones, as in a hunt. Default: false. */
+  readonly isTrial?: boolean;
+  /** Takes the place of the first phase, which must be the only one, and of its faults. */
+  readonly session?: ((session: Session) => Promise<void>) | undefined;
+  /** Called once all clients are connected, before the first request. */
+  readonly opened?: (driver: LoadDriver, live: LiveMeter) => void;
+}
+
+/** A running cluster whose user supplies the load and decides on the faults. */
+export interface Session {
+  readonly cluster: LaunchedCluster;
+  readonly apps: Applications | undefined;
+  /** Injects a fault, which stays until it is healed or the session ends. Rejects with `RunError`. */
+  inject(planned: PlannedFault): Promise<InjectedFault>;
+}
+
+export interface LoadResult extends ServerReadings {
+  readonly driver: LoadDriver;
+  readonly appRecords: readonly AppRecord[];
+  readonly unsent: number;
+  readonly starvation: readonly Starvation[];
+  /** For how long the load generator had real-time priority. */
+  readonly realTimeNs: number;
+  /** The phases in which the load generator was saturated, which limits what the metrics say about the store. */
+  readonly saturated: ReturnType<typeof saturatedPhases>;
+}
+
+/**
+ * Runs the load and faults phase by phase. Then, unless interrupted, waits for members to converge and watchers to
+ * catch up, and makes the final reads. The returned driver is closed; only its records remain usable.
+ */
+export async function runLoad(context: LoadContext): Promise<LoadResult> {
+  const { plan, cluster, prng, signal, journal } = context;
+  journal.startLoad();
+  const { originMs, nowNs } = journal;
+  const meter = new ServerMeter({ cluster, clock: nodeClock, nowNs, scrapeEveryMs: context.scrapeEveryMs });
+  const live = new LiveMeter();
+  const record = (event: RunEvent): void => {
+    journal.record(event);
+    meter.happened(event);
+    live.happened(event);
+    context.onEvent?.(event, cluster);
+    controller?.onEvent(event);
+  };
+  let driver: LoadDriver | null = null;
+  const controller = controllerOf(context, {
+    nowNs,
+    record,
+    newestChange: () => driver?.newestChange ?? 0,
+    isLoadIdle: () => plan.phases.some((phase) => phase.name === live.phase && isIdle(phase)),
+    recordCustom: (...entry) => driver?.recordCustom(...entry),
+    putLarge: () => driver?.putLarge() ?? false,
+  });
+  const leadersEnd = new AbortController();
+  const leaders = watchLeaders({ cluster, nowNs, record, signal: leadersEnd.signal });
+  const awaitsSnapshot = plan.faults.some(
+    ({ after, until }) => after === SNAPSHOT || until === SNAPSHOT || context.recordsSnapshots === true,
+  );
+  const snapshots =
+    awaitsSnapshot && cluster.launched !== null
+      ? watchSnapshots({ cluster: cluster.launched, nowNs, record, signal: leadersEnd.signal })
+      : null;
+  const runs: PhaseRun[] = [];
+  const host = new StarvationMeter(nodeClock, nowNs);
+  if (context.diskFolder !== undefined) host.watchDisk(context.diskFolder);
+  let display: NodeJS.Timeout | undefined;
+  const observer = context.apps && new AppObserver({ ...context, apps: context.apps, prng: prng.fork() });
+  try {
+    driver = await LoadDriver.open({
+      members: cluster.members.map(loadMember),
+      spares: cluster.launched?.spares.map(loadMember) ?? [],
+      plan,
+      profile: traitsOf(plan.target).profile,
+      workloads: context.registry.workloads,
+      network: context.network,
+      tls: context.tls,
+      logins: cluster.logins,
+      clock: nodeClock,
+      originMs,
+      prng: prng.fork(),
+      signal,
+      onEvent: record,
+      leader: async () => (await cluster.leader())?.member ?? null,
+    });
+    const opened = driver;
+    context.opened?.(opened, live);
+    display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
+    const realTimeNs = await runPhases(context, opened, controller, runs);
+    await driver.finish();
+    runs.push(...(await afterLoad(context, driver)));
+    const appRecords = (await observer?.finish()) ?? [];
+    const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
+    const starvation = unionOf([...(await host.stop()), ...driver.workerStarvation]);
+    const saturated = saturatedPhases(plan.phases, runs);
+    return { driver, ...(await meter.stop()), appRecords, unsent, starvation, realTimeNs, saturated };
+  } finally {
+    clearInterval(display);
+    leadersEnd.abort();
+    await observer?.close();
+    await host.stop();
+    await meter.stop();
+    await leaders;
+    await snapshots;
+    driver?.close();
+    context.progress.end();
+  }
+}
+
+/** Runs the phases with their faults and adds them to `runs`. Resolves with the time at real-time priority, in ns. */
+async function runPhases(
+  context: LoadContext,
+  driver: LoadDriver,
+  controller: FaultController | null,
+  runs: PhaseRun[],
+): Promise<number> {
+  if (context.session !== undefined) return await runSession(context, driver, controller);
+  const { plan, signal } = context;
+  await context.apps?.start();
+  // With workers, this thread does not send the operation mix.
+  const priority = new GeneratorPriority(nodeClock, (plan.clients.workers ?? 1) === 1 ? hostScheduler() : null);
+  try {
+    for (const group of phaseGroups(plan.phases)) {
+      if (signal.aborted || driver.hasCrashed) break;
+      const [phase] = group;
+      // A closed loop has no schedule to keep, and would take a whole core from the members.
+      await priority.want(phase.loop.kind === "open" && !isIdle(phase));
+      const load = async (): Promise<void> => void runs.push(...(await runGroup(driver, group, context)));
+      const planned = plan.faults.filter((fault) => fault.phase === phase.name);
+      if (controller === null) await load();
+      else await controller.runPhase(phase, planned, signal, load);
+    }
+  } finally {
+    await priority.stop();
+  }
+  return priority.realTimeNs;
+}
+
+/** Like `runPhases`, for a session. It runs in the caller's process, whose priority stays as it is. */
+async function runSession(context: LoadContext, driver: LoadDriver, controller: FaultController | null): Promise<0> {
+  const {
+    plan,
+    cluster: { launched },
+    apps,
+    signal,
+  } = context;
+  assert(controller !== null && launched !== null, "a session has a launched cluster");
+  const faults = new FaultsOnDemand(controller, signal);
+  await driver.idleDuring(plan.phases[0] as Phase, async () => {
+    await context.session?.({ cluster: launched, apps, inject: (planned) => faults.inject(planned) });
+    await faults.close();
+  });
+  return 0;
+}
+
+/** Settles the cluster, cleans up after the workloads and probes recovery. Resolves with the run of the final reads. */
+async function afterLoad(context: LoadContext, driver: LoadDriver): Promise<readonly PhaseRun[]> {
+  const { plan, registry, signal, progress } = context;
+  const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan, registry) };
+  const settled = signal.aborted ? null : await settle(settling, driver, sharesStore(plan));
+  const cleanUp = async (): Promise<void> => {
+    if (!isExternal(plan.target)) return;
+    // A write of unknown outcome could still take effect after the cleanup, and would leave a key behind.
+    if (hasUnknownOutcome(driver)) await lateWrites(progress);
+    await driver.cleanUp();
+  };
+  const hadErrors = await verifyRecovery(context, driver, settled?.recovered ?? [], cleanUp);
+  if (isExternal(plan.target) && hadErrors) await lateWrites(progress);
+  return settled === null ? [] : [settled.finalReads];
+}
+
+async function runGroup(driver: LoadDriver, group: PhaseGroup, context: LoadContext): Promise<readonly PhaseRun[]> {
+  if (group.length > 1 && context.isProfiled !== true) return await driver.alternate(group);
+  const runs: PhaseRun[] = [];
+  for (const phase of group) if (!context.signal.aborted && !driver.hasCrashed) runs.push(await driver.runPhase(phase));
+  return runs;
+}
+
+function hasUnknownOutcome(driver: LoadDriver): boolean {
+  const { reserved } = driver.recorder;
+  return driver.progress().unknown > 0 || reserved.some(({ record }) => record?.outcome.kind === "unknown");
+}
+
+function loadMember({
+  name,
+  clientEndpoint,
+  directClientEndpoint: metricsUrl,
+}: ClusterMember | SpareMember): LoadMember {
+  const { address, secure } = parseEndpoint(clientEndpoint);
+  return { name, address, scheme: secure ? "https" : "http", metricsUrl };
+}
+
+/**
+ * Creates the fault controller. Returns null for an external cluster, whose plan cannot have faults (see
+ * requirements.ts).
+ */
+function controllerOf(
+  { plan, registry, apps, cluster: { launched } }: LoadContext,
+  load: Pick<InjectionOptions, "nowNs" | "record" | "newestChange" | "isLoadIdle" | "putLarge" | "recordCustom">,
+): FaultController | null {
+  if (launched === null) return null;
+  const toxiproxy = new ToxiproxyClient(launched.proxyUrl);
+  const { seed, topology } = plan;
+  return new FaultController({ kinds: registry.faults, cluster: launched, apps, toxiproxy, seed, topology, ...load });
+}
+
+/** Whether other clients may be writing to the store during the run. */
+export function sharesStore(plan: Plan): boolean {
+  return isExternal(plan.target) || plan.apps !== undefined;
+}
+
+/** The line is cut at the width of the terminal, so the totals come last. */
+function showProgress(driver: LoadDriver, live: LiveMeter, { progress, journal }: LoadContext): void {
+  live.update(driver.recorder.operations, journal.nowNs());
+  const { phase, elapsedMs, durationMs, perSecond, ok, failed, unknown, inFlight } = driver.progress();
+  if (phase === null) return;
+  const seconds = `${(elapsedMs / 1000).toFixed(0)}/${(durationMs / 1000).toFixed(0)} s`;
+  const errors = failed + unknown === 0 ? "" : `, ${formatCount(failed)} failed, ${formatCount(unknown)} unknown`;
+  const faults = live.faults.size === 0 ? "" : ` [${[...live.faults].join(", ")}]`;
+  const latency = live.recent && `, p50 ${formatDuration(live.recent.p50Ns)}, p99 ${formatDuration(live.recent.p99Ns)}`;
+  progress.status(
+    `${phase} ${seconds}${faults}: ${formatRate(perSecond)}${latency ?? ""}, ${formatCount(ok)} ok${errors}, ${formatCount(inFlight)} in flight`,
+  );
+}

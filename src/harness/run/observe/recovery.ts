@@ -1,0 +1,132 @@
+/** Decides how long a plan's cluster may take to recover from a fault, and verifies that it did. */
+
+import { isTooManyRequests } from "../../../client/errors.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
+import { EXPIRIES_PER_SECOND } from "../../checks/lease.ts";
+import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
+import { shapeTotals } from "../../history/account.ts";
+import { mayBeSilent } from "../../load/account/shapes.ts";
+import { WORKLOAD_KINDS } from "../../load/catalogue.ts";
+import type { LoadDriver } from "../../load/driver.ts";
+import { lacksSpace } from "../../load/outcomes.ts";
+import type { ProbeResult, ProbeSettings } from "../../load/recovery/probe.ts";
+import { MIX, type RecoveryFailure, type ShapeTotal, WATCHERS } from "../../model/account.ts";
+import { OPERATION_CLASSES } from "../../model/operations.ts";
+import { isExternal, type Plan } from "../../model/plan.ts";
+import type { Registry } from "../../registry.ts";
+import { ELECTION_TIMEOUT_MS } from "../../targets/command-line.ts";
+import type { Journal } from "../journal.ts";
+import { memberFlags } from "../launch/extra-targets.ts";
+
+const RECOVERY_TIMEOUT_MIN_MS = 20_000;
+/** The plan's deadline may be meant to provoke timeouts, and the probe sends many requests at once. */
+const PROBE_DEADLINE_MIN_MS = 2000;
+/** The interval at which what the members owe is checked, and progress is requested. */
+const OUTSTANDING_POLL_MS = 100;
+
+/** The election timeout that the members are launched with, or etcd's default for an external cluster. */
+export function electionTimeoutMsOf(plan: Plan, registry: Registry): number {
+  const ms = Number(memberFlags(plan, registry)["--election-timeout"]);
+  return ms > 0 ? ms : ELECTION_TIMEOUT_MS;
+}
+
+/** How long each step after the load waits for the cluster to recover. */
+export function recoveryMsOf(plan: Plan, registry: Registry): number {
+  return Math.max(RECOVERY_TIMEOUT_MIN_MS, RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry));
+}
+
+/** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
+export function hasQuota(plan: Plan, registry: Registry): boolean {
+  return "--quota-backend-bytes" in memberFlags(plan, registry);
+}
+
+/** Which errors of the recovery probe the plan asks for. */
+export function toleranceOf(plan: Plan, registry: Registry): ProbeSettings["tolerates"] {
+  const isLimited = isExternal(plan.target) || "--client-rate-limit" in memberFlags(plan, registry);
+  // The load may have filled the store up to the plan's quota. Without the alarm, the store must accept writes.
+  return (error, attempt) =>
+    lacksSpace(error) ? hasQuota(plan, registry) && attempt.isStoreFull() : isTooManyRequests(error) && isLimited;
+}
+
+interface RecoveryContext {
+  readonly plan: Plan;
+  readonly registry: Registry;
+  readonly journal: Journal;
+  readonly signal: AbortSignal;
+  readonly isTrial?: boolean;
+}
+
+/**
+ * Verifies that `members` do what they owe the load's streams, and serve each of its shapes again. `endHistory` runs
+ * in between: the probe's own requests are not recorded. Records the result, unless the run is interrupted or its load
+ * has left nothing to doubt. Resolves with whether a request of the probe failed, and so may still take effect.
+ */
+export async function verifyRecovery(
+  context: RecoveryContext,
+  driver: LoadDriver,
+  members: readonly string[],
+  endHistory: () => Promise<void>,
+): Promise<boolean> {
+  const { plan, registry, journal, signal } = context;
+  const startNs = journal.nowNs();
+  const outstanding = (): readonly RecoveryFailure[] =>
+    driver.outstanding(startNs).filter(({ member }) => members.includes(member));
+  const polling = {
+    clock: nodeClock,
+    intervalMs: OUTSTANDING_POLL_MS,
+    timeoutMs: recoveryMsOf(plan, registry),
+    signal,
+  };
+  const isDone = await pollUntil(() => outstanding().length === 0, polling);
+  const failures = isDone ? [] : outstanding();
+  // The requests of the cleanup are not part of the load.
+  const endedNs = journal.nowNs();
+  await endHistory();
+  if (signal.aborted) return false;
+  driver.endWorkloads();
+  const result = failures.length > 0 ? { shapes: [], failures } : await probe(context, driver, members, endedNs);
+  if (result !== null && !signal.aborted)
+    journal.record({ atNs: journal.nowNs(), kind: "recovery-probed", startNs, members, ...result });
+  return result !== null && (result.lastErrorNs !== undefined || result.failures.length > 0);
+}
+
+/** A plugin may send a shape only to see it rejected, and a compaction would take other clients' history. */
+function isProbed({ workload, shape, outcomes: { ok, failed, unknown } }: ShapeTotal, plan: Plan): boolean {
+  if (shape === "compaction" && ok === 0 && isExternal(plan.target)) return false;
+  const isBuiltIn = workload === WATCHERS || WORKLOAD_KINDS.some(({ name }) => name === workload);
+  return isBuiltIn || ok + failed + unknown > 0 || mayBeSilent(shape);
+}
+
+/** Resolves with null for a run of only the mix, without faults or errors: each of its requests has shown enough. */
+async function probe(
+  { plan, registry, journal, isTrial }: RecoveryContext,
+  driver: LoadDriver,
+  members: readonly string[],
+  endedNs: number,
+): Promise<ProbeResult | null> {
+  const totals = shapeTotals(driver.recorder.account.entries.filter(({ startNs }) => startNs < endedNs));
+  const { failed, unknown } = driver.progress();
+  const hadErrors = failed + unknown > 0 || totals.some(({ outcomes }) => outcomes.failed + outcomes.unknown > 0);
+  const isDoubted = hadErrors || journal.events.some(({ kind }) => kind === "fault-injected");
+  const isOnlyMix = totals.every(
+    ({ workload, outcomes }) => workload === MIX || (workload === WATCHERS && outcomes.expected === 0),
+  );
+  if (!isDoubted && isOnlyMix) return null;
+  const sum = (wanted: string): number =>
+    totals.reduce((all, { shape, outcomes }) => all + (shape === wanted ? outcomes.ok : 0), 0);
+  return await driver.probeRecovery(members, {
+    shapes: [
+      ...OPERATION_CLASSES.filter((name) => plan.phases.some(({ mix }) => (mix[name] ?? 0) > 0)),
+      ...totals.filter((total) => isProbed(total, plan)).map(({ shape }) => shape),
+    ],
+    // A cluster that others use gets no burst that its plan did not ask for.
+    isThorough: isDoubted && !isExternal(plan.target),
+    // Whole streaks cost more CPU time than most trials' load, and the many trials of a series add up to as much.
+    isBrief: isTrial,
+    deadlineMs: Math.max(plan.clients.deadlineMs, PROBE_DEADLINE_MIN_MS),
+    timeoutMs: recoveryMsOf(plan, registry),
+    expiryBacklogMs: Math.ceil((Math.max(0, sum("lease-grant") - sum("lease-revoke")) / EXPIRIES_PER_SECOND) * 1000),
+    tolerates: toleranceOf(plan, registry),
+  });
+}

@@ -1,0 +1,221 @@
+/** Samples the members during a run's load: their processes from the OS, and their /metrics. */
+import { setMaxListeners } from "node:events";
+import type { Clock, Timer } from "../../../env/clock.ts";
+import { type Cluster, type ClusterMember, isMember } from "../../cluster/cluster.ts";
+import type { Scrape } from "../../cluster/scrape.ts";
+import type { ProcessUsage } from "../../host/pid.ts";
+import type { CpuReading } from "../../metrics/cpu.ts";
+import { isSliceEvent, type RunEvent } from "../../model/events.ts";
+import type { SampleSpan, ServerSamples } from "../../model/server.ts";
+import { SAMPLE_MIN_NS, ServerTrack } from "./server-track.ts";
+
+const BOUNDARY_EVENTS: readonly RunEvent["kind"][] = ["phase-started", "phase-ended", "fault-injected", "fault-healed"];
+/** Reading from the OS costs the members nothing. */
+const USAGE_EVERY_MS = 1000;
+/** A scrape costs Go etcd about 5 ms of CPU, which counts towards its CPU per request. */
+const SCRAPE_EVERY_MS = 2000;
+const BOUNDARY_TIMEOUT_MS = 2000;
+/** Long, because a paused member still serves every abandoned request when it resumes. */
+const PERIODIC_TIMEOUT_MS = 10_000;
+/** A member that takes longer to respond was stalled, which leaves a gap. */
+const STALLED_NS = 1e9;
+/** A reading that is at most this much later than its boundary counts as taken at the boundary. */
+const LATE_MAX_NS = 100e6;
+
+interface ServerMeterOptions {
+  readonly cluster: Pick<Cluster, "members" | "scrape" | "processUsage" | "onStart">;
+  readonly clock: Clock;
+  /** Nanoseconds since the run began. */
+  readonly nowNs: () => number;
+  /** The interval between periodic scrapes of each member. Default: 2 s. */
+  readonly scrapeEveryMs?: number | undefined;
+}
+
+export interface ServerReadings {
+  readonly server: ServerSamples;
+  /** The input for each interval's CPU per request and peak memory. */
+  readonly cpu: readonly CpuReading[];
+}
+
+interface Watched {
+  readonly track: ServerTrack;
+  scrapesInFlight: number;
+  /** When the last recorded scrape ended, in success or failure. */
+  scrapedNs: number;
+  /** When the OS last reported on the member's process. Null if it did not at the last attempt. */
+  usageNs: number | null;
+}
+
+/** Samples from construction until `stop`: periodically, at each boundary of a phase or fault, and after elections. */
+export class ServerMeter {
+  readonly #options: ServerMeterOptions;
+  readonly #watched = new Map<string, Watched>();
+  readonly #boundaries: Promise<CpuReading>[] = [];
+  /** The largest resident set after each boundary and before the next, by the number of boundaries so far. */
+  readonly #peaks = new Map<number, { readonly atNs: number; readonly bytes: number }>();
+  readonly #abandon = new AbortController();
+  #betweenSlices: Promise<CpuReading> | null = null;
+  #usageTimer: Timer | null = null;
+  #scrapeTimer: Timer | null = null;
+  #isStopped = false;
+  #starts = 0;
+
+  constructor(options: ServerMeterOptions) {
+    this.#options = options;
+    // Every scrape in flight listens, and coinciding boundaries start several for each member.
+    setMaxListeners(0, this.#abandon.signal);
+    options.cluster.onStart((member) => {
+      // The other roles of a target file are not sampled.
+      if (this.#isStopped || !isMember(options.cluster, member)) return;
+      this.#starts++;
+      this.#watch(member).track.missedScrape();
+      this.#readUsage(member);
+    });
+    for (const { name } of options.cluster.members) this.#watch(name);
+    this.#scheduleUsage();
+    this.#scheduleScrape(0);
+  }
+
+  happened(event: RunEvent): void {
+    const { kind, atNs } = event;
+    if (this.#isStopped) return;
+    if (kind === "leader") for (const { name } of this.#options.cluster.members) this.#scrapeIfIdle(name);
+    if (BOUNDARY_EVENTS.includes(kind)) this.#boundaries.push(this.#readAll(atNs));
+    // A slice begins as the one before it ends, so they share a reading.
+    if (kind === "slice-ended") this.#betweenSlices = this.#readAll(atNs, true);
+    else if (kind === "slice-started") this.#betweenSlices ??= this.#readAll(atNs, true);
+    else if (kind === "phase-ended") this.#betweenSlices = null;
+    if (isSliceEvent(event) && this.#betweenSlices !== null)
+      this.#boundaries.push(this.#betweenSlices.then((reading) => ({ ...reading, atNs })));
+  }
+
+  /** Waits for the readings at boundaries, and abandons the others. May be called more than once. */
+  async stop(): Promise<ServerReadings> {
+    this.#isStopped = true;
+    this.#usageTimer?.cancel();
+    this.#scrapeTimer?.cancel();
+    const boundaries = await Promise.all(this.#boundaries);
+    this.#abandon.abort();
+    const peaks = [...this.#peaks.values()].map(({ atNs, bytes }) => ({
+      atNs,
+      members: {},
+      clientMicros: 0,
+      residentBytes: [bytes],
+    }));
+    return {
+      server: { members: [...this.#watched.values()].map(({ track }) => track.samples) },
+      cpu: [...boundaries, ...peaks],
+    };
+  }
+
+  async #readAll(atNs: number, isSlice = false): Promise<CpuReading> {
+    const { user, system } = process.cpuUsage();
+    const known = { atNs, starts: this.#starts, clientMicros: user + system };
+    const late = { startNs: atNs, endNs: this.#options.nowNs() };
+    const read = async (name: string) => {
+      const usage = this.#readUsage(name);
+      // A scrape for every slice would be a load of its own. The errors of the OS's ticks average out over the slices.
+      if (isSlice && usage !== null) return { name, cpuSeconds: usage.cpuSeconds, residentBytes: usage.residentBytes };
+      const scrape = await this.#scrape(name, BOUNDARY_TIMEOUT_MS);
+      // CPU per request is taken from the scrape, because etcd-ts reports microseconds and the OS only ticks of 10 ms.
+      const total = scrape?.cpuSeconds ?? null;
+      const since = this.#cpuSecondsWhileLate(name, late);
+      const cpuSeconds = total === null || since === null ? null : total - since;
+      return { name, cpuSeconds, residentBytes: (usage ?? scrape)?.residentBytes };
+    };
+    const members = await Promise.all(this.#options.cluster.members.map(({ name }) => read(name)));
+    return {
+      ...known,
+      members: Object.fromEntries(members.map(({ name, cpuSeconds }) => [name, cpuSeconds])),
+      residentBytes: members.flatMap(({ residentBytes }) => residentBytes ?? []),
+    };
+  }
+
+  /**
+   * The CPU time that a member used between a boundary and its reading; null if the samples have a gap there. A fault
+   * is reported once it is fully injected, which can be seconds after it began.
+   */
+  #cpuSecondsWhileLate(member: string, late: SampleSpan): number | null {
+    let [uncoveredNs, cpuSeconds] = [late.endNs - late.startNs, 0];
+    if (uncoveredNs <= LATE_MAX_NS) return 0;
+    for (const sample of this.#watch(member).track.samples.process) {
+      const sharedNs = Math.min(sample.endNs, late.endNs) - Math.max(sample.startNs, late.startNs);
+      if (sharedNs <= 0) continue;
+      uncoveredNs -= sharedNs;
+      cpuSeconds += (sample.cpuSeconds * sharedNs) / (sample.endNs - sample.startNs);
+    }
+    return uncoveredNs <= LATE_MAX_NS ? cpuSeconds : null;
+  }
+
+  #scheduleUsage(): void {
+    const { clock, cluster, nowNs } = this.#options;
+    this.#usageTimer = clock.after(USAGE_EVERY_MS, () => {
+      for (const { name } of cluster.members)
+        if (nowNs() - (this.#watch(name).usageNs ?? -Infinity) >= SAMPLE_MIN_NS) this.#readUsage(name);
+      this.#scheduleUsage();
+    });
+  }
+
+  /** Members take turns, so that scrapes never delay a quorum, and responses arrive one at a time. */
+  #scheduleScrape(turn: number): void {
+    const { clock, cluster, nowNs, scrapeEveryMs = SCRAPE_EVERY_MS } = this.#options;
+    this.#scrapeTimer = clock.after(scrapeEveryMs / cluster.members.length, () => {
+      const { name } = cluster.members[turn % cluster.members.length] as ClusterMember;
+      if (nowNs() - this.#watch(name).scrapedNs >= SAMPLE_MIN_NS) this.#scrapeIfIdle(name);
+      this.#scheduleScrape(turn + 1);
+    });
+  }
+
+  #readUsage(member: string): ProcessUsage | null {
+    const { cluster, nowNs } = this.#options;
+    const usage = cluster.processUsage(member);
+    this.#watch(member).usageNs = usage === null ? null : nowNs();
+    if (usage !== null) this.#addUsage(member, usage);
+    return usage;
+  }
+
+  #addUsage(member: string, usage: ProcessUsage): void {
+    const atNs = this.#options.nowNs();
+    const bytes = usage.residentBytes;
+    const key = this.#boundaries.length;
+    this.#watch(member).track.addUsage(atNs, usage);
+    if (bytes > (this.#peaks.get(key)?.bytes ?? 0)) this.#peaks.set(key, { atNs, bytes });
+  }
+
+  #scrapeIfIdle(member: string): void {
+    if (this.#watch(member).scrapesInFlight === 0) void this.#scrape(member, PERIODIC_TIMEOUT_MS);
+  }
+
+  async #scrape(member: string, timeoutMs: number): Promise<Scrape | null> {
+    const { cluster, nowNs } = this.#options;
+    const watched = this.#watch(member);
+    const startNs = nowNs();
+    watched.scrapesInFlight++;
+    const scrape = await cluster.scrape(member, timeoutMs, this.#abandon.signal);
+    watched.scrapesInFlight--;
+    // Overlapping scrapes may have been served in either order, so only the first to end is recorded.
+    if (this.#abandon.signal.aborted || watched.scrapedNs > startNs) return scrape;
+    watched.scrapedNs = nowNs();
+    // Without the OS, as in an external cluster, the process samples come from what the member reports of itself.
+    const hasOs = watched.usageNs !== null;
+    if (scrape === null || nowNs() - startNs > STALLED_NS) {
+      watched.track.missedScrape();
+      if (!hasOs) watched.track.missedUsage();
+    }
+    if (scrape === null) return null;
+    watched.track.addScrape(nowNs(), scrape);
+    const { startedSeconds, cpuSeconds, residentBytes } = scrape;
+    if (!hasOs && cpuSeconds !== undefined && residentBytes !== undefined)
+      this.#addUsage(member, { process: `started at ${startedSeconds}`, cpuSeconds, residentBytes });
+    return scrape;
+  }
+
+  #watch(member: string): Watched {
+    let watched = this.#watched.get(member);
+    if (watched === undefined) {
+      watched = { track: new ServerTrack(member), scrapesInFlight: 0, scrapedNs: -Infinity, usageNs: null };
+      this.#watched.set(member, watched);
+    }
+    return watched;
+  }
+}

@@ -1,0 +1,43 @@
+/** Saves the result of a command that runs many plans or clusters. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { headlineOf, withEvidence } from "../../model/outcome.ts";
+import { resultPage } from "../../report/document/page.ts";
+import type { ResultDocument } from "../../report/document/result.ts";
+import { RunError } from "../error.ts";
+
+interface ResultFiles {
+  /** Makes the folder ready, and returns its path. */
+  readonly folder: () => string;
+  /** The name of the HTML file. */
+  readonly page: string;
+  /** The name and the content of the JSON file, if there is one. */
+  readonly json?: readonly [name: string, value: object];
+  /** Writes the files that the page links to. */
+  readonly linked?: () => Promise<void>;
+}
+
+/**
+ * Writes the files, and returns the document with the path of its page. If they cannot be written, the result may have
+ * taken hours and is still valid: it is returned with that error as evidence, so that it cannot be a pass.
+ */
+export async function saveResult(document: ResultDocument, files: ResultFiles): Promise<ResultDocument> {
+  let folder: string | undefined;
+  try {
+    folder = files.folder();
+    const { json, page, linked } = files;
+    if (json !== undefined) writeFileSync(join(folder, json[0]), `${JSON.stringify(json[1], null, 2)}\n`);
+    const report = join(folder, page);
+    writeFileSync(report, await resultPage(document));
+    await linked?.();
+    return { ...document, report };
+  } catch (error) {
+    const { syscall, message } = error as NodeJS.ErrnoException;
+    if (syscall === undefined && !(error instanceof RunError)) throw error;
+    const summary = `cannot write ${folder === undefined ? "the report" : `to ${folder}`}: ${message}`;
+    const failure = { subject: "output", kind: "environment", summary } as const;
+    const outcome = withEvidence(document.outcome, [failure]);
+    const evidence = document.evidence === undefined ? {} : { evidence: [...document.evidence, failure] };
+    return { ...document, ...evidence, outcome, headline: headlineOf(outcome, document.headline) };
+  }
+}

@@ -1,0 +1,27 @@
+/** Tests `faultline check` on a run folder written by an earlier release. */
+
+import assert from "node:assert/strict";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { readPlan, writePlan } from "../../../../src/harness/history/run-files.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { checkRunFolder } from "../../../../src/harness/run/evaluate/evaluate.ts";
+
+const RELEASED = fileURLToPath(new URL("../../../../../test/harness/run/released-run", import.meta.url));
+
+test("a released run is checked for liveness, and its timeouts no longer meet a latency threshold", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  cpSync(RELEASED, folder, { recursive: true });
+  const plan = readPlan(folder);
+  writePlan(folder, { ...plan, thresholds: [...(plan.thresholds ?? []), "request.steady.p60 < 1s"] });
+  const { outcome, thresholds = [] } = await checkRunFolder(folder, BUILT_IN);
+  assert.deepEqual(
+    thresholds.map(({ text, verdict }) => `${text}: ${verdict}`),
+    ["get-linearizable.cut.longest < 2s: missed", "request.steady.cpu < 1s: met", "request.steady.p60 < 1s: met"],
+  );
+  assert.equal(outcome.notes.find(({ subject }) => subject === "liveness")?.kind, "pass");
+});
