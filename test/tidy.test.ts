@@ -72,6 +72,7 @@ const MODULES = [
   "src/harness/plugins",
   "src/harness/run",
   "src/harness/worker",
+  "src/harness/run-plan.ts",
   "src/harness/bench",
   "src/harness/reproduce",
   "src/harness/suite",
@@ -103,8 +104,8 @@ const HOSTING: readonly Module[] = [
   "src/client",
   "src/harness/model",
 ];
-/** What a feature that is built on runs may import. */
-const FEATURE: readonly Module[] = [
+/** A run in this process, and its parts. */
+const LOCAL_RUN: readonly Module[] = [
   "src/harness/load",
   "src/harness/plugins",
   "src/harness/registry.ts",
@@ -125,6 +126,8 @@ const FEATURE: readonly Module[] = [
   "src/harness/run",
   "src/harness/targets",
 ];
+/** What a feature that is built on runs may import. */
+const FEATURE: readonly Module[] = [...LOCAL_RUN, "src/harness/run-plan.ts"];
 const ANY = "anything";
 
 const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
@@ -365,8 +368,6 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/registry.ts",
   ],
   "src/harness/run": [
-    // A run on Kubernetes is the task of a worker in its load pod.
-    "src/harness/worker",
     "src/harness/runtimes",
     "src/harness/plugins",
     "src/harness/registry.ts",
@@ -387,7 +388,8 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/metrics",
     "src/harness/report",
   ],
-  "src/harness/worker": [...FEATURE, "src/harness/runtimes"],
+  "src/harness/worker": [...LOCAL_RUN, "src/harness/runtimes", "src/toxiproxy"],
+  "src/harness/run-plan.ts": [...LOCAL_RUN, "src/harness/worker"],
   "src/harness/bench": FEATURE,
   "src/harness/reproduce": [...FEATURE, "src/harness/worker"],
   "src/harness/suite": [...FEATURE, "src/harness/worker", "src/harness/bench", "src/harness/reproduce"],
@@ -442,6 +444,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/plugins",
     "src/harness/registry.ts",
     "src/harness/run",
+    "src/harness/run-plan.ts",
   ],
   "src/index.ts": ANY,
   "src/commands": ANY,

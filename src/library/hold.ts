@@ -4,7 +4,7 @@ import { shellLine } from "../base/shell-word.ts";
 import { withManagedCluster } from "../harness/run/managed-cluster.ts";
 import type { Session } from "../harness/run/observe/load.ts";
 import type { LoadedPlan } from "../harness/run/plan-file.ts";
-import { runPlan } from "../harness/run/run.ts";
+import { runPlan } from "../harness/run-plan.ts";
 import type { OutputOptions } from "./options.ts";
 import { interruptionOf, type RunResult, runResultOf } from "./run.ts";
 

@@ -19,7 +19,7 @@ import type { Interruption } from "../harness/run/hooks.ts";
 import { type AccessOptions, accessOf, targetOf } from "../harness/run/launch/access.ts";
 import type { RunResult as FinishedRun } from "../harness/run/options.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../harness/run/plan-file.ts";
-import { runPlan } from "../harness/run/run.ts";
+import { runPlan } from "../harness/run-plan.ts";
 import {
   CLUSTER_FIELDS,
   type ClusterSettings,

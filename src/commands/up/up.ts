@@ -12,7 +12,7 @@ import { commandPlan } from "../../harness/run/command-plan.ts";
 import { unlessForced } from "../../harness/run/hooks.ts";
 import { clusterPlanText, type ManagedCluster, withManagedCluster } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../../harness/run/plan-file.ts";
-import { runPlan } from "../../harness/run/run.ts";
+import { runPlan } from "../../harness/run-plan.ts";
 import { resultOf } from "../run/result.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";

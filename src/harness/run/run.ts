@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { rmSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
@@ -26,7 +26,6 @@ import { plural } from "../model/format.ts";
 import { isExternal, type LaunchedTarget } from "../model/plan.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
-import { writeCsv } from "../report/csv.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
 import { checkRecorded } from "./evaluate/evaluate.ts";
 import { headerOf, samplesOfRun } from "./evaluate/samples.ts";
@@ -44,32 +43,12 @@ import { Profiler, requireProfiledPhase } from "./observe/profiler.ts";
 import type { RunOptions, RunResult } from "./options.ts";
 import { toWriteError } from "./write-error.ts";
 
-/**
- * Launches the cluster, applies the load and faults, checks the history and writes the report. Rejects with `RunError`
- * or `EnvironmentError` if the run cannot start, if it is stopped by force, or if its files cannot be written.
- */
-export async function runPlan(options: RunOptions): Promise<RunResult> {
-  const result = await executePlan(options);
-  const folder = dirname(result.reportPath);
-  try {
-    if (options.csv === true) writeCsv(folder);
-  } catch (error) {
-    throw toWriteError(error, folder, result.verdict);
-  }
-  return result;
-}
+/** What the user is told after stopping a run by force. */
+export const FORCED_STOP_AFTERMATH = "unsaved results are lost";
 
-async function executePlan(options: RunOptions): Promise<RunResult> {
-  const { plan, inPod, onEvent, interruption } = options;
-  // A caller that observes the cluster cannot do so from another machine, and is refused by `findRuntime`.
-  const isRemote = plan.runtime === "kubernetes" && inPod === undefined && onEvent === undefined;
-  const aftermath = "unsaved results are lost";
-  if (!isRemote || isExternal(plan.target))
-    return await unlessForced(new Run(options).execute(), interruption, { aftermath });
-  // Imported lazily, because other runtimes need none of it.
-  const { RemoteRun } = await import("../worker/remote-run/remote-run.ts");
-  const run = new RemoteRun(options, plan.target);
-  return await unlessForced(run.execute(), interruption, { aftermath, kill: () => run.kill() });
+/** Executes the plan in this process. Rejects as `runPlan` does. */
+export async function runLocally(options: RunOptions): Promise<RunResult> {
+  return await unlessForced(new Run(options).execute(), options.interruption, { aftermath: FORCED_STOP_AFTERMATH });
 }
 
 /** Error codes of a disk that accepts no more writes. */

@@ -11,7 +11,7 @@ import { BUILT_IN, type Registry } from "../../../src/harness/registry.ts";
 import { exitCodeOfError } from "../../../src/harness/run/error.ts";
 import type { RunResult } from "../../../src/harness/run/options.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
-import { runPlan } from "../../../src/harness/run/run.ts";
+import { runPlan } from "../../../src/harness/run-plan.ts";
 import type { TargetKind } from "../../../src/harness/targets/target.ts";
 import { whyUnavailable } from "../../support/etcd-server.ts";
 import { temporaryDirectory } from "../cluster/support.ts";

@@ -11,7 +11,7 @@ import type { Runtime } from "../../run/launch/model.ts";
 import { refuseOutsideProfile } from "../../run/launch/requirements.ts";
 import { withCluster } from "../../run/launch/with-cluster.ts";
 import type { RunResult } from "../../run/options.ts";
-import { runPlan } from "../../run/run.ts";
+import { runPlan } from "../../run-plan.ts";
 import { Bench, type BenchOptions, type BenchResult, stopComparingIfInterrupted } from "./bench.ts";
 import type { Build } from "./comparison.ts";
 import { capacityPlan, comparedPhase, MEASURED_MS, sustainableRate } from "./load.ts";

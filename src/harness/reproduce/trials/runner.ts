@@ -8,8 +8,8 @@ import { EnvironmentError } from "../../model/exit.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
-import { runPlan } from "../../run/run.ts";
 import type { Series } from "../../run/series/series.ts";
+import { runPlan } from "../../run-plan.ts";
 import { anomaliesOf, type Failure, failuresOf, idleChecksOf, includesFailure } from "./failure.ts";
 import type { TrialRecord } from "./trial.ts";
 

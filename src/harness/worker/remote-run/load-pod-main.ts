@@ -8,7 +8,7 @@ import { EXIT } from "../../model/exit.ts";
 import { loadPlugins } from "../../plugins/load.ts";
 import { BUILT_IN } from "../../registry.ts";
 import { exitCodeOfError, RunError } from "../../run/error.ts";
-import { runPlan } from "../../run/run.ts";
+import { runLocally } from "../../run/run.ts";
 import { installInputs } from "../inputs.ts";
 import type { Task, TaskContext } from "../protocol.ts";
 import { Worker } from "../worker.ts";
@@ -38,7 +38,7 @@ async function run(
   const reportsDir = join(folder, POD_REPORTS);
   mkdirSync(join(reportsDir, request.run), { recursive: true });
   installInputs(request.inputs, folder);
-  const { verdict } = await runPlan({
+  const { verdict } = await runLocally({
     ...request,
     ...context,
     registry: await loadPlugins(BUILT_IN, request.plugins),

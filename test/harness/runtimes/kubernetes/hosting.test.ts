@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { parseAllDocuments } from "yaml";
 import { routesOf } from "../../../../src/harness/cluster/roles/layout.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
-import { runPlan } from "../../../../src/harness/run/run.ts";
+import { runPlan } from "../../../../src/harness/run-plan.ts";
 import {
   BASE_PERMISSIONS,
   PULL_SECRET_PERMISSION,

@@ -7,7 +7,7 @@ import { type TestContext, test } from "node:test";
 import type { KubernetesOptions } from "../../../../src/harness/model/kubernetes.ts";
 import { exitCodeOfError } from "../../../../src/harness/run/error.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
-import { runPlan } from "../../../../src/harness/run/run.ts";
+import { runPlan } from "../../../../src/harness/run-plan.ts";
 import { packFiles } from "../../../../src/harness/runtimes/kubernetes/pods/archive.ts";
 import { kubernetesSettings } from "../../../../src/harness/runtimes/kubernetes/settings.ts";
 import { kubernetesRuntime } from "../../../../src/harness/worker/kubernetes.ts";
