@@ -10,7 +10,7 @@ import { removeCluster } from "../../../src/harness/runtimes/docker/cleanup.ts";
 import { LABEL } from "../../../src/harness/runtimes/docker/labels.ts";
 import { engineFor, eventually, launch, timeout } from "./support.ts";
 
-const SOCKET = "/var/run/docker.sock";
+const SOCKET = (process.env["DOCKER_HOST"] || "/var/run/docker.sock").replace("unix://", "");
 
 test("a lost engine is reported, stop does not hang, and leftovers can be removed once it is back", {
   timeout,
