@@ -1,9 +1,10 @@
 /** Reads and writes the files of a run folder. */
 
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { readText } from "../../base/text.ts";
+import { replaceFile } from "../../env/node/replace-file.ts";
 import type { AccountEntry } from "../model/account.ts";
 import type { AppRecord } from "../model/app-checks.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -46,20 +47,20 @@ export function writePlan(folder: string, plan: Plan): void {
 }
 
 export function writePlanText(folder: string, text: string): void {
-  writeFileSync(join(folder, RUN_FILES.planText), text);
+  replaceFile(join(folder, RUN_FILES.planText), text);
 }
 
 export function writeEvents(folder: string, events: readonly RunEvent[]): void {
-  writeFileSync(join(folder, RUN_FILES.events), jsonLines(events));
+  replaceFile(join(folder, RUN_FILES.events), jsonLines(events));
 }
 
 export function writeAccount(folder: string, entries: readonly AccountEntry[]): void {
-  writeFileSync(join(folder, RUN_FILES.account), gzipSync(jsonLines(entries)));
+  replaceFile(join(folder, RUN_FILES.account), gzipSync(jsonLines(entries)));
 }
 
 /** Writes no file for a run without applications. */
 export function writeAppRecords(folder: string, records: readonly AppRecord[]): void {
-  if (records.length > 0) writeFileSync(join(folder, RUN_FILES.apps), gzipSync(jsonLines(records)));
+  if (records.length > 0) replaceFile(join(folder, RUN_FILES.apps), gzipSync(jsonLines(records)));
 }
 
 export function writeSamples(folder: string, samples: Samples): void {
@@ -68,7 +69,7 @@ export function writeSamples(folder: string, samples: Samples): void {
 
 /** Written without indentation, which would triple its size. */
 export function writeServer(folder: string, server: ServerSamples): void {
-  writeFileSync(join(folder, RUN_FILES.server), `${JSON.stringify(server)}\n`);
+  replaceFile(join(folder, RUN_FILES.server), `${JSON.stringify(server)}\n`);
 }
 
 export function writeVerdict(folder: string, verdict: Verdict): void {
@@ -210,7 +211,7 @@ function parseLines<Value>(bytes: Buffer, name: string): Value[] {
 }
 
 function writeJson(folder: string, name: string, value: unknown): void {
-  writeFileSync(join(folder, name), `${JSON.stringify(value, null, 1)}\n`);
+  replaceFile(join(folder, name), `${JSON.stringify(value, null, 1)}\n`);
 }
 
 function readJson<Value>(folder: string, name: string): Value {

@@ -1,6 +1,7 @@
 /** Writes a run's metrics and time series as CSV files, for spreadsheets and data frames. */
-import { writeFileSync } from "node:fs";
+
 import { join } from "node:path";
+import { replaceFile } from "../../env/node/replace-file.ts";
 import { readEvents, readSamples, readServer, readVerdict } from "../history/run-files.ts";
 import { metricsOf } from "../metrics/metrics.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -40,7 +41,7 @@ export function writeCsv(folder: string): readonly string[] {
   };
   return Object.entries(tables).map(([name, rows]) => {
     const file = join(folder, `${name}.csv`);
-    writeFileSync(file, csvText(rows));
+    replaceFile(file, csvText(rows));
     return file;
   });
 }

@@ -1,7 +1,9 @@
 /** Runs the rounds of `faultline compare --calibrate`. */
-import { rmSync, writeFileSync } from "node:fs";
+
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
+import { replaceFile } from "../../../env/node/replace-file.ts";
 import { statusOf } from "../../model/outcome.ts";
 import type { LaunchedTarget } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
@@ -86,7 +88,7 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
       slower: await changeTo(slower, roundProgress),
     }));
     rounds.push(resultOf(end));
-    writeFileSync(join(folder, FILE), `${JSON.stringify({ version: 1, figure, rate, rounds }, null, 2)}\n`);
+    replaceFile(join(folder, FILE), `${JSON.stringify({ version: 1, figure, rate, rounds }, null, 2)}\n`);
   }
   stopComparingIfInterrupted(options);
 }

@@ -1,6 +1,8 @@
 /** Runs `run --vary` on real clusters, and writes its folder. */
-import { rmSync, writeFileSync } from "node:fs";
+
+import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { replaceFile } from "../../../env/node/replace-file.ts";
 import { RUN_FILES } from "../../history/run-files.ts";
 import { plural } from "../../model/format.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
@@ -56,8 +58,7 @@ export async function varyRuns<One extends Variant & LoadedPlan>(
       const { chartsImage } = await import("../../report/document/chart.ts");
       const concat = varyCharts(result).map(({ title, spec }) => ({ ...spec, title }));
       const title = { text: document.page?.about ?? name, offset: 16 };
-      if (concat.length > 0)
-        writeFileSync(join(folder, "charts.svg"), await chartsImage({ title, concat, columns: 3 }));
+      if (concat.length > 0) replaceFile(join(folder, "charts.svg"), await chartsImage({ title, concat, columns: 3 }));
     },
   });
 }

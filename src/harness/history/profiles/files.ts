@@ -1,6 +1,8 @@
 /** The CPU profiles in a run folder: profiles/PHASE/MEMBER.cpuprofile from etcd-ts, and MEMBER.pprof from Go etcd. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { replaceFile } from "../../../env/node/replace-file.ts";
 import { RUN_FILES } from "../run-files.ts";
 import { PprofProfile } from "./pprof.ts";
 import type { MergedProfile } from "./profile.ts";
@@ -36,7 +38,7 @@ export function writeProfiles(folder: string, profiles: readonly MemberProfile[]
   for (const one of profiles) {
     const path = join(folder, profilePath(one));
     mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, one.profile.encode());
+    replaceFile(path, one.profile.encode());
   }
 }
 

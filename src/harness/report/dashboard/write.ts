@@ -1,6 +1,8 @@
 /** Writes the trend dashboard of a reports folder. */
-import { existsSync, writeFileSync } from "node:fs";
+
+import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { replaceFile } from "../../../env/node/replace-file.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../history/suite-history.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
@@ -34,7 +36,7 @@ export function writeDashboard(reportsDir: string): string {
     findOtherRuns(reportsDir, new Set(history.suiteRuns.map(({ night }) => night))),
   );
   const path = join(reportsDir, DASHBOARD_FILE);
-  writeFileSync(
+  replaceFile(
     path,
     dashboardPage({ folder: reportsDir, suiteRuns, history: history.suiteRuns, missing, others }, links),
   );

@@ -1,6 +1,7 @@
 /** Writes the HTML report of a run folder. */
-import { writeFileSync } from "node:fs";
+
 import { join } from "node:path";
+import { replaceFile } from "../../../env/node/replace-file.ts";
 import {
   RUN_FILES,
   readAppRecords,
@@ -36,6 +37,6 @@ export async function writeReport(folder: string, leases?: LeaseEvidence | null)
   const members = run.server?.members ?? [...started].map((member) => ({ member }));
   const profiles = readPhaseProfiles(folder, run.plan.phases, { members });
   const entryLanes = await readEntryLanes(folder, plan, run.verdict, run.samples.durationNs);
-  writeFileSync(path, page({ ...run, entryLanes, profiles, incidents: await readIncidents(folder, run) }));
+  replaceFile(path, page({ ...run, entryLanes, profiles, incidents: await readIncidents(folder, run) }));
   return path;
 }

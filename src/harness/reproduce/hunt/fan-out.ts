@@ -1,7 +1,9 @@
 /** A hunt across pods. Each hunts on its own share of the seeds, and the coordinator groups their failures. */
-import { rmSync, writeFileSync } from "node:fs";
+
+import { rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { makeDirectories } from "../../../env/node/directories.ts";
+import { replaceFile } from "../../../env/node/replace-file.ts";
 import { isFileTarget } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
 import { readLaunchedTarget } from "../../plan/target.ts";
@@ -169,7 +171,7 @@ class MergedHunt {
       // The plan is saved first, so that the failure can be repeated even if its folder never arrives.
       this.#arriving.set(run, elapsedMs);
       makeDirectories(this.#reportsDir);
-      writeFileSync(saved, text);
+      replaceFile(saved, text);
       folder = await this.#fetch(run, shard);
       this.#arriving.delete(run);
     }
@@ -187,7 +189,7 @@ class MergedHunt {
     if (this.#shrunk.has(failureKey(failure))) return;
     const folder = this.#folders.get(run.plan.seed) ?? (await this.#fetch(run, shard));
     if (folder === "") return;
-    writeFileSync(join(folder, SHRUNK_FILE), text);
+    replaceFile(join(folder, SHRUNK_FILE), text);
     this.#shrunk.set(failureKey(failure), { first: { ...run, folder }, shrunk });
   }
 

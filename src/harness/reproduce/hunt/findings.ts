@@ -2,10 +2,12 @@
  * What hunts have found, and with which ingredients of a plan. Plans whose ingredients keep causing a known failure are
  * drawn less often. The file of `hunt --findings` carries this from one hunt to the next.
  */
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+
+import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { z } from "zod";
 import { makeDirectories } from "../../../env/node/directories.ts";
+import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
@@ -48,8 +50,7 @@ export function readFindings(file: string): StoredFindings {
 export function writeFindings(file: string, findings: StoredFindings): void {
   try {
     makeDirectories(dirname(file));
-    writeFileSync(`${file}.${process.pid}`, `${JSON.stringify(findings)}\n`);
-    renameSync(`${file}.${process.pid}`, file);
+    replaceFile(file, `${JSON.stringify(findings)}\n`);
   } catch (error) {
     throw new RunError(`cannot write ${file}: ${(error as Error).message}`, "environment");
   }

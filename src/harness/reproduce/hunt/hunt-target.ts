@@ -1,8 +1,9 @@
 /** Runs a hunt on real clusters of one target. */
 
-import { rmSync, writeFileSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { namedPrng } from "../../../base/named-prng.ts";
+import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
 import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
@@ -104,7 +105,7 @@ export async function huntTarget(
     const shrunk = await shrinkWith(trials, { plan, failure, source: folder, runsMax: SHRINK_RUNS_MAX, budgetMs });
     if (shrunk === null) return null;
     const text = shrunkText(shrunk, failure, registry);
-    writeFileSync(join(folder, SHRUNK_FILE), text);
+    replaceFile(join(folder, SHRUNK_FILE), text);
     observer?.shrank(found, failure, shrunk, text);
     return shrunk;
   };
@@ -122,7 +123,7 @@ export async function huntTarget(
       for (const state of fresh) states.add(state);
       observer?.ran(record, fresh);
       if (folder === "" && anomalies.length > 0 && !plan.name.startsWith(PLAN_NAME_PREFIX))
-        writeFileSync(savedPlanFile(options.reportsDir, plan), planText(plan, registry));
+        replaceFile(savedPlanFile(options.reportsDir, plan), planText(plan, registry));
       return record;
     },
     counted: () => saveFindings?.(findings.stored),

@@ -1,7 +1,8 @@
 /** Shrinks a plan on real clusters: picks the failure to preserve, runs the search, and writes the smaller plan. */
 
-import { existsSync, readdirSync, renameSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
+import { replaceFile } from "../../../env/node/replace-file.ts";
 import { plural } from "../../model/format.ts";
 import type { Plan } from "../../model/plan.ts";
 import { defaultChecks } from "../../plan/checks.ts";
@@ -64,7 +65,7 @@ export async function shrinkRun(
   // The search may have taken hours, so its result should outlive the terminal.
   const file = join(original.source, SHRUNK_FILE);
   if (existsSync(file)) renameSync(file, join(original.source, `previous-${SHRUNK_FILE}`));
-  writeFileSync(file, text);
+  replaceFile(file, text);
   return { failure: name, ...shrunk, text };
 }
 

@@ -1,6 +1,7 @@
 /** Saves the result of a command that runs many plans or clusters. */
-import { writeFileSync } from "node:fs";
+
 import { join } from "node:path";
+import { replaceFile } from "../../../env/node/replace-file.ts";
 import { headlineOf, withEvidence } from "../../model/outcome.ts";
 import { resultPage } from "../../report/document/page.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
@@ -26,9 +27,9 @@ export async function saveResult(document: ResultDocument, files: ResultFiles): 
   try {
     folder = files.folder();
     const { json, page, linked } = files;
-    if (json !== undefined) writeFileSync(join(folder, json[0]), `${JSON.stringify(json[1], null, 2)}\n`);
+    if (json !== undefined) replaceFile(join(folder, json[0]), `${JSON.stringify(json[1], null, 2)}\n`);
     const report = join(folder, page);
-    writeFileSync(report, await resultPage(document));
+    replaceFile(report, await resultPage(document));
     await linked?.();
     return { ...document, report };
   } catch (error) {
