@@ -2,6 +2,7 @@
 import { Command, CommanderError } from "commander";
 import { faultlineVersion } from "../harness/host/package.ts";
 import { EXIT } from "../harness/model/exit.ts";
+import { NEWEST_ETCD } from "../harness/model/newest-etcd.ts";
 import { kindOfExitCode } from "../harness/model/outcome.ts";
 import { bugText } from "./bug-text.ts";
 import type { Command as DefinedCommand } from "./shared/command.ts";
@@ -159,7 +160,7 @@ Examples:
   # partition the leader under load, check the history and write a report
   faultline run quickstart
   # run the same plan against a release of Go etcd
-  faultline run quickstart --target etcd@3.7.3
+  faultline run quickstart --target etcd@${NEWEST_ETCD}
   # try random plans for ten minutes, and shrink those that fail
   faultline hunt --budget 10m`;
 

@@ -12,12 +12,13 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
 import { median } from "../../src/harness/stats/median.ts";
 import { findGoEtcd } from "../../src/harness/targets/go-etcd.ts";
 import { PutRequest } from "../../src/proto/gen/etcdserverpb.ts";
 import { KV } from "../../src/proto/gen/rpc.ts";
 import { removeOnExit } from "../support/resources.ts";
-import { findTool, measureTool, TOOL_KEY, TOOL_VERSION } from "./generator/etcd-tool.ts";
+import { findTool, measureTool, TOOL_KEY } from "./generator/etcd-tool.ts";
 import { MeasuredGenerator } from "./generator/faultline.ts";
 import { type Cost, REQUESTS, type Request, VALUE_BYTES } from "./generator/shape.ts";
 import { call } from "./store/load.ts";
@@ -121,7 +122,7 @@ async function main(): Promise<void> {
     const figures = measurementsJson(measurements);
     console.log(JSON.stringify({ server, node: process.version, workers, rounds, total, figures }, null, 2));
   } else {
-    const table = measurementsTable(measurements, ["faultline", `benchmark ${TOOL_VERSION}`]);
+    const table = measurementsTable(measurements, ["faultline", `benchmark ${NEWEST_ETCD}`]);
     console.log(`Load generators against one member of ${server}, Node ${process.version}\n\n${table}`);
   }
   if (flags.smoke) log("smoke run: too short for meaningful results");

@@ -14,6 +14,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { Bench } from "tinybench";
+import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
 import { findGoEtcd } from "../../src/harness/targets/go-etcd.ts";
 import { cacheFolder } from "../../src/harness/targets/go-etcd-build.ts";
 import { measureFanout } from "./store/fanout.ts";
@@ -36,7 +37,7 @@ const { values: flags } = parseArgs({
     json: { type: "boolean", default: false },
     only: { type: "string", default: PARTS.join() },
     /** The version of Go etcd to compare with, or "none". */
-    etcd: { type: "string", default: "3.7.5" },
+    etcd: { type: "string", default: NEWEST_ETCD },
     /** Compare with the etcd-ts of the built checkout in this folder instead. */
     against: { type: "string" },
     keys: { type: "string" },

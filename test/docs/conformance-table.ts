@@ -6,11 +6,12 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import type { ConformanceResult, TargetConformance } from "../../src/harness/conformance/conformance.ts";
 import { cellText } from "../../src/harness/conformance/matrix.ts";
+import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
 import { faultline } from "../support/faultline.ts";
 import { markdownTable } from "./markdown.ts";
 
 const PAGE = "docs/results/stores.md";
-const TARGETS = ["etcd@3.4.23", "etcd@3.7.5", "ts", "kine", "kine-postgres", "grpc-proxy"];
+const TARGETS = ["etcd@3.4.23", `etcd@${NEWEST_ETCD}`, "ts", "kine", "kine-postgres", "grpc-proxy"];
 const OPTIONS = ["--power-loss", "--duration", "1s", "--json"];
 const GENERATED = /(?<=<!-- generated: conformance -->\n).*?(?=<!-- end -->)/s;
 

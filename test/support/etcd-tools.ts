@@ -3,13 +3,13 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
 import { cacheFolder } from "../../src/harness/targets/go-etcd-build.ts";
 import { isInstalled } from "./etcd-server.ts";
 
-const NEWEST = "3.7.3";
-const server = join(cacheFolder(process.env), NEWEST, "etcd");
-const tool = join(cacheFolder(process.env), "..", "etcdutl", NEWEST, "etcdutl");
-const etcdctl = join(cacheFolder(process.env), "..", "etcdctl", NEWEST, "etcdctl");
+const server = join(cacheFolder(process.env), NEWEST_ETCD, "etcd");
+const tool = join(cacheFolder(process.env), "..", "etcdutl", NEWEST_ETCD, "etcdutl");
+const etcdctl = join(cacheFolder(process.env), "..", "etcdctl", NEWEST_ETCD, "etcdctl");
 
 export interface EtcdRelease {
   readonly title: string;
@@ -30,7 +30,7 @@ export const RELEASES: readonly EtcdRelease[] = [
       !(isInstalled("etcd") && isInstalled("etcdctl")) &&
       "no etcd or no etcdctl on the PATH (Debian packages etcd-server, etcd-client)",
   },
-  { title: `etcd ${NEWEST}`, server, tool, skip: whyNotNewest(tool) },
+  { title: `etcd ${NEWEST_ETCD}`, server, tool, skip: whyNotNewest(tool) },
 ];
 
 /** The newest release's server and etcdctl, and the skip reason if one of them is missing. */
@@ -41,7 +41,8 @@ export const NEWEST_ETCDCTL: { readonly server: string; readonly etcdctl: string
 };
 
 function whyNotNewest(program: string): string | false {
-  if (!existsSync(server)) return `etcd ${NEWEST} is not cached: a run with --target etcd@${NEWEST} builds it`;
+  if (!existsSync(server))
+    return `etcd ${NEWEST_ETCD} is not cached: a run with --target etcd@${NEWEST_ETCD} builds it`;
   return !existsSync(program) && `${program} is missing: .ci/etcd-tools builds it (needs Go)`;
 }
 

@@ -4,6 +4,7 @@
  * Go etcd 3.4 and 3.7. In the last load a member restarts between the scrapes, which resets its counters.
  */
 import assert from "node:assert/strict";
+import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
 import type { Plan } from "../../src/harness/model/plan.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
@@ -68,7 +69,7 @@ async function derivedPlans(cluster: TestCluster, { mix, settings, restarts }: K
   }
 }
 
-for (const target of process.argv.length > 2 ? process.argv.slice(2) : ["ts", "etcd", "etcd@3.7.5"]) {
+for (const target of process.argv.length > 2 ? process.argv.slice(2) : ["ts", "etcd", `etcd@${NEWEST_ETCD}`]) {
   const cluster = await launchCluster({ target });
   try {
     for (const load of LOADS)

@@ -3,6 +3,7 @@
 import { InvalidArgumentError } from "commander";
 import { benchmarkReadModes } from "../../harness/bench/read-modes/benchmark.ts";
 import { withinBudget } from "../../harness/bench/read-modes/time.ts";
+import { NEWEST_ETCD } from "../../harness/model/newest-etcd.ts";
 import { MEMBERS_MAX } from "../../harness/model/plan.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
@@ -21,7 +22,7 @@ const DELAY_MAX_MS = 100;
 const DELAYS_MAX = 6;
 
 const OPTIONS = {
-  targets: list("targets to compare", readTargets, "ts,etcd@3.7.3"),
+  targets: list("targets to compare", readTargets, `ts,etcd@${NEWEST_ETCD}`),
   members: list("cluster sizes", readSizes, "1,3,5"),
   delays: list("one-way delays between members in milliseconds, such as 0,1,5,20", readDelays, "0,5"),
   budget: budgetOption("lengthen the measurements to fill this time, such as 20m (default: the minimum)"),

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { CommandFailure, onPath, runCommand } from "../../harness/host/exec.ts";
+import { NEWEST_ETCD } from "../../harness/model/newest-etcd.ts";
 import { pingEngine } from "../../harness/runtimes/docker/engine/ping.ts";
 import { cacheFolder } from "../../harness/targets/go-etcd-build.ts";
 import type { Prerequisite } from "./finding.ts";
@@ -35,7 +36,7 @@ const ETCD: Tool = {
   versionArguments: ["--version"],
   versionPattern: /^etcd Version: (\S+)/m,
   enables: "running plans against Go etcd (--target etcd)",
-  remedy: "install etcd (Debian: etcd-server, Homebrew: etcd), or install Go and use --target etcd@3.7.3",
+  remedy: `install etcd (Debian: etcd-server, Homebrew: etcd), or install Go and use --target etcd@${NEWEST_ETCD}`,
 };
 
 const TOOLS: readonly Tool[] = [
@@ -52,7 +53,7 @@ const TOOLS: readonly Tool[] = [
     programs: ["go"],
     versionArguments: ["version"],
     versionPattern: /^go version go(\S+)/m,
-    enables: "building any release of Go etcd (--target etcd@3.7.3)",
+    enables: `building any release of Go etcd (--target etcd@${NEWEST_ETCD})`,
     remedy: "install Go (go.dev, Homebrew: go)",
   },
   {

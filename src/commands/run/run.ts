@@ -5,6 +5,7 @@ import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { chooseMetrics, type Measured, measure, summarize } from "../../harness/bench/vary/metrics.ts";
 import { scheduleOf, type Variant } from "../../harness/bench/vary/rounds.ts";
 import { varyRuns } from "../../harness/bench/vary/vary.ts";
+import { NEWEST_ETCD } from "../../harness/model/newest-etcd.ts";
 import { isExternal, RATE_MAX } from "../../harness/model/plan.ts";
 import { addVaried, loadGrid, settingsOfCell } from "../../harness/plan/grid.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
@@ -112,7 +113,7 @@ Examples:
   # scale a built-in plan, and fail if writes are too slow
   faultline run steady --rate 2000 --threshold 'put.steady.p99 < 50ms'
   # measure how often a plan fails on a release of Go etcd
-  faultline run quickstart --target etcd@3.7.3 --repeat 10
+  faultline run quickstart --target etcd@${NEWEST_ETCD} --repeat 10
   # compare three members with five, within ten minutes
   faultline run steady --vary members=3,5
   # send load to a cluster that is already running

@@ -1,5 +1,6 @@
 /** Writes the commented plan of `faultline init`: an example, or the load that was observed on a cluster. */
 import { formatBytes, formatCount, formatRate, plural } from "../model/format.ts";
+import { NEWEST_ETCD } from "../model/newest-etcd.ts";
 import { DEFAULT_KEYS, MEMBERS_MAX, RATE_MAX } from "../model/plan.ts";
 import { PlanError } from "../plan/error.ts";
 import { VALUE_MAX_BYTES, VALUE_MIN_BYTES } from "../plan/schema.ts";
@@ -28,7 +29,7 @@ export function starterPlan(name: string, load: ObservedLoad | null): string {
     rttMs > 0 ? ` The members' probes of each other took ${rttMs} ms, which includes their own delays.` : "";
   return `${["# Run this plan with `faultline run FILE`. `faultline validate FILE` lists its metrics.", ...(load ? sourceLines(load) : [])].join("\n")}
 name: ${name}
-target: ts # or ${load?.version ? `etcd@${load.version}, the version that the cluster reports` : "etcd from the PATH, or a release such as etcd@3.7.5"}
+target: ts # or ${load?.version ? `etcd@${load.version}, the version that the cluster reports` : `etcd from the PATH, or a release such as etcd@${NEWEST_ETCD}`}
 members: ${clamp(load?.members ?? 3, 1, MEMBERS_MAX)}
 # flags: { heartbeat-interval: 100, election-timeout: 1000 }
 

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../bench/compare/schedule.ts";
+import { NEWEST_ETCD } from "../model/newest-etcd.ts";
 import type { Acceptance } from "../model/suite-run.ts";
 import { forEditors } from "../plan/aliases.ts";
 import { parseLeniently } from "../plan/coerce.ts";
@@ -261,7 +262,10 @@ const suiteSchema = z
     targets: targets.default(["ts"]),
     against: target.describe("The previous build, for `upgrades` and `compare`. --against overrides it.").optional(),
     reference: target
-      .refine((text) => /^(ts|etcd)[=@]/.test(text), "expected a pinned build: etcd@3.7.3, etcd=BINARY or ts=DIR")
+      .refine(
+        (text) => /^(ts|etcd)[=@]/.test(text),
+        `expected a pinned build: etcd@${NEWEST_ETCD}, etcd=BINARY or ts=DIR`,
+      )
       .describe("A pinned build that runs first and last. A change in its CPU per request reveals a noisy host.")
       .optional(),
     mustFail: mustFail

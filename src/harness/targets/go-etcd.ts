@@ -7,6 +7,7 @@ import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { CommandFailure, runCommand } from "../host/exec.ts";
 import type { KnownIssue } from "../model/known-issues.ts";
+import { NEWEST_ETCD } from "../model/newest-etcd.ts";
 import type { EtcdSource, GoEtcdTarget } from "../model/plan.ts";
 import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
 import { overlayDigest } from "./go-overlay.ts";
@@ -30,7 +31,7 @@ const INSTRUMENTED = "+instrumented";
 /** Earlier releases lack many of the points, and the flags that trigger them. */
 const HAS_FAILPOINTS = /^3\.([6-9]|\d\d+)\./;
 const VERSION_TIMEOUT_MS = 20_000;
-const ADVICE = "name another with --target etcd=BINARY, or build one with --target etcd@3.7.3";
+const ADVICE = `name another with --target etcd=BINARY, or build one with --target etcd@${NEWEST_ETCD}`;
 
 /** A Go etcd binary, and what its `--version` prints. */
 export interface GoEtcd {
@@ -46,7 +47,13 @@ export interface GoEtcd {
 export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   name: "etcd",
   description: "Go etcd: the one on the PATH, a given binary, or a release, which is built on first use.",
-  forms: ["etcd", "etcd=BINARY", "etcd@3.7.3", "etcd@3.7.5+failpoints", "etcd@3.7.5+instrumented"],
+  forms: [
+    "etcd",
+    "etcd=BINARY",
+    `etcd@${NEWEST_ETCD}`,
+    `etcd@${NEWEST_ETCD}+failpoints`,
+    `etcd@${NEWEST_ETCD}+instrumented`,
+  ],
   parse(text) {
     const target = parseVariant(text);
     return target === null || whyImpossible(target) !== null ? null : target;
@@ -113,7 +120,7 @@ function parseVariant(text: string): GoEtcdTarget | null {
 
 function whyImpossible({ source, failpoints, instrumented }: GoEtcdTarget): string | null {
   if (source.kind === "binary")
-    return instrumented ? `only a release can be instrumented, as in etcd@3.7.5${INSTRUMENTED}` : null;
+    return instrumented ? `only a release can be instrumented, as in etcd@${NEWEST_ETCD}${INSTRUMENTED}` : null;
   return failpoints && !HAS_FAILPOINTS.test(source.version) ? "failpoints need etcd 3.6 or newer" : null;
 }
 

@@ -2,10 +2,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../../../src/harness/host/exec.ts";
+import { NEWEST_ETCD } from "../../../src/harness/model/newest-etcd.ts";
 import { buildGoProgram, cacheFolder } from "../../../src/harness/targets/go-etcd-build.ts";
 import { CLIENTS, CONNECTIONS, type Cost, KEY_BYTES, KEYS, type Request, TIMEOUT_MS, VALUE_BYTES } from "./shape.ts";
 
-export const TOOL_VERSION = "3.7.3";
 const MODULE = "go.etcd.io/etcd/v3";
 /** The unit of CPU time in /proc (USER_HZ). */
 const TICK_MICROS = 10_000;
@@ -21,14 +21,14 @@ const ARGUMENTS: Readonly<Record<Request, readonly string[]>> = {
 
 /** The tool's path in faultline's cache. If it is not there, builds it if `mayBuild`, and otherwise returns null. */
 export async function findTool(mayBuild: boolean, log: (text: string) => void): Promise<string | null> {
-  const folder = join(cacheFolder(process.env), "..", "benchmark", TOOL_VERSION);
+  const folder = join(cacheFolder(process.env), "..", "benchmark", NEWEST_ETCD);
   const binary = join(folder, "benchmark");
   if (existsSync(binary)) return binary;
   if (!mayBuild) return null;
   const program = {
     name: "benchmark",
     module: MODULE,
-    version: TOOL_VERSION,
+    version: NEWEST_ETCD,
     main: { path: `${MODULE}/tools/benchmark` },
     withoutGo: "etcd's benchmark tool is built from source: install Go",
   };

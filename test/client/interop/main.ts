@@ -10,10 +10,11 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { Etcd } from "../../../src/client/node.ts";
+import { NEWEST_ETCD } from "../../../src/harness/model/newest-etcd.ts";
 import { eventually, freePorts, isInstalled, ServerProcess } from "../../support/etcd-server.ts";
 import { killOnExit } from "../../support/resources.ts";
 
-const GO_CLIENT = "go.etcd.io/etcd/client/v3@v3.7.3";
+const GO_CLIENT = `go.etcd.io/etcd/client/v3@v${NEWEST_ETCD}`;
 
 function buildPeer(folder: string): string {
   copyFileSync("test/client/interop/peer.go", join(folder, "peer.go"));

@@ -8,6 +8,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
+import { NEWEST_ETCD } from "../../../src/harness/model/newest-etcd.ts";
 import { cacheFolder } from "../../../src/harness/targets/go-etcd-build.ts";
 import { compareServers } from "./compare.ts";
 import { Generator, type Kind, WEIGHTS } from "./generate.ts";
@@ -17,7 +18,6 @@ import type { ServerVersion } from "./target.ts";
 
 const SEED = 20_261_123;
 const REQUESTS = 1_500;
-const NEWEST = "3.7.3";
 const KINDS = Object.keys(WEIGHTS) as readonly Kind[];
 
 /** Returns the Go etcd releases that are already on this machine. The test builds none. */
@@ -26,8 +26,8 @@ function servers(): readonly ServerVersion[] {
   const installed = spawnSync("etcd", ["--version"], { encoding: "utf8" });
   const version = /^etcd Version: (3\.4\.\S+)$/m.exec(installed.stdout ?? "")?.[1];
   if (version !== undefined) found.push({ name: `etcd ${version}`, binary: "etcd", release: "3.4" });
-  const cached = join(cacheFolder(process.env), NEWEST, "etcd");
-  if (existsSync(cached)) found.push({ name: `etcd ${NEWEST}`, binary: cached, release: "newest" });
+  const cached = join(cacheFolder(process.env), NEWEST_ETCD, "etcd");
+  if (existsSync(cached)) found.push({ name: `etcd ${NEWEST_ETCD}`, binary: cached, release: "newest" });
   return found;
 }
 

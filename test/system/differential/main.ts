@@ -1,7 +1,7 @@
 /**
  * Compares etcd-ts with Go etcd, response by response:
  *
- *   npm run test:differential -- [--requests N] [--seed S] [--lanes N] [--against etcd,3.7.3]
+ *   npm run test:differential -- [--requests N] [--seed S] [--lanes N] [--against etcd,VERSION]
  *
  * `etcd` is the binary on the PATH; a version is taken from the cache, or built. Exits with 1 if any responses differ.
  * Each lane has its own seed, counting up from --seed. In a lane with an odd seed, etcd-ts runs with tiny knobs.
@@ -10,6 +10,7 @@
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
 import { nodeClock } from "../../../src/env/node/clock.ts";
+import { NEWEST_ETCD } from "../../../src/harness/model/newest-etcd.ts";
 import { findGoEtcd } from "../../../src/harness/targets/go-etcd.ts";
 import { compareServers } from "./compare.ts";
 import { type Kind, WEIGHTS } from "./generate.ts";
@@ -24,7 +25,7 @@ const { values } = parseArgs({
     requests: { type: "string", default: "100000" },
     seed: { type: "string" },
     lanes: { type: "string", default: "2" },
-    against: { type: "string", default: "etcd,3.7.3" },
+    against: { type: "string", default: `etcd,${NEWEST_ETCD}` },
     kinds: { type: "string" },
   },
 });

@@ -4,6 +4,7 @@ import { z } from "zod";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { initialMemberNames } from "../../cluster/cluster.ts";
+import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
@@ -64,7 +65,7 @@ export const FAILPOINT: FaultKind<Settings> = {
   refuse: (_, { initial, others }) =>
     [initial, ...others.values()].every(({ capabilities }) => capabilities.includes("failpoints"))
       ? null
-      : "every build in the run must have failpoints, such as ts or etcd@3.7.5+failpoints",
+      : `every build in the run must have failpoints, such as ts or etcd@${NEWEST_ETCD}+failpoints`,
   async inject({ point, member: wanted = FAILPOINTS[point].role, sleep: sleepMs = null }, faultContext) {
     const { cluster, prng, undo } = faultContext;
     if (cluster.failpoints === undefined) throw new Error("the cluster was launched without failpoints");

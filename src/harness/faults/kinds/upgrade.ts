@@ -3,6 +3,7 @@
 import { z } from "zod";
 import { initialMemberNames, memberOf } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
+import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
@@ -22,7 +23,7 @@ const settings: z.ZodType<Upgrade> = withKeyAliases(
     to: z.string().meta({
       title: "a target",
       examples: ["ts"],
-      description: "The build to upgrade to, written like `target`: `etcd@3.7.5`.",
+      description: `The build to upgrade to, written like \`target\`: \`etcd@${NEWEST_ETCD}\`.`,
     }),
     rollback: z
       .boolean()

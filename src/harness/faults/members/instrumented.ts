@@ -4,13 +4,14 @@ import { SITE } from "../../../base/control-file.ts";
 import { allMemberNames, type ClusterBuilds } from "../../cluster/cluster.ts";
 import type { ControlFile } from "../../cluster/instruments.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
 import type { FaultContext } from "../fault.ts";
 import { chooseMembers, type MembersChoice, membersText } from "./choose.ts";
 
-const BUILDS = {
-  clock: "a clock that faultline controls, such as ts or etcd@3.7.5+instrumented",
-  "lock-sites": "lock sites, such as etcd@3.7.5+instrumented",
-} as const;
+const BUILDS: Readonly<Record<"clock" | "lock-sites", string>> = {
+  clock: `a clock that faultline controls, such as ts or etcd@${NEWEST_ETCD}+instrumented`,
+  "lock-sites": `lock sites, such as etcd@${NEWEST_ETCD}+instrumented`,
+};
 
 /** Returns why a fault that needs this capability is impossible, or null if it is possible. */
 export function whyNotInstrumented(capability: keyof typeof BUILDS, { initial, others }: ClusterBuilds): string | null {

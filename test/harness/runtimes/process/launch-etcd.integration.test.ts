@@ -9,6 +9,7 @@ import { peerProxy } from "../../../../src/harness/cluster/proxies.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { processStart } from "../../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../../src/harness/host/pid-registry.ts";
+import { NEWEST_ETCD } from "../../../../src/harness/model/newest-etcd.ts";
 import { dialerEnvironment } from "../../../../src/harness/runtimes/process/dialer.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { TARGET_KINDS } from "../../../../src/harness/targets/catalogue.ts";
@@ -22,14 +23,14 @@ import { begin } from "../../faults/support.ts";
 
 const timeout = 90_000;
 
-/** An old, a widespread and the newest release, if they are installed. The test builds none of them. */
+/** The oldest and the newest release, if they are installed. The test builds neither. */
 const TARGETS: readonly { readonly title: string; readonly binary: string; readonly hint: string }[] = [
   { title: "etcd on the PATH", binary: "etcd", hint: "Go etcd is not installed (Debian package etcd-server)" },
-  ...["3.5.37", "3.7.3"].map((version) => ({
-    title: `etcd ${version}`,
-    binary: join(cacheFolder(process.env), version, "etcd"),
-    hint: `no run with --target etcd@${version} has built it yet`,
-  })),
+  {
+    title: `etcd ${NEWEST_ETCD}`,
+    binary: join(cacheFolder(process.env), NEWEST_ETCD, "etcd"),
+    hint: `no run with --target etcd@${NEWEST_ETCD} has built it yet`,
+  },
 ];
 
 async function find(binary: string): Promise<Program | null> {

@@ -2,6 +2,7 @@
 import { MEMBER_NODE_OPTIONS } from "../../../../base/node-options.ts";
 import type { ClusterBuilds } from "../../../cluster/cluster.ts";
 import { type DiskFaultType, whyUnsupported } from "../../../cluster/disk-faults.ts";
+import { NEWEST_ETCD } from "../../../model/newest-etcd.ts";
 import { isFileTarget, type LaunchedTarget, type ProxyChoice, type Target } from "../../../model/plan.ts";
 import { formatTarget } from "../../../plan/target.ts";
 import { uses } from "../../../targets/file/parse.ts";
@@ -92,7 +93,7 @@ async function findImageServer(
       return officialImage(version, context.environment);
     },
     fromBinary() {
-      const advice = "use a release, such as etcd@3.7.5, or a target file with an image";
+      const advice = `use a release, such as etcd@${NEWEST_ETCD}, or a target file with an image`;
       throw new TargetError(`${name} is a program on this machine, and pods need an image: ${advice}`);
     },
   });

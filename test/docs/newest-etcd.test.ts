@@ -1,0 +1,18 @@
+/** Tests that the examples in the docs name the same release of Go etcd as the help. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
+import { pageFiles } from "./markdown.ts";
+
+test("every line of the docs that has a release of Go etcd as a target names the newest", () => {
+  // Results name the release that was measured.
+  const pages = pageFiles().filter((file) => !file.startsWith("docs/results/"));
+  const outdated = pages.flatMap((file) =>
+    readFileSync(file, "utf8")
+      .split("\n")
+      .filter((line) => /etcd@\d/.test(line) && !line.includes(`etcd@${NEWEST_ETCD}`))
+      .map((line) => `${file}: ${line}`),
+  );
+  assert.deepEqual(outdated, []);
+});
