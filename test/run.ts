@@ -1,53 +1,60 @@
 /**
- * Runs the tests of the tiers that are named as arguments. A file's tier is part of its name:
- * `wal.integration.test.ts`.
+ * Runs the tests of some tiers, of some files and folders, or of both:
+ *
+ *   npm run test:only -- [TIER...] [PATH...] [--test-name-pattern=PATTERN]
+ *
+ * Options go to Node's test runner. Exits with 1 if a test fails, and with 64 if an argument selects no test.
  */
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
-
-interface Tier {
-  /** How many files run at once. */
-  readonly concurrency: number;
-  readonly nodeOptions?: readonly string[];
-}
+import { basename } from "node:path";
+import { selectTests, TIERS, type Tier, tierOf } from "./support/tiers.ts";
 
 /** Concurrency for tiers whose tests mostly wait for sockets and timers: even two cores can run three files at once. */
 const WAITING = Math.max(3, availableParallelism() - 1);
 
-const TIERS: Readonly<Record<string, Tier>> = {
-  unit: {
-    concurrency: availableParallelism(),
-    nodeOptions: ["--import", new URL("./support/unit-guard.js", import.meta.url).href],
-  },
-  smoke: { concurrency: 1 },
-  integration: { concurrency: WAITING },
-  e2e: { concurrency: WAITING },
-  // Gate tests compare measurements, so they run one file at a time.
-  gate: { concurrency: 1 },
-  docker: { concurrency: 1 },
-  package: { concurrency: 1 },
-  // system/kubernetes/main.ts runs these, on a cluster that it starts.
-  kubernetes: { concurrency: 1 },
-};
+/** How many files run at once. The other tiers compare measurements or share an engine, and run one at a time. */
+const CONCURRENCY: Partial<Record<Tier, number>> = { unit: availableParallelism(), integration: WAITING, e2e: WAITING };
 
-function tierOf(file: string): string {
-  const tier = /\.(\w+)\.test\.ts$/.exec(file)?.[1] ?? "unit";
-  if (!(tier in TIERS)) throw new Error(`test/${file}: unknown tier ${tier}`);
-  return tier === "e2e" && file.startsWith("system/gate/") ? "gate" : tier;
+const UNIT_GUARD = new URL("./support/unit-guard.js", import.meta.url).href;
+const REPORTERS = ["spec", new URL("./support/file-reporter.js", import.meta.url).href];
+
+const options = process.argv.slice(2).filter((word) => word.startsWith("-"));
+const words = process.argv.slice(2).filter((word) => !word.startsWith("-"));
+
+function selectedFiles(): readonly string[] {
+  const files = readdirSync("test", { recursive: true, encoding: "utf8" })
+    .filter((file) => file.endsWith(".test.ts"))
+    .map((file) => `test/${file}`);
+  try {
+    if (words.length === 0) throw new Error(`name paths under test/, or tiers (${TIERS.join(", ")})`);
+    return selectTests(files.sort(), words);
+  } catch (error) {
+    console.error((error as Error).message);
+    process.exit(64);
+  }
 }
 
-const files = readdirSync("test", { recursive: true, encoding: "utf8" })
-  .filter((file) => file.endsWith(".test.ts"))
-  .sort();
+function nodeArguments(tier: Tier, files: readonly string[]): readonly string[] {
+  // These need a cluster, which their own program starts.
+  if (tier === "kubernetes")
+    return ["dist/test/system/kubernetes/main.js", ...options, ...files.map((file) => basename(file))];
+  return [
+    ...(tier === "unit" ? ["--import", UNIT_GUARD] : []),
+    "--enable-source-maps",
+    "--test",
+    `--test-concurrency=${CONCURRENCY[tier] ?? 1}`,
+    ...REPORTERS.flatMap((reporter) => [`--test-reporter=${reporter}`, "--test-reporter-destination=stdout"]),
+    ...options,
+    ...files.map((file) => `dist/${file.replace(/ts$/, "js")}`),
+  ];
+}
 
-for (const name of process.argv.slice(2)) {
-  const tier = TIERS[name];
-  const built = files.filter((file) => tierOf(file) === name).map((file) => `dist/test/${file.replace(/ts$/, "js")}`);
-  if (tier === undefined || built.length === 0) throw new Error(`no tests in the tier ${name}`);
-  const options = ["--enable-source-maps", "--test", "--test-reporter=spec", `--test-concurrency=${tier.concurrency}`];
-  const { status } = spawnSync(process.execPath, [...(tier.nodeOptions ?? []), ...options, ...built], {
-    stdio: "inherit",
-  });
+const selected = selectedFiles();
+for (const tier of TIERS) {
+  const files = selected.filter((file) => tierOf(file) === tier);
+  if (files.length === 0) continue;
+  const { status } = spawnSync(process.execPath, nodeArguments(tier, files), { stdio: "inherit" });
   if (status !== 0) process.exitCode = 1;
 }

@@ -6,17 +6,25 @@ on:
 jobs:
   trials:
     runs-on: ubuntu-latest
-    timeout-minutes: 300
+    timeout-minutes: 320
     steps:
       - uses: actions/checkout@v4
+        with:
+          # The step v2 builds an earlier release.
+          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version: 20
-      - run: bash .ci/nightly 180
+      - uses: actions/setup-go@v5
+        with:
+          # The release whose standard library instrumented builds rewrite.
+          go-version: "1.26"
+          cache: false
+      - run: bash .ci/nightly 300
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
           name: failed-runs
           path: |
             /tmp/faultline-maintenance-*-kept
-            reports/*-drawn-*
+            /tmp/faultline-ci-*

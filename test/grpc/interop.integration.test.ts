@@ -1,7 +1,7 @@
 /** Interoperability with @grpc/grpc-js. The same tests run for each pairing of client and server, over TCP and TLS. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import grpc from "@grpc/grpc-js";
+import * as grpc from "@grpc/grpc-js";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { nodeStreams } from "../../src/env/node/streams.ts";
 import { tlsStreams } from "../../src/env/node/streams-tls.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import https from "node:https";
 import { after, before, describe, it, type TestContext } from "node:test";
 import tls from "node:tls";
-import grpc from "@grpc/grpc-js";
+import * as grpc from "@grpc/grpc-js";
 import { Prng } from "../../src/base/prng.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { tlsStreams } from "../../src/env/node/streams-tls.ts";

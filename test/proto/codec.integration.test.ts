@@ -1,6 +1,7 @@
 /** Tests the generated protobuf codecs, using protobufjs as the reference implementation. */
 import assert from "node:assert/strict";
 import test from "node:test";
+// biome-ignore lint/correctness/noUnresolvedImports: Node gives a CommonJS module a default export.
 import protobuf from "protobufjs";
 import { CodecError } from "../../src/base/codec.ts";
 import {

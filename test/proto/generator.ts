@@ -4,6 +4,7 @@
  * src/proto/wire.ts) nor avoid an intermediate representation. Protobuf features that the project does not use are
  * rejected.
  */
+// biome-ignore lint/correctness/noUnresolvedImports: Node gives a CommonJS module a default export.
 import protobuf from "protobufjs";
 import { assert } from "../../src/base/assert.ts";
 import {

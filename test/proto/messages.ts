@@ -1,4 +1,5 @@
 /** Generates random protobuf messages and converts them for protobufjs. */
+// biome-ignore lint/correctness/noUnresolvedImports: Node gives a CommonJS module a default export.
 import protobuf from "protobufjs";
 import type { MessageCodec } from "../../src/proto/wire.ts";
 import fc from "../support/fast-check.ts";

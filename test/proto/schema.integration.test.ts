@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import test from "node:test";
+// biome-ignore lint/correctness/noUnresolvedImports: Node gives a CommonJS module a default export.
 import protobuf from "protobufjs";
 import * as rpc from "../../src/proto/gen/rpc.ts";
 import { generateFormatted, PROTO_DIRECTORY, readProtoFiles } from "./generate.ts";

@@ -1,4 +1,5 @@
 /** Parses the .proto files and describes their types for the generator and the tests. */
+// biome-ignore lint/correctness/noUnresolvedImports: Node gives a CommonJS module a default export.
 import protobuf from "protobufjs";
 import { assert } from "../../src/base/assert.ts";
 

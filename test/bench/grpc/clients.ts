@@ -1,7 +1,7 @@
 /** The three gRPC clients that `bench:grpc` compares, behind one interface. */
 import { once } from "node:events";
 import http2 from "node:http2";
-import grpc from "@grpc/grpc-js";
+import * as grpc from "@grpc/grpc-js";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";

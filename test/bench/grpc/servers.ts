@@ -1,7 +1,7 @@
 /** The three gRPC servers that `bench:grpc` compares. Each serves the same unary method. */
 import http2 from "node:http2";
 import type { AddressInfo } from "node:net";
-import grpc from "@grpc/grpc-js";
+import * as grpc from "@grpc/grpc-js";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { SILENT } from "../../../src/env/trace.ts";

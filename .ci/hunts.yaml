@@ -1,0 +1,11 @@
+# The hunts of .ci/nightly, which fills in the words in capitals and selects the targets that are available.
+name: hunts
+budget: 24h
+targets: [ts, etcd, etcd@NEWEST]
+hunts:
+  - budget: HUNT_BUDGET
+
+# Bugs of Go etcd that random plans do not avoid. Each has a plan in workloads/bugs/. `etcd` is Debian's 3.4.
+known:
+  - { target: etcd, plan: hunt, check: linearizable, class: stale read, issue: 20418 }
+  - { target: etcd, plan: hunt, check: watch, rule: Reliable, issue: 17529 }
