@@ -51,9 +51,9 @@ CMD ["etcd"]
 # The server with a seeded bug, for --target mutant:NAME. The first argument is the name of the mutant.
 FROM programs AS etcd-ts-mutant
 COPY dist/src/mutants dist/src/mutants
-ENTRYPOINT ["node", "--enable-source-maps", "--v8-pool-size=1", "/app/dist/src/mutants/main.js"]
+ENTRYPOINT ["node", "--enable-source-maps", "--v8-pool-size=1", "--", "/app/dist/src/mutants/main.js"]
 
 FROM programs AS etcd-ts
 EXPOSE 2379 2380
 HEALTHCHECK --interval=15s --timeout=5s --start-period=10s CMD ["node", "/app/health.js", "http://127.0.0.1:2379/health"]
-ENTRYPOINT ["node", "--enable-source-maps", "--v8-pool-size=1", "/app/dist/src/etcd/main.js"]
+ENTRYPOINT ["node", "--enable-source-maps", "--v8-pool-size=1", "--", "/app/dist/src/etcd/main.js"]

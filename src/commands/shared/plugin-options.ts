@@ -11,7 +11,7 @@ export interface PluginOptions {
 
 export const PLUGIN_OPTIONS: Declared<PluginOptions> = section("Plugins:", {
   plugin: repeatable("<file>", "load a module with more faults, workloads, checks or targets; repeatable"),
-  trust: toggle("allow a plan's plugins, target file and environment variables"),
+  trust: toggle("allow a plan's plugins, target file, apps, env and file flags"),
 });
 
 /** Returns a registry of the built-in kinds plus those of every `--plugin`. Rejects with `PluginError`. */

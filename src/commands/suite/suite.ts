@@ -1,6 +1,7 @@
 /** `faultline suite`: its options, and the result that it publishes. */
 
 import { InvalidArgumentError } from "commander";
+import { nodeCommand } from "../../base/node-options.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
@@ -59,7 +60,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     throw new CommandError(`${file}: nothing to run on this shard: only \`search\` is sharded, and the suite has none`);
   return await withSeriesContext("stopping the current run", async (context) => {
     const launcher = {
-      program: [process.execPath, ...process.execArgv, process.argv[1] ?? ""],
+      program: nodeCommand(process.execPath, process.execArgv, process.argv[1] ?? ""),
       environment: process.env,
     } as const;
     const common = {

@@ -2,9 +2,11 @@
  * A plan's `env`: variables for the members' processes. Many variables make a process load code (LD_PRELOAD,
  * NODE_OPTIONS, PATH) or write files, and no list of them is complete, so all but a few need the user's consent.
  */
+
 import { z } from "zod";
 import type { Plan } from "../model/plan.ts";
 import { PlanError } from "./error.ts";
+import { RESERVED_FLAGS } from "./member-flags.ts";
 
 const VARIABLES_MAX = 50;
 const VALUE_MAX_LENGTH = 4096;
@@ -12,9 +14,6 @@ const VALUE_MAX_LENGTH = 4096;
 const HARMLESS: readonly string[] = ["ETCD_VERIFY", "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "FAULTLINE_KNOBS"];
 /** faultline routes peer traffic and controls the fault hooks through these. */
 const RESERVED = /^((HTTPS?|ALL|NO)_PROXY|REQUEST_METHOD|GOFAIL_.*|FAULTLINE_.*)$/i;
-/** The flags that faultline controls: a member's identity, directories, addresses, bootstrap and logging. */
-export const RESERVED_FLAGS: RegExp =
-  /^(name|data-dir|wal-dir|config-file|log.*|(listen|advertise|initial|discovery)-.*)$/;
 
 export const envSchema: z.ZodType<NonNullable<Plan["env"]>> = z
   .record(

@@ -19,7 +19,8 @@ import type { CheckSpec } from "./checks.ts";
 import { duration } from "./duration.ts";
 import { type FaultSpec, faultsSchema, type WrittenFault } from "./faults.ts";
 import { type JsonSchema, jsonSchemaOf } from "./json-schema.ts";
-import { envSchema, RESERVED_FLAGS } from "./member-env.ts";
+import { envSchema } from "./member-env.ts";
+import { flagsSchema } from "./member-flags.ts";
 import { parseTarget, type TargetSpecs, targetForms, whyNotTarget } from "./target.ts";
 import { topologySchema } from "./topology.ts";
 import { type WorkloadSpec, workloadFields } from "./workloads.ts";
@@ -35,7 +36,6 @@ export const VALUE_MAX_BYTES: number = 1 << 20;
 /** The smallest value size: large enough for the operation id that makes each value unique. */
 export const VALUE_MIN_BYTES = 16;
 const MEGABYTES_MAX = 1 << 20;
-const FLAG_MAX_LENGTH = 1000;
 const THRESHOLDS_MAX = 200;
 const THRESHOLD_MAX_LENGTH = 200;
 const NO_WEIGHT = "at least one weight must be above 0";
@@ -223,14 +223,6 @@ const resourcesSchema = z.strictObject({
     .default(null)
     .describe("Puts the data directory on a tmpfs of this size, which counts towards the memory limit."),
 });
-
-const flagsSchema = z.record(
-  z
-    .string()
-    .regex(/^[a-z][a-z0-9-]{0,79}$/, "must be an etcd flag without its leading dashes, such as snapshot-count")
-    .refine((name) => !RESERVED_FLAGS.test(name), "faultline sets this flag itself"),
-  z.union([z.string().max(FLAG_MAX_LENGTH), z.number(), z.boolean()]),
-);
 
 export const pluginPaths: z.ZodType<string[]> = z.array(z.string().min(1).max(4096)).max(20);
 

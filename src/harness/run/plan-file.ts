@@ -11,6 +11,7 @@ import { isFileTarget, type Plan, type Target } from "../model/plan.ts";
 import { refuseUntrustedApps, withAppsIn } from "../plan/apps.ts";
 import { PlanError } from "../plan/error.ts";
 import { refuseUntrustedEnv } from "../plan/member-env.ts";
+import { refuseUntrustedFlags } from "../plan/member-flags.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
 import { parsePlan, pluginsNamedIn } from "../plan/plan.ts";
 import { isSet } from "../plan/settings.ts";
@@ -34,7 +35,7 @@ export interface PlanFileOptions extends PlanOverrides {
   readonly thresholdFile?: string | undefined;
   /** The kinds of target, fault, workload and check that the plan may name. Default: the built-in ones. */
   readonly registry?: Registry | undefined;
-  /** The user's consent to the plan's plugins, its target file, and any variable in its `env`. Default: false. */
+  /** The user's consent to the plan's plugins, target file, commands, variables and flags. Default: false. */
   readonly trust?: boolean | undefined;
   /** The file's content, if the caller has read it already. */
   readonly text?: string | undefined;
@@ -91,6 +92,7 @@ export async function loadPlanText(
   if (!trust) refuseUntrustedApps(plan, source);
   if (trust && plan.apps !== undefined) unpackFiles(text, name, folder);
   if (!trust) refuseUntrustedEnv(plan, source);
+  if (!trust) refuseUntrustedFlags(plan, source);
   if (thresholdFile === undefined) return { plan, registry };
   return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };
 }

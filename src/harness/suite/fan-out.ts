@@ -2,8 +2,10 @@
  * A suite run across pods. The coordinator schedules every shard and keeps the one journal and the history; a pod only
  * executes the runs that it is given.
  */
+
 import { mkdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { nodeCommand } from "../../base/node-options.ts";
 import { hostKind } from "../metrics/trends/trends.ts";
 import { EXIT } from "../model/exit.ts";
 import type { Shard } from "../model/suite-run.ts";
@@ -49,7 +51,7 @@ export const RUN_TASK: Task<RunInput, RunReport> = {
     const attempt = await runOnce(
       { ...request, status: () => undefined, interruption },
       {
-        program: [process.execPath, ...process.execArgv, process.argv[1] ?? ""],
+        program: nodeCommand(process.execPath, process.execArgv, process.argv[1] ?? ""),
         environment: { ...environment, FAULTLINE_PROGRAM: program },
       },
     );

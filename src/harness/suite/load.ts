@@ -1,6 +1,7 @@
 /** Finds and reads a suite file, loads its plans, and applies the command line's overrides. */
 
 import { dirname, join } from "node:path";
+import { pathArgument } from "../../base/shell-word.ts";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { EXIT } from "../model/exit.ts";
 import { PlanError } from "../plan/error.ts";
@@ -76,7 +77,8 @@ function findSuite(argument: string): string | null {
 function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
   return async (request) => {
     const beside = join(folder, request.argument);
-    const argument = isFile(beside) ? beside : request.argument;
+    // The run gets this as an argument, and a file may be named like an option, such as `--trust`.
+    const argument = pathArgument(isFile(beside) ? beside : request.argument);
     try {
       const all = await Promise.all(request.targets.map((target) => load(argument, target, request, options)));
       if (all[0] === undefined) return "no target";

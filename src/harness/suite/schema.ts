@@ -121,7 +121,11 @@ const entry = z
       .describe("A unique name, needed if a plan is listed twice. Default: the value of `plan`.")
       .optional(),
     rate: z.number().positive().describe("Same as `faultline run --rate`.").optional(),
-    duration: z.string().describe("Same as `faultline run --duration`.").optional(),
+    duration: z
+      .string()
+      .refine((text) => parseDurationMs(text) !== null, { error: ({ input }) => durationError(String(input)) })
+      .describe("Same as `faultline run --duration`.")
+      .optional(),
     members: z.int().positive().describe("Same as `faultline run --members`.").optional(),
     set: z
       .record(z.string(), z.unknown())

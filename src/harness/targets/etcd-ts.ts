@@ -4,7 +4,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { nearest } from "../../base/nearest.ts";
-import { MEMBER_NODE_OPTIONS } from "../../base/node-options.ts";
+import { MEMBER_NODE_OPTIONS, nodeCommand } from "../../base/node-options.ts";
 import { MUTANT_NAMES } from "../../mutants/names.ts";
 import { CommandFailure, runCommand } from "../host/exec.ts";
 import { buildText } from "../model/build.ts";
@@ -34,7 +34,6 @@ export const HEALTHY = "healthy";
  * The folder in which the servers' programs are found by path, because the harness must not import the server's code.
  */
 const SOURCE_ROOT = join(import.meta.dirname, "..", "..");
-const NODE = [process.execPath, ...MEMBER_NODE_OPTIONS];
 
 const ANY_PACKAGE = {
   dataFormat: "etcd-ts",
@@ -83,8 +82,12 @@ export const MUTANT: TargetKind<MutantTarget> = {
 
 /** The command that starts this package's server: the regular one if `mutant` is null. */
 export function etcdTsCommand(mutant: string | null): readonly string[] {
-  if (mutant === null) return [...NODE, join(SOURCE_ROOT, "etcd", "main.js")];
-  return [...NODE, join(SOURCE_ROOT, "mutants", "main.js"), mutant];
+  if (mutant === null) return memberCommand(join(SOURCE_ROOT, "etcd", "main.js"));
+  return [...memberCommand(join(SOURCE_ROOT, "mutants", "main.js")), mutant];
+}
+
+function memberCommand(main: string): readonly string[] {
+  return nodeCommand(process.execPath, MEMBER_NODE_OPTIONS, main);
 }
 
 function etcdTsFlags(member: MemberSettings): readonly string[] {
@@ -139,7 +142,7 @@ async function findInPackage(directory: string, context: ResolveContext): Promis
     throw new TargetError(`the etcd-ts in ${root} does not start: ${errorLine(error)}; ${advice}`);
   }
   const identity = await packageIdentity(root, context);
-  return { command: [...NODE, main], label: `etcd-ts ${buildText(identity)}`, identity };
+  return { command: memberCommand(main), label: `etcd-ts ${buildText(identity)}`, identity };
 }
 
 function checkPackage(root: string): void {

@@ -3,13 +3,16 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { MEMBER_NODE_OPTIONS } from "../../../src/base/node-options.ts";
+import { MEMBER_NODE_OPTIONS, nodeCommand } from "../../../src/base/node-options.ts";
 
 test("the image runs Node with a member's options", () => {
-  const entrypoint = ["node", ...MEMBER_NODE_OPTIONS, "/app/dist/src/etcd/main.js"];
   const dockerfile = readFileSync(new URL("../../../../docker/Dockerfile", import.meta.url), "utf8");
   const found = [...dockerfile.matchAll(/^ENTRYPOINT (.*)$/gm)].map(([, list]) => JSON.parse(list ?? ""));
-  assert.ok(found.some((each) => JSON.stringify(each) === JSON.stringify(entrypoint)));
+  for (const main of ["/app/dist/src/etcd/main.js", "/app/dist/src/mutants/main.js"])
+    assert.deepEqual(
+      found.find((entrypoint) => entrypoint.includes(main)),
+      nodeCommand("node", MEMBER_NODE_OPTIONS, main),
+    );
 });
 
 test("the current Node version recognizes every member option", () => {

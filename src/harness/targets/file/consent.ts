@@ -1,13 +1,13 @@
 /** A target file runs commands, so one that only a plan or a suite names needs the user's consent, as a plugin does. */
 import { isAbsolute, join } from "node:path";
-import { shellWord } from "../../../base/shell-word.ts";
+import { pathArgument, shellWord } from "../../../base/shell-word.ts";
 import { PlanError } from "../../plan/error.ts";
 import { isTargetPath } from "./kind.ts";
 
 /** A target that a plan or a suite in `folder` names, as it must be written in the working directory. */
 export function locatedTarget(text: string, folder: string): string {
   if (!isTargetPath(text) || isAbsolute(text)) return text;
-  const path = join(folder, text);
+  const path = pathArgument(join(folder, text));
   // Without a leading folder, a path such as "etcd=1.yaml" would be read as another kind of target.
   return isTargetPath(path) ? path : `./${path}`;
 }

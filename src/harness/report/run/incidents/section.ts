@@ -1,6 +1,6 @@
 /** The report's section on violations and crashes: each with its counterexample, the logs and the next commands. */
 import { join } from "node:path";
-import { shellLine } from "../../../../base/shell-word.ts";
+import { shellLine, shellWords } from "../../../../base/shell-word.ts";
 import { RUN_FILES } from "../../../history/run-files.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { clip, formatCount, formatTimestamp, plural } from "../../../model/format.ts";
@@ -178,13 +178,16 @@ function commandsFor(
   operations: readonly number[],
 ): readonly (readonly [purpose: string, command: string])[] {
   const { plan, command, folder } = run;
-  // Start faultline in the same way as the run was started.
-  const program = /^(.+?) run /.exec(command)?.[1] ?? "faultline";
+  // Start faultline as the run was started. The stored command is input, so only the script's path is taken from it.
+  const recorded = shellWords(command) ?? [];
+  const [runner, script = "", subcommand] = recorded;
+  const isScript = runner === "node" && subcommand === "run" && !script.startsWith("-");
+  const program = isScript ? shellLine("node", [script]) : "faultline";
   const line = (...words: string[]): string => shellLine(program, words);
   const rule = finding.rule !== undefined && check?.rules?.includes(finding.rule) ? ` (${finding.rule})` : "";
   const plugins = (plan.plugins ?? []).flatMap((file) => ["--plugin", file]);
   // A plan that needed consent to run needs it to be shrunk, and its applications' files to be packed.
-  const trust = command.split(" ").includes("--trust") ? ["--trust"] : [];
+  const trust = recorded.includes("--trust") ? ["--trust"] : [];
   const failure = check === null ? "crash" : check.check + rule;
   const shrink = line("shrink", folder, "--check", failure, ...plugins, ...trust);
   const pattern = `"type":"operation","id":(${operations.join("|")}),`;

@@ -1,5 +1,5 @@
 /** Finds the images and commands of a plan's targets, on the user's machine, and refuses what pods cannot run. */
-import { MEMBER_NODE_OPTIONS } from "../../../../base/node-options.ts";
+import { MEMBER_NODE_OPTIONS, nodeCommand } from "../../../../base/node-options.ts";
 import type { ClusterBuilds } from "../../../cluster/cluster.ts";
 import { type DiskFaultType, whyUnsupported } from "../../../cluster/disk-faults.ts";
 import { NEWEST_ETCD } from "../../../model/newest-etcd.ts";
@@ -85,7 +85,7 @@ async function findImageServer(
     async fromStage(stage) {
       const folder = STAGE_PROGRAMS[stage];
       if (folder === undefined) throw new TargetError(`${name} needs the image ${stage}, which pods do not have`);
-      known = ["node", ...MEMBER_NODE_OPTIONS, `${IMAGE_ROOT}/dist/src/${folder}/main.js`];
+      known = nodeCommand("node", MEMBER_NODE_OPTIONS, `${IMAGE_ROOT}/dist/src/${folder}/main.js`);
       return ownImage;
     },
     async fromRelease(version) {
