@@ -29,13 +29,6 @@ export const STORE_CHECKS: readonly CheckKind[] = [
   RECIPES,
 ];
 
-export const APP_CHECKS: readonly CheckKind[] = [
-  APP_EXCLUSION,
-  APP_FAILOVER,
-  APP_FENCING,
-  APP_VIEW,
-  APP_EXITS,
-  APP_VERIFY,
-];
+const APP_CHECKS: readonly CheckKind[] = [APP_EXCLUSION, APP_FAILOVER, APP_FENCING, APP_VIEW, APP_EXITS, APP_VERIFY];
 
 export const CHECK_KINDS: readonly CheckKind[] = [...STORE_CHECKS, ...APP_CHECKS];

@@ -73,9 +73,9 @@ const KINDS: readonly FaultKind[] = [
 
 /**
  * The kinds that release e8000bac lacks. A nemesis injects one only if its `kinds` names it, so that released seeds
- * keep their faults, and a plugin's fault of the same name replaces it.
+ * keep their faults.
  */
-export const LATER_KINDS: readonly FaultKind[] = [
+const LATER_KINDS: readonly FaultKind[] = [
   ...[REVOKE_LEASE, COMPACT_WATCH].map(needsEtcdApi),
   RESET_CONNECTIONS,
   LOSE_RESPONSE,
@@ -88,10 +88,10 @@ export const LATER_KINDS: readonly FaultKind[] = [
 ];
 
 /** Every built-in fault, including a nemesis that chooses among the others. */
-export const FAULT_KINDS: readonly FaultKind[] = withFaults(KINDS, LATER_KINDS);
+export const FAULT_KINDS: readonly FaultKind[] = withNemesis([...KINDS, ...LATER_KINDS]);
 
-/** Adds a plugin's faults, which a nemesis then injects only if its `kinds` names them. */
-export function withFaults(kinds: readonly FaultKind[], added: readonly FaultKind[]): readonly FaultKind[] {
-  const all = [...kinds.filter(({ name }) => name !== NEMESIS), ...added];
+/** Returns the kinds with a nemesis that knows them all. It injects a plugin's fault only if its `kinds` names it. */
+export function withNemesis(kinds: readonly FaultKind[]): readonly FaultKind[] {
+  const all = kinds.filter(({ name }) => name !== NEMESIS);
   return [...all, nemesisOf(all, KINDS)];
 }

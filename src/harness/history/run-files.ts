@@ -13,6 +13,7 @@ import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { ServerSamples } from "../model/server.ts";
 import type { Verdict } from "../model/verdict.ts";
+import { withStoredWorkloadKeys, withWorkloadNames } from "../model/workload-keys.ts";
 import { shapeTotals } from "./account.ts";
 import { RunFileError } from "./run-file-error.ts";
 import { type StoredVerdict, typedEvent, typedSamples, typedVerdict } from "./stored-causes.ts";
@@ -43,7 +44,7 @@ export function historyOf(folder: string): string {
 }
 
 export function writePlan(folder: string, plan: Plan): void {
-  writeJson(folder, RUN_FILES.plan, plan);
+  writeJson(folder, RUN_FILES.plan, withWorkloadNames(plan));
 }
 
 export function writePlanText(folder: string, text: string): void {
@@ -80,7 +81,7 @@ export function writeVerdict(folder: string, verdict: Verdict): void {
 // missing, and a RunFileError if it is not JSON or lacks that outline.
 
 export function readPlan(folder: string): Plan {
-  const plan = readJson<Plan>(folder, RUN_FILES.plan);
+  const plan = withStoredWorkloadKeys(readJson<Plan>(folder, RUN_FILES.plan));
   // Release f09421d did not store fault names.
   return { ...plan, faults: withNames(plan.faults, plan.phases) };
 }

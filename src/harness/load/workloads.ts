@@ -3,7 +3,7 @@
 import { authority } from "../../base/authority.ts";
 import { prefixEnd } from "../../base/bytes.ts";
 import { EtcdClient } from "../../client/client.ts";
-import type { RecoveryFailure } from "../model/account.ts";
+import { accountNameOf, type RecoveryFailure } from "../model/account.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { Accountant } from "./account/accountant.ts";
 import { accountedBy } from "./account/channel.ts";
@@ -37,7 +37,7 @@ export class Workloads {
       const accountant = new Accountant({
         ...given,
         account: given.recorder.account,
-        workload: kind.name,
+        workload: accountNameOf(kind.name),
         mayProvokeErrors: !WORKLOAD_KINDS.includes(kind),
       });
       const shared = { ...given, accountant };

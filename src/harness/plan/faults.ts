@@ -16,6 +16,7 @@ import {
 import type { Role } from "../model/roles.ts";
 import { suggestion } from "./advice.ts";
 import { duration, durationOrZero } from "./duration.ts";
+import { isFields } from "./json-schema.ts";
 import type { FaultRanges } from "./ranges.ts";
 import type { ValidationError } from "./text.ts";
 
@@ -53,69 +54,74 @@ export interface WrittenFault extends Omit<MaybeNamed, "atMs" | "durationMs"> {
   readonly durationMs: number | undefined;
 }
 
+/** The keys that a fault of any kind has. None takes a map, which is how a kind of the same name is told apart. */
+const commonKeys = z.strictObject({
+  name: z
+    .string()
+    // Metric names use `run` for the whole run, and `after-NAME` for the interval after a fault.
+    .regex(
+      /^(?!run$|after-)[a-z0-9][a-z0-9-]{0,59}$/,
+      "must be at most 60 lower-case letters, digits and dashes, and must not be `run` or start with `after-`",
+    )
+    .describe("Names the fault in reports and metrics. Default: its kind and target, such as `partition-leader`.")
+    .optional(),
+  phase: z.string().describe("The name of the phase in which the fault is injected."),
+  role: z
+    .string()
+    .max(30)
+    .describe("The role of a target file that the fault affects. Default: the one that serves the clients.")
+    .optional(),
+  after: z
+    .string()
+    .describe(
+      `Wait for a trigger, from which \`at\` counts: \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` (a member starts sending one to a peer), or the name of a fault that must heal first.`,
+    )
+    .optional(),
+  at: durationOrZero.describe("Delay from the start of the phase, or from the trigger. Default: 0s.").optional(),
+  duration: duration.describe("How long the fault lasts. Default: until the phase ends.").optional(),
+  until: z
+    .enum(FAULT_CONDITIONS)
+    .describe(
+      `Heal as soon as this happens, which it must within \`duration\`. For \`${NEEDS_SNAPSHOT}\`, the other members append entries until they have compacted those that the affected ones lack, however long that takes.`,
+    )
+    .optional(),
+});
+
 /** The schema of a list of faults, each of exactly one of these kinds. */
 export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly WrittenFault[]> {
-  // A plugin for release e8000bac, which lacks the key `until`, may have a fault of that name. Its value is a map.
-  const { until: namesake, ...settings } = Object.fromEntries(
+  const shape: Record<string, z.ZodType> = Object.fromEntries(
     kinds.map(({ name, description, settings }) => [name, settings.describe(description).optional()]),
   );
-  const condition = z.enum(FAULT_CONDITIONS);
-  const fault = z
-    .strictObject({
-      ...settings,
-      name: z
-        .string()
-        // Metric names use `run` for the whole run, and `after-NAME` for the interval after a fault.
-        .regex(
-          /^(?!run$|after-)[a-z0-9][a-z0-9-]{0,59}$/,
-          "must be at most 60 lower-case letters, digits and dashes, and must not be `run` or start with `after-`",
-        )
-        .describe("Names the fault in reports and metrics. Default: its kind and target, such as `partition-leader`.")
-        .optional(),
-      phase: z.string().describe("The name of the phase in which the fault is injected."),
-      role: z
-        .string()
-        .max(30)
-        .describe("The role of a target file that the fault affects. Default: the one that serves the clients.")
-        .optional(),
-      after: z
-        .string()
-        .describe(
-          `Wait for a trigger, from which \`at\` counts: \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` (a member starts sending one to a peer), or the name of a fault that must heal first.`,
-        )
-        .optional(),
-      at: durationOrZero.describe("Delay from the start of the phase, or from the trigger. Default: 0s.").optional(),
-      duration: duration.describe("How long the fault lasts. Default: until the phase ends.").optional(),
-      until: (namesake === undefined ? condition : z.union([condition, namesake.unwrap()]))
-        .describe(
-          `Heal as soon as this happens, which it must within \`duration\`. For \`${NEEDS_SNAPSHOT}\`, the other members append entries until they have compacted those that the affected ones lack, however long that takes.`,
-        )
-        .optional(),
-    })
-    .transform(({ name, phase, role, after, at, duration, ...byKind }, context): WrittenFault => {
-      const until = condition.safeParse(byKind.until).data;
-      const given = Object.entries(byKind).filter(([, settings]) => typeof settings === "object");
-      const [first] = given;
-      if (first === undefined || given.length > 1) {
-        const names = kinds.map((kind) => `\`${kind.name}\``).join(", ");
-        context.addIssue({ code: "custom", message: `requires exactly one of ${names}` });
-        return z.NEVER;
-      }
-      const [kind, settings] = first;
-      if (Object.hasOwn(settings as object, "kind")) {
-        context.addIssue({ code: "custom", path: [kind], message: KIND_IS_RESERVED });
-        return z.NEVER;
-      }
-      const times = { atMs: at, durationMs: duration, ...(after === undefined ? {} : { after }) };
-      return {
-        name,
-        fault: { kind, ...(settings as object) },
-        phase,
-        ...times,
-        ...(until === undefined ? {} : { until }),
-        ...(role === undefined ? {} : { role }),
-      };
-    });
+  for (const [key, schema] of Object.entries(commonKeys.shape)) {
+    // A plugin may have named its fault before the key existed, as with `until`.
+    const namesake = shape[key];
+    shape[key] = namesake === undefined ? schema : z.union([namesake, schema]).optional();
+  }
+  const fault = z.strictObject(shape).transform((written, context): WrittenFault => {
+    const given = Object.entries(written).filter(([, value]) => isFields(value));
+    const [first] = given;
+    if (first === undefined || given.length > 1) {
+      const names = kinds.map((kind) => `\`${kind.name}\``).join(", ");
+      context.addIssue({ code: "custom", message: `requires exactly one of ${names}` });
+      return z.NEVER;
+    }
+    const [kind, settings] = first;
+    if (Object.hasOwn(settings as object, "kind")) {
+      context.addIssue({ code: "custom", path: [kind], message: KIND_IS_RESERVED });
+      return z.NEVER;
+    }
+    const { [kind]: _settings, ...common } = written;
+    const { name, phase, role, after, at, duration, until } = common as z.output<typeof commonKeys>;
+    const times = { atMs: at, durationMs: duration, ...(after === undefined ? {} : { after }) };
+    return {
+      name,
+      fault: { kind, ...(settings as object) },
+      phase,
+      ...times,
+      ...(until === undefined ? {} : { until }),
+      ...(role === undefined ? {} : { role }),
+    };
+  });
   return z.array(fault).max(100).prefault([]);
 }
 

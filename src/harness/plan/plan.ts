@@ -5,6 +5,7 @@ import { z } from "zod";
 import { readThresholds } from "../metrics/thresholds.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { isExternal, memberCount, type Plan } from "../model/plan.ts";
+import { withWorkloadKeys } from "../model/workload-keys.ts";
 import { forEditors, standardize } from "./aliases.ts";
 import { appErrors } from "./apps.ts";
 import { checkErrors, defaultChecks } from "./checks.ts";
@@ -74,7 +75,8 @@ export function parsePlan(
     return setting === undefined ? written.source(path) : setting.source(path.slice(setting.path.length));
   });
   if (!parsed.success) throw failure(validationErrorsOf(parsed.error.issues, json));
-  const { seed, faults, checks, plugins: _named, ...rest } = parsed.data;
+  const workloads = kinds.workloads.map(({ name }) => name);
+  const { seed, faults, checks, plugins: _named, ...rest } = withWorkloadKeys(parsed.data, workloads);
   const { pluginFiles: plugins = [] } = kinds;
   const withoutChecks = {
     ...rest,

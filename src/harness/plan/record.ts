@@ -1,8 +1,10 @@
 /** Converts a parsed plan, as plan.json stores it, back to the syntax of a plan file, as the schema directs. */
+
 import { isDeepStrictEqual } from "node:util";
 import type { z } from "zod";
 import { parseDurationMs } from "../../base/duration.ts";
 import { IDLE, type Target } from "../model/plan.ts";
+import { withWorkloadNames } from "../model/workload-keys.ts";
 import { standardize } from "./aliases.ts";
 import {
   isDuration,
@@ -21,7 +23,7 @@ import { formatTarget, type TargetSpecs } from "./target.ts";
  */
 export function fromStoredPlan(value: unknown, schema: JsonSchema, targets: TargetSpecs): unknown {
   if (!isFields(value) || !isFields(value["target"])) return value;
-  const tagged = Object.entries(value).map(([key, field]) => {
+  const tagged = Object.entries(withWorkloadNames(value)).map(([key, field]) => {
     if (key === "phases") return [key, keyedByKind(withoutIdleLoad(field), "loop")];
     // No check may apply to a plan whose phases are all idle.
     if (key === "checks" && isDeepStrictEqual(field, [])) return [key, undefined];
@@ -46,7 +48,9 @@ function keyedByKind(list: unknown, tag: string): unknown {
   if (!Array.isArray(list)) return list;
   return list.map((item: unknown) => {
     if (!isFields(item)) return item;
-    const entries = Object.entries(item).map(([key, field]) => {
+    // An unset key must not replace a plugin's fault of the same name.
+    const present = Object.entries(item).filter(([, field]) => field !== undefined);
+    const entries = present.map(([key, field]) => {
       if (key !== tag || !isFields(field)) return [key, field];
       const { kind, ...settings } = field;
       return [String(kind), settings];

@@ -277,6 +277,8 @@ const planSchema = (kinds: PlanKinds) =>
       .min(1)
       .describe("The consistency checks to run on the history. Default: all that apply to the plan.")
       .optional(),
+    // Repeated, so that a plugin's workload replaces any key of its name. The first spread sets the keys' order.
+    ...workloadFields(kinds.workloads),
   });
 
 /** A plan file as parsed, before the seed, the checks and the faults' names and times are filled in. */

@@ -8,6 +8,8 @@ import { z } from "zod";
 import type { CheckKind } from "../checks/kind.ts";
 import type { ActiveFault, FaultKind } from "../faults/fault.ts";
 import { LoadError, type Workload, type WorkloadKind } from "../load/kind.ts";
+import { withWorkloadNames } from "../model/workload-keys.ts";
+import { isFields } from "../plan/json-schema.ts";
 import { TargetError, type TargetKind } from "../targets/target.ts";
 import { messageOf, PluginError } from "./error.ts";
 
@@ -159,8 +161,10 @@ function withHooks<Kind extends object>(kind: Kind, what: string, hooks: readonl
   const guarded = hooks.flatMap((name) => {
     if (kind[name] === undefined) return [];
     const hook = (...given: unknown[]): unknown => {
+      // A hook that is given the plan looks for its plugin's workload by name.
+      const args = given.map((argument) => (isFields(argument) ? withWorkloadNames(argument) : argument));
       try {
-        const value: unknown = Reflect.apply(kind[name] as () => unknown, kind, given);
+        const value: unknown = Reflect.apply(kind[name] as () => unknown, kind, args);
         // Any other value, such as false, would count as a reason and silently disable a check.
         if (REFUSAL_HOOKS.has(name) && !refusal.safeParse(value).success)
           throw new Error(`expected a reason or null, got ${inspect(value, { depth: 0 })}`);

@@ -1,18 +1,17 @@
 /** What a plugin exports, and how it is validated and added to a registry. */
 
 import { z } from "zod";
-import { APP_CHECKS } from "../checks/catalogue.ts";
 import type { CheckKind } from "../checks/kind.ts";
-import { LATER_KINDS, withFaults } from "../faults/catalogue.ts";
+import { withNemesis } from "../faults/catalogue.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import type { WorkloadKind } from "../load/kind.ts";
 import { KIND_IS_RESERVED } from "../plan/faults.ts";
 import { jsonSchemaOf, propertyOf } from "../plan/json-schema.ts";
-import { planJsonSchema } from "../plan/plan.ts";
-import type { Registry } from "../registry.ts";
+import { BUILT_IN, type Registry } from "../registry.ts";
 import type { TargetKind } from "../targets/target.ts";
 import { PluginError } from "./error.ts";
 import { guardCheck, guardFault, guardTarget, guardWorkload } from "./guard.ts";
+import { type KindType, RESERVED_NAMES } from "./reserved-names.ts";
 
 /** The default export of a plugin module. Its kinds implement the same interfaces as the built-in ones. */
 export interface Plugin {
@@ -21,9 +20,6 @@ export interface Plugin {
   readonly workloads?: readonly WorkloadKind[];
   readonly checks?: readonly CheckKind[];
 }
-
-/** Verdicts and `shrink --check` use these names for outcomes that no registered check reports. */
-const RESERVED_CHECK_NAMES = ["liveness", "run", "crash"];
 
 const method = z.custom((value) => typeof value === "function", "expected a function");
 const named = {
@@ -53,45 +49,32 @@ const pluginSchema = z.strictObject({
 });
 
 /** Returns `registry` with the plugin's kinds added. `source` names the plugin in errors. Throws `PluginError`. */
-export function withPlugin(given: Registry, exported: unknown, source: string): Registry {
+export function withPlugin(registry: Registry, exported: unknown, source: string): Registry {
   const { targets = [], faults = [], workloads = [], checks = [] } = validated(exported, source);
-  const registry = {
-    ...given,
-    faults: withFaults(withoutReplaced(given.faults, LATER_KINDS, faults), []),
-    checks: withoutReplaced(given.checks, APP_CHECKS, checks),
-  };
-  const keys = planJsonSchema(registry) as PlanKeys;
-  requireFree(
-    source,
-    "target",
-    targets,
-    registry.targets.map(({ name }) => name),
-  );
-  const faultKeys = Object.keys(keys.properties.faults.items.properties).filter((key) => key !== "until");
-  requireFree(source, "fault", faults, [...faultKeys, ...registry.faults.map(({ name }) => name)]);
-  requireFree(source, "workload", workloads, Object.keys(keys.properties));
-  requireFree(source, "check", checks, [...RESERVED_CHECK_NAMES, ...registry.checks.map(({ name }) => name)]);
   return {
     ...registry,
-    targets: [...registry.targets, ...targets.map(guardTarget)],
-    faults: withFaults(registry.faults, faults.map(guardFault)),
-    workloads: [...registry.workloads, ...workloads.map(guardWorkload)],
-    checks: [...registry.checks, ...checks.map(guardCheck)],
+    targets: withKinds("target", registry.targets, targets.map(guardTarget), source),
+    faults: withNemesis(withKinds("fault", registry.faults, faults.map(guardFault), source)),
+    workloads: withKinds("workload", registry.workloads, workloads.map(guardWorkload), source),
+    checks: withKinds("check", registry.checks, checks.map(guardCheck), source),
   };
 }
 
-/** A plugin for an earlier release may have taken the name of a `later` built-in kind, and must keep working. */
-function withoutReplaced<Kind extends { readonly name: string }>(
+/** Adds kinds, each in place of a built-in one of its name. Throws `PluginError` if a name is reserved or a plugin's. */
+function withKinds<Kind extends { readonly name: string }>(
+  type: KindType,
   kinds: readonly Kind[],
-  later: readonly Kind[],
-  added: readonly { readonly name: string }[],
+  added: readonly NoInfer<Kind>[],
+  source: string,
 ): readonly Kind[] {
-  return kinds.filter((kind) => !later.includes(kind) || added.every(({ name }) => name !== kind.name));
-}
-
-/** The part of the plan's JSON schema that lists the keys in use. */
-interface PlanKeys {
-  readonly properties: { readonly faults: { readonly items: { readonly properties: object } } };
+  const builtIn: readonly object[] = BUILT_IN[`${type}s`];
+  const fromPlugins = kinds.filter((kind) => !builtIn.includes(kind));
+  const taken = new Set([...RESERVED_NAMES[type], ...fromPlugins.map(({ name }) => name)]);
+  for (const { name } of added) {
+    if (taken.has(name)) throw new PluginError(`plugin ${source}: ${type} ${name}: the name is already in use`);
+    taken.add(name);
+  }
+  return [...kinds.filter((kind) => added.every(({ name }) => name !== kind.name)), ...added];
 }
 
 function validated(exported: unknown, source: string): Plugin {
@@ -104,14 +87,6 @@ function validated(exported: unknown, source: string): Plugin {
   }
   if (Object.values(exported).every((kinds) => !kinds?.length)) throw new PluginError(`plugin ${source}: ${shape}`);
   return exported;
-}
-
-function requireFree(source: string, what: string, kinds: readonly { name: string }[], used: readonly string[]): void {
-  const taken = new Set(used);
-  for (const { name } of kinds) {
-    if (taken.has(name)) throw new PluginError(`plugin ${source}: ${what} ${name}: the name is already in use`);
-    taken.add(name);
-  }
 }
 
 /**

@@ -258,6 +258,10 @@ test("the commands start faultline as the run did, and name the failure to shrin
   assert.match(text, /node main\.js shrink \S+ --check crash .* node main\.js pack \S+ > run\.yaml/);
   const trusted = await pageOf({ ...run, samples: { ...run.samples, command: "faultline run steady --trust" } });
   assert.match(textOf(sectionOf(trusted, "violations")), /--check crash .* --trust .* pack \S+ --trust > run\.yaml/);
+  for (const command of ["faultline run p --set 'description=a --trust b'", "touch marker; faultline run p --trust"]) {
+    const text = textOf(sectionOf(await pageOf({ ...run, samples: { ...run.samples, command } }), "violations"));
+    assert.match(text, /bug report\W*faultline pack \S+ > run\.yaml/);
+  }
   const external = { ...RUN, plan: { ...RUN.plan, target: { kind: "endpoints", endpoints: [] } as const } };
   assert.doesNotMatch(sectionOf(await pageOf(external), "violations"), /shrink/);
 });

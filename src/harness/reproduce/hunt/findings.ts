@@ -9,6 +9,7 @@ import { z } from "zod";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { Plan } from "../../model/plan.ts";
+import { workloadKey } from "../../model/workload-keys.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { type Anomaly, type Failure, failureKey } from "../trials/failure.ts";
@@ -116,7 +117,9 @@ export class Findings {
         `fault ${fault.kind}`,
         ...(until === undefined ? [] : [`until ${until}`]),
       ]),
-      ...this.#registry.workloads.flatMap(({ name }) => ((plan[name] ?? null) === null ? [] : [`workload ${name}`])),
+      ...this.#registry.workloads.flatMap(({ name }) =>
+        (plan[workloadKey(name)] ?? null) === null ? [] : [`workload ${name}`],
+      ),
       ...phases.flatMap(({ mix }) => Object.keys(mix).map((name) => `operation ${name}`)),
       ...(watchFrom === "next" ? [] : [`watch from ${watchFrom === "oldest" ? watchFrom : "future"}`]),
       ...(progressEveryMs === null ? [] : ["progress requests"]),

@@ -5,6 +5,7 @@ import { basename, join, resolve } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { plural } from "../../model/format.ts";
 import type { Plan } from "../../model/plan.ts";
+import { workloadKey } from "../../model/workload-keys.ts";
 import { defaultChecks } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
 import { parsePlan, planText, validatePlan } from "../../plan/plan.ts";
@@ -138,7 +139,7 @@ export function searchOptionsOf(
 ): Pick<ShrinkOptions, "defaults" | "workloads" | "checksOf" | "linesOf"> {
   return {
     defaults: parsePlan(PLAN_OF_DEFAULTS, "defaults", () => 0, registry),
-    workloads: registry.workloads.map(({ name }) => name),
+    workloads: registry.workloads.map(({ name }) => workloadKey(name)),
     checksOf: (plan) => defaultChecks(plan, registry),
     linesOf(plan) {
       if (plan.phases.length === 0 || validatePlan(plan, registry).length > 0) return null;

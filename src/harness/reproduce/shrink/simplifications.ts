@@ -26,7 +26,7 @@ export interface List {
 export interface PlanBasics {
   /** A plan that sets nothing but what is required. */
   readonly defaults: Plan;
-  /** The names of the workloads. */
+  /** The keys under which a plan holds the workloads' settings. */
   readonly workloads: readonly string[];
 }
 

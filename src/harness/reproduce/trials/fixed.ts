@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { Plan } from "../../model/plan.ts";
+import { workloadKey } from "../../model/workload-keys.ts";
 import type { Registry } from "../../registry.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
@@ -49,7 +50,7 @@ export function changedTest(old: Plan, changed: Plan, { workloads }: Registry): 
   const lost = old.checks.find((check) => !changed.checks.includes(check));
   if (lost !== undefined) return `check ${lost}`;
   if (changed.members < old.members) return "members";
-  for (const key of ["faults", "phases", "keys", "clients", ...workloads.map(({ name }) => name)])
+  for (const key of ["faults", "phases", "keys", "clients", ...workloads.map(({ name }) => workloadKey(name))])
     if (!isDeepStrictEqual(old[key], changed[key])) return key;
   for (const app of old.apps ?? []) {
     const other = changed.apps?.find(({ name }) => name === app.name);
