@@ -56,6 +56,7 @@ const MODULES = [
   "src/etcdctl/entry.ts",
   "src/toxiproxy",
   "src/harness/model",
+  "src/harness/secrets",
   "src/harness/stats",
   "src/harness/host",
   "src/harness/plan",
@@ -94,6 +95,7 @@ type Module = (typeof MODULES)[number];
 const ETCD_MODEL: readonly Module[] = ["src/etcd/model.ts", "src/etcd/errors.ts", "src/etcd/knobs.ts"];
 /** Hosting has three layers: a runtime may import the cluster, and both may import the targets. */
 const HOSTING: readonly Module[] = [
+  "src/harness/secrets",
   "src/harness/plan",
   "src/mutants/names.ts",
   "src/harness/host",
@@ -106,6 +108,7 @@ const HOSTING: readonly Module[] = [
 ];
 /** A run in this process, and its parts. */
 const LOCAL_RUN: readonly Module[] = [
+  "src/harness/secrets",
   "src/harness/load",
   "src/harness/plugins",
   "src/harness/registry.ts",
@@ -297,9 +300,16 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   "src/toxiproxy": ["src/base", "src/env", "src/env/node"],
   "src/harness/model": [],
+  "src/harness/secrets": ["src/base", "src/harness/model"],
   "src/harness/stats": ["src/base", "src/harness/model"],
   "src/harness/host": ["src/base", "src/env", "src/env/node", "src/harness/model"],
-  "src/harness/plan": ["src/harness/host", "src/base", "src/harness/model", "src/harness/metrics"],
+  "src/harness/plan": [
+    "src/harness/secrets",
+    "src/harness/host",
+    "src/base",
+    "src/harness/model",
+    "src/harness/metrics",
+  ],
   "src/harness/starter": ["src/base", "src/env/node", "src/harness/model", "src/harness/plan", "src/harness/cluster"],
   "src/harness/targets": HOSTING,
   "src/harness/cluster": [...HOSTING, "src/harness/targets"],
@@ -329,7 +339,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/history",
     "src/harness/host",
   ],
-  "src/harness/history": ["src/base", "src/env/node", "src/harness/model"],
+  "src/harness/history": ["src/harness/secrets", "src/base", "src/env/node", "src/harness/model"],
   "src/harness/checks": [
     "src/base",
     "src/proto",
@@ -340,6 +350,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   "src/harness/metrics": ["src/harness/stats", "src/base", "src/harness/model", "src/harness/history"],
   "src/harness/report": [
+    "src/harness/secrets",
     "src/base",
     "src/harness/stats",
     "src/harness/model",
@@ -368,6 +379,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/registry.ts",
   ],
   "src/harness/run": [
+    "src/harness/secrets",
     "src/harness/runtimes",
     "src/harness/plugins",
     "src/harness/registry.ts",

@@ -2,6 +2,7 @@
 
 import { HISTORY_FORMATS } from "../harness/history/import/formats.ts";
 import { checkPath } from "../harness/run/evaluate/check-path.ts";
+import { redact } from "../harness/secrets/known.ts";
 import { verdictLines } from "./run/summary.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { argument, choice, option } from "./shared/option.ts";
@@ -21,7 +22,7 @@ export const CHECK: Command = defineCommand({
     ...PLUGIN_OPTIONS,
   },
   async run(options) {
-    const verdict = await checkPath(options.path, await registryOf(options), options.trust === true, options);
+    const verdict = redact(await checkPath(options.path, await registryOf(options), options.trust === true, options));
     return {
       text: verdictLines(verdict, Number.POSITIVE_INFINITY).join("\n"),
       json: verdict,

@@ -1,6 +1,7 @@
 /** `faultline fixed`: its options and its output. */
 
 import { InvalidArgumentError } from "commander";
+import { addQuotedSecrets } from "../harness/history/quoted-secrets.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { isExternal, memberCount } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
@@ -8,6 +9,7 @@ import { changedTest, type FixedResult, verifyFix } from "../harness/reproduce/t
 import { endingAt, recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series/series.ts";
+import { redact } from "../harness/secrets/known.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "./shared/command.ts";
@@ -50,6 +52,7 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
   const { set = [], newSet = [] } = options;
   if (newSet.length === 0 && (options.old === undefined || options.new === undefined))
     throw new CommandError("faultline: name both builds with --old and --new, or the fix with --new-set");
+  addQuotedSecrets(options.plan);
   const plugins = await pluginsOf(options);
   const [oldTarget, newTarget] = (["old", "new"] as const).map((flag) => {
     const text = options[flag];
@@ -74,7 +77,7 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
     // One run at a time: a failure rate depends on the load of the host, which must be the same for both builds.
     const series = new Series(context, { firstSeed: plan.seed });
     const result = await verifyFix(plans, known, new TrialRunner(series, trials));
-    return { text: result.text, json: result, exitCode: EXITS[result.kind] };
+    return redact({ text: result.text, json: result, exitCode: EXITS[result.kind] });
   });
 }
 

@@ -4,6 +4,7 @@ import { faultlineVersion } from "../harness/host/package.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { NEWEST_ETCD } from "../harness/model/newest-etcd.ts";
 import { kindOfExitCode } from "../harness/model/outcome.ts";
+import { redact } from "../harness/secrets/known.ts";
 import { bugText } from "./bug-text.ts";
 import type { Command as DefinedCommand } from "./shared/command.ts";
 import { exitCodeOf } from "./shared/exit.ts";
@@ -183,7 +184,7 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     const isCommanderError = error instanceof CommanderError;
     if (isCommanderError && error.exitCode === 0) return EXIT.pass;
     const known = isCommanderError ? EXIT.usage : exitCodeOf(error);
-    const message = known === null ? bugText(error, argv) : (error as Error).message;
+    const message = redact(known === null ? bugText(error, argv) : (error as Error).message);
     if (!isCommanderError) console.error(printable(message));
     publish(known ?? EXIT.bug, isCommanderError ? message.replace(COMMANDER_PREFIX, "") : message);
     return known ?? EXIT.bug;

@@ -2,10 +2,12 @@
 
 import { EXIT } from "../harness/model/exit.ts";
 import { isExternal } from "../harness/model/plan.ts";
+import { sharedPlan } from "../harness/plan/secrets.ts";
 import { shrinkRun } from "../harness/reproduce/shrink/shrink-run.ts";
 import { TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series/series.ts";
+import { redact } from "../harness/secrets/known.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
@@ -62,6 +64,9 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
     const runsMax = options.runs ?? (options.budget === undefined ? RUNS_DEFAULT : RUNS_MAX);
     const shrunk = await shrinkRun({ source, plan, wanted, runsMax, out }, trials);
     const exitCode = interruption.by === null ? EXIT.pass : stoppedBy(interruption.by);
-    return shrunk === null ? exitCode : { text: shrunk.text.trimEnd(), json: shrunk, exitCode };
+    if (shrunk === null) return exitCode;
+    const { text, supply } = sharedPlan(shrunk.text);
+    for (const needed of supply) context.progress.log(`the printed plan needs ${needed}`);
+    return { text: text.trimEnd(), json: { ...redact(shrunk), text }, exitCode };
   });
 }

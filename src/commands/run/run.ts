@@ -16,6 +16,7 @@ import type { RunOptions } from "../../harness/run/options.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce, readThresholdFile } from "../../harness/run/plan-file.ts";
 import { repeatRuns } from "../../harness/run/series/repeat.ts";
 import { runPlan } from "../../harness/run-plan.ts";
+import { redact } from "../../harness/secrets/known.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
@@ -176,7 +177,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
         },
         commandOf: (seed) => line.repeat({ ...ALONE, seed }),
         onRun: async (one, number) => {
-          if (!options.json) await print(runLines(one, number, times).join("\n"));
+          if (!options.json) await print(redact(runLines(one, number, times).join("\n")));
         },
       },
       context,

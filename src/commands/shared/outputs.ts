@@ -16,6 +16,7 @@ import { annotationsOf } from "../../harness/report/ci/github.ts";
 import { junitOf } from "../../harness/report/ci/junit.ts";
 import { resultMarkdown } from "../../harness/report/document/markdown.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { redact } from "../../harness/secrets/known.ts";
 import { CommandError } from "./exit.ts";
 import { type Declared, option, section, toggle } from "./option.ts";
 import { jsonOption } from "./options.ts";
@@ -67,7 +68,8 @@ export function outputOptionsIn(argv: readonly string[]): OutputOptions {
  * Writes the result everywhere and returns the exit code. An output that cannot be written is reported on stderr and
  * turns a pass into exit code 69, but never hides a failure.
  */
-export async function publishResult(result: ResultDocument, options: OutputOptions): Promise<number> {
+export async function publishResult(document: ResultDocument, options: OutputOptions): Promise<number> {
+  const result = redact(document);
   const errors = writeFiles(result, options);
   const outcome = (): Outcome => withEvidence(result.outcome, errors.map(outputError));
   try {
@@ -89,7 +91,7 @@ export async function publishResult(result: ResultDocument, options: OutputOptio
  * exits.
  */
 export function publishError(name: string, kind: EvidenceKind, message: string, options: OutputOptions): void {
-  const summary = summaryOfError(name, kind, message);
+  const summary = summaryOfError(name, kind, redact(message));
   // Ignore write errors here: they would only bury the error that ended the command.
   writeFiles(summary, options);
   announce(summary, options);

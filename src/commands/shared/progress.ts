@@ -1,4 +1,6 @@
 /** Prints a command's progress to standard error. */
+
+import { redact } from "../../harness/secrets/known.ts";
 import { printable } from "./printable.ts";
 
 /**
@@ -20,21 +22,21 @@ export class Progress {
   /** Prints a permanent line, such as the start of a phase or a fault. */
   log(text: string): void {
     this.#clear();
-    this.#out.write(`${this.#clock()} ${printable(text)}\n`);
+    this.#out.write(`${this.#clock()} ${printable(redact(text))}\n`);
   }
 
   /** Updates the status line. Safe to call frequently. */
   status(text: string): void {
     if (this.#terminal) {
       this.#clear();
-      this.#out.write(`${this.#clock()} ${printable(text)}`.slice(0, (this.#out.columns ?? 80) - 1));
+      this.#out.write(`${this.#clock()} ${printable(redact(text))}`.slice(0, (this.#out.columns ?? 80) - 1));
       this.#drawn = true;
       return;
     }
     const nowMs = performance.now();
     if (nowMs - this.#lastPlainMs < PLAIN_EVERY_MS) return;
     this.#lastPlainMs = nowMs;
-    this.#out.write(`${this.#clock()} ${printable(text)}\n`);
+    this.#out.write(`${this.#clock()} ${printable(redact(text))}\n`);
   }
 
   end(): void {

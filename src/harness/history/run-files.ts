@@ -30,6 +30,7 @@ export const RUN_FILES = {
   samples: "samples.json",
   server: "server.json",
   verdict: "verdict.json",
+  redactions: "redactions.json",
   report: "report.html",
   logs: "logs",
   profiles: "profiles",

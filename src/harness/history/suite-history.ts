@@ -3,6 +3,7 @@ import { closeSync, fstatSync, openSync, readFileSync, readSync, writeSync } fro
 import { join } from "node:path";
 import { makeDirectories } from "../../env/node/directories.ts";
 import type { SuiteRun } from "../model/suite-run.ts";
+import { redact } from "../secrets/known.ts";
 
 /** The suite history: one line per suite run, oldest first, next to the folders of the runs. */
 export const SUITE_HISTORY_FILE = "history.jsonl";
@@ -47,7 +48,7 @@ export function appendSuiteRun(reportsDir: string, suiteRun: SuiteRun): void {
     const { size } = fstatSync(file);
     const last = Buffer.alloc(1);
     const isTorn = size > 0 && readSync(file, last, 0, 1, size - 1) === 1 && last[0] !== NEWLINE;
-    writeSync(file, `${isTorn ? "\n" : ""}${JSON.stringify(suiteRun)}\n`);
+    writeSync(file, `${isTorn ? "\n" : ""}${JSON.stringify(redact(suiteRun))}\n`);
   } finally {
     closeSync(file);
   }

@@ -16,6 +16,8 @@ export interface App extends AppChecks {
   /** The working directory. Absolute once the plan has been loaded from a file. */
   readonly dir: string;
   readonly env: Readonly<Record<string, string>>;
+  /** The names of variables that the commands get from faultline's environment. Their values are secrets. */
+  readonly passEnv?: readonly string[] | undefined;
   /** Patterns of folders that are searched for programs after the PATH. */
   readonly path: readonly string[];
   readonly user?: string | undefined;

@@ -4,11 +4,21 @@ import { z } from "zod";
 import { type App, RESTART_POLICIES } from "../model/apps.ts";
 import { isFileTarget, isIdle, MEMBERS_MAX, type Plan } from "../model/plan.ts";
 import { appCheckFields } from "./app-checks.ts";
-import { argument, commandLine, roleName, searchPath, stopSignal, userName, variables } from "./commands.ts";
+import {
+  argument,
+  commandLine,
+  roleName,
+  searchPath,
+  stopSignal,
+  userName,
+  variableName,
+  variables,
+} from "./commands.ts";
 import { PlanError } from "./error.ts";
 import type { ValidationError } from "./text.ts";
 
 const APPS_MAX = 5;
+const PASSED_VARIABLES_MAX = 100;
 export const NO_LOOP = "requires exactly one of `open` (a rate) and `closed` (a concurrency)";
 
 const appFields = z.strictObject({
@@ -20,6 +30,11 @@ const appFields = z.strictObject({
   count: z.int().min(1).max(MEMBERS_MAX).default(1).describe("Number of instances."),
   dir: argument.min(1).default(".").describe("The working directory, relative to the plan."),
   env: variables.describe("Variables for the commands, with placeholders."),
+  passEnv: z
+    .array(variableName)
+    .max(PASSED_VARIABLES_MAX)
+    .describe("Names of variables to pass on from faultline's environment. Their values are secrets.")
+    .optional(),
   path: searchPath,
   user: userName.describe("The user that runs the commands if faultline runs as root.").optional(),
   image: argument.min(1).describe("The image that has the programs. Used only by the runtime `docker`.").optional(),
@@ -42,7 +57,7 @@ export function appErrors({ apps = [], phases, target }: Plan): readonly Validat
     const errors: ValidationError[] = [];
     if ([...roles, ...apps.slice(0, i)].some(({ name }) => name === app.name))
       errors.push({ path: ["apps", i, "name"], message: `another application or a role is named "${app.name}"` });
-    for (const key of ["prepare", "image", "leads", "view", "exits", "verify"] as const)
+    for (const key of ["prepare", "passEnv", "image", "leads", "view", "exits", "verify"] as const)
       if (app.command === undefined && app[key] !== undefined)
         errors.push({ path: ["apps", i, key], message: "requires `command`" });
     return errors;

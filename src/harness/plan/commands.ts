@@ -13,8 +13,11 @@ export const argument: z.ZodString = z
   .max(ARGUMENT_MAX_LENGTH)
   .refine((written) => !written.includes("\0"), "must not contain a NUL character");
 export const commandLine: z.ZodArray<z.ZodString> = z.array(argument).min(1).max(ARGUMENTS_MAX);
+export const variableName: z.ZodString = z
+  .string()
+  .regex(/^[A-Za-z_]\w{0,99}$/, "must be the name of an environment variable");
 export const variables: z.ZodDefault<z.ZodRecord<z.ZodString, z.ZodString>> = z
-  .record(z.string().regex(/^[A-Za-z_]\w{0,99}$/, "must be the name of an environment variable"), argument)
+  .record(variableName, argument)
   .default({});
 export const searchPath: z.ZodDefault<z.ZodArray<z.ZodString>> = z
   .array(argument.min(1))

@@ -2,12 +2,14 @@
 
 import { join } from "node:path";
 import { replaceFile } from "../../env/node/replace-file.ts";
+import { addSecretsOfRun } from "../history/quoted-secrets.ts";
 import { readEvents, readSamples, readServer, readVerdict } from "../history/run-files.ts";
 import { metricsOf } from "../metrics/metrics.ts";
 import type { RunEvent } from "../model/events.ts";
 import { faultSpans } from "../model/fault-spans.ts";
 import type { BucketSummary, Samples } from "../model/samples.ts";
 import type { Durations, ServerSamples } from "../model/server.ts";
+import { redact } from "../secrets/known.ts";
 
 type Row = readonly (string | number | null | undefined)[];
 
@@ -39,7 +41,8 @@ export function writeCsv(folder: string): readonly string[] {
     requests: requestRows(samples, readEvents(folder)),
     members: memberRows(readServer(folder) ?? { members: [] }),
   };
-  return Object.entries(tables).map(([name, rows]) => {
+  addSecretsOfRun(folder);
+  return Object.entries(redact(tables)).map(([name, rows]) => {
     const file = join(folder, `${name}.csv`);
     replaceFile(file, csvText(rows));
     return file;

@@ -14,6 +14,7 @@ import { refuseUntrustedEnv } from "../plan/member-env.ts";
 import { refuseUntrustedFlags } from "../plan/member-flags.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
 import { parsePlan, pluginsNamedIn } from "../plan/plan.ts";
+import { refuseRedacted, secretsInSetting } from "../plan/secrets.ts";
 import { isSet } from "../plan/settings.ts";
 import { noSuchPlan, releasedName, shippedFile } from "../plan/shipped.ts";
 import { formatTarget, readTarget } from "../plan/target.ts";
@@ -21,6 +22,8 @@ import { PLAN_MAX_BYTES, readPlanText } from "../plan/text.ts";
 import { messageOf, PluginError } from "../plugins/error.ts";
 import { loadNamedPlugins, type NamedPlugins } from "../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
+import { secretsIn } from "../secrets/find.ts";
+import { addSecrets, addSecretsOfPlan } from "../secrets/known.ts";
 import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { isTargetPath } from "../targets/file/kind.ts";
 import { unpackFiles } from "./embedded-files.ts";
@@ -72,6 +75,8 @@ export async function loadPlanText(
   options: PlanFileOptions,
 ): Promise<LoadedPlan> {
   const { trust = false, thresholdFile, set = [] } = options;
+  // An error about an invalid plan may quote its secrets.
+  addSecrets([...set.flatMap(secretsInSetting), ...secretsIn(readPlanText(text, name).value)]);
   refuseOverridden(set, options);
   const source = set.length === 0 ? name : `${name} with ${set.map((one) => one.split("=")[0]).join(", ")}`;
   // A target file on the command line is relative to the working directory.
@@ -93,6 +98,8 @@ export async function loadPlanText(
   if (trust && plan.apps !== undefined) unpackFiles(text, name, folder);
   if (!trust) refuseUntrustedEnv(plan, source);
   if (!trust) refuseUntrustedFlags(plan, source);
+  addSecretsOfPlan(plan);
+  refuseRedacted(plan, source);
   if (thresholdFile === undefined) return { plan, registry };
   return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };
 }

@@ -7,6 +7,7 @@ import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { type MemberProfile, writeProfiles } from "../history/profiles/files.ts";
+import { QuotedSecrets } from "../history/quoted-secrets.ts";
 import {
   RUN_FILES,
   writeAccount,
@@ -27,6 +28,7 @@ import { isExternal, type LaunchedTarget } from "../model/plan.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
+import { addSecretsOfPlan } from "../secrets/known.ts";
 import { checkRecorded } from "./evaluate/evaluate.ts";
 import { headerOf, samplesOfRun } from "./evaluate/samples.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
@@ -62,6 +64,7 @@ class Run {
   readonly #decided = new AbortController();
   #folder = "";
   #history: HistoryLog | null = null;
+  readonly #quotedSecrets = new QuotedSecrets();
   #profiles: readonly MemberProfile[] = [];
 
   constructor(options: RunOptions) {
@@ -76,6 +79,7 @@ class Run {
   async execute(): Promise<RunResult> {
     const { plan, registry, progress, reportsDir, interruption, inPod, profile = false } = this.#options;
     const journal = this.#journal;
+    addSecretsOfPlan(plan);
     checkReportsDir(reportsDir);
     refuseOutsideProfile(plan, registry);
     if (profile) requireProfiledPhase(plan.phases);
@@ -114,7 +118,11 @@ class Run {
     const journal = this.#journal;
     if (isExternal(plan.target)) journal.note(`all keys of this run have the prefix ${subject.plan.keys.prefix}`);
     const { session, onAppOutput } = this.#options;
-    subject.apps?.onEvent((event) => event.kind === "output" && onAppOutput?.(event.bytes));
+    subject.apps?.onEvent((event) => {
+      if (event.kind !== "output") return;
+      this.#quotedSecrets.addOutput(this.#folder, event.bytes.toString());
+      onAppOutput?.(event.bytes);
+    });
     let profiler: Profiler | null = null;
     try {
       const note = (text: string): void => journal.note(text);
@@ -197,6 +205,7 @@ class Run {
         recorder,
       );
       if (writeErrors.length > 0) throw writeErrors[0];
+      await this.#quotedSecrets.finish(folder, [load.appRecords, recorder.lists().custom, events, samples, verdict]);
       writeVerdict(folder, verdict);
       const leases = await readLeaseEvidence(folder, { ...this.#history.header, ...recorder.lists() });
       const { noPage = false, noPageOfPass = false } = this.#options;

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { typedEvidence } from "../history/stored-causes.ts";
 import { isRunning, type ProcessIdentity, processStart } from "../host/pid.ts";
 import type { SuiteHost } from "../model/suite-run.ts";
+import { redact } from "../secrets/known.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 
@@ -61,7 +62,7 @@ export function releaseOwnership(folder: string): void {
 }
 
 export function addAttempt(folder: string, attempt: Attempt): void {
-  append(folder, { type: "run", ...attempt });
+  append(folder, { type: "run", ...redact(attempt) });
 }
 
 export function addProbe(folder: string, times: ProbeTimes): void {

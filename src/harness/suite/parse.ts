@@ -6,6 +6,8 @@ import { refuseOtherKind } from "../plan/file-kind.ts";
 import { settingTexts } from "../plan/settings.ts";
 import { parseTarget, type TargetSpecs, whyNotTarget } from "../plan/target.ts";
 import { readPlanText, type ValidationError } from "../plan/text.ts";
+import { secretsIn } from "../secrets/find.ts";
+import { addSecrets } from "../secrets/known.ts";
 import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { withSuiteMetrics } from "./metrics.ts";
 import { type EntrySettings, LISTS, listedMetrics, readSettings, type SuiteSettings } from "./schema.ts";
@@ -43,6 +45,7 @@ export async function parseSuite(
   { folder, trust }: SuiteSource = { folder: ".", trust: false },
 ): Promise<Suite> {
   const written = readPlanText(text, file, "suite");
+  addSecrets(secretsIn(written.value));
   refuseOtherKind(written.value, file, "suite");
   const data = withTargetsIn(folder, readSettings(written));
   if (!trust) refuseTargetFiles(data, overrides, file);

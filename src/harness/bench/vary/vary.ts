@@ -12,6 +12,7 @@ import type { RunOptions, RunResult } from "../../run/options.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
+import { redact } from "../../secrets/known.ts";
 import { findTargets } from "../target.ts";
 import { conclude } from "./conclude.ts";
 import { varyCharts, varyDocument } from "./document.ts";
@@ -58,7 +59,8 @@ export async function varyRuns<One extends Variant & LoadedPlan>(
       const { chartsImage } = await import("../../report/document/chart.ts");
       const concat = varyCharts(result).map(({ title, spec }) => ({ ...spec, title }));
       const title = { text: document.page?.about ?? name, offset: 16 };
-      if (concat.length > 0) replaceFile(join(folder, "charts.svg"), await chartsImage({ title, concat, columns: 3 }));
+      if (concat.length > 0)
+        replaceFile(join(folder, "charts.svg"), await chartsImage(redact({ title, concat, columns: 3 })));
     },
   });
 }

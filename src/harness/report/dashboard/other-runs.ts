@@ -1,10 +1,12 @@
 /** Finds and lists the runs in a reports folder that no suite made, and the pages of other commands. */
 import { type Dirent, existsSync, readdirSync } from "node:fs";
 import { join, posix } from "node:path";
+import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
 import { RunFileError } from "../../history/run-file-error.ts";
 import { RUN_FILES, readSamples, readVerdict } from "../../history/run-files.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { formatCount } from "../../model/format.ts";
+import { redact } from "../../secrets/known.ts";
 import { statusBadge } from "../document/badge.ts";
 import { type Html, hrefOf, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
@@ -70,8 +72,10 @@ function rowOf(reportsDir: string, run: string): Row {
   const report = `${run}/${RUN_FILES.report}`;
   const name = existsSync(join(reportsDir, report)) ? html`<a href="${hrefOf(report)}">${run}</a>` : run;
   try {
-    const [{ outcome, headline }, samples] = [readVerdict(folder), readSamples(folder)];
-    const { environment } = samples;
+    addSecretsOfRun(folder);
+    const { outcome, headline } = redact(readVerdict(folder));
+    const samples = readSamples(folder);
+    const environment = redact(samples.environment);
     return [
       html`${name}<div class="soft">${startTimeOf(samples)}</div>`,
       html`${statusBadge(outcome.status)} ${headline}`,

@@ -6,6 +6,7 @@ import { replaceFile } from "../../../env/node/replace-file.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../history/suite-history.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
+import { redact } from "../../secrets/known.ts";
 import { findOtherRuns, otherRunsList } from "./other-runs.ts";
 import { dashboardPage } from "./page.ts";
 
@@ -15,7 +16,7 @@ const SUITE_RUNS_MAX = 800;
 
 /** Writes index.html from the suite history and the runs in `reportsDir`. Returns its path. Throws system errors. */
 export function writeDashboard(reportsDir: string): string {
-  const history = readSuiteHistory(reportsDir);
+  const history = redact(readSuiteHistory(reportsDir));
   const suiteRuns = history.suiteRuns.slice(-SUITE_RUNS_MAX).map(withStandardNames);
   const reports = suiteRuns.flatMap(({ runs }) => runs.flatMap(({ report }) => (report === null ? [] : [report])));
   const links = new Set(reports.filter((report) => existsSync(join(reportsDir, report))));

@@ -1,4 +1,5 @@
 /** HTML templating that escapes by default, so that text from a store or a plan cannot inject markup. */
+import { escapeHtml } from "../../../base/escape-html.ts";
 
 /** Markup that is safe to embed. Only `html` and `raw` create it. */
 export interface Html {
@@ -23,22 +24,10 @@ export function raw(markup: string): Html {
 
 function render(value: Part): string {
   if (value === null) return "";
-  if (typeof value === "string") return escapeText(value);
+  if (typeof value === "string") return escapeHtml(value);
   if (typeof value === "number") return String(value);
   if ("markup" in value) return value.markup;
   return value.map((part) => part.markup).join("");
-}
-
-const ESCAPES: Readonly<Record<string, string>> = {
-  "&": "&amp;",
-  "<": "&lt;",
-  ">": "&gt;",
-  '"': "&quot;",
-  "'": "&#39;",
-};
-
-function escapeText(text: string): string {
-  return text.replace(/[&<>"']/g, (character) => ESCAPES[character] as string);
 }
 
 /** Percent-encodes the path of a file beside the report, so that "?" or "#" does not start a query or a fragment. */

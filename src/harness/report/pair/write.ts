@@ -2,12 +2,15 @@
 
 import { basename, join, resolve } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
+import { redact } from "../../secrets/known.ts";
 import { pairPage } from "./page.ts";
 import { readPaired } from "./runs.ts";
 
 /** Writes `beside-<name of A>.html` into B's folder, and returns its path. */
 export function writePair(folderA: string, folderB: string): string {
   const path = join(folderB, `beside-${basename(resolve(folderA))}.html`);
-  replaceFile(path, pairPage([readPaired("A", folderA), readPaired("B", folderB)]));
+  for (const folder of [folderA, folderB]) addSecretsOfRun(folder);
+  replaceFile(path, pairPage(redact([readPaired("A", folderA), readPaired("B", folderB)])));
   return path;
 }

@@ -1,14 +1,15 @@
 /** Bundles a page's script from compiled modules, and packs its data. */
 import { readFileSync } from "node:fs";
 import { gzipSync } from "node:zlib";
+import { redact } from "../../secrets/known.ts";
 
 const IMPORT = /^import \{([^}]*)\} from "([^"]+)";$/gm;
 const EXPORT = /^export (?=(?:const|function|class) (\w+))/gm;
 const COMMENT_OR_INDENT = /^ *(?:\/\*\*[\s\S]*?\*\/|\/\/.*)\n?|^ +/gm;
 
-/** A value as compressed JSON in base64, which `unpack` reverses in the page. */
+/** A value as compressed JSON in base64, which `unpack` reverses in the page. No later step could redact it. */
 export function packed(value: object): string {
-  return gzipSync(JSON.stringify(value), { level: 9 }).toString("base64");
+  return gzipSync(JSON.stringify(redact(value)), { level: 9 }).toString("base64");
 }
 
 /**

@@ -1,9 +1,8 @@
 /** Reads selected, timestamped lines from a member's log. */
 import { createReadStream, existsSync } from "node:fs";
 import { createInterface } from "node:readline";
+import { LOG_READ_MAX_BYTES } from "../../history/quoted-secrets.ts";
 
-/** Only this many bytes of a log are read. */
-const READ_MAX_BYTES: number = 256 * 1024 * 1024;
 const LINES_MAX = 20_000;
 const LINE_MAX_CHARACTERS = 400;
 const CONTROL = /\p{Cc}/gu;
@@ -52,7 +51,7 @@ export async function* timedLines(file: string, startedMs: number): AsyncGenerat
 
 async function* linesOf(file: string): AsyncGenerator<string> {
   if (!existsSync(file)) return;
-  const stream = createReadStream(file, { end: READ_MAX_BYTES });
+  const stream = createReadStream(file, { end: LOG_READ_MAX_BYTES });
   try {
     yield* createInterface({ input: stream, crlfDelay: Number.POSITIVE_INFINITY });
   } finally {

@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
 import {
   RUN_FILES,
   readAppRecords,
@@ -11,6 +12,7 @@ import {
   readSamples,
   readVerdict,
 } from "../../history/run-files.ts";
+import { redact } from "../../secrets/known.ts";
 import { readEntryLanes } from "./applications.ts";
 import { readIncidents } from "./incidents/details.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "./lease-evidence.ts";
@@ -37,6 +39,7 @@ export async function writeReport(folder: string, leases?: LeaseEvidence | null)
   const members = run.server?.members ?? [...started].map((member) => ({ member }));
   const profiles = readPhaseProfiles(folder, run.plan.phases, { members });
   const entryLanes = await readEntryLanes(folder, plan, run.verdict, run.samples.durationNs);
-  replaceFile(path, page({ ...run, entryLanes, profiles, incidents: await readIncidents(folder, run) }));
+  addSecretsOfRun(folder);
+  replaceFile(path, page(redact({ ...run, entryLanes, profiles, incidents: await readIncidents(folder, run) })));
   return path;
 }

@@ -12,6 +12,7 @@ import type { Plan } from "../../model/plan.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
+import { redact } from "../../secrets/known.ts";
 import { type Anomaly, type Failure, failureKey } from "../trials/failure.ts";
 
 /** A plan is run with at least this probability, since a frequent bug's ingredients may also cause a rare one. */
@@ -51,7 +52,7 @@ export function readFindings(file: string): StoredFindings {
 export function writeFindings(file: string, findings: StoredFindings): void {
   try {
     makeDirectories(dirname(file));
-    replaceFile(file, `${JSON.stringify(findings)}\n`);
+    replaceFile(file, `${JSON.stringify(redact(findings))}\n`);
   } catch (error) {
     throw new RunError(`cannot write ${file}: ${(error as Error).message}`, "environment");
   }

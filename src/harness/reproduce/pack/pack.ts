@@ -3,19 +3,25 @@
 import { readFileSync } from "node:fs";
 import { basename, isAbsolute, join } from "node:path";
 import { parseDocument, stringify } from "yaml";
+import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
 import { RUN_FILES, readPlan } from "../../history/run-files.ts";
 import { isFileTarget, type Plan, type Target } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
+import { sharedPlan } from "../../plan/secrets.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { BUILT_IN } from "../../registry.ts";
 import { readEvidence } from "../../report/run/evidence.ts";
-import { FILES_KEY, packApps } from "../../run/embedded-files.ts";
+import { FILES_KEY } from "../../run/embedded-files.ts";
+import { redact } from "../../secrets/known.ts";
+import { packApps } from "./app-files.ts";
 
 /**
- * Returns the run's plan, with its evidence under an `x-` key, which the plan parser ignores. Its applications' files
- * are read only with `trust`, because someone else's run folder could name any file. `log` says which are included.
+ * Returns the run's plan without its secrets, and its evidence under an `x-` key, which the plan parser ignores. Its
+ * applications' files are read only with `trust`, because someone else's run folder could name any file. The pack and
+ * `log` both say which are included, and what the recipient must supply.
  */
 export async function packRun(folder: string, trust: boolean, log: (text: string) => void): Promise<string> {
+  addSecretsOfRun(folder);
   const evidence = await readEvidence(folder);
   const stored = readPlan(folder);
   const runsCommands = stored.apps?.some(({ command }) => command !== undefined) === true;
@@ -23,16 +29,29 @@ export async function packRun(folder: string, trust: boolean, log: (text: string
   const packed = stored.apps !== undefined && trust ? packApps(stored.apps) : null;
   const apps = packed?.apps ?? stored.apps?.map((app) => ({ ...app, dir: "." }));
   const plan = { ...stored, target: besidePack(stored.target), ...(apps === undefined ? {} : { apps }) };
-  const { files = {}, missing = [] } = packed ?? {};
-  if (runsCommands && !trust) log("the applications' files must be sent with the pack; --trust includes them in it");
-  for (const path of Object.keys(files)) log(`included ${path}`);
-  for (const path of missing) log(`left out ${path}, which is binary or too large: send it with the pack`);
   const text =
     plan.plugins === undefined
       ? planText(plan, BUILT_IN, { comment, seeded: true })
       : storedPlanText(folder, plan, comment);
-  const extras = { "x-evidence": evidence, ...(Object.keys(files).length === 0 ? {} : { [FILES_KEY]: files }) };
-  return `${text}\n${stringify(extras, { lineWidth: 0 })}`;
+  const shared = sharedPlan(text);
+  const included = Object.keys(packed?.files ?? {});
+  const supply = [
+    ...shared.supply,
+    ...(packed?.supply ?? (runsCommands ? ["the applications' files, which `pack --trust` includes"] : [])),
+    ...(stored.plugins ?? []).map((file) => `the plugin ${basename(file)}`),
+    ...(isFileTarget(stored.target) && isAbsolute(stored.target.source)
+      ? [`the target file ${basename(stored.target.source)}`]
+      : []),
+  ];
+  for (const path of included) log(`included ${path}`);
+  for (const needed of supply) log(`the recipient must supply ${needed}`);
+  const extras = {
+    ...(supply.length > 0 && { "x-supply": supply }),
+    ...(included.length > 0 && { "x-included": included }),
+    "x-evidence": redact(evidence),
+    ...(included.length > 0 && { [FILES_KEY]: packed?.files }),
+  };
+  return `${shared.text}\n${stringify(extras, { lineWidth: 0 })}`;
 }
 
 /** Rewrites a target file's path as a file next to the pack. */

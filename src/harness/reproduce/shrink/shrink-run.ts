@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { addQuotedSecrets } from "../../history/quoted-secrets.ts";
 import { plural } from "../../model/format.ts";
 import type { Plan } from "../../model/plan.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
@@ -52,6 +53,7 @@ export async function shrinkRun(
   const { source, plan, wanted } = request;
   const { series, options } = trials;
   if (wanted !== undefined) validateWanted(wanted, options.registry);
+  addQuotedSecrets(source);
   const original = recordedFailure(source, wanted) ?? (await firstFailure(plan, trials, wanted));
   if (series.isInterrupted) return null;
   if (original === null)

@@ -9,6 +9,7 @@ import { scalarOf } from "../../history/import/edn.ts";
 import { type HistoryFormat, importFile, jepsenFileIn, openSource } from "../../history/import/formats.ts";
 import { excerpt, type ImportedHistory } from "../../history/import/imported.ts";
 import { importReportFolder, isRobustnessReport } from "../../history/import/robustness.ts";
+import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
 import { HistoryError } from "../../history/reader.ts";
 import { historyOf, RUN_FILES, readPlan } from "../../history/run-files.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -64,6 +65,7 @@ export async function checkPath(
   try {
     if ((format ?? "faultline") === "faultline" && existsSync(historyOf(path))) {
       refuseInitial("a run folder");
+      addSecretsOfRun(path);
       return await checkRunFolder(path, await registryOfRun(path, registry, trust));
     }
     if (path !== STANDARD_INPUT && statSync(path).isDirectory()) return checkOther(await importFolder(path, format));

@@ -8,6 +8,7 @@ import { CAPABILITIES } from "../../model/capabilities.ts";
 import { isDeclaredDisposable, isExternal, isFileTarget, type Target } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
 import { whyNotOnRoles } from "../../plan/roles.ts";
+import { addSecrets } from "../../secrets/known.ts";
 import { parseEndpoints } from "../../targets/endpoints.ts";
 import type { LoadedPlan } from "../plan-file.ts";
 import type { Access } from "./launch.ts";
@@ -129,6 +130,7 @@ function userOf({ user }: AccessOptions, environment: NodeJS.ProcessEnv): Creden
   const password = rest.length > 0 ? rest.join(":") : environment[PASSWORD_VARIABLE];
   if (username === "" || password === undefined)
     throw new PlanError(`--user: expected NAME:PASSWORD, or NAME with the password in ${PASSWORD_VARIABLE}`);
+  addSecrets([password]);
   return { username, password };
 }
 

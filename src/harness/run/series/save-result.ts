@@ -5,6 +5,7 @@ import { replaceFile } from "../../../env/node/replace-file.ts";
 import { headlineOf, withEvidence } from "../../model/outcome.ts";
 import { resultPage } from "../../report/document/page.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
+import { redact } from "../../secrets/known.ts";
 import { RunError } from "../error.ts";
 
 interface ResultFiles {
@@ -27,9 +28,9 @@ export async function saveResult(document: ResultDocument, files: ResultFiles): 
   try {
     folder = files.folder();
     const { json, page, linked } = files;
-    if (json !== undefined) replaceFile(join(folder, json[0]), `${JSON.stringify(json[1], null, 2)}\n`);
+    if (json !== undefined) replaceFile(join(folder, json[0]), `${JSON.stringify(redact(json[1]), null, 2)}\n`);
     const report = join(folder, page);
-    replaceFile(report, await resultPage(document));
+    replaceFile(report, await resultPage(redact(document)));
     await linked?.();
     return { ...document, report };
   } catch (error) {

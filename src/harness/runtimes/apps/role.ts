@@ -7,6 +7,8 @@ import type { LaunchRole, RoleMember } from "../../cluster/roles/role.ts";
 import type { Command } from "../../cluster/supervisor.ts";
 import type { App } from "../../model/apps.ts";
 import type { Plan } from "../../model/plan.ts";
+import { secretsInEnvFiles } from "../../secrets/files.ts";
+import { addSecrets } from "../../secrets/known.ts";
 import { expand, placeholdersIn } from "../../targets/file/placeholders.ts";
 import { accountOf, findExecutable } from "../../targets/file/programs.ts";
 import { type ResolveContext, TargetError } from "../../targets/target.ts";
@@ -21,6 +23,8 @@ export const STORE = "the store";
 /** An application whose programs and user have been found. `image` is absent if it runs as processes. */
 export interface FoundApp extends App {
   readonly account: LaunchRole["user"];
+  /** The names and values of `passEnv`. */
+  readonly passed: readonly (readonly [string, string])[];
   /** The placeholders in its commands and variables. */
   readonly placeholders: readonly string[];
   /** Throws `TargetError`. */
@@ -47,6 +51,8 @@ export async function findApp(app: App, plan: Plan, context: ResolveContext): Pr
     if (reason !== null)
       throw new TargetError(`${owner}: {${placeholder}} ${reason}, or write {{${placeholder}}} for the text`);
   }
+  const passed = passedVariables(app, context.environment);
+  if (command.length > 0) addSecrets([...passed.map(([, value]) => value), ...secretsInEnvFiles(app)]);
   const image = plan.runtime === "docker" ? app.image : undefined;
   const search = { owner, folder: dir, path, environment: context.environment };
   const programOf = (written: string): string => (image === undefined ? findExecutable(written, search) : written);
@@ -57,9 +63,19 @@ export async function findApp(app: App, plan: Plan, context: ResolveContext): Pr
     ...app,
     image,
     account: ids === null ? undefined : { ...ids, name: user as string },
+    passed,
     placeholders,
     programOf,
   };
+}
+
+/** A variable that `env` sets is not needed, so that `--set` can supply it. Throws `TargetError`. */
+function passedVariables({ name, env, passEnv = [] }: App, environment: NodeJS.ProcessEnv): FoundApp["passed"] {
+  const needed = passEnv.filter((variable) => !Object.hasOwn(env, variable));
+  const unset = needed.filter((variable) => typeof environment[variable] !== "string");
+  if (unset.length > 0)
+    throw new TargetError(`application ${name}: passEnv: set ${unset.join(", ")} in faultline's environment`);
+  return needed.map((variable) => [variable, environment[variable] as string]);
 }
 
 /** Escapes `${name}`, which belongs to a shell or a script. */
@@ -149,6 +165,7 @@ export function commandOf(
     PYTHONUNBUFFERED: "1",
     ...Object.fromEntries([
       ...forEtcdctl,
+      ...app.passed,
       ...Object.entries(app.env).map(([key, value]) => [key, expand(sparingVariables(value), values)]),
     ]),
   };

@@ -9,6 +9,8 @@ import { validationErrorsOf } from "../../plan/issues.ts";
 import { isFields } from "../../plan/json-schema.ts";
 import { withoutExtensions } from "../../plan/plan.ts";
 import { readPlanText, type ValidationError } from "../../plan/text.ts";
+import { secretsIn } from "../../secrets/find.ts";
+import { addSecrets } from "../../secrets/known.ts";
 import { normalizedEndpoint, whyNotEndpoint } from "../endpoints.ts";
 import { placeholdersIn } from "./placeholders.ts";
 import {
@@ -28,6 +30,7 @@ const MEMBER_PLACEHOLDERS = ["name", "index", "host", "others", "dir"];
 /** Parses a target file. `file` is only named in errors. Throws `PlanError`, with one located line per error. */
 export function parseTargetFile(text: string, file: string): TargetDescription {
   const written = readPlanText(text, file, "target file");
+  addSecrets(secretsIn(written.value));
   refuseOtherKind(written.value, file, "target file");
   const parsed = parseLeniently(targetFileSchema, withoutExtensions(written.value), written.source);
   if (!parsed.success)

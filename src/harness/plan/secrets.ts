@@ -1,0 +1,69 @@
+/** The secrets of plans: those in `--set`, a plan's text without them, and the refusal to run that text. */
+import { isDeepStrictEqual } from "node:util";
+import { parseDocument } from "yaml";
+import type { Plan } from "../model/plan.ts";
+import { REDACTED, secretsIn } from "../secrets/find.ts";
+import { redact } from "../secrets/known.ts";
+import { PlanError } from "./error.ts";
+import { splitSetting } from "./settings.ts";
+import { readPlanText } from "./text.ts";
+
+type Path = readonly string[];
+
+/** The secrets in a value of `--set`, which an error may quote even if it never becomes part of a plan. */
+export function secretsInSetting(text: string): readonly string[] {
+  const { path = "", value = text } = splitSetting(text) ?? {};
+  try {
+    const parsed = readPlanText(value, "--set", "value").value;
+    // YAML may take a part of a password for a comment, and the command line still has it.
+    const isPlain = !/^["'[{]/.test(value);
+    return [...secretsIn(parsed, path), ...(isPlain ? secretsIn(value, path) : [])];
+  } catch (error) {
+    if (!(error instanceof PlanError)) throw error;
+    return [...secretsIn(value, path)];
+  }
+}
+
+/**
+ * A plan's YAML without its secrets, and a line for each value that its recipient must supply. An application's secret
+ * variable moves to `passEnv`, so that the plan runs unchanged once the variable is set.
+ */
+export function sharedPlan(text: string): { readonly text: string; readonly supply: readonly string[] } {
+  const document = parseDocument(text);
+  const original: Plan = document.toJS();
+  const redacted = redact(original);
+  const apps = redacted.apps?.map((app) => {
+    const { env = {}, passEnv = [] } = app;
+    const moved = Object.keys(env).filter((name) => env[name] === REDACTED);
+    if (moved.length === 0 || app.command === undefined) return app;
+    const kept = Object.entries(env).filter(([name]) => !moved.includes(name));
+    return { ...app, env: Object.fromEntries(kept), passEnv: [...new Set([...passEnv, ...moved])] };
+  });
+  const shared = { ...redacted, apps };
+  for (const [key, value] of Object.entries(shared))
+    if (!isDeepStrictEqual(value, original[key]))
+      document.set(key, document.createNode(value, { aliasDuplicateObjects: false }));
+  document.commentBefore = redact(document.commentBefore);
+  const variables = new Set(apps?.flatMap(({ passEnv = [] }) => passEnv));
+  const supply = [
+    ...[...variables].map((name) => `the variable ${name}`),
+    ...redactedSettings(shared).map((path) => `the secret in ${path}`),
+  ];
+  return { text: document.toString({ lineWidth: 0 }), supply };
+}
+
+/** Throws `PlanError` if the plan still has a marker in place of a secret. `source` names the plan in the message. */
+export function refuseRedacted(plan: Plan, source: string): void {
+  const paths = redactedSettings(plan);
+  if (paths.length === 0) return;
+  throw new PlanError(
+    `${source} lacks a secret: replace ${REDACTED} in ${paths.join(", ")}, in the file or with --set`,
+  );
+}
+
+/** The paths, as `--set` takes them, of the settings that have a marker. */
+function redactedSettings(value: unknown, path: Path = []): readonly string[] {
+  if (path[0] === "description") return [];
+  if (typeof value === "string") return value.includes(REDACTED) ? [path.join(".")] : [];
+  return Object.entries(value ?? {}).flatMap(([key, field]) => redactedSettings(field, [...path, key]));
+}

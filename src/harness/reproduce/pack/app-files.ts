@@ -1,0 +1,120 @@
+/** Selects the files of a plan's applications that a pack embeds, and keeps secrets out of them. */
+import { isUtf8 } from "node:buffer";
+import { createHash } from "node:crypto";
+import { readFileSync, realpathSync, statSync } from "node:fs";
+import { basename, dirname, isAbsolute, join, relative } from "node:path";
+import type { App } from "../../model/apps.ts";
+import { PLAN_MAX_BYTES } from "../../plan/text.ts";
+import { filesOfPlugin } from "../../plugins/files.ts";
+import { filesNamedBy, isEnvFile, secretsInEnvFiles } from "../../secrets/files.ts";
+import { mentionsSecret, PRIVATE_KEY, secretsIn } from "../../secrets/find.ts";
+import { addSecrets, redact } from "../../secrets/known.ts";
+
+/** The rest of a plan file's size is for the plan, the evidence and indentation. */
+const FILES_MAX_BYTES = PLAN_MAX_BYTES / 2;
+const KEY_FILE = /\.(key|ppk|jwk)$/i;
+const CREDENTIALS_FILE = /^\.(netrc|npmrc|pgpass)$|^kubeconfig$/;
+/** In a program, `token = next` assigns no secret. */
+const PROGRAM = /\.([cm]?[jt]sx?|py|go|rb|rs|java|kt|cs|php|pl|lua|clj|exs?|sh)$/;
+
+interface AppFile {
+  readonly path: string;
+  /** What to embed in place of the file's content. */
+  readonly text?: string;
+  /** The option or the variable that names the file; empty if there is none. */
+  readonly option: string;
+}
+
+interface PackedApps {
+  /** With working directories that are relative to the pack. */
+  readonly apps: readonly App[];
+  /** The texts by their paths, relative to the pack. */
+  readonly files: Readonly<Record<string, string>>;
+  /** A line for each file that was left out or redacted. */
+  readonly supply: readonly string[];
+}
+
+/** Reads the files that the applications' commands name by relative paths, and those that scripts among them import. */
+export function packApps(apps: readonly App[]): PackedApps {
+  const all = apps.flatMap(filesOfApp);
+  const places = [...apps.map(({ dir }) => dir), ...all.flatMap(({ path, text }) => (text === undefined ? path : []))];
+  let root = places[0] as string;
+  while (!places.every((place) => isInside(root, place))) root = dirname(root);
+  // The package.json that sets the type of the scripts may be far above them.
+  const nameOf = (path: string): string => (isInside(root, path) ? relative(root, path) : basename(path));
+  addSecrets(apps.flatMap(secretsInEnvFiles));
+  const { texts, omitted } = readFiles(all);
+  const embedded = [...texts].map(([path, text]) => ({
+    name: nameOf(path),
+    text: redact({ text }).text,
+    original: text,
+  }));
+  const hash = createHash("sha256").update(JSON.stringify(embedded.map(({ name, text }) => [name, text])));
+  const folder = `files-${hash.digest("hex").slice(0, 8)}`;
+  return {
+    apps: apps.map((app) => ({
+      ...app,
+      dir: filesOfApp(app).length > 0 ? join(folder, relative(root, app.dir)) : ".",
+    })),
+    files: Object.fromEntries(embedded.map(({ name, text }) => [join(folder, name), text])),
+    supply: [
+      ...[...omitted].map(([path, reason]) => `${join(folder, nameOf(path))}, which ${reason}`),
+      ...embedded.flatMap(({ name, text, original }) =>
+        text === original ? [] : `the secrets in ${join(folder, name)}`,
+      ),
+    ],
+  };
+}
+
+/** By path, the texts to embed and the reasons to omit the others. Adds the secrets of configuration files. */
+function readFiles(all: readonly AppFile[]): Readonly<Record<"texts" | "omitted", ReadonlyMap<string, string>>> {
+  const texts = new Map<string, string>();
+  const omitted = new Map<string, string>();
+  // A file may be named twice, and only once as a secret.
+  for (const file of all) {
+    const reason = whyPrivate(file);
+    if (reason !== null) omitted.set(file.path, reason);
+  }
+  let room = FILES_MAX_BYTES;
+  for (const { path, text: given } of new Map(all.map((file) => [file.path, file])).values()) {
+    if (omitted.has(path)) continue;
+    const text = given ?? readText(path, room);
+    if (text === null) omitted.set(path, "is binary or too large");
+    else if (text.search(PRIVATE_KEY) >= 0) omitted.set(path, "holds a private key");
+    else {
+      if (!PROGRAM.test(path) && !text.startsWith("#!")) addSecrets(secretsIn(text));
+      texts.set(path, text);
+      room -= Buffer.byteLength(text);
+    }
+  }
+  return { texts, omitted };
+}
+
+/** Null if the file is binary or too large. */
+function readText(path: string, maxBytes: number): string | null {
+  if (statSync(path).size > maxBytes) return null;
+  const bytes = readFileSync(path);
+  return isUtf8(bytes) ? bytes.toString() : null;
+}
+
+/** Why the file's name, that of a link's target, or its option rules out sharing it; null if none does. */
+function whyPrivate({ path, option }: AppFile): string | null {
+  if (PROGRAM.test(realpathSync(path))) return null;
+  const names = [path, realpathSync(path)].map((each) => basename(each));
+  if (names.some((name) => isEnvFile(name, option))) return "is a .env file";
+  if (names.some((name) => KEY_FILE.test(name))) return "holds a private key";
+  const isCredentials = (name: string): boolean => CREDENTIALS_FILE.test(name) || name.split(".").some(mentionsSecret);
+  return [option, ...names].some(isCredentials) ? "holds credentials" : null;
+}
+
+function filesOfApp(app: App): readonly AppFile[] {
+  return filesNamedBy(app)
+    .filter(({ written }) => !isAbsolute(written))
+    .flatMap(({ path, option }) =>
+      [...filesOfPlugin(path)].map((file) => ({ ...file, option: file.path === path ? option : "" })),
+    );
+}
+
+function isInside(folder: string, path: string): boolean {
+  return !/^\.\.(\/|$)/.test(relative(folder, path));
+}

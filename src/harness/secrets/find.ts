@@ -1,0 +1,105 @@
+/** Decides what is a secret: a URL's password, and the value of a variable or an option whose name says so. */
+
+/** Stands for a secret. It needs no quotes in a shell, in YAML or in a URL. */
+export const REDACTED = "_REDACTED_";
+
+const SECRET_WORD =
+  /(passw(or)?ds?|passphrase|_pass$|_pwd$|token|secrets?|credentials?|(api|access|private)_?keys?)(?![a-z])/;
+/** Settings about a secret, such as --auth-token-ttl, and tokens that grant nothing. */
+const ORDINARY_NAME =
+  /_(file|path|dir|url|name|type|ttl|timeout|interval|length|bytes|size|count|rate|stdin)$|^no_|(cluster|fencing)_token$|pull_secret$/;
+/** A switch, a value of etcd's --auth-token, a placeholder, a shell's variable, or a regular expression's group. */
+const ORDINARY_VALUE =
+  /^(|true|false|null|simple|jwt,.*|\{[\w.]+\}|\$[A-Z_][A-Z\d_]*|\$\d|\$[({].*|\(\?<.*|_REDACTED_)$/;
+/** The keys of an application that hold patterns. Their `token` names the field of a fencing token. */
+const PATTERNS_KEY = /(^|\.)(leads|view)(\.(from|until|token|put|delete|snapshot)\b|$)/;
+/** What a pack adds to its plan: prose and programs, not settings. */
+const PACK_KEY = /^x-(evidence|files)$/;
+
+/** Matches the part before a URL's password, and the password. */
+export const URL_PASSWORD: RegExp = /(:\/\/[^\s:/?#"<>]{0,256}:)(?!\d+,)([^\s/"<>]{1,4096})(?=@)/g;
+/** Matches a private key in PEM or PGP form, even one whose end was cut off. */
+export const PRIVATE_KEY: RegExp =
+  /-----BEGIN [A-Z\d ]{0,30}PRIVATE KEY[A-Z ]{0,6}-----(?:[^-]|-(?!----))*(?:-----END [A-Z\d ]+-----)?/g;
+/** Matches `NAME=`, `NAME: `, `"NAME":` and `--NAME `. */
+const NAME = /(?<![\w.-])(?:([\w.-]{1,200})(?:["']? ?= ?|["']: ?|: )|(--[\w.-]{1,200}) (?!-))/g;
+const VALUE = /"((?:[^"\\\n]|\\.)*)"|'([^'\n]*)'|(\$?\{[\w.]+\}|[^\s"'<>&;{[][^\s"'<>&;]*?)(?=,?(?:[\s"'<>&;]|$))/y;
+
+/** A secret that a text assigns to a name. */
+interface Assignment {
+  readonly name: string;
+  readonly value: string;
+  /** The value's index in the text. */
+  readonly start: number;
+}
+
+/** The last step of a dotted name, as in "db_password". "api.key" counts as one step. */
+function snakeCase(name: string): string {
+  return name
+    .replace(/^.*\.(?!key$)|^-+/, "")
+    .replace(/([a-z])([A-Z])/g, "$1_$2")
+    .replace(/[.-]/g, "_")
+    .toLowerCase();
+}
+
+/** Whether the name is that of a secret, or of a setting about one, such as --password-file. */
+export function mentionsSecret(name: string): boolean {
+  return SECRET_WORD.test(snakeCase(name));
+}
+
+export function isOrdinaryValue(value: string): boolean {
+  return ORDINARY_VALUE.test(value);
+}
+
+/** The end of `value` that `name` marks as secret: all of it, the password of `--user NAME:PASSWORD`, or null. */
+export function secretOf(name: string, value: string): string | null {
+  if (/^(--user|ETCDCTL_USER)$/.test(name))
+    return secretOf("password", /^(?!\d+:\d+$)[^:]*:(.*)/s.exec(value)?.[1] ?? "");
+  const isSecret = mentionsSecret(name) && !ORDINARY_NAME.test(snakeCase(name)) && !PATTERNS_KEY.test(name);
+  return isSecret && !isOrdinaryValue(value) ? value : null;
+}
+
+/** The name and the value of a command's word: `NAME=VALUE`, or a value after its option. The name may be empty. */
+export function namedWord(word: string, previous: unknown): readonly [name: string, value: string] {
+  const option = typeof previous === "string" && /^-[\w.-]+$/.test(previous) && !word.startsWith("--") ? previous : "";
+  const [, name, value = ""] = /^([\w.-]+)=(.*)$/s.exec(word) ?? [];
+  return name === undefined || mentionsSecret(option) ? [option, word] : [name, value];
+}
+
+/** The secrets that a script, a query string or a configuration file assigns. */
+export function* assignmentsIn(text: string): Generator<Assignment> {
+  for (const match of text.matchAll(NAME)) {
+    const name = match[1] ?? match[2] ?? "";
+    VALUE.lastIndex = match.index + match[0].length;
+    const [, doubleQuoted, singleQuoted, bare] = VALUE.exec(text) ?? [];
+    const end = VALUE.lastIndex - (bare === undefined ? 1 : 0);
+    const value = secretOf(name, doubleQuoted ?? singleQuoted ?? bare ?? "");
+    if (value !== null) yield { name, value, start: end - value.length };
+  }
+}
+
+/** The secrets in settings of any shape, such as a plan, a map of variables or a command. `name` is their key. */
+export function* secretsIn(settings: unknown, name = ""): Generator<string> {
+  if (PATTERNS_KEY.test(name) || name === "description" || PACK_KEY.test(name)) return;
+  if (Array.isArray(settings)) {
+    for (const [i, item] of settings.entries()) {
+      yield* secretsIn(item, name);
+      if (typeof item !== "string") continue;
+      const secret = secretOf(...namedWord(item, settings[i - 1]));
+      if (secret !== null) yield secret;
+    }
+  } else if (typeof settings === "object" && settings !== null) {
+    for (const [key, value] of Object.entries(settings)) yield* secretsIn(value, key);
+  } else if (typeof settings === "string" || typeof settings === "number") {
+    const text = String(settings);
+    const secret = secretOf(name, text);
+    if (secret !== null) yield secret;
+    for (const assignment of assignmentsIn(text)) if (!isCode(assignment)) yield assignment.value;
+    for (const [, , password = ""] of text.matchAll(URL_PASSWORD)) if (!isOrdinaryValue(password)) yield password;
+  }
+}
+
+/** Whether an inline script computes the value, as in `token = await lock()` or `"token=" + revision`. */
+export function isCode({ name, value }: Omit<Assignment, "start">): boolean {
+  return !name.startsWith("--") && /^(await$|new$|%\w$|[ +,]|[a-zA-Z_.]+[([]|process\.)/.test(value);
+}
