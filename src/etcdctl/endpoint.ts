@@ -57,14 +57,14 @@ interface Report {
 }
 
 function printReports(context: Context, titles: readonly string[], reports: readonly Report[]): void {
-  const { format, hex: isHex } = context.flags;
+  const { format } = context.flags;
   const rows = reports.map(({ cells }) => titles.map((title) => String(cells[title])));
   if (format === "json") context.line(`[${reports.map(({ json }) => json).join(",")}]`);
   else if (format === "table") printTable(context, titles, rows);
   else if (format === "simple") context.lines(rows.map((row) => row.join(", ")));
   else
     for (const { header, fields } of reports) {
-      if (header !== null) context.lines(fieldLines(ResponseHeader, header, isHex));
+      if (header !== null) context.lines(fieldLines(ResponseHeader, header, context.flags));
       context.lines([...Object.entries(fields).map(([name, value]) => `"${name}" : ${value}`), ""]);
     }
 }

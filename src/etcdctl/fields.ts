@@ -1,13 +1,19 @@
 /** The `-w fields` output format. */
 import { type Event, EventType, KeyValue } from "../proto/gen/mvccpb.ts";
 import { type FieldInfo, type MessageCodec, nameOfValue, valueIn } from "../proto/wire.ts";
+import type { Context } from "./context.ts";
+
+type Style = Pick<Context["flags"], "hex" | "compat">;
 
 /** Repeated fields whose values are printed on one line. */
 const LISTS: ReadonlySet<string> = new Set(["roles", "users"]);
 /** Repeated messages that are each followed by an empty line. */
 const PARAGRAPHS: ReadonlySet<string> = new Set(["members", "alarms"]);
-/** Values that are omitted: the zero revision of responses that do not concern keys, and an empty error. */
-const OMITTED: Readonly<Record<string, unknown>> = { revision: 0, error: "" };
+/** Values that are omitted: an empty error, and in 3.7 the zero revision of responses that do not concern keys. */
+const OMITTED: Readonly<Record<Style["compat"], Readonly<Record<string, unknown>>>> = {
+  "3.4": { error: "" },
+  "3.7": { error: "", revision: 0 },
+};
 const NAMES: Readonly<Record<string, string>> = { alarm: "AlarmType", keys: "Key" };
 const ESCAPES: Readonly<Record<string, string>> = {
   "\x07": "\\a",
@@ -21,35 +27,35 @@ const ESCAPES: Readonly<Record<string, string>> = {
   "\\": "\\\\",
 };
 
-/** Formats a response with one value per line. With `hex`, IDs are in hexadecimal, padded as in Go. */
+/** Formats a response with one value per line. With `style.hex`, IDs are in hexadecimal, padded as in Go. */
 export function fieldLines<Message>(
   codec: MessageCodec<Message>,
   message: Message,
-  hex: boolean,
+  style: Style,
   prefix = "",
 ): readonly string[] {
   return codec.fields().flatMap((field) => {
     const value = valueIn(field, message);
-    if (value === undefined || value === null || OMITTED[field.name] === value) return [];
+    if (value === undefined || value === null || OMITTED[style.compat][field.name] === value) return [];
     const values = field.repeated ? (value as readonly unknown[]) : [value];
     if (field.message !== undefined) {
       const { message: inner, name } = field;
       const end = PARAGRAPHS.has(name) ? [""] : [];
       const innerPrefix = name.startsWith("prev_kv") ? "Prev" : "";
-      return values.flatMap((each) => [...fieldLines(inner, each, hex, innerPrefix), ...end]);
+      return values.flatMap((each) => [...fieldLines(inner, each, style, innerPrefix), ...end]);
     }
-    const texts = values.map((each) => valueText(field, each, hex));
+    const texts = values.map((each) => valueText(field, each, style.hex));
     const name = `"${prefix}${nameOf(field)}" :`;
     return LISTS.has(field.name) ? [[name, ...texts].join(" ")] : texts.map((text) => `${name} ${text}`);
   });
 }
 
 /** Formats a watch event. Unlike in the protobuf message, the previous value comes first. */
-export function watchEventLines({ type, kv, prevKv }: Event, hex: boolean): readonly string[] {
+export function watchEventLines({ type, kv, prevKv }: Event, style: Style): readonly string[] {
   return [
     `"Type" : ${nameOfValue(EventType, type)}`,
-    ...(prevKv === null ? [] : fieldLines(KeyValue, prevKv, hex, "Prev")),
-    ...(kv === null ? [] : fieldLines(KeyValue, kv, hex)),
+    ...(prevKv === null ? [] : fieldLines(KeyValue, prevKv, style, "Prev")),
+    ...(kv === null ? [] : fieldLines(KeyValue, kv, style)),
   ];
 }
 

@@ -25,10 +25,10 @@ export function print<Message>(
   json: (response: Message) => string = (message) =>
     goJson(codec, message, { protoNames: context.flags.compat === "3.7" }),
 ): void {
-  const { format, hex } = context.flags;
+  const { format } = context.flags;
   if (format === "json") context.line(json(response));
   else if (format === "protobuf") context.world.out(codec.encode(response));
-  else if (format === "fields") context.lines(fieldLines(codec, response, hex));
+  else if (format === "fields") context.lines(fieldLines(codec, response, context.flags));
   else simple(context, response);
 }
 

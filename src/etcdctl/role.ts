@@ -117,10 +117,12 @@ function rangeOf([key = "", end]: readonly string[], { prefix, fromKey }: RangeO
 }
 
 export function printRole(context: Context, name: string, response: AuthRoleGetResponse): void {
-  const { format, compat, hex } = context.flags;
+  const { format, compat } = context.flags;
   if (format === "fields" && compat === "3.7") {
     // etcdctl has two spaces in this one line.
-    context.lines(fieldLines(AuthRoleGetResponse, response, hex).map((line) => line.replace(/^"PermType" :/, "$& ")));
+    context.lines(
+      fieldLines(AuthRoleGetResponse, response, context.flags).map((line) => line.replace(/^"PermType" :/, "$& ")),
+    );
     return;
   }
   // The root role may access all keys without being granted any.

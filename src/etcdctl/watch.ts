@@ -151,7 +151,7 @@ async function execute(context: Context, command: readonly string[], event: Even
 
 /** The formats follow clientv3's WatchResponse, which has fewer fields than the protobuf message. */
 function printWatch(context: Context, response: WatchResponse): void {
-  const { format, hex, compat } = context.flags;
+  const { format, compat } = context.flags;
   const { events, compactRevision, canceled, created, cancelReason } = response;
   const header = response.header ?? ResponseHeader.create();
   if (format === "json") {
@@ -166,8 +166,8 @@ function printWatch(context: Context, response: WatchResponse): void {
     context.world.out(WatchResponse.encode(shown));
   } else if (format === "fields") {
     context.lines([
-      ...fieldLines(ResponseHeader, header, hex),
-      ...events.flatMap((each) => watchEventLines(each, hex)),
+      ...fieldLines(ResponseHeader, header, context.flags),
+      ...events.flatMap((each) => watchEventLines(each, context.flags)),
     ]);
   } else {
     for (const event of events) {
