@@ -21,6 +21,8 @@ import {
   LeaseTimeToLiveResponse,
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Lease } from "../../../src/proto/gen/rpc.ts";
+import { eventually } from "../../support/etcd-server.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 const PLAN: LeasePlan = { count: 6, ttlSeconds: 5, keepAliveEveryMs: 10, through: "any", abandon: false };
 /** Close to the largest signed 64-bit id. */
@@ -102,10 +104,13 @@ interface Changes {
   readonly deadlineMs?: number;
   readonly openMs?: number;
   readonly grants?: boolean;
+  /** Replaces the real clock. It stands still from the moment that the leases are granted. */
+  readonly manualClock?: ManualClock;
 }
 
 async function withLeases(changes: Changes, use: (scene: Fixture) => Promise<void>): Promise<void> {
-  const { plan, leader = "n1", deadlineMs = 60_000, openMs, grants = true } = changes;
+  const { plan, leader = "n1", deadlineMs = 60_000, openMs, grants = true, manualClock } = changes;
+  const clock = manualClock ?? nodeClock;
   const gone = new Set<bigint>();
   const servers = Array.from({ length: 3 }, (_, i) => new LeaseServer(grants, FIRST_LEASE - BigInt(1000 * i), gone));
   const recorder = new Recorder({ members: [], clients: [], watchers: [], phases: [], keyText: String });
@@ -118,14 +123,16 @@ async function withLeases(changes: Changes, use: (scene: Fixture) => Promise<voi
       leader,
       deadlineMs,
       network: nodeStreams,
-      clock: nodeClock,
-      originMs: nodeClock.monotonicMs(),
+      clock,
+      originMs: clock.monotonicMs(),
       prng: new Prng(1),
       recorder,
       signal: new AbortController().signal,
       ...(openMs === undefined ? {} : { openMs }),
     };
-    const leases = await Leases.open(options);
+    // The first grants are retried on the clock until their connections are up.
+    const ticking = manualClock && setInterval(() => manualClock.advance(10), 10);
+    const leases = await Leases.open(options).finally(() => clearInterval(ticking));
     try {
       const until = async (what: (records: readonly LeaseRecord[]) => boolean): Promise<void> => {
         while (!what(records())) await delay(5);
@@ -215,6 +222,24 @@ test("replaced leases are revoked oldest first, and then queried to verify that 
         ["grant 5", "time-to-live 4", "revoke 0", "time-to-live -1"],
       );
     }
+  });
+});
+
+test("leases are replaced one at a time, evenly spaced, so that the newest are left at the end", async () => {
+  const manualClock = new ManualClock();
+  // No keepalive falls due, because a replacement would wait for it on the clock.
+  const plan = { count: 3, replaceEveryMs: 60, keepAliveEveryMs: 60_000 };
+  await withLeases({ plan, manualClock }, async ({ servers, leases, records }) => {
+    const granted = (): readonly string[] =>
+      records().flatMap(({ action, lease }) => (action === "grant" ? [lease] : []));
+    for (let replaced = 1; replaced <= 5; replaced++) {
+      manualClock.advance(plan.replaceEveryMs / plan.count);
+      await eventually(() => granted().length >= plan.count + replaced, `replacement ${replaced}`);
+    }
+    await leases.end();
+    const revoked = servers.flatMap((server) => server.revoked.map(leaseName));
+    assert.equal(granted().length, 8);
+    assert.deepEqual(revoked.toSorted(), granted().slice(0, 5).toSorted());
   });
 });
 
