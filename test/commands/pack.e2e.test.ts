@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { startRecorded } from "../etcdctl/recorded-server.ts";
+import { startWithFixedIds } from "../etcdctl/fixed-ids.ts";
 import { SMALL_PLAN } from "../support/faultline.ts";
 
 /** Tests run with the repository root as their working directory. */
@@ -133,7 +133,7 @@ test("the packed package installs in an empty project, its programs run, and a p
   await context.test(
     "faultline/client needs only endpoints, in plain JavaScript and in strict TypeScript",
     async (sub) => {
-      const server = await startRecorded(sub, "etcd-ts");
+      const server = await startWithFixedIds(sub, "etcd-ts");
       writeFileSync(join(PROJECT, "plain.mjs"), CLIENT_PROGRAM);
       const plain = await run(PROJECT, process.execPath, "plain.mjs", server.endpoint);
       assert.deepEqual(plain, { code: 0, stdout: "value 11 false 1\n", stderr: "" });

@@ -7,7 +7,7 @@ import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { whyUnavailable } from "../support/etcd-server.ts";
-import { startRecorded } from "./recorded-server.ts";
+import { startWithFixedIds } from "./fixed-ids.ts";
 import { etcdctl } from "./world.ts";
 
 /** The recovery commands from etcd's maintenance guide, unchanged except for the port. */
@@ -25,7 +25,7 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
   test(`etcd's space quota recovery procedure works with etcdctl-ts against ${kind}`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {
-    const server = await startRecorded(context, kind, [`--quota-backend-bytes=${QUOTA_BYTES}`]);
+    const server = await startWithFixedIds(context, kind, [`--quota-backend-bytes=${QUOTA_BYTES}`]);
     const programs = mkdtempSync(join(tmpdir(), "faultline-path-"));
     context.after(() => rmSync(programs, { recursive: true, force: true }));
     symlinkSync(fileURLToPath(new URL("../../src/etcdctl/main.js", import.meta.url)), join(programs, "etcdctl"));

@@ -1,6 +1,4 @@
-/**
- * Golden tests: given the same server responses, etcdctl-ts prints what Go's etcdctl printed in recorded transcripts.
- */
+/** Golden tests: given the same responses of a fake member, etcdctl-ts prints what Go's etcdctl prints. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -27,7 +25,7 @@ import {
 import { KeyValue } from "../../src/proto/gen/mvccpb.ts";
 import { Cluster, KV, Maintenance, Watch } from "../../src/proto/gen/rpc.ts";
 import { type FakeMember, startMember } from "../client/member.ts";
-import { fromGoJson, readTranscript, skipGolden } from "./golden.ts";
+import { type CaseOptions, compareWithGo, goEtcdctl, NO_GO_ETCDCTL } from "./go-etcdctl.ts";
 import { answering, etcdctl } from "./world.ts";
 
 /** The fake member's next response. */
@@ -68,117 +66,154 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const kv = (key: string, value = ""): KeyValue => KeyValue.create({ key: bytes(key), value: bytes(value) });
 const range = (...pairs: [string, string?][]): RangeResponse =>
   RangeResponse.create({ kvs: pairs.map(([key, value]) => kv(key, value)), count: pairs.length });
+const at = (key: string, value: string, createRevision: number, modRevision: number, version: number): KeyValue =>
+  KeyValue.create({ key: bytes(key), value: bytes(value), createRevision, modRevision, version });
 
-/**
- * Replays a transcript against the response `given`, and asserts the same output and exit code. Returns the request
- * sent.
- */
-async function replay(name: string, given: unknown): Promise<unknown> {
-  const transcript = readTranscript(name);
+/** The IDs exceed the range of safe integers. */
+const header = { clusterId: 11181292361725890910n, memberId: 4246855703801386168n, revision: 23, raftTerm: 2 };
+const THREE_MEMBERS = [0x835a6a06930b139fn, 0xff288a3918f140b4n, 0xabcn].map((id, i) => ({
+  id,
+  name: `d${i + 1}`,
+  peerUrls: [`http://127.0.0.1:${33801 + i}`],
+  clientUrls: [`http://127.0.0.1:${33791 + i}`],
+  isLearner: false,
+}));
+
+/** Runs both etcdctls against the response `given`, and asserts equal results. Returns etcdctl-ts's first request. */
+async function compare(line: string, given: unknown, options: CaseOptions = {}): Promise<unknown> {
   answer = given;
-  seen.length = 0;
-  // Some transcripts were recorded with the endpoints of a three-member cluster.
-  const args = transcript.args.filter((word) => !word.startsWith("--endpoints="));
-  const result = await etcdctl(member.endpoint, args, transcript.stdin);
-  const { stdout, stderr, exit } = transcript;
-  assert.deepEqual(result, { exit, stdout, stderr }, name);
+  await compareWithGo(member.endpoint, seen, line, options);
   return seen[0];
 }
 
-test("simple output of get, put and del is what etcdctl printed", { skip: skipGolden }, async () => {
-  const answers: Record<string, unknown> = {
-    "A-002-get-missing": range(),
-    "A-005-put": PutResponse.create(),
-    "A-010-put-prevkv": PutResponse.create({ prevKv: kv("foo", "bar2") }),
-    "A-013-put-stdin": PutResponse.create(),
-    "A-014-put-ignore-value": PutResponse.create(),
-    "A-022-get-simple": range(["foo", "bar5"]),
-    "A-023-get-value-only": range(["foo", "bar5"]),
-    "A-024-get-hex": range(["foo", "bar5"]),
-    "A-029-get-prefix": range(["foo", "bar5"], ["foo1", "v1b"], ["foo2", "v2"]),
-    "A-031-get-prefix-desc": range(["foo2", "v2"], ["foo1", "v1b"], ["foo", "bar5"]),
-    "A-034-get-keys-only": range(["foo"], ["foo1"], ["foo2"]),
-    "A-042-get-rev": range(["foo", "bar"]),
-    "A-048-del-one": DeleteRangeResponse.create({ deleted: 1 }),
-    "A-049-del-missing": DeleteRangeResponse.create(),
-    "A-051-del-prefix-prevkv": DeleteRangeResponse.create({
+test("simple output of get, put and del is what etcdctl prints", { skip: NO_GO_ETCDCTL }, async () => {
+  await compare("get foo", range());
+  await compare("put foo bar", PutResponse.create());
+  await compare("put --prev-kv foo bar3", PutResponse.create({ prevKv: kv("foo", "bar2") }));
+  await compare("put stdinkey", PutResponse.create(), { stdin: "from stdin\n" });
+  await compare("put --ignore-value foo", PutResponse.create());
+  await compare("get foo", range(["foo", "bar5"]));
+  await compare("get foo --print-value-only", range(["foo", "bar5"]));
+  await compare("get foo --hex", range(["foo", "bar5"]));
+  await compare("get foo --prefix", range(["foo", "bar5"], ["foo1", "v1b"], ["foo2", "v2"]));
+  await compare("get foo --prefix --order=DESCEND", range(["foo2", "v2"], ["foo1", "v1b"], ["foo", "bar5"]));
+  await compare("get foo --prefix --keys-only", range(["foo"], ["foo1"], ["foo2"]));
+  await compare("get foo --rev=2", range(["foo", "bar"]));
+  await compare("del foo1", DeleteRangeResponse.create({ deleted: 1 }));
+  await compare("del nothere", DeleteRangeResponse.create());
+  await compare(
+    "del --prefix --prev-kv foo",
+    DeleteRangeResponse.create({
       deleted: 2,
       prevKvs: [kv("foo", "bar5"), kv("foo2", "v2")],
     }),
-  };
-  for (const [name, given] of Object.entries(answers)) await replay(name, given);
+  );
 });
 
-test("JSON output is byte for byte what etcdctl printed", { skip: skipGolden }, async () => {
-  const names = {
-    "A-003-get-missing-json": RangeResponse,
-    "A-006-put-json": PutResponse,
-    "A-011-put-prevkv-json": PutResponse,
-    "A-025-get-json": RangeResponse,
-    "A-030-get-prefix-limit-json": RangeResponse,
-    "A-035-get-keys-only-json": RangeResponse,
-    "A-050-del-missing-json": DeleteRangeResponse,
-    "A-052-del-json": DeleteRangeResponse,
-    "D-032-member-update-json": MemberUpdateResponse,
-    "D-039-member-remove-unstarted": MemberRemoveResponse,
-    "F-007-txn-success-json": TxnResponse,
-    "F-008-txn-failure-json": TxnResponse,
-  };
-  for (const [name, codec] of Object.entries(names))
-    await replay(name, fromGoJson<unknown>(codec, readTranscript(name).stdout));
+test("JSON output is byte for byte what etcdctl prints", { skip: NO_GO_ETCDCTL }, async () => {
+  const foo = at("foo", "bar", 2, 9, 5);
+  const found = RangeResponse.create({ header, kvs: [foo], count: 1 });
+  await compare("get foo -w json", RangeResponse.create({ header }));
+  await compare("put foo bar2 -w json", PutResponse.create({ header }));
+  await compare("put --prev-kv foo bar4 -w json", PutResponse.create({ header, prevKv: foo }));
+  await compare("get foo -w json", found);
+  await compare("get foo --prefix --limit=2 -w json", {
+    ...found,
+    kvs: [foo, at("foo1", "v", 4, 5, 2)],
+    more: true,
+    count: 3,
+  });
+  await compare("get foo --prefix --keys-only -w json", { ...found, kvs: [at("foo", "", 2, 9, 5)] });
+  await compare("del nothere -w json", DeleteRangeResponse.create({ header }));
+  await compare("del stdinkey --prev-kv -w json", DeleteRangeResponse.create({ header, deleted: 1, prevKvs: [foo] }));
+  await compare(
+    "member update b4dc2c6df9e7875d --peer-urls=http://127.0.0.1:33804 -w json",
+    MemberUpdateResponse.create({ header, members: THREE_MEMBERS }),
+  );
+  await compare(
+    "member remove b3bb2cd3d5a0f498 -w json",
+    MemberRemoveResponse.create({ header, members: THREE_MEMBERS }),
+  );
+  const inner = ResponseHeader.create({ revision: 23 });
+  const put = { response: { kind: "responsePut", value: PutResponse.create({ header: inner }) } } as const;
+  const get = { response: { kind: "responseRange", value: { ...found, header: inner } } } as const;
+  await compare("txn -w json", TxnResponse.create({ header, succeeded: true, responses: [put, get] }), {
+    stdin: 'value("k1") = "a"\n\nput k1 c\nget k1\n\nget k1\n\n',
+  });
+  await compare("txn -w json", TxnResponse.create({ header, responses: [get, put] }), {
+    stdin: 'version("k1") = "77"\n\nput k1 c\n\nget k1\nput f 1\n\n',
+  });
 });
 
-test("client-side errors have etcdctl's messages and exit codes", { skip: skipGolden }, async () => {
-  const names = [
-    "A-016-put-ignore-value-with-value",
-    "A-019-put-lease-bad",
-    "A-021-put-noargs",
-    "A-027-get-table",
-    "A-033-get-sort-bad",
-    "A-041-get-prefix-fromkey-conflict",
-    "A-045-get-consistency-bad",
-    "A-056-txn-json",
-    "A-060-txn-bad-compare",
-    "A-061-txn-interactive",
-    "A-101-watch-badargs",
-    "A-107-member-remove-badid",
-    "A-109-member-add-noargs",
-    "A-110-member-add-badurl",
-  ];
-  for (const name of names) assert.equal(await replay(name, null), undefined, `${name} sends no request`);
+test("client-side errors have etcdctl's messages and exit codes", { skip: NO_GO_ETCDCTL }, async () => {
+  // etcdctl-ts sends no request for these.
+  assert.equal(await compare("put --ignore-value foo xyz", null, { exit: 128 }), undefined);
+  assert.equal(await compare("put foo bar --lease=zz", null, { exit: 128 }), undefined);
+  assert.equal(await compare("put", null, { exit: 128 }), undefined);
+  assert.equal(await compare("get foo -w table", range(), { exit: 4 }), undefined);
+  assert.equal(await compare("get foo --sort-by=BOGUS", null, { exit: 4 }), undefined);
+  assert.equal(await compare("get foo --prefix --from-key", null, { exit: 128 }), undefined);
+  assert.equal(await compare("get foo --consistency=x", null, { exit: 4 }), undefined);
+  assert.equal(
+    await compare("txn -w json", null, { exit: 3, stdin: 'create("k1") > "0"\n\nput r2 "x"\nget r2\n\n' }),
+    undefined,
+  );
+  assert.equal(await compare("txn", null, { exit: 3, stdin: 'bogus("k1") = "1"\n\n' }), undefined);
+  assert.equal(
+    await compare("txn --interactive", null, { exit: 3, stdin: 'value("k1") = "a"\n\nput r3 "z"\n\n' }),
+    undefined,
+  );
+  assert.equal(await compare("watch", null, { exit: 128 }), undefined);
+  assert.equal(await compare("member remove zz", null, { exit: 128 }), undefined);
+  assert.equal(await compare("member add n2", null, { exit: 128 }), undefined);
+  assert.equal(await compare("member add n2 --peer-urls=bogus", null, { exit: 1 }), undefined);
 });
 
-test("a server error is printed with its text and exit code 1", { skip: skipGolden }, async () => {
-  const answers: Record<string, GrpcError> = {
-    "A-015-put-ignore-value-missing": new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: key not found"),
-    "A-018-put-lease-notfound": new GrpcError(StatusCode.NOT_FOUND, "etcdserver: requested lease not found"),
-    "A-020-put-emptykey": new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: key is not provided"),
-    "A-043-get-rev-future": new GrpcError(
-      StatusCode.OUT_OF_RANGE,
-      "etcdserver: mvcc: required revision is a future revision",
-    ),
-    "A-058-txn-duplicate-key": new GrpcError(
-      StatusCode.INVALID_ARGUMENT,
-      "etcdserver: duplicate key given in txn request",
-    ),
-    "A-106-member-remove-missing": new GrpcError(StatusCode.NOT_FOUND, "etcdserver: member not found"),
-    "A-108-member-promote-missing": new GrpcError(StatusCode.NOT_FOUND, "etcdserver: member not found"),
-    "A-111-member-add-dup": new GrpcError(StatusCode.FAILED_PRECONDITION, "etcdserver: Peer URLs already exists"),
-    "A-112-member-update-missing": new GrpcError(StatusCode.NOT_FOUND, "etcdserver: member not found"),
-  };
-  for (const [name, error] of Object.entries(answers)) await replay(name, error);
+test("a server error is printed with its text and exit code 1", { skip: NO_GO_ETCDCTL }, async () => {
+  await compare("put --ignore-value nokey", new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: key not found"), {
+    exit: 1,
+  });
+  await compare(
+    "put foo bar --lease=7587869a3a5a0001",
+    new GrpcError(StatusCode.NOT_FOUND, "etcdserver: requested lease not found"),
+    { exit: 1 },
+  );
+  await compare("put '' v", new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: key is not provided"), { exit: 1 });
+  await compare(
+    "get foo --rev=99999",
+    new GrpcError(StatusCode.OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision"),
+    { exit: 1 },
+  );
+  await compare("txn", new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: duplicate key given in txn request"), {
+    exit: 1,
+    stdin: "\n\nput d1 1\nput d1 2\n\n",
+  });
+  await compare("member remove 1234", new GrpcError(StatusCode.NOT_FOUND, "etcdserver: member not found"), { exit: 1 });
+  await compare("member promote 1234", new GrpcError(StatusCode.NOT_FOUND, "etcdserver: member not found"), {
+    exit: 1,
+  });
+  await compare(
+    "member add n2 --peer-urls=http://127.0.0.1:33800",
+    new GrpcError(StatusCode.FAILED_PRECONDITION, "etcdserver: Peer URLs already exists"),
+    { exit: 1 },
+  );
+  await compare(
+    "member update 1234 --peer-urls=http://127.0.0.1:33999",
+    new GrpcError(StatusCode.NOT_FOUND, "etcdserver: member not found"),
+    { exit: 1 },
+  );
 });
 
-test("unknown flags and commands exit with 1 and are named in the error", { skip: skipGolden }, async () => {
-  for (const name of ["A-139-bad-command", "A-140-bad-flag"]) {
-    const { args, exit, stderr } = readTranscript(name);
+test("unknown flags and commands exit with 1 and are named in the error", { skip: NO_GO_ETCDCTL }, async () => {
+  for (const args of [["bogus"], ["get", "foo", "--bogus"]]) {
+    const { exit, stderr } = await goEtcdctl(member.endpoint, args);
     const result = await etcdctl(member.endpoint, args);
     assert.equal(result.exit, exit);
     assert.equal(result.stderr.split("\n")[0], stderr.split("\n")[0]);
   }
 });
 
-test("txn reads compares and operations as etcdctl does", { skip: skipGolden }, async () => {
+test("txn reads compares and operations as etcdctl does", { skip: NO_GO_ETCDCTL }, async () => {
   const succeeded = TxnResponse.create({
     succeeded: true,
     responses: [
@@ -187,7 +222,9 @@ test("txn reads compares and operations as etcdctl does", { skip: skipGolden }, 
       { response: { kind: "responseDeleteRange", value: DeleteRangeResponse.create({ deleted: 1 }) } },
     ],
   });
-  const request = (await replay("A-054-txn-success", succeeded)) as TxnRequest;
+  const request = (await compare("txn", succeeded, {
+    stdin: 'value("k1") = "a"\nversion("k2") > "0"\n\nput r1 "succ"\nget k1\ndel k3\n\nput r1 "fail"\n\n',
+  })) as TxnRequest;
   assert.deepEqual(
     request.compare.map((compare) => [compare.target, compare.result, compare.targetUnion]),
     [
@@ -200,20 +237,22 @@ test("txn reads compares and operations as etcdctl does", { skip: skipGolden }, 
     ["requestPut", "requestRange", "requestDeleteRange"],
   );
   assert.equal(request.failure.length, 1);
-  await replay(
-    "A-055-txn-failure",
+  await compare(
+    "txn",
     TxnResponse.create({
       responses: ["k1,a", "k2,b"].map((pair) => ({
         response: { kind: "responseRange", value: range(pair.split(",") as [string, string]) },
       })),
     }),
+    { stdin: 'mod("k1") = "1"\n\nput r1 "succ"\n\nget k1\nget k2\n\n' },
   );
-  await replay(
-    "F-009-txn-interactive",
+  await compare(
+    "txn -i",
     TxnResponse.create({
       succeeded: true,
       responses: [{ response: { kind: "responsePut", value: PutResponse.create() } }],
     }),
+    { stdin: 'value("k1") = "c"\n\nput k1 d\n\n\n' },
   );
 });
 
@@ -246,98 +285,77 @@ test("flags become the request etcdctl sends", async () => {
   assert.deepEqual(await ask("--hex", "get", "x"), create({ key: bytes("x") }));
 });
 
-test("member list, endpoint status and health are what etcdctl printed", { skip: skipGolden }, async () => {
-  members = fromGoJson(MemberListResponse, readTranscript("A-103-member-list-json").stdout);
-  for (const name of ["A-102-member-list", "A-103-member-list-json", "A-105-member-list-table"])
-    await replay(name, null);
-  members = fromGoJson(MemberListResponse, readTranscript("D-008-member-list-hex-json").stdout);
-  for (const name of ["D-006-member-list", "D-007-member-list-table"]) await replay(name, null);
-  const [, text = ""] = /"Status":(.*)\}\]\n$/s.exec(readTranscript("A-118-endpoint-status-json").stdout) ?? [];
-  answer = fromGoJson(StatusResponse, text);
-  for (const name of ["A-117-endpoint-status", "A-118-endpoint-status-json"]) {
-    const { args, stdout } = readTranscript(name);
-    const result = await etcdctl(member.endpoint, args);
-    assert.deepEqual(result, { exit: 0, stdout: stdout.replace("127.0.0.1:33790", member.endpoint), stderr: "" });
+test("member list and endpoint health are what etcdctl prints", { skip: NO_GO_ETCDCTL }, async () => {
+  for (const listed of [THREE_MEMBERS.slice(0, 1), THREE_MEMBERS]) {
+    members = MemberListResponse.create({ header, members: listed });
+    for (const format of ["simple", "json", "table"]) await compare(`member list -w ${format}`, null);
   }
   answer = range();
   const took = /[\d.]+(µs|ms|s)\b/;
   const healthy = await etcdctl(member.endpoint, ["endpoint", "health"]);
-  const recorded = readTranscript("A-113-endpoint-health").stderr.replace("127.0.0.1:33790", member.endpoint);
-  assert.equal(healthy.stderr.replace(took, "T"), recorded.replace(/[\d.]+ms/, "T"));
+  const expected = await goEtcdctl(member.endpoint, ["endpoint", "health"]);
+  assert.equal(healthy.stderr.replace(took, "T"), expected.stderr.replace(took, "T"));
   const json = await etcdctl(member.endpoint, ["endpoint", "health", "-w", "json"]);
   assert.match(json.stdout, /^\[\{"endpoint":"[^"]+","health":true,"took":"[^"]+"\}\]\n$/);
 });
 
-test("membership changes print what etcdctl printed, with padded IDs", { skip: skipGolden }, async () => {
-  const header = ResponseHeader.create({ clusterId: 0xc538b2ee42afe368n });
+test("membership changes print what etcdctl prints, with padded IDs", { skip: NO_GO_ETCDCTL }, async () => {
   const urls = ["http://127.0.0.1:33804"];
   const d4 = { id: 0xb4dc2c6df9e7875dn, name: "", peerUrls: urls, clientUrls: [], isLearner: true };
-  const four = [
-    { id: 1n, name: "d3", peerUrls: ["http://127.0.0.1:33803"], clientUrls: [], isLearner: false },
-    { id: 2n, name: "d1", peerUrls: ["http://127.0.0.1:33801"], clientUrls: [], isLearner: false },
-    d4,
-    { id: 3n, name: "d2", peerUrls: ["http://127.0.0.1:33802"], clientUrls: [], isLearner: false },
-  ];
+  const four = THREE_MEMBERS.toSpliced(2, 0, d4);
+  members = MemberListResponse.create({ header, members: four });
   const added = MemberAddResponse.create({ header, member: d4, members: four });
-  assert.deepEqual(await replay("D-015-learner-add", added), { peerUrls: urls, isLearner: true });
-  assert.deepEqual(await replay("D-029-learner-promote", MemberPromoteResponse.create({ header })), { id: d4.id });
+  assert.deepEqual(await compare("member add d4 --peer-urls=http://127.0.0.1:33804 --learner", added), {
+    peerUrls: urls,
+    isLearner: true,
+  });
+  assert.deepEqual(await compare("member promote b4dc2c6df9e7875d", MemberPromoteResponse.create({ header })), {
+    id: d4.id,
+  });
   const moved = { id: d4.id, peerUrls: ["http://127.0.0.1:33814"] };
-  assert.deepEqual(await replay("D-031-member-update", MemberUpdateResponse.create({ header })), moved);
-  assert.deepEqual(await replay("D-033-member-remove", MemberRemoveResponse.create({ header })), { id: d4.id });
+  assert.deepEqual(
+    await compare(
+      "member update b4dc2c6df9e7875d --peer-urls=http://127.0.0.1:33814",
+      MemberUpdateResponse.create({ header }),
+    ),
+    moved,
+  );
+  assert.deepEqual(await compare("member remove b4dc2c6df9e7875d", MemberRemoveResponse.create({ header })), {
+    id: d4.id,
+  });
   const short = MemberAddResponse.create({
     header: { ...header, clusterId: 0x43a92949fa1eac2n },
-    member: { ...d4, id: 0xd31d2f27962fff25n },
+    member: d4,
+    members: four,
   });
-  answer = short;
-  const args = ["member", "add", "e2", "--peer-urls=http://127.0.0.1:33801"];
-  const [line] = (await etcdctl(member.endpoint, args)).stdout.split("\n");
-  assert.equal(line, readTranscript("E-013-member-add-1to2").stdout.split("\n")[0]);
+  await compare("member add d4 --peer-urls=http://127.0.0.1:33804", short);
 });
 
-test("move-leader sends to the leader's endpoint, and fails if none is the leader", { skip: skipGolden }, async () => {
-  const header = ResponseHeader.create({ memberId: 0x835a6a06930b139fn });
-  answer = StatusResponse.create({ header, leader: 0xff288a3918f140b4n });
-  const refused = await etcdctl(member.endpoint, ["move-leader", "ff288a3918f140b4"]);
-  const recorded = readTranscript("D-009-move-leader-follower-ep");
-  assert.deepEqual(refused, {
-    exit: recorded.exit,
-    stdout: "",
-    stderr: recorded.stderr.replace("127.0.0.1:33792", member.endpoint),
-  });
-  answer = StatusResponse.create({ header, leader: 0x835a6a06930b139fn });
-  assert.equal(
-    (await etcdctl(member.endpoint, ["move-leader", "ff288a3918f140b4"])).stdout,
-    readTranscript("D-010-move-leader").stdout,
-  );
+test("move-leader sends to the leader's endpoint, and fails if none is the leader", {
+  skip: NO_GO_ETCDCTL,
+}, async () => {
+  const line = "move-leader ff288a3918f140b4";
+  await compare(line, StatusResponse.create({ header, leader: 0xff288a3918f140b4n }), { exit: 128 });
+  await compare(line, StatusResponse.create({ header, leader: header.memberId }));
   for (const args of [[], ["zz"], ["11111111111111111"]])
     assert.equal((await etcdctl(member.endpoint, ["move-leader", ...args])).exit, 128);
 });
 
-test("watch prints events and exits with 5 when the server cancels", { skip: skipGolden }, async () => {
-  const header = ResponseHeader.create({
-    clusterId: 11181292361725890910n,
-    memberId: 4246855703801386168n,
-    raftTerm: 2,
-  });
-  const at = (key: string, value: string, createRevision: number, modRevision: number, version: number): KeyValue =>
-    KeyValue.create({ key: bytes(key), value: bytes(value), createRevision, modRevision, version });
+test("watch prints events and exits with 5 when the server cancels", { skip: NO_GO_ETCDCTL }, async () => {
   const events = [
     { type: 0, kv: at("w1", "1", 21, 21, 1), prevKv: null },
     { type: 0, kv: at("w1", "2", 21, 22, 2), prevKv: null },
     { type: 1, kv: at("w1", "", 0, 23, 0), prevKv: null },
   ] as const;
   const created = WatchResponse.create({ header, watchId: 1n, created: true });
-  const delivered = WatchResponse.create({ header: { ...header, revision: 23 }, watchId: 1n, events });
+  const delivered = WatchResponse.create({ header, watchId: 1n, events });
   const compacted = WatchResponse.create({ header, watchId: 1n, canceled: true, compactRevision: 6 });
-  for (const name of ["A-097-watch-compacted", "A-098-watch-compacted-json"]) await replay(name, [created, compacted]);
+  await compare("watch foo --rev=2", [created, compacted], { exit: 5 });
+  await compare("watch foo --rev=2 -w json", [created, compacted], { exit: 5 });
   const request = seen[0] as WatchRequest;
   assert.equal(request.requestUnion?.kind === "createRequest" && request.requestUnion.value.startRevision, 2);
-  for (const name of ["A-092-watch-rev", "A-094-watch-rev-json"]) {
-    answer = [created, delivered, compacted];
-    const { args, stdout } = readTranscript(name);
-    const result = await etcdctl(member.endpoint, args);
-    assert.ok(result.stdout.startsWith(stdout), `${name}: ${result.stdout}`);
-  }
+  for (const format of ["simple", "json"])
+    await compare(`watch w1 --rev=21 -w ${format}`, [created, delivered, compacted], { exit: 5 });
 });
 
 test("a flag given by the environment and the command line is refused", async () => {

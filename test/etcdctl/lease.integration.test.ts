@@ -1,4 +1,4 @@
-/** Golden tests of the lease commands, against a fake member that gives the recorded responses. */
+/** Golden tests of the lease commands: etcdctl-ts and Go's etcdctl against a fake member. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
@@ -14,7 +14,7 @@ import {
 } from "../../src/proto/gen/etcdserverpb.ts";
 import { KV, Lease } from "../../src/proto/gen/rpc.ts";
 import { type FakeMember, startMember } from "../client/member.ts";
-import { readTranscript, skipGolden } from "./golden.ts";
+import { type CaseOptions, compareWithGo, NO_GO_ETCDCTL } from "./go-etcdctl.ts";
 import { answering, etcdctl } from "./world.ts";
 
 /** The fake member's next response. */
@@ -45,14 +45,10 @@ before(async () => {
 });
 after(() => member.close());
 
-/**
- * Replays a transcript against the response `given`, and asserts equal output and exit code. Returns the request sent.
- */
-async function replay(name: string, given: unknown): Promise<unknown> {
-  const { args, stdin, stdout, stderr, exit } = readTranscript(name);
+/** Runs both etcdctls against the response `given`, and asserts equal results. Returns etcdctl-ts's first request. */
+async function compare(line: string, given: unknown, options: CaseOptions = {}): Promise<unknown> {
   answer = given;
-  seen.length = 0;
-  assert.deepEqual(await etcdctl(member.endpoint, args, stdin), { exit, stdout, stderr }, name);
+  await compareWithGo(member.endpoint, seen, line, options);
   return seen[0];
 }
 
@@ -65,52 +61,61 @@ const at = (revision: number): ResponseHeader => ({
   raftTerm: 2,
 });
 
-test("grant, revoke, timetolive and list are what etcdctl printed", { skip: skipGolden }, async () => {
+test("grant, revoke, timetolive and list are what etcdctl prints", { skip: NO_GO_ETCDCTL }, async () => {
   const timeLeft = LeaseTimeToLiveResponse.create;
   const ids = [0x54b8a202ddbdd83dn, 0x54b8a202ddbdd83fn, LEASE, 0x54b8a202ddbdd839n, 0x54b8a202ddbdd83bn];
   const listed = LeaseLeasesResponse.create({ header: at(19), leases: ids.map((id) => ({ id })) });
-  const answers: Record<string, unknown> = {
-    "A-068-lease-grant": LeaseGrantResponse.create({ id: LEASE, ttl: 600 }),
-    "A-069-lease-grant-json": LeaseGrantResponse.create({ header: at(18), id: LEASE + 2n, ttl: 601 }),
-    "A-071-lease-grant-small": LeaseGrantResponse.create({ id: LEASE + 6n, ttl: 2 }),
-    "A-072-lease-grant-zero": LeaseGrantResponse.create({ id: LEASE + 8n, ttl: 2 }),
-    "A-076-lease-ttl": timeLeft({ id: LEASE, ttl: 599, grantedTtl: 600 }),
-    "A-077-lease-ttl-keys": timeLeft({ id: LEASE, ttl: 599, grantedTtl: 600, keys: [lk1] }),
-    "A-078-lease-ttl-keys-json": timeLeft({ header: at(19), id: LEASE, ttl: 598, grantedTtl: 600, keys: [lk1] }),
-    "A-080-lease-list": listed,
-    "A-081-lease-list-json": listed,
-    "A-086-lease-revoke": LeaseRevokeResponse.create(),
-    "A-089-lease-ttl-gone": timeLeft({ id: LEASE, ttl: -1 }),
-    "A-090-lease-ttl-gone-json": timeLeft({ header: at(20), id: LEASE, ttl: -1 }),
-  };
-  for (const [name, given] of Object.entries(answers)) await replay(name, given);
-  const put = (await replay("A-075-put-lease", PutResponse.create())) as PutRequest;
+  await compare("lease grant 600", LeaseGrantResponse.create({ id: LEASE, ttl: 600 }));
+  await compare("lease grant 601 -w json", LeaseGrantResponse.create({ header: at(18), id: LEASE + 2n, ttl: 601 }));
+  await compare("lease grant 1", LeaseGrantResponse.create({ id: LEASE + 6n, ttl: 2 }));
+  await compare("lease grant 0", LeaseGrantResponse.create({ id: LEASE + 8n, ttl: 2 }));
+  await compare("lease timetolive 54b8a202ddbdd837", timeLeft({ id: LEASE, ttl: 599, grantedTtl: 600 }));
+  await compare(
+    "lease timetolive 54b8a202ddbdd837 --keys",
+    timeLeft({ id: LEASE, ttl: 599, grantedTtl: 600, keys: [lk1] }),
+  );
+  await compare(
+    "lease timetolive 54b8a202ddbdd837 --keys -w json",
+    timeLeft({ header: at(19), id: LEASE, ttl: 598, grantedTtl: 600, keys: [lk1] }),
+  );
+  await compare("lease list", listed);
+  await compare("lease list -w json", listed);
+  await compare("lease revoke 54b8a202ddbdd837", LeaseRevokeResponse.create());
+  await compare("lease timetolive 54b8a202ddbdd837", timeLeft({ id: LEASE, ttl: -1 }));
+  await compare("lease timetolive 54b8a202ddbdd837 -w json", timeLeft({ header: at(20), id: LEASE, ttl: -1 }));
+  const put = (await compare("put lk1 v --lease=54b8a202ddbdd837", PutResponse.create())) as PutRequest;
   assert.equal(put.lease, LEASE);
 });
 
-test("keep-alive prints each renewal, and that the lease is gone", { skip: skipGolden }, async () => {
+test("keep-alive prints each renewal, and that the lease is gone", { skip: NO_GO_ETCDCTL }, async () => {
   const renewed = LeaseKeepAliveResponse.create({ header: at(19), id: LEASE, ttl: 600 });
-  for (const name of ["A-082-lease-keepalive-once", "A-083-lease-keepalive-once-json"]) await replay(name, renewed);
-  await replay("A-084-lease-keepalive-missing", LeaseKeepAliveResponse.create({ id: 0x1234n }));
+  await compare("lease keep-alive --once 54b8a202ddbdd837", renewed);
+  await compare("lease keep-alive --once 54b8a202ddbdd837 -w json", renewed);
+  await compare("lease keep-alive --once 1234", LeaseKeepAliveResponse.create({ id: 0x1234n }), { exit: 2 });
   answer = LeaseKeepAliveResponse.create({ id: 0x1234n });
   const kept = await etcdctl(member.endpoint, ["lease", "keep-alive", "1234"]);
   assert.deepEqual(kept, { exit: 0, stdout: "lease 0000000000001234 expired or revoked.\n", stderr: "" });
 });
 
 test("server and client-side errors have etcdctl's messages and exit codes", {
-  skip: skipGolden,
+  skip: NO_GO_ETCDCTL,
 }, async () => {
-  await replay(
-    "A-018-put-lease-notfound",
+  await compare(
+    "put foo bar --lease=7587869a3a5a0001",
     new GrpcError(StatusCode.NOT_FOUND, "etcdserver: requested lease not found"),
+    { exit: 1 },
   );
-  await replay("A-074-lease-grant-toolarge", new GrpcError(StatusCode.OUT_OF_RANGE, "etcdserver: too large lease TTL"));
-  await replay(
-    "A-087-lease-revoke-again",
+  await compare("lease grant 9000000001", new GrpcError(StatusCode.OUT_OF_RANGE, "etcdserver: too large lease TTL"), {
+    exit: 1,
+  });
+  await compare(
+    "lease revoke 54b8a202ddbdd837",
     new GrpcError(StatusCode.NOT_FOUND, "etcdserver: requested lease not found"),
+    { exit: 1 },
   );
-  for (const name of ["A-073-lease-grant-bad", "A-088-lease-revoke-badid"])
-    assert.equal(await replay(name, null), undefined, `${name} sends no request`);
+  // etcdctl-ts sends no request for these.
+  assert.equal(await compare("lease grant abc", null, { exit: 128 }), undefined);
+  assert.equal(await compare("lease revoke zz", null, { exit: 128 }), undefined);
   answer = new GrpcError(StatusCode.PERMISSION_DENIED, "etcdserver: permission denied");
   for (const command of [["timetolive", "12"], ["list"], ["keep-alive", "--once", "12"]]) {
     const { exit, stderr } = await etcdctl(member.endpoint, ["lease", ...command]);

@@ -1,4 +1,4 @@
-/** Golden tests of compaction, alarm, defrag, endpoint hashkv and the endpoint status table. */
+/** Golden tests of compaction, alarm, defrag, endpoint hashkv and endpoint status. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
@@ -11,8 +11,8 @@ import {
 } from "../../src/proto/gen/etcdserverpb.ts";
 import { KV, Maintenance } from "../../src/proto/gen/rpc.ts";
 import { type FakeMember, startMember } from "../client/member.ts";
-import { fromGoJson, readTranscript, skipGolden } from "./golden.ts";
-import { answering, etcdctl } from "./world.ts";
+import { type CaseOptions, compareWithGo, NO_GO_ETCDCTL } from "./go-etcdctl.ts";
+import { answering } from "./world.ts";
 
 const seen: unknown[] = [];
 let answer: unknown = null;
@@ -30,60 +30,62 @@ before(async () => {
 });
 after(() => member.close());
 
-/**
- * Replays a transcript. The fake endpoint is replaced by the recorded one; their lengths are equal, so tables align.
- */
-async function replay(name: string, given: unknown): Promise<void> {
-  const transcript = readTranscript(name);
+/** Runs both etcdctls against the response `given`, and asserts equal results. Returns etcdctl-ts's first request. */
+async function compare(line: string, given: unknown, options: CaseOptions = {}): Promise<unknown> {
   answer = given;
-  seen.length = 0;
-  const result = await etcdctl(member.endpoint, transcript.args, transcript.stdin);
-  const asRecorded = (text: string): string => text.replaceAll(member.endpoint, "127.0.0.1:33790");
-  const { stdout, stderr, exit } = transcript;
-  assert.deepEqual(
-    { ...result, stdout: asRecorded(result.stdout), stderr: asRecorded(result.stderr) },
-    { exit, stdout, stderr },
-    name,
-  );
+  await compareWithGo(member.endpoint, seen, line, options);
+  return seen[0];
 }
 
+/** The IDs exceed the range of safe integers. */
+const header = { clusterId: 11181292361725890910n, memberId: 4246855703801386168n, revision: 23, raftTerm: 2 };
 const outOfRange = (text: string): GrpcError => new GrpcError(StatusCode.OUT_OF_RANGE, text);
 const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
 
-test("compaction", { skip: skipGolden }, async () => {
-  await replay("A-062-compact", CompactionResponse.create());
+test("compaction", { skip: NO_GO_ETCDCTL }, async () => {
+  await compare("compaction 5", CompactionResponse.create());
   assert.deepEqual(seen, [{ revision: 5, physical: false }]);
-  await replay("A-065-compact-physical", CompactionResponse.create());
+  await compare("compaction 6 --physical", CompactionResponse.create());
   assert.deepEqual(seen, [{ revision: 6, physical: true }]);
-  await replay("A-063-compact-again", outOfRange(COMPACTED));
-  await replay("A-064-compact-future", outOfRange("etcdserver: mvcc: required revision is a future revision"));
-  await replay("A-066-compact-badarg", null);
+  await compare("compaction 5", outOfRange(COMPACTED), { exit: 1 });
+  await compare("compaction 999999", outOfRange("etcdserver: mvcc: required revision is a future revision"), {
+    exit: 1,
+  });
+  await compare("compaction abc", null, { exit: 1 });
 });
 
-test("alarm list and disarm", { skip: skipGolden }, async () => {
-  const raised = fromGoJson<AlarmResponse>(AlarmResponse, readTranscript("B-019-alarm-list-json").stdout);
-  await replay("A-126-alarm-list-empty", AlarmResponse.create());
-  await replay("A-127-alarm-disarm-empty", AlarmResponse.create());
-  await replay("B-018-alarm-list", raised);
-  await replay("B-019-alarm-list-json", raised);
-  await replay("B-027-alarm-disarm", raised);
+test("alarm list and disarm", { skip: NO_GO_ETCDCTL }, async () => {
+  const raised = AlarmResponse.create({ header, alarms: [{ memberId: header.memberId, alarm: 1 }] });
+  await compare("alarm list", AlarmResponse.create());
+  await compare("alarm disarm", AlarmResponse.create());
+  await compare("alarm list", raised);
+  await compare("alarm list -w json", raised);
+  await compare("alarm disarm", raised);
   assert.deepEqual(seen.at(-1), { action: 2, memberId: raised.alarms[0]?.memberId, alarm: 1 });
 });
 
-test("defrag", { skip: skipGolden }, async () => {
-  await replay("A-128-defrag", DefragmentResponse.create());
+test("defrag", { skip: NO_GO_ETCDCTL }, async () => {
+  await compare("defrag", DefragmentResponse.create());
 });
 
-test("endpoint hashkv", { skip: skipGolden }, async () => {
-  await replay("A-121-endpoint-hashkv", HashKVResponse.create({ hash: 2670903923 }));
-  await replay("A-123-endpoint-hashkv-table", HashKVResponse.create({ hash: 2670903923 }));
-  await replay("A-124-endpoint-hashkv-rev", HashKVResponse.create({ hash: 3667626951 }));
+test("endpoint hashkv", { skip: NO_GO_ETCDCTL }, async () => {
+  await compare("endpoint hashkv", HashKVResponse.create({ hash: 2670903923 }));
+  await compare("endpoint hashkv -w table", HashKVResponse.create({ hash: 2670903923 }));
+  await compare("endpoint hashkv --rev=8", HashKVResponse.create({ hash: 3667626951 }));
   assert.deepEqual(seen, [{ revision: 8 }]);
-  await replay("A-125-endpoint-hashkv-rev-compacted", outOfRange(COMPACTED));
+  await compare("endpoint hashkv --rev=2", outOfRange(COMPACTED), { exit: 1 });
 });
 
-test("endpoint status as a table", { skip: skipGolden }, async () => {
-  const json = readTranscript("A-118-endpoint-status-json").stdout;
-  const [, status = ""] = /"Status":(.*)\}\]$/s.exec(json.trim()) ?? [];
-  await replay("A-120-endpoint-status-table", fromGoJson<StatusResponse>(StatusResponse, status));
+test("endpoint status", { skip: NO_GO_ETCDCTL }, async () => {
+  const status = StatusResponse.create({
+    header,
+    version: "3.4.23",
+    dbSize: 24_576,
+    dbSizeInUse: 20_480,
+    leader: header.memberId,
+    raftIndex: 45,
+    raftTerm: 2,
+    raftAppliedIndex: 44,
+  });
+  for (const format of ["simple", "json", "table"]) await compare(`endpoint status -w ${format}`, status);
 });

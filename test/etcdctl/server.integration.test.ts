@@ -9,57 +9,21 @@ import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { type ServerProcess, whyUnavailable } from "../support/etcd-server.ts";
 import { Cleanups } from "../support/owner.ts";
-import { GOLDEN_DIRECTORY, readTranscript, skipGolden } from "./golden.ts";
-import { startRecorded } from "./recorded-server.ts";
+import { startWithFixedIds } from "./fixed-ids.ts";
 import { etcdctl } from "./world.ts";
 
 const main = fileURLToPath(new URL("../../src/etcdctl/main.js", import.meta.url));
-
-/** Masks the Raft term, which depends on how many elections the member needed. */
-const mask = (text: string): string => text.replace(/("raft_term":|"RaftTerm" : )\d+/, "$1T");
 
 for (const kind of ["etcd-ts", "etcd"] as const) {
   describe(`against ${kind}`, { skip: whyUnavailable(kind) ?? false }, () => {
     const endings = new Cleanups();
     let server: ServerProcess;
     before(async () => {
-      server = await startRecorded(endings, kind);
+      server = await startWithFixedIds(endings, kind);
     });
     after(() => endings.run());
 
-    test("the recorded session, replayed from the first get to the last del, gives the same output and the same revisions", {
-      skip: skipGolden,
-    }, async () => {
-      const names = readdirSync(GOLDEN_DIRECTORY).filter((name) => name >= "A-002" && name < "A-054");
-      for (const file of names.sort()) {
-        const name = file.replace(/\.txt$/, "");
-        const { args, stdin, exit, stdout, stderr } = readTranscript(name);
-        if (args.includes("--count-only")) continue;
-        // Table and protobuf output is not compared, but the command still runs because it may write.
-        const other = args.some((arg) => ["table", "protobuf"].includes(arg));
-        const given = other ? args.filter((arg, i) => arg !== "-w" && args[i - 1] !== "-w") : args;
-        const result = await etcdctl(server.endpoint, given, stdin);
-        if (other) continue;
-        assert.deepEqual({ ...result, stdout: mask(result.stdout) }, { exit, stdout: mask(stdout), stderr }, name);
-      }
-    });
-
-    test("recorded transactions give the recorded output", { skip: skipGolden }, async () => {
-      for (const [key, value] of [
-        ["k1", "a"],
-        ["k2", "b"],
-        ["k3", "c"],
-      ] as const)
-        await etcdctl(server.endpoint, ["put", key, value]);
-      for (const name of ["A-054-txn-success", "A-055-txn-failure", "A-058-txn-duplicate-key"]) {
-        const { args, stdin, exit, stdout, stderr } = readTranscript(name);
-        assert.deepEqual(await etcdctl(server.endpoint, args, stdin), { exit, stdout, stderr }, name);
-      }
-    });
-
-    test("member list and endpoint health are the recorded ones", { skip: skipGolden }, async () => {
-      const list = readTranscript("A-102-member-list");
-      assert.equal((await etcdctl(server.endpoint, list.args)).stdout, list.stdout);
+    test("endpoint health reports a committed proposal", async () => {
       const health = await etcdctl(server.endpoint, ["endpoint", "health"]);
       assert.match(health.stderr, /is healthy: successfully committed proposal: took = [\d.]+(µs|ms|s)\n$/);
       assert.equal(health.exit, 0);

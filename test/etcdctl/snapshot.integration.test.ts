@@ -9,7 +9,9 @@ import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import { SnapshotResponse } from "../../src/proto/gen/etcdserverpb.ts";
 import { Maintenance } from "../../src/proto/gen/rpc.ts";
 import { type FakeMember, startMember } from "../client/member.ts";
-import { readTranscript, skipGolden } from "./golden.ts";
+import { whyUnavailable } from "../support/etcd-server.ts";
+import { startWithFixedIds } from "./fixed-ids.ts";
+import { goEtcdctl, NO_GO_ETCDCTL } from "./go-etcdctl.ts";
 import { etcdctl, type Result } from "./world.ts";
 
 const STORE = Uint8Array.from({ length: 6 * 4096 }, (_, i) => i * 7);
@@ -50,33 +52,35 @@ function clean(context: { after(end: () => void): void }): void {
   context.after(() => rmSync(made, { recursive: true, force: true }));
 }
 
-async function replay(name: string, readBackup?: Parameters<typeof etcdctl>[4]): Promise<void> {
-  const { args, exit, stdout } = readTranscript(name);
-  const here = args.map((word) => word.replace("DATA-DIR", folder));
-  const result = await etcdctl(member.endpoint, here, "", {}, readBackup);
-  // etcdctl-ts does not reproduce the log that Go's etcdctl writes to stderr.
-  assert.deepEqual(result, { exit, stdout: stdout.replace("DATA-DIR", folder), stderr: "" }, name);
-}
-
 const save = (endpoint = member.endpoint): Promise<Result> => etcdctl(endpoint, ["snapshot", "save", path]);
 const failure = (message: string, exit: number): Result => ({ exit, stdout: "", stderr: `Error: ${message}\n` });
 
-test("save leaves the store and its SHA-256 in the file, and nothing else", { skip: skipGolden }, async (context) => {
+test("save leaves the store and its SHA-256 in the file, and nothing else", {
+  skip: NO_GO_ETCDCTL,
+}, async (context) => {
   clean(context);
-  await replay("A-130-snapshot-save");
+  const expected = await goEtcdctl(member.endpoint, ["snapshot", "save", path]);
+  rmSync(path);
+  assert.deepEqual(await save(), expected);
   assert.deepEqual(readdirSync(folder), ["snap.db"]);
   assert.ok(readFileSync(path).equals(Buffer.concat([STORE, SUM])));
 });
 
-test("status prints what etcdctl printed", { skip: skipGolden }, async (context) => {
+test("status prints what etcdctl prints", { skip: whyUnavailable("etcd") ?? NO_GO_ETCDCTL }, async (context) => {
   clean(context);
-  writeFileSync(path, Buffer.concat([STORE, SUM]));
+  const { endpoint } = await startWithFixedIds(context, "etcd");
+  await etcdctl(endpoint, ["put", "k", "v"]);
+  await save(endpoint);
+  const status = ["snapshot", "status", path, "-w"];
+  const { hash, revision, totalKey, totalSize } = JSON.parse((await goEtcdctl(endpoint, [...status, "json"])).stdout);
   const readBackup: Parameters<typeof etcdctl>[4] = async (given) => {
     assert.equal(given, path);
-    return { hash: 0x2b78402c, revision: 23, keys: 30, bytes: STORE.length };
+    return { hash, revision, keys: totalKey, bytes: totalSize };
   };
-  for (const name of ["A-131-snapshot-status", "A-132-snapshot-status-json", "A-133-snapshot-status-table"])
-    await replay(name, readBackup);
+  for (const format of ["simple", "json", "table"]) {
+    const args = [...status, format];
+    assert.deepEqual(await etcdctl(endpoint, args, "", {}, readBackup), await goEtcdctl(endpoint, args));
+  }
 });
 
 test("an incomplete or corrupt snapshot is discarded, and an existing file is kept", async (context) => {

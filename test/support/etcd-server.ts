@@ -1,7 +1,7 @@
 /** Runs etcd-ts or Go etcd as a child process, with a temporary data directory that is removed after the test. */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -210,10 +210,4 @@ export async function eventually(
       assert.fail(`timed out waiting for: ${typeof what === "string" ? what : what()}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
-}
-
-/** Returns the path of an optional data folder in ../shared, next to the repository, or null if it does not exist. */
-export function sharedFolder(name: string): string | null {
-  const folder = join(process.cwd(), "..", "shared", name);
-  return existsSync(folder) ? folder : null;
 }

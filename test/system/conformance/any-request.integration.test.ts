@@ -10,7 +10,7 @@ import { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { AlarmAction, AlarmRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance } from "../../../src/proto/gen/rpc.ts";
 import type { FieldInfo, MessageCodec } from "../../../src/proto/wire.ts";
-import { startRecorded } from "../../etcdctl/recorded-server.ts";
+import { startWithFixedIds } from "../../etcdctl/fixed-ids.ts";
 import fc, { runs } from "../../support/fast-check.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -87,7 +87,7 @@ async function disarmAlarms(connection: GrpcConnection) {
 }
 
 test("no request crashes a member or prevents it from restarting", { timeout: runs(60_000) }, async (t) => {
-  const server = await startRecorded(t, "etcd-ts");
+  const server = await startWithFixedIds(t, "etcd-ts");
   const [host, port] = server.endpoint.split(":") as [string, string];
   const succeeded = new Set<string>();
   const property = fc.asyncProperty(fc.maxSafeInteger(), async (seed) => {

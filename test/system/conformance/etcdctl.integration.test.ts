@@ -4,8 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import {
   eventually,
@@ -13,7 +11,6 @@ import {
   isInstalled,
   type ServerKind,
   ServerProcess,
-  sharedFolder,
   whyUnavailable,
 } from "../../support/etcd-server.ts";
 
@@ -128,85 +125,4 @@ conformance("member list shows the id that etcd would compute, and status and he
   const id = JSON.parse(etcdctl.run(["member", "list", "-w", "json"])).header.member_id;
   assert.equal(status.Status["leader"], id);
   assert.match(etcdctl.try(["endpoint", "health"]).stderr, /is healthy: successfully committed proposal/);
-});
-
-interface Transcript {
-  readonly name: string;
-  readonly command: string;
-  readonly stdin: string;
-  readonly exit: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-function readTranscript(folder: string, file: string): Transcript {
-  const text = readFileSync(join(folder, file), "utf8");
-  const parts = text.split(/^--- (stdin|exit|stdout|stderr)\n/m);
-  const section = (name: string): string => {
-    const at = parts.indexOf(name);
-    return at === -1 ? "" : (parts[at + 1] as string);
-  };
-  return {
-    name: file.replace(/\.txt$/, ""),
-    command: (parts[0] as string).replace(/^\$ /, "").trimEnd(),
-    stdin: section("stdin"),
-    exit: Number(section("exit")),
-    stdout: section("stdout"),
-    stderr: section("stderr"),
-  };
-}
-
-/**
- * Masks what differs from the recording: terms, ids (the recorded cluster had a different token), addresses and
- * etcdctl's own log lines.
- */
-function masked(text: string): string {
-  return text
-    .replace(/"(cluster_id|member_id|ID)":\d+/g, '"$1":ID')
-    .replace(/"(ClusterID|MemberID|ID)" : \d+/g, '"$1" : ID')
-    .replace(/\b[0-9a-f]{16}\b/g, "ID")
-    .replace(/"raft_term":\d+/g, '"raft_term":T')
-    .replace(/"RaftTerm" : \d+/g, '"RaftTerm" : T')
-    .replace(/^\{"level":.*\n/gm, "")
-    .replace(/127\.0\.0\.1:\d+/g, "ADDRESS");
-}
-
-/** The transcripts to replay, recorded against etcd 3.4.23: all before the first compaction, then the member list. */
-const REPLAYED = /^A-(0[0-5]\d|06[01]|10[2-5])-/;
-/** Writes that were made during the recording but have no transcript, keyed by the transcript that they precede. */
-const UNRECORDED: Readonly<Record<string, readonly (readonly string[])[]>> = {
-  "A-054": [
-    ["put", "k1", "a"],
-    ["put", "k2", "b"],
-    ["put", "k3", "c"],
-  ],
-};
-/**
- * Transcripts that are run but not compared: their output is binary or depends only on the client (which panics on a
- * lease compare).
- */
-const NOT_COMPARED = /protobuf|A-001-version|interactive|lease-compare/;
-
-conformance("etcdctl's output matches the transcripts recorded against etcd, byte for byte", (etcdctl, context) => {
-  const folder = sharedFolder("data/etcdctl-golden");
-  if (folder === null) return context.skip("the recorded transcripts are not available");
-  const files = readdirSync(folder)
-    .filter((file) => REPLAYED.test(file))
-    .sort();
-  assert.ok(files.length > 60, "transcripts were found");
-  for (const file of files) {
-    for (const args of UNRECORDED[file.slice(0, 5)] ?? []) etcdctl.run(args);
-    const { name, command, stdin, exit, stdout, stderr } = readTranscript(folder, file);
-    const script = `etcdctl() { command etcdctl --endpoints=${etcdctl.endpoint} "$@"; }; ${command}`;
-    const ran = spawnSync("bash", ["-c", script], {
-      input: stdin,
-      env: ENVIRONMENT,
-      encoding: "utf8",
-      timeout: 20_000,
-    });
-    if (NOT_COMPARED.test(name)) continue;
-    assert.equal(masked(ran.stdout), masked(stdout), `${name}: ${command}`);
-    assert.equal(masked(ran.stderr), masked(stderr), `${name}: ${command}`);
-    assert.equal(ran.status, exit, `${name}: ${command}`);
-  }
 });

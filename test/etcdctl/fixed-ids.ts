@@ -1,12 +1,12 @@
-/** Starts a real server that matches the recorded transcripts. */
+/** Starts a real server whose IDs are the same in every run, so that outputs can be compared. */
 import { freePorts, type ServerKind, ServerProcess } from "../support/etcd-server.ts";
 import type { Owner } from "../support/owner.ts";
 
 /**
- * A single-member cluster that advertises the recorded URLs and token, and so has the recorded IDs, but listens on free
+ * A single-member cluster that advertises fixed URLs and a fixed token, which determine its IDs, but listens on free
  * ports. Resolves when it is ready.
  */
-export async function startRecorded(
+export async function startWithFixedIds(
   owner: Owner,
   kind: ServerKind,
   flags: readonly string[] = [],
