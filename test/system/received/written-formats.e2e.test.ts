@@ -230,11 +230,10 @@ test("a suite and its plan, with a marker in all their free text, are run, repor
   const suiteFields = SUITE_FIELDS.filter(([key = ""]) => key in suite);
   write("suite.json", await saturated(suite, suiteFields, marker));
   const planFields = PLAN_FIELDS.filter((path) => FREE_TEXT.includes(path.join(".")));
-  const plan = { ...PLAN, ...PLAN_SECTIONS["flags"], ...PLAN_SECTIONS["env"] };
-  write(
-    "marked.json",
-    planFields.reduce<unknown>((marked, path) => withText(marked, path, marker), plan),
-  );
+  const plan = { ...PLAN, ...PLAN_SECTIONS["env"] };
+  const marked = planFields.reduce<unknown>((document, path) => withText(document, path, marker), plan) as object;
+  // A flag's value needs consent if it leaves its folder.
+  write("marked.json", { ...marked, flags: { "max-wals": `${OPTION} ${COMMAND}` } });
   const ran = await faultline("suite", "suite.json", "--out", "out", "--seed", "1");
   assert.equal(ran.code, EXIT.pass, ran.stdout + ran.stderr);
   const [verdict = ""] = filesNamed(/^verdict\.json$/);
