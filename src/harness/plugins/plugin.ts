@@ -60,7 +60,7 @@ export function withPlugin(registry: Registry, exported: unknown, source: string
   };
 }
 
-/** Adds kinds, each in place of a built-in one of its name. Throws `PluginError` if a name is reserved or a plugin's. */
+/** Adds kinds, each in place of a built-in one of its name. Throws `PluginError` if a name is taken. */
 function withKinds<Kind extends { readonly name: string }>(
   type: KindType,
   kinds: readonly Kind[],
