@@ -59,11 +59,12 @@ const PLAN = {
 };
 const FILES = {
   "app.mjs": APP,
-  "app.conf": `size: 3\npassword: ${MARK}config\n`,
+  "app.conf": `size: 3\npassword: some;thing ${MARK}config\n`,
   ".env": `FILE_PASSWORD=${MARK}dotenv\n`,
   "client.pem": ["-----BEGIN PRIVATE", `KEY-----\n${MARK}key\n-----END PRIVATE`, "KEY-----\n"].join(" "),
   "suite.yaml": JSON.stringify({
     name: "leaky",
+    budget: "10m",
     targets: ["ts"],
     plans: [{ plan: "./small.yaml", set: Object.fromEntries(SETTINGS) }],
   }),

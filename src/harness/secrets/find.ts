@@ -5,6 +5,8 @@ export const REDACTED = "_REDACTED_";
 
 const SECRET_WORD =
   /(passw(or)?ds?|passphrase|_pass$|_pwd$|token|secrets?|credentials?|(api|access|private)_?keys?)(?![a-z])/;
+/** The value is NAME:PASSWORD. */
+const LOGIN_NAME = /^(--user|ETCDCTL_USER)$/;
 /** Settings about a secret, such as --auth-token-ttl, and tokens that grant nothing. */
 const ORDINARY_NAME =
   /_(file|path|dir|url|name|type|ttl|timeout|interval|length|bytes|size|count|rate|stdin)$|^no_|(cluster|fencing)_token$|pull_secret$/;
@@ -53,8 +55,7 @@ export function isOrdinaryValue(value: string): boolean {
 
 /** The end of `value` that `name` marks as secret: all of it, the password of `--user NAME:PASSWORD`, or null. */
 export function secretOf(name: string, value: string): string | null {
-  if (/^(--user|ETCDCTL_USER)$/.test(name))
-    return secretOf("password", /^(?!\d+:\d+$)[^:]*:(.*)/s.exec(value)?.[1] ?? "");
+  if (LOGIN_NAME.test(name)) return secretOf("password", /^(?!\d+:\d+$)[^:]*:(.*)/s.exec(value)?.[1] ?? "");
   const isSecret = mentionsSecret(name) && !ORDINARY_NAME.test(snakeCase(name)) && !PATTERNS_KEY.test(name);
   return isSecret && !isOrdinaryValue(value) ? value : null;
 }
@@ -70,6 +71,7 @@ export function namedWord(word: string, previous: unknown): readonly [name: stri
 export function* assignmentsIn(text: string): Generator<Assignment> {
   for (const match of text.matchAll(NAME)) {
     const name = match[1] ?? match[2] ?? "";
+    if (!mentionsSecret(name) && !LOGIN_NAME.test(name)) continue;
     VALUE.lastIndex = match.index + match[0].length;
     const [, doubleQuoted, singleQuoted, bare] = VALUE.exec(text) ?? [];
     const end = VALUE.lastIndex - (bare === undefined ? 1 : 0);
@@ -97,6 +99,13 @@ export function* secretsIn(settings: unknown, name = ""): Generator<string> {
     for (const assignment of assignmentsIn(text)) if (!isCode(assignment)) yield assignment.value;
     for (const [, , password = ""] of text.matchAll(URL_PASSWORD)) if (!isOrdinaryValue(password)) yield password;
   }
+}
+
+/** The secrets of a configuration file, in which a value without quotes extends to the end of its line. */
+export function* secretsInConfiguration(text: string): Generator<string> {
+  yield* secretsIn(text);
+  for (const [, name, value = ""] of text.matchAll(/^[ \t]*([\w.-]+)[ \t]*[:=][ \t]*([^\s"'{[].*)/gm))
+    yield* secretsIn(value.trimEnd(), name);
 }
 
 /** Whether an inline script computes the value, as in `token = await lock()` or `"token=" + revision`. */

@@ -7,7 +7,7 @@ import type { App } from "../../model/apps.ts";
 import { PLAN_MAX_BYTES } from "../../plan/text.ts";
 import { filesOfPlugin } from "../../plugins/files.ts";
 import { filesNamedBy, isEnvFile, secretsInEnvFiles } from "../../secrets/files.ts";
-import { mentionsSecret, PRIVATE_KEY, secretsIn } from "../../secrets/find.ts";
+import { mentionsSecret, PRIVATE_KEY, secretsInConfiguration } from "../../secrets/find.ts";
 import { addSecrets, redact } from "../../secrets/known.ts";
 
 /** The rest of a plan file's size is for the plan, the evidence and indentation. */
@@ -82,7 +82,7 @@ function readFiles(all: readonly AppFile[]): Readonly<Record<"texts" | "omitted"
     if (text === null) omitted.set(path, "is binary or too large");
     else if (text.search(PRIVATE_KEY) >= 0) omitted.set(path, "holds a private key");
     else {
-      if (!PROGRAM.test(path) && !text.startsWith("#!")) addSecrets(secretsIn(text));
+      if (!PROGRAM.test(path) && !text.startsWith("#!")) addSecrets(secretsInConfiguration(text));
       texts.set(path, text);
       room -= Buffer.byteLength(text);
     }
