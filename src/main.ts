@@ -4,7 +4,6 @@
  * anything, because an older Node may be unable to parse the rest.
  */
 const NODE_MIN: readonly [number, number] = [20, 19];
-const BUG = 70;
 
 const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
 if (major < NODE_MIN[0] || (major === NODE_MIN[0] && minor < NODE_MIN[1])) {
@@ -12,10 +11,11 @@ if (major < NODE_MIN[0] || (major === NODE_MIN[0] && minor < NODE_MIN[1])) {
   process.exit(69);
 }
 
-const { bugText } = await import("./commands/bug-text.ts");
+const { uncaughtFailure } = await import("./commands/bug-text.ts");
 const crash = (error: unknown): never => {
-  console.error(bugText(error, process.argv.slice(2)));
-  process.exit(BUG);
+  const [exitCode, message] = uncaughtFailure(error, process.argv.slice(2));
+  console.error(message);
+  process.exit(exitCode);
 };
 process.on("uncaughtException", crash);
 process.on("unhandledRejection", (error) => {

@@ -352,6 +352,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/harness/report": [
     "src/harness/secrets",
     "src/base",
+    "src/env/node",
     "src/harness/stats",
     "src/harness/model",
     "src/harness/history",

@@ -1,4 +1,10 @@
 /** The message for an unexpected exception. */
+import { EXIT, isFullDisk } from "../harness/model/exit.ts";
+
+/** How an exception that nothing caught ends the command. A full disk can fail any write, such as a log's. */
+export function uncaughtFailure(error: unknown, argv: readonly string[]): [exitCode: number, message: string] {
+  return isFullDisk(error) ? [EXIT.environment, (error as Error).message] : [EXIT.bug, bugText(error, argv)];
+}
 
 /**
  * `argv` is the command line. A plugin runs in this process, and its unawaited promises and its timers fail outside any

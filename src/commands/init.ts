@@ -9,7 +9,7 @@ import { observedLoad } from "../harness/starter/observed-load.ts";
 import { starterPlan } from "../harness/starter/plan-text.ts";
 import { originOf, readScrapes, scrapeTwice } from "../harness/starter/sources.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
-import { CommandError } from "./shared/exit.ts";
+import { CommandError, cannotWrite } from "./shared/exit.ts";
 import { argument, firstGiven, option, repeatable, section, type Values } from "./shared/option.ts";
 import { ACCESS_OPTIONS, timeBetween } from "./shared/options.ts";
 import { printable } from "./shared/printable.ts";
@@ -62,7 +62,7 @@ export const INIT: Command = defineCommand({
     try {
       writeFileSync(file, text, { flag: "wx" });
     } catch (error) {
-      throw new CommandError(`cannot write ${file}: ${(error as Error).message}`);
+      throw cannotWrite(file, error);
     }
     return { text: `wrote ${file}; read its comments, then: ${commandText(["run", file])}` };
   },

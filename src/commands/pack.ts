@@ -6,7 +6,7 @@ import { RUN_FILES } from "../harness/history/run-files.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { packRun } from "../harness/reproduce/pack/pack.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
-import { CommandError } from "./shared/exit.ts";
+import { CommandError, cannotWrite } from "./shared/exit.ts";
 import { argument, option, toggle } from "./shared/option.ts";
 import { printable } from "./shared/printable.ts";
 
@@ -26,7 +26,7 @@ export const PACK: Command = defineCommand({
       writeFileSync(out, text);
       return EXIT.pass;
     } catch (error) {
-      throw new CommandError(`cannot write ${out}: ${(error as Error).message}`);
+      throw cannotWrite(out, error);
     }
   },
 });

@@ -5,7 +5,7 @@ import { EXIT } from "../harness/model/exit.ts";
 import { NEWEST_ETCD } from "../harness/model/newest-etcd.ts";
 import { kindOfExitCode } from "../harness/model/outcome.ts";
 import { redact } from "../harness/secrets/known.ts";
-import { bugText } from "./bug-text.ts";
+import { bugText, uncaughtFailure } from "./bug-text.ts";
 import type { Command as DefinedCommand } from "./shared/command.ts";
 import { exitCodeOf } from "./shared/exit.ts";
 import { printable } from "./shared/printable.ts";
@@ -174,7 +174,7 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     exitCode = code;
   });
   const publish = await errorPublisher(program, argv);
-  const onUncaught = (error: unknown): void => publish(EXIT.bug, bugText(error, argv));
+  const onUncaught = (error: unknown): void => publish(...uncaughtFailure(error, argv));
   process.once("uncaughtExceptionMonitor", onUncaught);
   try {
     await program.parseAsync(argv, { from: "user" });

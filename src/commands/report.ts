@@ -5,6 +5,7 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { requireConfined } from "../harness/history/confined-path.ts";
 import { RUN_FILES } from "../harness/history/run-files.ts";
 import { SUITE_HISTORY_FILE } from "../harness/history/suite-history.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
@@ -46,7 +47,7 @@ async function isReportsFolder(folder: string): Promise<boolean> {
   if (existsSync(join(folder, SUITE_HISTORY_FILE))) return true;
   const { findOtherRuns } = await import("../harness/report/dashboard/other-runs.ts");
   if (findOtherRuns(folder, new Set()).runs.length === 0) return false;
-  const index = join(folder, "index.html");
+  const index = requireConfined(folder, "index.html");
   if (existsSync(index) && !readFileSync(index, "utf8").includes("<title>faultline: "))
     throw new CommandError(`${index} was not written by faultline, and would be replaced`);
   return true;

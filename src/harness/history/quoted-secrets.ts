@@ -2,12 +2,14 @@
  * A run's redactions.json: the secrets that its evidence quotes. With it, a later `report` or `pack` redacts the value
  * of a variable that it does not have. A secret that nothing printed is not stored.
  */
+
 import { createReadStream, existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { z } from "zod";
 import { replaceFile } from "../../env/node/replace-file.ts";
 import { addSecrets, addSecretsOfPlan, secretsQuotedIn } from "../secrets/known.ts";
+import { requireConfined } from "./confined-path.ts";
 import { RunFileError } from "./run-file-error.ts";
 import { RUN_FILES, readPlan } from "./run-files.ts";
 
@@ -60,7 +62,7 @@ export function addSecretsOfRun(folder: string): void {
 
 /** Like `addSecretsOfRun`, for a caller that reads the plan itself. */
 export function addQuotedSecrets(folder: string): void {
-  const path = join(folder, RUN_FILES.redactions);
+  const path = requireConfined(folder, RUN_FILES.redactions);
   if (!existsSync(path)) return;
   const text = readFileSync(path, "utf8");
   try {

@@ -1,15 +1,17 @@
 /** Streams the records of a history file, and reports malformed input with its file and line. */
+
 import { TextError, TextReader } from "../../base/text.ts";
 import { displayName, readBytes } from "../../env/node/text-files.ts";
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
 import { RecordError } from "./fields.ts";
 import { readHeader, readRecord } from "./records.ts";
+import { RunFileError } from "./run-file-error.ts";
 
 /** Maximum line length, which bounds memory on a file that is not a history. */
 const LINE_MAX_CHARACTERS = 16 * 1024 * 1024;
 
 /** The file is malformed or truncated. The message has the form "file:line: reason". */
-export class HistoryError extends Error {
+export class HistoryError extends RunFileError {
   override readonly name = "HistoryError";
   /** Whether the file is truncated, as when its writer was killed. All earlier records were valid. */
   readonly truncated: boolean;

@@ -3,11 +3,13 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
+import type { z } from "zod";
 import { readText } from "../../base/text.ts";
 import { replaceFile } from "../../env/node/replace-file.ts";
 import type { AccountEntry } from "../model/account.ts";
 import type { AppRecord } from "../model/app-checks.ts";
 import type { RunEvent } from "../model/events.ts";
+import { isSystemError } from "../model/exit.ts";
 import { withNames } from "../model/fault-names.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
@@ -15,8 +17,14 @@ import type { ServerSamples } from "../model/server.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { withStoredWorkloadKeys, withWorkloadNames } from "../model/workload-keys.ts";
 import { shapeTotals } from "./account.ts";
+import { type ConfinedPath, findConfined, requireConfined } from "./confined-path.ts";
+import { APP_RECORD, EVENT } from "./formats/events.ts";
+import { parseStored } from "./formats/format.ts";
+import { PLAN_OUTLINE } from "./formats/plan.ts";
+import { ACCOUNT_ENTRY, SAMPLES, SERVER } from "./formats/samples.ts";
+import { VERDICT } from "./formats/verdict.ts";
 import { RunFileError } from "./run-file-error.ts";
-import { type StoredVerdict, typedEvent, typedSamples, typedVerdict } from "./stored-causes.ts";
+import { typedEvent, typedSamples, typedVerdict } from "./stored-causes.ts";
 
 /** The names of the files in a run folder, from which every stage after the load can be repeated. */
 export const RUN_FILES = {
@@ -37,11 +45,25 @@ export const RUN_FILES = {
   data: "data",
 } as const;
 
-/** The path of a run's history: the gzip file, or the plain file if the user has decompressed it. */
-export function historyOf(folder: string): string {
-  const packed = join(folder, RUN_FILES.history);
-  const plain = packed.replace(/\.gz$/, "");
-  return !existsSync(packed) && existsSync(plain) ? plain : packed;
+/** An account of a run of several hours has under 100 MB. */
+const UNPACKED_MAX_BYTES = 500 * 1024 * 1024;
+
+/** The path of a run's history. Throws `RunFileError` if it is a link. */
+export function historyOf(folder: string): ConfinedPath {
+  return packedOrPlain(folder, RUN_FILES.history);
+}
+
+/** A member's log. Null if there is none, or if the name, which comes from the run's files, leads out of the folder. */
+export function logOf(folder: string, member: string): ConfinedPath | null {
+  return findConfined(folder, `${RUN_FILES.logs}/${member}.log`, "file");
+}
+
+/** The gzip file of this name, or the plain file if the user has decompressed it. */
+function packedOrPlain(folder: string, name: string): ConfinedPath {
+  const packed = requireConfined(folder, name);
+  if (existsSync(packed)) return packed;
+  const plain = requireConfined(folder, name.replace(/\.gz$/, ""));
+  return existsSync(plain) ? plain : packed;
 }
 
 export function writePlan(folder: string, plan: Plan): void {
@@ -78,25 +100,28 @@ export function writeVerdict(folder: string, verdict: Verdict): void {
   writeJson(folder, RUN_FILES.verdict, verdict);
 }
 
-// faultline wrote these files, so at most their outline is validated. Each reader throws a system error if the file is
-// missing, and a RunFileError if it is not JSON or lacks that outline.
+// A run folder may come from anyone. Each reader throws a system error if its file is missing, and a RunFileError if
+// the file is a link or does not have its format.
+
+export function readPlanText(folder: string): string {
+  return readStoredText(requireConfined(folder, RUN_FILES.planText));
+}
 
 export function readPlan(folder: string): Plan {
-  const plan = withStoredWorkloadKeys(readJson<Plan>(folder, RUN_FILES.plan));
+  const plan = withStoredWorkloadKeys(readJson(folder, RUN_FILES.plan, PLAN_OUTLINE) as Plan);
   // Release f09421d did not store fault names.
   return { ...plan, faults: withNames(plan.faults, plan.phases) };
 }
 
 export function readEvents(folder: string): readonly RunEvent[] {
-  return parseLines<RunEvent>(readFileSync(join(folder, RUN_FILES.events)), RUN_FILES.events).map(typedEvent);
+  return readLines(requireConfined(folder, RUN_FILES.events), EVENT).map(typedEvent);
 }
 
 /** Undefined for a run of release e8000bac or earlier, which kept no account. `samples` tells which the run is. */
 export function readAccount(folder: string, samples: Samples): readonly AccountEntry[] | undefined {
   if (samples.account === undefined) return undefined;
-  const path = join(folder, RUN_FILES.account);
-  const entries = parseLines<AccountEntry>(unpacked(path), RUN_FILES.account);
-  for (const entry of entries) requireFields(entry, ACCOUNT_FIELDS, path);
+  const path = packedOrPlain(folder, RUN_FILES.account);
+  const entries = readLines(path, ACCOUNT_ENTRY);
   if (JSON.stringify(shapeTotals(entries)) !== JSON.stringify(samples.account))
     throw new RunFileError(`${path} is damaged: its totals differ from those in ${RUN_FILES.samples}`);
   return entries;
@@ -105,47 +130,16 @@ export function readAccount(folder: string, samples: Samples): readonly AccountE
 /** Empty for a plan that runs no application. */
 export function readAppRecords(folder: string, { apps = [] }: Plan): readonly AppRecord[] {
   if (apps.every(({ command }) => command === undefined)) return [];
-  const path = join(folder, RUN_FILES.apps);
-  const records = parseLines<AppRecord>(unpacked(path), RUN_FILES.apps);
-  for (const record of records) requireFields(record, { atNs: "number", app: "string", kind: "string" }, path);
-  return records;
-}
-
-/** The content of a gzip file, or of the plain file if the user has decompressed it. */
-function unpacked(path: string): Buffer {
-  const plain = path.replace(/\.gz$/, "");
-  if (!existsSync(path) && existsSync(plain)) return readFileSync(plain);
-  const bytes = readFileSync(path);
-  try {
-    return gunzipSync(bytes, { maxOutputLength: ACCOUNT_MAX_BYTES });
-  } catch (error) {
-    throw new RunFileError(`${path} is damaged: ${(error as Error).message}`);
-  }
+  return readLines(packedOrPlain(folder, RUN_FILES.apps), APP_RECORD);
 }
 
 export function readSamples(folder: string): Samples {
-  const samples = readJson<Samples>(folder, RUN_FILES.samples);
-  requireFields(samples, SAMPLES_FIELDS, join(folder, RUN_FILES.samples));
-  return typedSamples(samples);
+  return typedSamples(readJson(folder, RUN_FILES.samples, SAMPLES));
 }
 
 /** Returns null for a run of release 2d1094b or earlier, which did not sample the server. */
 export function readServer(folder: string): ServerSamples | null {
-  const path = join(folder, RUN_FILES.server);
-  if (!existsSync(path)) return null;
-  const server = readJson<ServerSamples>(folder, RUN_FILES.server);
-  requireFields(server, { members: "array" }, path);
-  for (const member of server.members) {
-    requireFields(member, { member: "string", process: "array", metrics: "array" }, path);
-    for (const sample of member.process)
-      requireFields(sample, { ...SPAN_FIELDS, cpuSeconds: "number", residentBytes: "number" }, path);
-    for (const sample of member.metrics) {
-      requireFields(sample, SPAN_FIELDS, path);
-      for (const durations of [sample.walFsync, sample.backendCommit])
-        if (durations !== undefined) requireFields(durations, { buckets: "object" }, path);
-    }
-  }
-  return server;
+  return existsSync(join(folder, RUN_FILES.server)) ? readJson(folder, RUN_FILES.server, SERVER) : null;
 }
 
 /** The server's samples for a report, which can do without them. */
@@ -166,64 +160,34 @@ export function readOptionalServer(folder: string): OptionalServer {
 }
 
 export function readVerdict(folder: string): Verdict {
-  return typedVerdict(readJson<StoredVerdict>(folder, RUN_FILES.verdict));
-}
-
-type Fields = Readonly<Record<string, "array" | "number" | "object" | "string">>;
-
-/** What the samples.json of every release has. */
-const SAMPLES_FIELDS: Fields = {
-  run: "string",
-  startedAt: "string",
-  durationNs: "number",
-  environment: "object",
-  capacity: "array",
-  windows: "array",
-  series: "array",
-  distributions: "array",
-  startLag: "object",
-};
-const SPAN_FIELDS: Fields = { startNs: "number", endNs: "number" };
-const ACCOUNT_FIELDS: Fields = {
-  ...SPAN_FIELDS,
-  workload: "string",
-  shape: "string",
-  member: "string",
-  outcome: "string",
-  count: "number",
-};
-/** An account of a run of several hours has under 100 MB. */
-const ACCOUNT_MAX_BYTES = 500 * 1024 * 1024;
-
-function requireFields(value: unknown, fields: Fields, path: string): void {
-  for (const [name, type] of Object.entries(fields)) {
-    const field = (value as Readonly<Record<string, unknown>> | null)?.[name] ?? undefined;
-    if ((Array.isArray(field) ? "array" : typeof field) !== type)
-      throw new RunFileError(`${path} is damaged: expected the ${type} "${name}"`);
-  }
+  return typedVerdict(readJson(folder, RUN_FILES.verdict, VERDICT));
 }
 
 function jsonLines(values: readonly unknown[]): string {
   return values.map((value) => `${JSON.stringify(value)}\n`).join("");
 }
 
-function parseLines<Value>(bytes: Buffer, name: string): Value[] {
-  const lines = readText(bytes).split("\n");
-  return lines.flatMap((line, i) => (line === "" ? [] : [parse<Value>(line, `${name}:${i + 1}`)]));
-}
-
 function writeJson(folder: string, name: string, value: unknown): void {
   replaceFile(join(folder, name), `${JSON.stringify(value, null, 1)}\n`);
 }
 
-function readJson<Value>(folder: string, name: string): Value {
-  return parse<Value>(readText(readFileSync(join(folder, name))), name);
+function readJson<Value>(folder: string, name: string, schema: z.ZodType<Value>): Value {
+  const path = requireConfined(folder, name);
+  return parseStored(readStoredText(path), schema, path);
 }
 
-function parse<Value>(text: string, where: string): Value {
+function readLines<Value>(path: ConfinedPath, schema: z.ZodType<Value>): Value[] {
+  const lines = readStoredText(path).split("\n");
+  return lines.flatMap((line, i) => (line === "" ? [] : [parseStored(line, schema, `${path}:${i + 1}`)]));
+}
+
+/** Decompresses a file whose name ends in ".gz". */
+function readStoredText(path: ConfinedPath): string {
   try {
-    return JSON.parse(text) as Value;
+    const bytes = readFileSync(path);
+    return readText(path.endsWith(".gz") ? gunzipSync(bytes, { maxOutputLength: UNPACKED_MAX_BYTES }) : bytes);
   } catch (error) {
-    throw new RunFileError(`${where}: ${(error as Error).message.replace(/\s+/g, " ")}`);
+    if (isSystemError(error)) throw error;
+    throw new RunFileError(`${path} is damaged: ${(error as Error).message}`);
   }
 }

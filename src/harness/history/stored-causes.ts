@@ -10,6 +10,11 @@ import type { CheckResult, Verdict } from "../model/verdict.ts";
 /** Releases up to 2d1094b stored no outcome. */
 export type StoredVerdict = Omit<Verdict, "outcome"> & Partial<Pick<Verdict, "outcome">>;
 
+type Unproven = Extract<RunEvent, { kind: "fault-unproven" }>;
+
+/** Releases up to e8000bac stored no cause of an unverified fault. */
+export type StoredEvent = Exclude<RunEvent, Unproven> | (Omit<Unproven, "cause"> & Partial<Pick<Unproven, "cause">>);
+
 /** The first pattern that matches the reason of an unverified fault gives its cause. Any other is "no-effect". */
 const UNVERIFIED_CAUSES: readonly (readonly [RegExp, Unverified["cause"]])[] = [
   [/does not serve \d+ s after its restart$/, "restart-timeout"],
@@ -26,7 +31,12 @@ export function typedVerdict(verdict: StoredVerdict): Verdict {
   return { ...verdict, outcome: mapEvidence(outcome, typedEvidence), checks: verdict.checks.map(typedCheck) };
 }
 
-function evidenceOfExitCode({ exitCode, headline, crashed = [] }: StoredVerdict): Evidence {
+/** The evidence of a run of release 2d1094b or earlier, which stored none. */
+export function evidenceOfExitCode({
+  exitCode,
+  headline,
+  crashed = [],
+}: Pick<Verdict, "exitCode" | "headline" | "crashed">): Evidence {
   const kind = kindOfExitCode(exitCode);
   return { ...ABOUT_RUN, kind: kind === "crash" && crashed.length === 0 ? "threshold" : kind, summary: headline };
 }
@@ -53,9 +63,10 @@ function typedCheck(result: CheckResult): CheckResult {
   return { ...(named.length === 0 ? {} : { rules: [...new Set(named)] }), ...result, findings };
 }
 
-export function typedEvent(event: RunEvent): RunEvent {
-  if (event.kind !== "fault-unproven" || event.cause !== undefined) return event;
-  return { ...event, cause: UNVERIFIED_CAUSES.find(([pattern]) => pattern.test(event.reason))?.[1] ?? "no-effect" };
+export function typedEvent(event: StoredEvent): RunEvent {
+  if (event.kind !== "fault-unproven") return event;
+  const cause = event.cause ?? UNVERIFIED_CAUSES.find(([pattern]) => pattern.test(event.reason))?.[1] ?? "no-effect";
+  return { ...event, cause };
 }
 
 export function typedSamples(samples: Samples): Samples {

@@ -20,3 +20,15 @@ export const SIGNAL_EXITS: Readonly<Record<StopSignal, number>> = { SIGHUP: 129,
 
 /** The host or the cluster lacks or forbids something. Ends any command with its message and `EXIT.environment`. */
 export class EnvironmentError extends Error {}
+
+/** Whether a call to the operating system failed. Every command reports that as a problem of the environment. */
+export function isSystemError(error: unknown): error is Error & { readonly syscall: string; readonly code?: string } {
+  return error instanceof Error && "syscall" in error;
+}
+
+const FULL_DISK_CODES: readonly string[] = ["ENOSPC", "EDQUOT", "EFBIG", "EROFS", "EIO"];
+
+/** Whether a disk accepts no more writes. That is neither bad input nor a bug, wherever it is thrown. */
+export function isFullDisk(error: unknown): boolean {
+  return isSystemError(error) && FULL_DISK_CODES.includes(error.code ?? "");
+}

@@ -2,7 +2,7 @@
 
 import { RunFileError } from "../history/run-file-error.ts";
 import type { StopSignal } from "../model/events.ts";
-import { EnvironmentError, EXIT, SIGNAL_EXITS } from "../model/exit.ts";
+import { EnvironmentError, EXIT, isSystemError, SIGNAL_EXITS } from "../model/exit.ts";
 import { PlanError } from "../plan/error.ts";
 
 /**
@@ -20,13 +20,13 @@ export class RunError extends Error {
 
 /** For the library, whose callers know only `RunError`. Returns any other error as it is. */
 export function asRunError(error: unknown): unknown {
-  return error instanceof EnvironmentError ? new RunError(error.message, "environment") : error;
+  return error instanceof EnvironmentError || isSystemError(error) ? new RunError(error.message, "environment") : error;
 }
 
-/** The exit code of an error that the harness throws on purpose. Returns null for any other error, which is a bug. */
+/** The exit code of a system error, or one that the harness throws on purpose. Null for any other, which is a bug. */
 export function exitCodeOfError(error: unknown): number | null {
   if (error instanceof PlanError || error instanceof RunFileError) return EXIT.usage;
-  if (error instanceof EnvironmentError) return EXIT.environment;
+  if (error instanceof EnvironmentError || isSystemError(error)) return EXIT.environment;
   if (!(error instanceof RunError)) return null;
   return error.kind in EXIT
     ? EXIT[error.kind as keyof typeof EXIT]

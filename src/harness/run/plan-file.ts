@@ -2,10 +2,11 @@
 
 import { randomInt } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname } from "node:path";
 import { nearest } from "../../base/nearest.ts";
 import { TextError } from "../../base/text.ts";
 import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-files.ts";
+import { requireConfined } from "../history/confined-path.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { isFileTarget, type Plan, type Target } from "../model/plan.ts";
 import { refuseUntrustedApps, withAppsIn } from "../plan/apps.ts";
@@ -149,7 +150,7 @@ export function findPlan(argument: string): string | null {
   if (argument === "") return null;
   if (argument === STANDARD_INPUT) return argument;
   if (existsSync(argument) && !statSync(argument).isDirectory()) return argument;
-  const recorded = join(argument, RUN_FILES.plan);
+  const recorded = requireConfined(argument, RUN_FILES.plan);
   return existsSync(recorded) ? recorded : shippedFile(argument);
 }
 

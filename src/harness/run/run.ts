@@ -22,7 +22,7 @@ import {
 import { inspectEnvironment } from "../host/environment.ts";
 import { faultlineVersion } from "../host/package.ts";
 import { sweep } from "../host/sweep.ts";
-import { EXIT } from "../model/exit.ts";
+import { EXIT, isFullDisk } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, type LaunchedTarget } from "../model/plan.ts";
 import type { Verdict } from "../model/verdict.ts";
@@ -52,9 +52,6 @@ export const FORCED_STOP_AFTERMATH = "unsaved results are lost";
 export async function runLocally(options: RunOptions): Promise<RunResult> {
   return await unlessForced(new Run(options).execute(), options.interruption, { aftermath: FORCED_STOP_AFTERMATH });
 }
-
-/** Error codes of a disk that accepts no more writes. */
-const FULL_DISK = ["ENOSPC", "EDQUOT", "EFBIG", "EROFS", "EIO"];
 
 /** One execution of a plan. Owns the run folder. */
 class Run {
@@ -258,8 +255,6 @@ class Run {
       if (this.#folder !== "") this.#removeData();
       throwIfInterrupted(interruption, "the load started");
     }
-    return FULL_DISK.includes((error as NodeJS.ErrnoException).code ?? "")
-      ? toWriteError(error, this.#folder, null)
-      : error;
+    return isFullDisk(error) ? toWriteError(error, this.#folder, null) : error;
   }
 }

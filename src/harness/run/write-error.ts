@@ -1,15 +1,14 @@
 /** Reports that a run's files cannot be written, without losing its verdict. */
 import { HistoryError } from "../history/reader.ts";
-import { EXIT } from "../model/exit.ts";
+import { EXIT, isSystemError } from "../model/exit.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { RunError } from "./error.ts";
 
 /** Converts a file system error, such as a full disk, into a `RunError` that includes the verdict if there is one. */
 export function toWriteError(error: unknown, folder: string, verdict: Verdict | null): unknown {
-  const { syscall, message } = error as NodeJS.ErrnoException;
-  if (error instanceof HistoryError) return new RunError(message, "environment");
-  if (syscall === undefined) return error;
+  if (error instanceof HistoryError) return new RunError(error.message, "environment");
+  if (!isSystemError(error)) return error;
   const known = verdict === null ? "there is no verdict" : `verdict: ${verdict.outcome.status}, ${verdict.headline}`;
-  const text = `cannot write to ${folder}: ${message}; ${known}`;
+  const text = `cannot write to ${folder}: ${error.message}; ${known}`;
   return new RunError(text, verdict?.exitCode === EXIT.safety ? "safety" : "environment");
 }

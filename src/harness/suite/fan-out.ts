@@ -165,7 +165,7 @@ class SuiteShard {
     const runner = this.#runner ?? this.#newRunner({ run: async () => null });
     // A second signal does not wait for downloads, but their findings count.
     if (this.#arriving !== null) runner.salvage(this.#arriving);
-    return runner.result(!this.#isFinished);
+    return this.#isFinished ? runner.result() : runner.result("its shard was lost");
   }
 
   #newRunner(more: Pick<SuiteRunOptions, "run"> & Partial<SuiteRunOptions>): SuiteRunner {

@@ -1,40 +1,23 @@
 /** The append-only journal in a suite run's folder. It lets an interrupted suite run resume, and records its owner. */
 
 import { appendFileSync, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { join } from "node:path";
-import { typedEvidence } from "../history/stored-causes.ts";
-import { isRunning, type ProcessIdentity, processStart } from "../host/pid.ts";
-import type { SuiteHost } from "../model/suite-run.ts";
+import { type ConfinedPath, findConfined, requireConfined } from "../history/confined-path.ts";
+import { parseAppended } from "../history/formats/format.ts";
+import { evidenceOfExitCode, typedEvidence } from "../history/stored-causes.ts";
+import { isRunning, processStart } from "../host/pid.ts";
+import { EXIT, isFullDisk } from "../model/exit.ts";
 import { redact } from "../secrets/known.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
+import { JOURNAL_LINE, type JournalHeader, type JournalLine, type StoredAttempt } from "./journal-format.ts";
 
 /** The journal's file name. It holds a header, then one line for each run, probe, host or change of owner. */
 export const JOURNAL_FILE = "night.jsonl";
 
-/** The facts that are fixed when a suite run starts. */
-export interface JournalHeader {
-  readonly format: 1;
-  readonly suite: string;
-  readonly seed: number;
-  readonly startedAt: string;
-  /** Identifies the suite's digest, label and shard. A suite run is resumed only if they are unchanged. */
-  readonly asks: string;
-  readonly faultlineVersion: string;
-  readonly machine: Omit<SuiteHost, "probes">;
-}
-
-type Line =
-  | ({ readonly type: "night" } & JournalHeader)
-  | ({ readonly type: "owner" } & ProcessIdentity)
-  | { readonly type: "left" }
-  | ({ readonly type: "run" } & Attempt)
-  | { readonly type: "host"; readonly machine: JournalHeader["machine"] }
-  | { readonly type: "probe"; readonly times: ProbeTimes };
-
 export interface SuiteJournal {
   /** The name of the suite run's folder. */
   readonly name: string;
+  readonly folder: ConfinedPath;
   readonly header: JournalHeader;
   readonly attempts: readonly Attempt[];
   /** The host probes from before and after the suite run. */
@@ -58,7 +41,12 @@ export function takeOwnership(folder: string): void {
 
 /** Gives up ownership: the suite run has ended, or another process may resume it. */
 export function releaseOwnership(folder: string): void {
-  append(folder, { type: "left" });
+  try {
+    append(folder, { type: "left" });
+  } catch (error) {
+    // The end of this process releases it too, and the error must not replace the suite run's result.
+    if (!isFullDisk(error)) throw error;
+  }
 }
 
 export function addAttempt(folder: string, attempt: Attempt): void {
@@ -83,18 +71,20 @@ export function readJournals(reportsDir: string, suite: string): readonly SuiteJ
 }
 
 function readJournal(reportsDir: string, name: string): SuiteJournal | null {
-  const file = join(reportsDir, name, JOURNAL_FILE);
-  if (!existsSync(file)) return null;
-  const lines = readFileSync(file, "utf8").split("\n").flatMap(parse);
+  const file = findConfined(reportsDir, `${name}/${JOURNAL_FILE}`, "file");
+  if (file === null) return null;
+  // The run that an invalid line described is simply repeated.
+  const lines = readFileSync(file, "utf8")
+    .split("\n")
+    .flatMap((line) => parseAppended(line, JOURNAL_LINE) ?? []);
   const header = lines.find((line) => line.type === "night");
   if (header === undefined) return null;
   const owner = lines.findLast((line) => line.type === "owner" || line.type === "left");
   return {
     name,
+    folder: requireConfined(reportsDir, name),
     header,
-    attempts: lines.flatMap((line) =>
-      line.type === "run" ? [{ ...line, evidence: line.evidence.map(typedEvidence) }] : [],
-    ),
+    attempts: lines.flatMap((line) => (line.type === "run" ? [attemptOf(line)] : [])),
     probes: lines.flatMap((line) => (line.type === "probe" ? [line.times] : [])),
     host: lines.find((line) => line.type === "host")?.machine ?? null,
     isRunning: owner?.type === "owner" && isRunning(owner),
@@ -102,16 +92,12 @@ function readJournal(reportsDir: string, name: string): SuiteJournal | null {
   };
 }
 
-/** Parses one journal line, and skips it if a crash left it torn. The run that it described is simply repeated. */
-function parse(line: string): readonly Line[] {
-  try {
-    return [JSON.parse(line) as Line];
-  } catch {
-    return [];
-  }
+function attemptOf(stored: StoredAttempt): Attempt {
+  const { evidence = stored.exitCode === EXIT.pass ? [] : [evidenceOfExitCode(stored)] } = stored;
+  return { build: null, rules: {}, crashes: [], ...stored, evidence: evidence.map(typedEvidence) };
 }
 
 /** Appends a line to the journal. The newline comes first, to terminate a previous line that may be torn. */
-function append(folder: string, line: Line): void {
-  appendFileSync(join(folder, JOURNAL_FILE), `\n${JSON.stringify(line)}`);
+function append(folder: string, line: JournalLine): void {
+  appendFileSync(requireConfined(folder, JOURNAL_FILE), `\n${JSON.stringify(line)}`);
 }

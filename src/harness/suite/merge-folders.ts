@@ -1,12 +1,14 @@
 /** The file side of `faultline merge`: reads the shards' folders, copies their reports, and updates the history. */
 
-import { cpSync, existsSync, realpathSync } from "node:fs";
-import { join } from "node:path";
-import { appendSuiteRun, readSuiteHistory } from "../history/suite-history.ts";
+import { copyFileSync, mkdirSync, realpathSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { filesIn, findConfined, requireConfined } from "../history/confined-path.ts";
+import { appendSuiteRun, readSuiteHistory, skippedLinesText } from "../history/suite-history.ts";
 import type { SuiteEntry, SuiteRun } from "../model/suite-run.ts";
 import { writeDashboard } from "../report/dashboard/write.ts";
 import { RunError } from "../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../run/folder.ts";
+import { writeCarryOver } from "./carry-over.ts";
 import { readJournals } from "./journal.ts";
 import { mergeShards } from "./merge.ts";
 import type { DecidedSuiteRun } from "./outcome.ts";
@@ -33,6 +35,7 @@ export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: 
   const merged = mergeShards(shards, { name, now: new Date(), maxAgeMs, history: readSuiteHistory(out).suiteRuns });
   appendSuiteRun(out, merged);
   writeDashboard(out);
+  writeCarryOver(out);
   return merged;
 }
 
@@ -45,7 +48,11 @@ function unfinishedAfter({ suite, startedAt }: SuiteRun, folder: string): string
 }
 
 function lastSuiteRun(folder: string): SuiteRun {
-  const last = readSuiteHistory(folder).suiteRuns.at(-1);
+  const { suiteRuns, unreadableLines } = readSuiteHistory(folder);
+  // An earlier result must not stand in for a last line that is damaged.
+  if ((unreadableLines.at(-1) ?? -1) >= suiteRuns.length + unreadableLines.length)
+    throw new RunError(`${folder}: its last suite run cannot be read. ${skippedLinesText(unreadableLines)}`, "usage");
+  const last = suiteRuns.at(-1);
   if (last === undefined)
     throw new RunError(`${folder}: contains no finished suite run; expected the --out directory of a shard`, "usage");
   return last;
@@ -55,12 +62,16 @@ function nameOf({ suite, faultlineVersion }: SuiteRun): string {
   return `a run of the suite ${suite} by faultline ${faultlineVersion}`;
 }
 
-/** Copies a run's folder from a shard into the merged folder, and returns the entry with the new report path. */
+/** Copies a run's regular files from a shard into the merged folder, and returns the entry with the new path. */
 function withReport(run: SuiteEntry, from: string, { night }: SuiteRun, out: string, into: string): SuiteEntry {
   const { report } = run;
-  const folder = report === null ? null : report.split("/").slice(0, -1).join("/");
-  if (report === null || folder === null || !existsSync(join(from, report))) return { ...run, report: null };
-  const destination = join(into, folder.slice(night.length + 1));
-  cpSync(join(from, folder), join(out, destination), { recursive: true });
-  return { ...run, report: join(destination, report.slice(folder.length + 1)) };
+  if (report === null || !report.startsWith(`${night}/`) || findConfined(from, report, "file") === null)
+    return { ...run, report: null };
+  const destinationOf = (file: string): string => join(into, relative(join(from, night), file));
+  for (const file of filesIn(requireConfined(from, dirname(report)))) {
+    const copy = requireConfined(out, destinationOf(file));
+    mkdirSync(dirname(copy), { recursive: true });
+    copyFileSync(file, copy);
+  }
+  return { ...run, report: destinationOf(join(from, report)) };
 }

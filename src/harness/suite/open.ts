@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
-import { readSuiteHistory } from "../history/suite-history.ts";
+import { readSuiteHistory, skippedLinesText } from "../history/suite-history.ts";
 import { filesystemOf, inspectMachine } from "../host/environment.ts";
 import { isFileTarget } from "../model/plan.ts";
 import type { Shard } from "../model/suite-run.ts";
@@ -12,7 +12,8 @@ import { checkReportsDir, makeRunFolder } from "../run/folder.ts";
 import type { SeriesContext } from "../run/series/series.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
-import { createJournal, type JournalHeader, readJournals, type SuiteJournal, takeOwnership } from "./journal.ts";
+import { createJournal, readJournals, type SuiteJournal, takeOwnership } from "./journal.ts";
+import type { JournalHeader } from "./journal-format.ts";
 import type { RunRequest } from "./run-once.ts";
 import type { Suite } from "./suite.ts";
 
@@ -54,17 +55,16 @@ export function openSuiteRun(options: Omit<SuiteRunOptions, "run">): OpenSuiteRu
   const asks = JSON.stringify([digestOf(suite), suite.label, shard, ...(pods === undefined ? [] : [pods])]);
   const last = readJournals(reportsDir, suite.name).at(-1);
   if (last?.isRunning === true)
-    throw new RunError(
-      `${join(reportsDir, last.name)}: this suite is already running; choose another directory with --out`,
-      "usage",
-    );
-  const isOver = last === undefined || readSuiteHistory(reportsDir).suiteRuns.some(({ night }) => night === last.name);
+    throw new RunError(`${last.folder}: this suite is already running; choose another directory with --out`, "usage");
+  const { suiteRuns, unreadableLines } = readSuiteHistory(reportsDir);
+  if (unreadableLines.length > 0) progress.log(skippedLinesText(unreadableLines));
+  const isOver = last === undefined || suiteRuns.some(({ night }) => night === last.name);
   if (!isOver) {
     const { header, modifiedMs } = last;
     const isSame = header.asks === asks && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;
     if (!startOver && isSame && Date.now() - modifiedMs < RESUMABLE_MS) {
       progress.log(`resuming ${last.name} after ${last.attempts.length} runs; use --new to start over`);
-      takeOwnership(join(reportsDir, last.name));
+      takeOwnership(last.folder);
       return last;
     }
     progress.log(`${last.name} was interrupted and is not resumed; its results stay in its folder`);

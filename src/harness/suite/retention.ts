@@ -1,76 +1,129 @@
-/** Limits the disk space of suite runs: compresses members' data, and deletes old folders. */
-import { createReadStream, createWriteStream, existsSync, readdirSync, rmSync, statSync } from "node:fs";
-import { join } from "node:path";
+/** Limits the disk space of suite runs: compresses members' data, and deletes what exceeds the `keep` limits. */
+import { createReadStream, createWriteStream, lstatSync, rmSync } from "node:fs";
+import { basename, relative } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
+import { groupBy } from "../../base/group-by.ts";
+import { type ConfinedPath, filesIn, findConfined, removeConfined, requireConfined } from "../history/confined-path.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { EXIT } from "../model/exit.ts";
+import { formatBytes } from "../model/format.ts";
 import type { Attempt } from "./attempt.ts";
 import { readJournals, type SuiteJournal } from "./journal.ts";
-import type { Retention } from "./suite.ts";
+import type { Retention, Suite } from "./suite.ts";
 
 /** The gzip level. The data is mostly zeros that the WAL preallocated, which the fastest level removes just as well. */
 const LEVEL = 1;
+/** The unit of `Stats.blocks`, whatever the file system's block size. */
+const BLOCK_BYTES = 512;
+/** The large parts of a failed run, without which its report can still be read. The most useful is first. */
+const BULK: readonly string[] = [RUN_FILES.history, RUN_FILES.logs, RUN_FILES.profiles, RUN_FILES.data];
 
-/** Compresses each file of a run's member data in place. `gunzip -r data` restores them. */
+/**
+ * Compresses each file of a run's member data in place. `gunzip -r data` restores them. Rejects with system errors, and
+ * then leaves the file that it was compressing as it was.
+ */
 export async function compressData(folder: string): Promise<void> {
-  const data = join(folder, RUN_FILES.data);
-  if (!existsSync(data)) return;
+  const data = findConfined(folder, RUN_FILES.data, "folder");
+  if (data === null) return;
   for (const path of filesIn(data)) {
     if (path.endsWith(".gz")) continue;
-    await pipeline(createReadStream(path), createGzip({ level: LEVEL }), createWriteStream(`${path}.gz`));
+    const compressed = `${path}.gz`;
+    rmSync(compressed, { force: true });
+    try {
+      await pipeline(createReadStream(path), createGzip({ level: LEVEL }), createWriteStream(compressed));
+    } catch (error) {
+      rmSync(compressed, { force: true });
+      throw error;
+    }
     rmSync(path);
   }
 }
 
-/** Deletes the oldest suite runs, and those runs of the remaining ones that exceed the suite's `keep` limits. */
-export function pruneSuiteRuns(reportsDir: string, suite: string, keep: Retention): void {
-  const journals = readJournals(reportsDir, suite);
-  const kept = journals.slice(-keep.suiteRuns);
-  for (const { name } of journals.slice(0, -keep.suiteRuns)) remove(join(reportsDir, name));
-  const runs = kept.flatMap((journal) => runsIn(reportsDir, journal));
-  for (const path of runsToDelete(runs, keep)) remove(path);
+/** Deletes what exceeds the suite's `keep` limits, and logs each deletion. Throws system errors. */
+export function pruneSuiteRuns(
+  reportsDir: string,
+  { name, keep }: Pick<Suite, "name" | "keep">,
+  log: (text: string) => void,
+): void {
+  const remove = ({ path, bytes, limit }: Deletion): void => {
+    removeConfined(path);
+    log(`deleted ${path} (${formatBytes(bytes)}) to stay within keep.${limit}`);
+  };
+  const journals = readJournals(reportsDir, name);
+  for (const { folder } of journals.slice(0, -keep.suiteRuns))
+    remove({ path: folder, bytes: allocatedBytes(filesIn(folder)), limit: "suiteRuns" });
+  for (const deletion of deletionsOf(journals.slice(-keep.suiteRuns).flatMap(runsIn), keep)) remove(deletion);
 }
 
-interface KeptRun {
-  readonly path: string;
+/** A file or folder, and the space that is allocated to it. */
+interface Sized {
+  readonly path: ConfinedPath;
   readonly bytes: number;
+}
+
+interface KeptRun extends Sized {
   /** Identifies how the run failed. Null if it passed. */
   readonly kind: string | null;
+  /** The parts that `BULK` names, which `bytes` includes. A hunt's folder has them for each of its runs. */
+  readonly bulk: readonly (Sized & { readonly name: string })[];
 }
 
-/** The paths of the runs to delete. `runs` is ordered oldest first, and the newest are kept. */
-export function runsToDelete(runs: readonly KeptRun[], { failuresPerKind, totalBytes }: Retention): readonly string[] {
-  const count = new Map<string, number>();
-  let bytes = 0;
-  return runs.toReversed().flatMap(({ path, bytes: more, kind }) => {
-    const alike = (count.get(kind ?? "") ?? 0) + 1;
-    count.set(kind ?? "", alike);
-    if (kind !== null && alike > failuresPerKind) return [path];
-    bytes += more;
-    return bytes > totalBytes ? [path] : [];
+interface Deletion extends Sized {
+  /** The key of `keep` that requires it. */
+  readonly limit: "suiteRuns" | "failuresPerKind" | "total";
+}
+
+/**
+ * What to delete of `runs`, which are ordered oldest first. The space goes to the reports of failures, then to their
+ * bulk, then to passes, newest first in each group. What does not fit takes no space, so it displaces nothing.
+ */
+export function deletionsOf(runs: readonly KeptRun[], { failuresPerKind, totalBytes }: Retention): readonly Deletion[] {
+  const deletions: Deletion[] = [];
+  let freeBytes = totalBytes;
+  const admit = ({ path, bytes }: Sized, neededBytes = bytes): boolean => {
+    const fits = neededBytes <= freeBytes;
+    if (fits) freeBytes -= neededBytes;
+    else deletions.push({ path, bytes, limit: "total" });
+    return fits;
+  };
+  const newestFirst = runs.toReversed();
+  const failures: KeptRun[] = [];
+  for (const run of newestFirst.filter(({ kind }) => kind !== null)) {
+    const alike = failures.filter(({ kind }) => kind === run.kind).length;
+    const reportBytes = run.bulk.reduce((rest, { bytes }) => rest - bytes, run.bytes);
+    if (alike >= failuresPerKind) deletions.push({ path: run.path, bytes: run.bytes, limit: "failuresPerKind" });
+    else if (admit(run, reportBytes)) failures.push(run);
+  }
+  const bulk = failures.flatMap((run) => run.bulk).sort((a, b) => BULK.indexOf(a.name) - BULK.indexOf(b.name));
+  const passes = newestFirst.filter(({ kind }) => kind === null);
+  for (const item of [...bulk, ...passes]) admit(item);
+  return deletions;
+}
+
+function runsIn({ folder, attempts }: SuiteJournal): readonly KeptRun[] {
+  return attempts.flatMap((attempt) => {
+    const path = attempt.folder === null ? null : findConfined(folder, attempt.folder, "folder");
+    if (path === null) return [];
+    const files = filesIn(path);
+    const bulk = [...groupBy(files, (file) => bulkPartOf(relative(path, file)))]
+      .filter(([part]) => part !== "")
+      .map(([part, own]) => ({ name: basename(part), path: requireConfined(path, part), bytes: allocatedBytes(own) }));
+    return [{ path, bytes: allocatedBytes(files), kind: kindOf(attempt), bulk }];
   });
 }
 
-function runsIn(reportsDir: string, { name, attempts }: SuiteJournal): readonly KeptRun[] {
-  return attempts.flatMap((one) => {
-    const path = one.folder === null ? null : join(reportsDir, name, one.folder);
-    if (path === null || !existsSync(path)) return [];
-    const bytes = filesIn(path).reduce((sum, file) => sum + statSync(file).size, 0);
-    return [{ path, bytes, kind: kindOf(one) }];
-  });
+/** The start of a relative path up to the first name in `BULK`, such as "run-3/data". Empty if it has none. */
+function bulkPartOf(file: string): string {
+  const names = file.split("/");
+  return names.slice(0, names.findIndex((name) => BULK.includes(name)) + 1).join("/");
 }
 
 function kindOf({ plan, target, broken, exitCode }: Attempt): string | null {
   return exitCode === EXIT.pass ? null : [plan, target, exitCode, ...broken].join(" ");
 }
 
-function filesIn(folder: string): readonly string[] {
-  return readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath, entry.name));
-}
-
-function remove(path: string): void {
-  rmSync(path, { recursive: true, force: true });
+/** Counts blocks rather than lengths, because a member's files are sparse. */
+function allocatedBytes(files: readonly ConfinedPath[]): number {
+  return files.reduce((sum, file) => sum + lstatSync(file).blocks * BLOCK_BYTES, 0);
 }

@@ -1,6 +1,8 @@
 /** Runs one plan on one target in a child process, and turns the result, whatever it is, into an `Attempt`. */
+
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { requireConfined } from "../history/confined-path.ts";
 import { readEvents } from "../history/run-files.ts";
 import { SIGNAL_EXITS } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
@@ -56,7 +58,9 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
   // A hunt's runs share one folder, and its findings outlive the suite run, so that the next one continues from them.
   const hunt = `${job.entry.name} on ${job.target}`.replace(/[^\w.@+]+/g, "-").slice(-HUNT_NAME_MAX);
   const places =
-    job.part === "hunts" ? [join(folder, hunt), "--findings", join(dirname(folder), `${hunt}.json`)] : [folder];
+    job.part === "hunts"
+      ? [requireConfined(folder, hunt), "--findings", requireConfined(dirname(folder), `${hunt}.json`)]
+      : [folder];
   const end = await runChild({
     program,
     args: [...args, "--out", ...places],

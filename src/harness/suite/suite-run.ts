@@ -1,17 +1,19 @@
 /** Executes a suite run: picks each next run, records how it ended, and adds the result to the history. */
 
-import { existsSync, rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { shellLine } from "../../base/shell-word.ts";
+import { removeConfined, requireConfined } from "../history/confined-path.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { appendSuiteRun, readSuiteHistory } from "../history/suite-history.ts";
-import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
+import { EXIT, isSystemError, SIGNAL_EXITS } from "../model/exit.ts";
 import { type Evidence, interruptEvidence, statusOf } from "../model/outcome.ts";
 import type { HistoryGate, SuiteRun } from "../model/suite-run.ts";
 import { writeDashboard } from "../report/dashboard/write.ts";
 import { resultOf, Series } from "../run/series/series.ts";
 import { historyEvidence, missedAgainstBaseline } from "./against-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
+import { writeCarryOver } from "./carry-over.ts";
 import { historyEntries } from "./history-entries.ts";
 import { type ProbeTimes, probesOf } from "./host-probes.ts";
 import { addAttempt, addProbe, releaseOwnership } from "./journal.ts";
@@ -27,15 +29,17 @@ import { attemptText } from "./text.ts";
 import { baselineThresholds } from "./thresholds.ts";
 
 /**
- * Runs a suite until every plan has run or the budget is spent, and appends the result to the history. An interrupted
- * suite run is not appended, and the next call resumes it. Rejects with `RunError` if a folder cannot be created or
- * another process is running the same suite.
+ * Runs a suite until every plan has run or the budget is spent, and appends the result to the history. A suite run
+ * that a signal or a full disk has stopped is not appended, and the next call resumes it. Rejects with `RunError` if a
+ * folder cannot be created or another process is running the same suite.
  */
 export async function runSuite(options: SuiteRunOptions): Promise<DecidedSuiteRun> {
   const opened = openSuiteRun(options);
   const runner = new SuiteRunner(options, opened);
   try {
     await runner.run();
+  } catch (error) {
+    return decideSuiteRun(runner.result("the suite could not continue"), [], [systemErrorEvidence(error)]);
   } finally {
     options.progress.end();
     releaseOwnership(join(options.reportsDir, opened.name));
@@ -49,19 +53,33 @@ export async function runSuite(options: SuiteRunOptions): Promise<DecidedSuiteRu
  */
 export function concludeSuiteRun(
   current: ReturnType<SuiteRunner["result"]>,
-  { reportsDir, interruption, suite, shard }: Omit<SuiteRunOptions, "run">,
+  { reportsDir, interruption, suite, shard, progress }: Omit<SuiteRunOptions, "run">,
   expected: readonly string[],
   evidence: readonly Evidence[],
 ): DecidedSuiteRun {
   const { by } = interruption;
-  if (by !== null) return decideSuiteRun(current, expected, [...interruptEvidence("suite", by), ...evidence]);
   // A shard is not compared with the history here; `merge` does that for all shards together.
-  const ofHistory = shard.of > 1 ? [] : historyEvidence(current, current.gate, readSuiteHistory(reportsDir).suiteRuns);
-  const suiteRun = decideSuiteRun(current, expected, [...evidence, ...ofHistory]);
-  appendSuiteRun(reportsDir, suiteRun);
-  pruneSuiteRuns(reportsDir, suite.name, suite.keep);
-  writeDashboard(reportsDir);
-  return suiteRun;
+  const ofHistory =
+    by !== null || shard.of > 1 ? [] : historyEvidence(current, current.gate, readSuiteHistory(reportsDir).suiteRuns);
+  const all = [...interruptEvidence("suite", by), ...evidence, ...ofHistory];
+  const suiteRun = decideSuiteRun(current, expected, all);
+  try {
+    if (by === null) {
+      appendSuiteRun(reportsDir, suiteRun);
+      pruneSuiteRuns(reportsDir, suite, (text) => progress.log(text));
+      writeDashboard(reportsDir);
+    }
+    writeCarryOver(reportsDir);
+    return suiteRun;
+  } catch (error) {
+    return decideSuiteRun(current, expected, [...all, systemErrorEvidence(error)]);
+  }
+}
+
+/** As evidence, a full disk prevents a pass without hiding the failures found so far. Rethrows other errors. */
+function systemErrorEvidence(error: unknown): Evidence {
+  if (!isSystemError(error)) throw error;
+  return { subject: "output", kind: "environment", summary: `cannot store the suite run: ${error.message}` };
 }
 
 /** The folders of self-checks and of passed search runs are not worth keeping; their seeds are recorded. */
@@ -160,11 +178,10 @@ export class SuiteRunner {
     return this.#opened.host ?? this.#opened.header.machine;
   }
 
-  /** What has run so far. `isLost` says that the shard ended early, for another reason than an interrupt. */
-  result(isLost = false): UndecidedSuiteRun & { readonly gate: HistoryGate } {
+  /** What has run so far. `whyEnded` explains the plans that have not, unless the suite was interrupted. */
+  result(whyEnded = "it did not fit into the time budget"): UndecidedSuiteRun & { readonly gate: HistoryGate } {
     const { suite, shard, program, reportsDir, interruption, now } = this.#options;
-    const otherwise = isLost ? "its shard was lost" : "it did not fit into the time budget";
-    const whyNotRun = interruption.by === null ? otherwise : "the suite was interrupted";
+    const whyNotRun = interruption.by === null ? whyEnded : "the suite was interrupted";
     const machine = this.#machine;
     const { name, header } = this.#opened;
     const { startedAt, faultlineVersion, seed } = header;
@@ -216,11 +233,11 @@ export class SuiteRunner {
     addAttempt(this.#folder, recorded);
     progress.log(attemptText(recorded));
     if (recorded.folder === null) return this.#removeFolder(attempt);
-    if (!passed) await compressData(join(this.#folder, recorded.folder));
-    pruneSuiteRuns(reportsDir, suite.name, suite.keep);
+    if (!passed) await compressData(requireConfined(this.#folder, recorded.folder));
+    pruneSuiteRuns(reportsDir, suite, (text) => progress.log(text));
   }
 
   #removeFolder({ folder }: Attempt): void {
-    if (folder !== null) rmSync(join(this.#folder, folder), { recursive: true, force: true });
+    if (folder !== null) removeConfined(requireConfined(this.#folder, folder));
   }
 }

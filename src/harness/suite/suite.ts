@@ -13,7 +13,7 @@ import type { Registry } from "../registry.ts";
  * - `hunts`: random plans, for a budget of their own.
  * - `search`: runs with new seeds that look for consistency violations until the budget is spent.
  */
-const PARTS = ["before", "mustFail", "upgrades", "plans", "compare", "hunts", "search", "after"] as const;
+export const PARTS = ["before", "mustFail", "upgrades", "plans", "compare", "hunts", "search", "after"] as const;
 export type Part = (typeof PARTS)[number];
 
 /** The parts that check the host and the harness rather than a target. */
@@ -101,7 +101,7 @@ export interface Retention {
   readonly suiteRuns: number;
   /** The number of folders kept for failed runs with the same plan, target, exit code and failed checks. */
   readonly failuresPerKind: number;
-  /** The size limit for the run folders of all suite runs together. */
+  /** The limit on the space that is allocated to the run folders of all suite runs together. */
   readonly totalBytes: number;
 }
 

@@ -6,6 +6,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { CommandFailure, runCommand } from "../host/exec.ts";
+import { isSystemError } from "../model/exit.ts";
 import type { KnownIssue } from "../model/known-issues.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
 import type { EtcdSource, GoEtcdTarget } from "../model/plan.ts";
@@ -195,8 +196,7 @@ export async function findGoEtcd(
     context.signal.throwIfAborted();
     if (error instanceof CommandFailure) throw new TargetError(error.message);
     // A failed system call means that the cache is not writable.
-    if (error instanceof Error && "syscall" in error)
-      throw new TargetError(`${error.message}; set XDG_CACHE_HOME to a writable folder`);
+    if (isSystemError(error)) throw new TargetError(`${error.message}; set XDG_CACHE_HOME to a writable folder`);
     throw error;
   }
 }

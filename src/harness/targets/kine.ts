@@ -1,7 +1,9 @@
 /** The program `kine@VERSION` of target files: kine, built from its Go module into the user's cache. */
+
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { CommandFailure } from "../host/exec.ts";
+import { isSystemError } from "../model/exit.ts";
 import { buildGoProgram, cacheFolder } from "./go-etcd-build.ts";
 import { type ResolveContext, TargetError } from "./target.ts";
 
@@ -21,7 +23,7 @@ export async function findKine(version: string, context: ResolveContext): Promis
     await buildGoProgram(program, folder, context);
   } catch (error) {
     context.signal.throwIfAborted();
-    if (error instanceof CommandFailure || "syscall" in (error as Error))
+    if (error instanceof CommandFailure || isSystemError(error))
       throw new TargetError(`cannot build kine ${version}: ${(error as Error).message}`);
     throw error;
   }

@@ -1,7 +1,7 @@
 /** Runs the shards of a series side by side in the pods of one Job, and accounts for every one of them. */
 import { setMaxListeners } from "node:events";
 import type { Clock } from "../../env/clock.ts";
-import { EXIT } from "../model/exit.ts";
+import { EXIT, isSystemError } from "../model/exit.ts";
 import { decideOutcome, type Evidence, evidenceOf, type Outcome } from "../model/outcome.ts";
 import { RunError } from "../run/error.ts";
 import type { SeriesContext } from "../run/series/series.ts";
@@ -126,8 +126,8 @@ class FanOut {
       await this.#plan.work(shard, () => clock.monotonicMs() - (this.#readyMs ?? clock.monotonicMs()));
       this.#finished.add(shard);
     } catch (error) {
-      const { message, stack = "", syscall } = error as NodeJS.ErrnoException;
-      if (syscall !== undefined) shard.lose(message, "environment");
+      const { message, stack = "" } = error as Error;
+      if (isSystemError(error)) shard.lose(message, "environment");
       else if (!(error instanceof ShardEnded)) shard.lose(message, "bug", stack.split("\n").slice(1));
     }
     await shard.release();

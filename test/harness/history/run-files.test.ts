@@ -1,10 +1,12 @@
-/** Reading the run folders of earlier releases. */
+/** Reading the run folders of earlier releases, and damaged ones. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readPlan } from "../../../src/harness/history/run-files.ts";
+import { readPlan, readSamples } from "../../../src/harness/history/run-files.ts";
+
+const RELEASED = "test/harness/report/released-run";
 
 /** Faults as release f09421d stored them, without names. */
 const FAULTS = [
@@ -16,7 +18,7 @@ const FAULTS = [
 test("unnamed faults in an old plan.json get the names that the run's events use", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "run-"));
   t.after(() => rmSync(folder, { recursive: true }));
-  writeFileSync(join(folder, "plan.json"), JSON.stringify({ phases: [{ name: "steady" }], faults: FAULTS }));
+  writeFileSync(join(folder, "plan.json"), JSON.stringify({ ...readPlan(RELEASED), faults: FAULTS }));
   const { faults } = readPlan(folder);
   assert.deepEqual(
     faults.map(({ name }) => name),
@@ -26,4 +28,17 @@ test("unnamed faults in an old plan.json get the names that the run's events use
     faults.map(({ name: _, ...rest }) => rest),
     FAULTS,
   );
+});
+
+test("unknown fields are kept, and a wrong one is named in one line", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "run-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "samples.json");
+  const samples = { ...readSamples(RELEASED), later: { field: 1 } };
+  writeFileSync(file, JSON.stringify(samples));
+  assert.deepEqual(readSamples(folder), samples);
+  writeFileSync(file, JSON.stringify({ ...samples, startLag: { ...samples.startLag, count: "7" } }));
+  assert.throws(() => readSamples(folder), {
+    message: `${file} is damaged: startLag.count: expected number, received string`,
+  });
 });

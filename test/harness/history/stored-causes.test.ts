@@ -1,11 +1,14 @@
 /** Files of earlier releases, which hold causes only as text, are read with the same typed causes as today's. */
+
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { readEvents, readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
+import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts";
 import { evidenceOf } from "../../../src/harness/model/outcome.ts";
+import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { type ShrinkRequest, shrinkRun } from "../../../src/harness/reproduce/shrink/shrink-run.ts";
 import { failureName } from "../../../src/harness/reproduce/trials/failure.ts";
@@ -46,7 +49,10 @@ test("a finding without a rule has the one that starts its text, if any", (t) =>
   const failing = (check: string, ...texts: readonly string[]) => ({
     check,
     verdict: "invalid",
-    findings: texts.map((text) => ({ text })),
+    summary: "",
+    findings: texts.map((text) => ({ text, operations: [], atNs: null })),
+    findingsTotal: texts.length,
+    tookMs: 1,
   });
   const checks = [
     failing("watch", "Ordered: watcher 1 on n1", "Unique: watcher 1 on n1", "Ordered: watcher 2 on n1"),
@@ -89,9 +95,16 @@ test("a warning about the load generator marks its phase as saturated", (t) => {
 });
 
 test("a suite run that an earlier release began is resumed with the sources of its evidence", (t) => {
-  const evidence = ["threshold put.steady.p99 < 1ms", "check watch", "liveness"].map((subject) => ({ subject }));
+  const evidence = ["threshold put.steady.p99 < 1ms", "check watch", "liveness"].map((subject) => ({
+    subject,
+    kind: "inconclusive",
+    summary: "",
+  }));
+  const [{ machine, startedAt, runs }] = readSuiteHistory("test/harness/suite/released").suiteRuns as [SuiteRun];
+  const header = { format: 1, suite: "own", seed: 1, startedAt, asks: "", faultlineVersion: "0.1.0", machine };
+  const attempt = { ...runs[0], part: "plans", tookMs: 1, folder: null, missed: [], evidence };
   const reports = folderWith(t, "history.jsonl");
-  const begun = folderWith(t, JOURNAL_FILE, { type: "night", suite: "own" }, { type: "run", evidence });
+  const begun = folderWith(t, JOURNAL_FILE, { type: "night", ...header }, { type: "run", ...attempt });
   cpSync(begun, join(reports, "begun"), { recursive: true });
   assert.deepEqual(
     readJournals(reports, "own")[0]?.attempts[0]?.evidence.map(({ source }) => source),

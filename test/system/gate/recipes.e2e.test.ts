@@ -179,7 +179,7 @@ test("the nightly workflow carries its history from one empty runner to the next
   assert.equal(history.length, 2);
   const files = runOrFail("git ls-tree -r --name-only faultline-history", origin).split("\n");
   const reports = history.flatMap((line) => JSON.parse(line).runs.map(({ report }: { report: string }) => report));
-  for (const file of ["index.html", ...reports]) assert.ok(files.includes(file), file);
+  for (const file of ["index.html", "carry-over.txt", ...reports]) assert.ok(files.includes(file), file);
 
   const offline = runner("offline");
   runOrFail("git remote set-url origin /nonexistent", offline);

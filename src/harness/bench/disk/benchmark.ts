@@ -1,9 +1,11 @@
 /** Runs the disk tests in a temporary folder, within a time budget. */
+
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { filesystemOf, isInMemory } from "../../host/environment.ts";
+import { isSystemError } from "../../model/exit.ts";
 import { formatCount } from "../../model/format.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import { RunError } from "../../run/error.ts";
@@ -58,8 +60,8 @@ export async function benchmarkDisk(directory: string, budgetMs: number, context
       }
     }
   } catch (error) {
-    const { syscall, message } = error as NodeJS.ErrnoException;
-    throw syscall === undefined ? error : new RunError(`cannot write to ${directory}: ${message}`, "environment");
+    if (!isSystemError(error)) throw error;
+    throw new RunError(`cannot write to ${directory}: ${error.message}`, "environment");
   } finally {
     if (folder !== null) fs.rmSync(folder, { recursive: true, force: true });
   }

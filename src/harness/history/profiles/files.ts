@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { requireConfined } from "../confined-path.ts";
 import { RUN_FILES } from "../run-files.ts";
 import { PprofProfile } from "./pprof.ts";
 import type { MergedProfile } from "./profile.ts";
@@ -60,7 +61,7 @@ export function readProfiles(
     .map((one) => {
       const profile = one.format.create();
       try {
-        profile.add(readFileSync(join(folder, profilePath(one))));
+        profile.add(readFileSync(requireConfined(folder, profilePath(one))));
         return { ...one, profile };
       } catch (error) {
         return { path: profilePath(one), reason: (error as Error).message };

@@ -1,10 +1,12 @@
 /** Finds and lists the runs in a reports folder that no suite made, and the pages of other commands. */
+
 import { type Dirent, existsSync, readdirSync } from "node:fs";
 import { join, posix } from "node:path";
 import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
 import { RunFileError } from "../../history/run-file-error.ts";
 import { RUN_FILES, readSamples, readVerdict } from "../../history/run-files.ts";
 import { labelledBuildText } from "../../model/build.ts";
+import { isSystemError } from "../../model/exit.ts";
 import { formatCount } from "../../model/format.ts";
 import { redact } from "../../secrets/known.ts";
 import { statusBadge } from "../document/badge.ts";
@@ -82,7 +84,7 @@ function rowOf(reportsDir: string, run: string): Row {
       html`${formatTarget(environment.target)}<div class="soft">${labelledBuildText(environment)}</div>`,
     ];
   } catch (error) {
-    if (!(error instanceof RunFileError) && (error as NodeJS.ErrnoException).syscall === undefined) throw error;
+    if (!(error instanceof RunFileError) && !isSystemError(error)) throw error;
     return [name, html`<span class="soft">Cannot be read: ${(error as Error).message}</span>`];
   }
 }

@@ -1,9 +1,9 @@
 /** Writes the trend dashboard of a reports folder. */
 
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
-import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../history/suite-history.ts";
+import { findConfined } from "../../history/confined-path.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE, skippedLinesText } from "../../history/suite-history.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { redact } from "../../secrets/known.ts";
@@ -19,13 +19,9 @@ export function writeDashboard(reportsDir: string): string {
   const history = redact(readSuiteHistory(reportsDir));
   const suiteRuns = history.suiteRuns.slice(-SUITE_RUNS_MAX).map(withStandardNames);
   const reports = suiteRuns.flatMap(({ runs }) => runs.flatMap(({ report }) => (report === null ? [] : [report])));
-  const links = new Set(reports.filter((report) => existsSync(join(reportsDir, report))));
+  const links = new Set(reports.filter((report) => findConfined(reportsDir, report, "file") !== null));
   const missing = [
-    ...(history.unreadableLines.length === 0
-      ? []
-      : [
-          `Skipped lines of ${SUITE_HISTORY_FILE} (corrupt, or written by a newer faultline): ${history.unreadableLines.join(", ")}.`,
-        ]),
+    ...(history.unreadableLines.length === 0 ? [] : [skippedLinesText(history.unreadableLines)]),
     ...(history.suiteRuns.length === suiteRuns.length
       ? []
       : [

@@ -1,10 +1,12 @@
 /** Shows a run's applications, and its plugins' history entries: lanes for the timeline, and the output as a table. */
+
 import { groupBy } from "../../../base/group-by.ts";
 import { exitText } from "../../checks/apps/kind.ts";
 import { HistoryError, openHistory } from "../../history/reader.ts";
 import { historyOf, RUN_FILES } from "../../history/run-files.ts";
 import { holdsOf, pausesOf } from "../../metrics/holds.ts";
 import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
+import { isSystemError } from "../../model/exit.ts";
 import { clip, formatCount, formatTimestamp, plural } from "../../model/format.ts";
 import type { Plan } from "../../model/plan.ts";
 import { RECIPES_ENTRY } from "../../model/recipes.ts";
@@ -114,7 +116,7 @@ export async function readEntryLanes(
       marks.add(record.endNs, JSON.stringify(record.data));
     }
   } catch (error) {
-    if (!(error instanceof HistoryError) && (error as NodeJS.ErrnoException).syscall === undefined) throw error;
+    if (!(error instanceof HistoryError) && !isSystemError(error)) throw error;
   }
   return [...lanes].map(([name, { spans }]) => ({ label: clip(name, 40), rows: [spans] }));
 }

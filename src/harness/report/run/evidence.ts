@@ -1,10 +1,9 @@
 /**
  * Summarizes a run folder as plain text for `faultline pack`, so that a failure can be understood without the folder.
  */
-import { join } from "node:path";
 import { stepOf } from "../../checks/steps.ts";
 import { openHistory } from "../../history/reader.ts";
-import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
+import { historyOf, logOf, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
 import { isSliceEvent } from "../../model/events.ts";
 import { formatTimestamp } from "../../model/format.ts";
 import type { OperationRecord } from "../../model/history.ts";
@@ -53,7 +52,7 @@ export async function readEvidence(folder: string): Promise<PackEvidence> {
   // Members that joined during the run are not in the history's header.
   const started = events.flatMap((event) => (event.kind === "member-started" ? [event.member] : []));
   for (const member of new Set([...header.members, ...started])) {
-    const file = join(folder, RUN_FILES.logs, `${member}.log`);
+    const file = logOf(folder, member);
     const isNear = (lineNs: number): boolean => Math.abs(lineNs - atNs) <= AROUND_NS;
     const { lines } = await readMemberLog(file, Date.parse(samples.startedAt), /./, isNear);
     if (lines.length > 0) logs[member] = nearest(lines, atNs, LINES_MAX).map(({ text }) => text);

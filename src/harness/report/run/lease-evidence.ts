@@ -2,11 +2,10 @@
  * Gathers the evidence for leases that expired early: which ones, under which fault and leader, and who revoked them.
  */
 
-import { join } from "node:path";
 import { type EarlyExpiry, earlyExpiries } from "../../checks/lease.ts";
 import { MemberClocks } from "../../checks/member-clocks.ts";
 import { openHistory } from "../../history/reader.ts";
-import { historyOf, RUN_FILES, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
+import { historyOf, logOf, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import type { CustomRecord, IdentityRecord, LeaseRecord } from "../../model/history.ts";
@@ -119,8 +118,7 @@ export async function readLeaseEvidence(folder: string, history?: LeaseHistory):
   if (expiries.length === 0) return null;
   const startedMs = Date.parse(readSamples(folder).startedAt);
   const logs = new Map<string, MemberLog>();
-  for (const member of members)
-    logs.set(member, await readMemberLog(join(folder, RUN_FILES.logs, `${member}.log`), startedMs, RELEVANT_LINE));
+  for (const member of members) logs.set(member, await readMemberLog(logOf(folder, member), startedMs, RELEVANT_LINE));
   return leaseEvidence(leases, expiries, events, logs);
 }
 

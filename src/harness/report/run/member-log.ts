@@ -1,6 +1,7 @@
 /** Reads selected, timestamped lines from a member's log. */
-import { createReadStream, existsSync } from "node:fs";
+import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
+import type { ConfinedPath } from "../../history/confined-path.ts";
 import { LOG_READ_MAX_BYTES } from "../../history/quoted-secrets.ts";
 
 const LINES_MAX = 20_000;
@@ -25,7 +26,7 @@ export interface MemberLog {
  * time at the start of the run. A missing log has no lines.
  */
 export async function readMemberLog(
-  file: string,
+  file: ConfinedPath | null,
   startedMs: number,
   pattern: RegExp,
   isNear: (atNs: number) => boolean = () => true,
@@ -42,15 +43,15 @@ export async function readMemberLog(
 }
 
 /** Every timestamped line, unshortened so that `readableLine` can parse it. A missing log has no lines. */
-export async function* timedLines(file: string, startedMs: number): AsyncGenerator<LogLine> {
+export async function* timedLines(file: ConfinedPath | null, startedMs: number): AsyncGenerator<LogLine> {
   for await (const text of linesOf(file)) {
     const atNs = runTimeOf(text, startedMs);
     if (atNs !== null) yield { atNs, text };
   }
 }
 
-async function* linesOf(file: string): AsyncGenerator<string> {
-  if (!existsSync(file)) return;
+async function* linesOf(file: ConfinedPath | null): AsyncGenerator<string> {
+  if (file === null) return;
   const stream = createReadStream(file, { end: LOG_READ_MAX_BYTES });
   try {
     yield* createInterface({ input: stream, crlfDelay: Number.POSITIVE_INFINITY });

@@ -8,6 +8,7 @@ import { dirname } from "node:path";
 import { z } from "zod";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { isSystemError } from "../../model/exit.ts";
 import type { Plan } from "../../model/plan.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
 import type { Registry } from "../../registry.ts";
@@ -43,8 +44,18 @@ export function readFindings(file: string): StoredFindings {
   try {
     return existsSync(file) ? stored.parse(JSON.parse(readFileSync(file, "utf8"))) : NO_FINDINGS;
   } catch (error) {
-    const reason = error instanceof Error && "syscall" in error ? error.message : "it does not hold a hunt's findings";
+    const reason = isSystemError(error) ? error.message : "it does not hold a hunt's findings";
     throw new RunError(`--findings ${file}: ${reason}`, "usage");
+  }
+}
+
+/** Whether an existing file is one that `readFindings` accepts. */
+export function holdsFindings(file: string): boolean {
+  try {
+    readFindings(file);
+    return true;
+  } catch {
+    return false;
   }
 }
 

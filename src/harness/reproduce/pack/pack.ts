@@ -1,10 +1,9 @@
 /** Packs a run into one plan file that also carries the evidence of what happened. */
 
-import { readFileSync } from "node:fs";
-import { basename, isAbsolute, join } from "node:path";
+import { basename, isAbsolute } from "node:path";
 import { parseDocument, stringify } from "yaml";
 import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
-import { RUN_FILES, readPlan } from "../../history/run-files.ts";
+import { readPlan, readPlanText } from "../../history/run-files.ts";
 import { isFileTarget, type Plan, type Target } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
 import { sharedPlan } from "../../plan/secrets.ts";
@@ -66,7 +65,7 @@ function besidePack(target: Target): Target {
  * pack.
  */
 function storedPlanText(folder: string, { plugins = [], apps = [], target }: Plan, comment: string): string {
-  const document = parseDocument(readFileSync(join(folder, RUN_FILES.planText), "utf8"));
+  const document = parseDocument(readPlanText(folder));
   document.commentBefore = comment.replaceAll(/^/gm, " ");
   document.set(
     "plugins",

@@ -32,6 +32,7 @@ import type { Registry } from "../../registry.ts";
 import { memberFlags } from "../launch/extra-targets.ts";
 import { sharesStore } from "../observe/load.ts";
 import { electionTimeoutMsOf, hasQuota } from "../observe/recovery.ts";
+import { toWriteError } from "../write-error.ts";
 import { afterInterrupt, gate } from "./gate.ts";
 import { type ReadTables, readTables } from "./read-tables.ts";
 import { currentSamples, starvationOf } from "./released-samples.ts";
@@ -60,7 +61,11 @@ export async function checkRunFolder(folder: string, registry: Registry): Promis
     appRecords: readAppRecords(folder, plan),
   };
   const verdict = checkTables(run, await readTables(historyOf(folder), run.events), readAccount(folder, run.samples));
-  writeVerdict(folder, verdict);
+  try {
+    writeVerdict(folder, verdict);
+  } catch (error) {
+    throw toWriteError(error, folder, verdict);
+  }
   return verdict;
 }
 

@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { isSystemError } from "../../model/exit.ts";
 import { headlineOf, withEvidence } from "../../model/outcome.ts";
 import { resultPage } from "../../report/document/page.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
@@ -34,9 +35,8 @@ export async function saveResult(document: ResultDocument, files: ResultFiles): 
     await linked?.();
     return { ...document, report };
   } catch (error) {
-    const { syscall, message } = error as NodeJS.ErrnoException;
-    if (syscall === undefined && !(error instanceof RunError)) throw error;
-    const summary = `cannot write ${folder === undefined ? "the report" : `to ${folder}`}: ${message}`;
+    if (!isSystemError(error) && !(error instanceof RunError)) throw error;
+    const summary = `cannot write ${folder === undefined ? "the report" : `to ${folder}`}: ${error.message}`;
     const failure = { subject: "output", kind: "environment", summary } as const;
     const outcome = withEvidence(document.outcome, [failure]);
     const evidence = document.evidence === undefined ? {} : { evidence: [...document.evidence, failure] };

@@ -1,10 +1,11 @@
 /** Gathers what the report shows beside each incident from the run's history and logs. */
-import { join } from "node:path";
+
 import { stepOf } from "../../../checks/steps.ts";
 import { HistoryError } from "../../../history/reader.ts";
-import { historyOf, RUN_FILES } from "../../../history/run-files.ts";
+import { historyOf } from "../../../history/run-files.ts";
 import type { AppRecord } from "../../../model/app-checks.ts";
 import type { RunEvent } from "../../../model/events.ts";
+import { isSystemError } from "../../../model/exit.ts";
 import { FINAL_PHASE, type OperationRecord } from "../../../model/history.ts";
 import type { Samples } from "../../../model/samples.ts";
 import type { Counterexample, CounterexampleStep, Finding, Verdict } from "../../../model/verdict.ts";
@@ -59,8 +60,10 @@ export async function readIncidents(
   const problems = new Set<string>();
   const attempt = <Result>(what: string, reading: Promise<Result>): Promise<Result | null> =>
     reading.catch((error: NodeJS.ErrnoException) => {
-      if (!(error instanceof HistoryError) && error.syscall === undefined) throw error;
-      problems.add(`Cannot read ${what}: ${error.code === "ENOENT" ? "the file is missing" : error.message}`);
+      if (!(error instanceof HistoryError) && !isSystemError(error)) throw error;
+      problems.add(
+        `Cannot read ${what}: ${isSystemError(error) && error.code === "ENOENT" ? "the file is missing" : error.message}`,
+      );
       return null;
     });
   const history = historyOf(folder);
@@ -78,7 +81,7 @@ export async function readIncidents(
     loadNs,
     shutdownNs: end?.atNs ?? Number.POSITIVE_INFINITY,
   };
-  const logs = await attempt("the logs", readExcerpts(join(folder, RUN_FILES.logs), [...members], times, moments));
+  const logs = await attempt("the logs", readExcerpts(folder, [...members], times, moments));
   const details = proofs.map((proof, i) => {
     const { check, atNs } = detailed[i] as Incident;
     // The load's requests and the members' logs say nothing about an application.

@@ -1,7 +1,7 @@
 /** Reads what the members logged around given moments. */
-import { existsSync, readdirSync } from "node:fs";
-import { join } from "node:path";
+
 import { groupBy } from "../../../../base/group-by.ts";
+import { logOf } from "../../../history/run-files.ts";
 import type { AppRecord } from "../../../model/app-checks.ts";
 import { shapeOf } from "../../document/text-shape.ts";
 import { type LogLine, readableLine, timedLines } from "../member-log.ts";
@@ -35,14 +35,12 @@ export async function readExcerpts(
   { startedMs, loadNs, shutdownNs }: Readonly<Record<"startedMs" | "loadNs" | "shutdownNs", number>>,
   momentsNs: readonly number[],
 ): Promise<readonly LogExcerpt[]> {
-  // Names come from the run's files, so only those that are in the folder become paths.
-  const files = momentsNs.length > 0 && existsSync(folder) ? readdirSync(folder) : [];
-  const logged = members.filter((member) => files.includes(`${member}.log`));
+  const logged = momentsNs.length === 0 ? [] : members.filter((member) => logOf(folder, member) !== null);
   const excerpts = momentsNs.map(() => ({ members: logged, lines: [] as MemberLine[], startUp: [] as MemberLine[] }));
   for (const member of logged) {
     const nearest = (): Nearest<LogLine> => new Nearest(CANDIDATES_MAX, LOG_REACH_NS);
     const near = momentsNs.map((atNs) => ({ atNs, plain: nearest(), debug: nearest(), early: nearest() }));
-    for await (const line of timedLines(join(folder, `${member}.log`), startedMs))
+    for await (const line of timedLines(logOf(folder, member), startedMs))
       for (const { atNs, plain, debug, early } of near) {
         if (line.atNs >= shutdownNs && atNs < shutdownNs) continue;
         const isStartUp = line.atNs < loadNs && atNs > loadNs;

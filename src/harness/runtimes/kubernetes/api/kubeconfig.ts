@@ -2,10 +2,12 @@
  * Reads one named context from kubeconfig files, by kubectl's rules. Unlike kubectl it has no fallback: neither the
  * current context, nor a pod's service account, nor localhost:8080.
  */
+
 import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, dirname, join, resolve, sep } from "node:path";
 import { parseAllDocuments, YAMLError } from "yaml";
+import { isSystemError } from "../../../model/exit.ts";
 import { PlanError } from "../../../plan/error.ts";
 
 const CONTEXTS_LISTED = 10;
@@ -117,7 +119,7 @@ function readDocument(file: string): Fields {
   } catch (error) {
     // The parser's messages quote the file, which holds credentials.
     const line = error instanceof YAMLError ? ` at line ${error.linePos?.[0].line}` : "";
-    const cause = error instanceof Error && "syscall" in error ? error.message : `invalid YAML${line}`;
+    const cause = isSystemError(error) ? error.message : `invalid YAML${line}`;
     throw new PlanError(`cannot read the kubeconfig ${file}: ${cause}`);
   }
 }

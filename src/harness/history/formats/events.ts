@@ -1,0 +1,93 @@
+/** The formats of the lines of events.jsonl and apps.jsonl.gz. */
+import { z } from "zod";
+import type { AppRecord } from "../../model/app-checks.ts";
+import type { FaultMetric } from "../../model/events.ts";
+import type { StoredEvent } from "../stored-causes.ts";
+import { type Format, format, number, text, texts } from "./format.ts";
+import { WINDOW } from "./shared.ts";
+
+const event = z.object({ atNs: number });
+const ofMember = event.extend({ member: text });
+const ofFault = event.extend({ fault: text });
+const exit = { code: number.nullable(), signal: text.nullable(), planned: z.boolean() };
+/** A plugin in JavaScript may have recorded any other unit, which is shown as a count. */
+const unit = text.optional() as z.ZodType<FaultMetric["unit"]>;
+const progressing = z.literal(true).optional();
+
+export const EVENT: Format<StoredEvent> = format(
+  z.discriminatedUnion("kind", [
+    event.extend({ kind: z.enum(["phase-started", "phase-ended", "slice-started", "slice-ended"]), phase: text }),
+    ofMember.extend({ kind: z.literal("member-started"), pid: number }),
+    ofMember.extend({ kind: z.literal("member-exited"), ...exit, crashed: z.boolean(), reason: text.optional() }),
+    ofMember.extend({ kind: z.literal("member-refused"), fault: text.optional(), reason: text.optional() }),
+    ofMember.extend({ kind: z.literal("leader"), term: number }),
+    ofMember.extend({ kind: z.literal("snapshot-sent") }),
+    ofFault.extend({ kind: z.literal("fault-injected"), members: texts, description: text }),
+    ofFault.extend({
+      kind: z.literal("fault-unproven"),
+      cause: z.enum(["not-injected", "no-effect", "no-data", "restart-timeout", "membership-timeout"]).optional(),
+      reason: text,
+    }),
+    ofFault.extend({ kind: z.literal("fault-healed") }),
+    ofFault.extend({
+      kind: z.literal("fault-measured"),
+      figures: z.array(z.object({ name: text, value: number, unit })),
+    }),
+    ofFault.extend({ kind: z.literal("lock-sites"), sites: texts }),
+    ofFault.extend({ kind: z.literal("round-trips"), when: WINDOW, membersNs: z.record(text, number.nullable()) }),
+    event.extend({ kind: z.literal("interrupted"), signal: z.enum(["SIGHUP", "SIGINT", "SIGTERM"]) }),
+    event.extend({
+      kind: z.literal("converged"),
+      converged: z.boolean(),
+      revisions: z.record(text, number),
+      needed: number.optional(),
+      unserved: z.record(text, z.enum(["reads", "writes"])).optional(),
+      waitedNs: number.optional(),
+      progressing,
+    }),
+    event.extend({ kind: z.literal("observed"), check: text, members: z.record(text, text.nullable()), text }),
+    event.extend({ kind: z.literal("watchers-waited"), caughtUp: z.boolean(), progressing }),
+    event.extend({ kind: z.literal("leases-revoked"), counts: z.record(text, number) }),
+    event.extend({
+      kind: z.literal("recovery-probed"),
+      startNs: number,
+      members: texts,
+      shapes: texts,
+      failures: z.array(z.object({ shape: text, member: text, reason: text })),
+      lastErrorNs: number.optional(),
+    }),
+    event.extend({ kind: z.literal("harness-broke"), reason: text }),
+    event.extend({ kind: z.literal("note"), text }),
+  ]),
+);
+
+const ofApp = event.extend({ app: text });
+const ofInstance = ofApp.extend({ instance: text });
+const difference = z.object({
+  key: text,
+  viewed: text.nullable(),
+  viewedNs: number.nullable(),
+  stored: text.nullable(),
+});
+
+export const APP_RECORD: Format<AppRecord> = format(
+  z.discriminatedUnion("kind", [
+    ofInstance.extend({ kind: z.enum(["started", "paused", "resumed", "dropped"]) }),
+    ofInstance.extend({ kind: z.literal("exited"), ...exit }),
+    ofInstance.extend({ kind: z.literal("lease-revoked"), ttlMs: number }),
+    ofInstance.extend({ kind: z.enum(["line", "released"]), text }),
+    ofInstance.extend({ kind: z.literal("acquired"), text, token: text.optional() }),
+    ofInstance.extend({
+      kind: z.literal("compared"),
+      startNs: number,
+      keys: number,
+      stale: number,
+      moving: number,
+      differences: z.array(difference),
+    }),
+    ofInstance.extend({ kind: z.literal("not-compared"), reason: text }),
+    ofApp.extend({ kind: z.literal("key"), key: text, value: text.nullable(), revision: number }),
+    ofApp.extend({ kind: z.literal("verified"), startNs: number, code: number.nullable(), output: text }),
+    ofApp.extend({ kind: z.literal("ended"), omitted: number }),
+  ]),
+);

@@ -1,0 +1,170 @@
+/** The formats of a run's measurements: samples.json, server.json and requests.jsonl.gz. */
+import { z } from "zod";
+import { ACCOUNT_OUTCOMES, type AccountEntry } from "../../model/account.ts";
+import { OPERATION_CLASSES } from "../../model/operations.ts";
+import { CONDITIONS, type Samples } from "../../model/samples.ts";
+import type { ServerSamples } from "../../model/server.ts";
+import { type Format, format, number, numbers, text, texts, timestamp } from "./format.ts";
+import { BUILD, WINDOW } from "./shared.ts";
+
+const operationClass = z.enum(OPERATION_CLASSES);
+const loop = z.enum(["open", "closed"]);
+const span = z.object({ startNs: number, endNs: number });
+const percentiles = { p50Ns: number.nullable(), p99Ns: number.nullable() };
+const outcomes = { ok: number, failed: number, unknown: number };
+const cpu = { serverCpuMicrosPerOperation: number.nullable(), clientCpuMicrosPerOperation: number.nullable() };
+
+const latency = z.object({
+  count: number,
+  ...percentiles,
+  p999Ns: number.nullable(),
+  maxNs: number.nullable(),
+  meanNs: number.nullish(),
+  percentilesNs: z.record(text, number).optional(),
+  indicative: texts.optional(),
+});
+
+const requests = z.object({
+  ...outcomes,
+  timeouts: number.optional(),
+  dropped: number.optional(),
+  backpressure: number.optional(),
+  perSecond: number,
+  latency,
+  withTimeoutsNs: z.record(text, number).optional(),
+});
+
+const classes = z.array(requests.extend({ class: operationClass }));
+
+const interval = z.object({
+  durationNs: number,
+  classes,
+  requests: requests.optional(),
+  watchDelivery: latency,
+  watchLag: latency.optional(),
+  ...cpu,
+  outagesNs: z.partialRecord(operationClass, number),
+  outageNs: number.optional(),
+  startLag: latency.optional(),
+  memory: z.object({ peakBytes: number, readings: number }).optional(),
+  elections: number.optional(),
+});
+
+const overview = interval.extend({
+  loop,
+  phases: texts,
+  writeOutage: span.nullable(),
+  faultOutages: z.array(span.extend({ fault: text })),
+  conditions: z.partialRecord(z.enum(CONDITIONS), interval).optional(),
+});
+
+const counts = z.object({ ok: number, errors: number });
+const bucketSummary = counts.extend(percentiles);
+const completions = z.object({
+  classes: z.partialRecord(operationClass, counts),
+  members: z.array(counts),
+  errors: numbers,
+});
+
+const bucket = span.extend({
+  phase: text,
+  loop,
+  alternates: z.literal(true).optional(),
+  classes: z.partialRecord(operationClass, bucketSummary),
+  members: z.array(bucketSummary),
+  errors: numbers,
+  latencies: numbers,
+  latencyRow: number,
+  completed: completions.optional(),
+  watch: z.record(text, z.object({ ok: number, ...percentiles })).optional(),
+});
+
+const comparison = z.object({
+  phase: text,
+  versus: text,
+  rounds: number,
+  ratio: z.object({ estimate: number, low: number, high: number }).nullable(),
+  faster: z.enum(["phase", "versus"]).nullable(),
+});
+
+const environment = z.object({
+  node: text,
+  platform: text,
+  cpu: text,
+  cores: number,
+  filesystem: text,
+  fsyncP99Ns: number.nullable(),
+  warnings: texts,
+  saturated: z.array(z.object({ phase: text, busyPercent: number })).optional(),
+  faultlineVersion: text,
+  target: text,
+  build: BUILD.optional(),
+  buildName: text.optional(),
+  label: text.optional(),
+  proxy: text,
+});
+
+const shapeTotal = z.object({ workload: text, shape: text, outcomes: z.record(z.enum(ACCOUNT_OUTCOMES), number) });
+
+export const SAMPLES: Format<Samples> = format(
+  z.object({
+    run: text,
+    command: text,
+    startedAt: timestamp,
+    durationNs: number,
+    environment,
+    stretches: z.array(interval.extend({ name: text, phase: text, loop, faults: texts, startNs: number })).optional(),
+    total: interval.optional(),
+    overview: overview.optional(),
+    timeline: z.object({ members: texts, reasons: texts, buckets: z.array(bucket) }).optional(),
+    capacity: z.array(z.object({ phase: text, concurrency: number, classes, ...cpu })),
+    comparisons: z.array(comparison).optional(),
+    windows: z.array(span.extend({ name: WINDOW, classes, watchDelivery: latency })),
+    bucketNs: number,
+    series: z.array(z.object({ atNs: number, class: operationClass, ...outcomes, ...percentiles })),
+    distributions: z.array(z.object({ window: WINDOW, class: operationClass, edgesNs: numbers, counts: numbers })),
+    outage: span.nullable(),
+    startLag: latency,
+    indicativeOnly: z.boolean().optional(),
+    realTimeNs: number.optional(),
+    starvation: z.array(span.extend({ resource: z.enum(["cpu", "disk"]) })).optional(),
+    unsent: number,
+    account: z.array(shapeTotal).optional(),
+    recoveryNs: number.optional(),
+    electionsWithoutFault: number.optional(),
+    failovers: z.array(z.object({ app: text, count: number, maxNs: number })).optional(),
+  }),
+);
+
+const durations = z.object({ count: number, sumSeconds: number, buckets: z.record(text, number) });
+
+const metricsSample = span.extend({
+  role: z.enum(["leader", "follower", "learner", "leaderless"]).optional(),
+  dbBytes: number.optional(),
+  dbInUseBytes: number.optional(),
+  pendingProposals: number.optional(),
+  walFsync: durations.optional(),
+  backendCommit: durations.optional(),
+});
+
+const memberSamples = z.object({
+  member: text,
+  process: z.array(span.extend({ cpuSeconds: z.number(), residentBytes: z.number() })),
+  metrics: z.array(metricsSample),
+});
+
+export const SERVER: Format<ServerSamples> = format(z.object({ members: z.array(memberSamples) }));
+
+export const ACCOUNT_ENTRY: Format<AccountEntry> = format(
+  z.object({
+    workload: text,
+    shape: text,
+    member: text,
+    outcome: z.enum(ACCOUNT_OUTCOMES),
+    reason: text.optional(),
+    heldUpBy: z.enum(["store", "generator"]).optional(),
+    count: z.number(),
+    startNs: z.number(),
+    endNs: z.number(),
+  }),
+);

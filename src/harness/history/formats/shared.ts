@@ -1,0 +1,44 @@
+/** The formats of the values that several stored files hold. */
+import { z } from "zod";
+import type { BuildIdentity } from "../../model/build.ts";
+import type { MetricUnit } from "../../model/metric.ts";
+import { EVIDENCE_KINDS, type Evidence, type Outcome } from "../../model/outcome.ts";
+import type { WindowSummary } from "../../model/samples.ts";
+import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits.ts";
+import type { Threshold } from "../../model/threshold.ts";
+import { type Format, format, number, text, texts } from "./format.ts";
+
+export const UNIT: Format<MetricUnit> = format(z.enum(["ns", "share", "per-second", "bytes", "count"]));
+export const COMPARISON: Format<Threshold["comparison"]> = format(z.enum(["<", "<=", ">", ">="]));
+export const WINDOW: Format<WindowSummary["name"]> = format(z.enum(["before", "during", "after"]));
+export const BUILD: Format<BuildIdentity> = format(
+  z.object({ version: text, commit: text.nullable(), dirty: z.boolean() }),
+);
+export const TRAITS: Format<StoreTraits> = format(
+  z.object({ profile: z.enum(PROFILES), deviations: z.array(z.enum(DEVIATIONS)) }),
+);
+
+const source = z.discriminatedUnion("type", [
+  z.object({ type: z.literal("run") }),
+  z.object({ type: z.enum(["check", "threshold", "row"]), name: text }),
+]);
+
+export const EVIDENCE: Format<Evidence> = format(
+  z.object({
+    subject: text,
+    source: source.optional(),
+    kind: z.enum(EVIDENCE_KINDS),
+    summary: text,
+    details: texts.optional(),
+    durationMs: number.optional(),
+  }),
+);
+
+export const OUTCOME: Format<Outcome> = format(
+  z.object({
+    status: z.enum(["PASS", "FAIL", "INCONCLUSIVE"]),
+    exitCode: z.int(),
+    reasons: z.array(EVIDENCE),
+    notes: z.array(EVIDENCE),
+  }),
+);

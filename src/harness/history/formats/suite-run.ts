@@ -1,0 +1,68 @@
+/** The format of a line of the suite history. */
+import { z } from "zod";
+import type { SuiteHost, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
+import { type Format, fileName, format, innerPath, number, text, texts, timestamp } from "./format.ts";
+import { BUILD, COMPARISON, EVIDENCE, OUTCOME, UNIT } from "./shared.ts";
+
+const host = z.object({ cpu: text, cores: number, node: text, filesystem: text });
+const probe = z.object({ name: text, beforeNs: number, afterNs: number, ratio: number.nullable() });
+
+export const HOST: Format<Omit<SuiteHost, "probes">> = format(host);
+
+export const SUITE_METRIC: Format<SuiteMetric> = format(
+  z.object({ name: text, value: number, unit: UNIT, better: z.enum(["lower", "higher"]) }),
+);
+
+const entry = z.object({
+  plan: text,
+  target: text,
+  version: text.nullable(),
+  seed: number,
+  outcome: z.enum(["passed", "failed", "known", "inconclusive", "skipped"]),
+  exitCode: z.int(),
+  headline: text,
+  command: text,
+  report: innerPath.nullable(),
+  times: number.optional(),
+  broken: texts,
+  figures: z.array(SUITE_METRIC),
+  noisyFigures: z.array(SUITE_METRIC).optional(),
+  unmeasured: texts.optional(),
+  part: text.optional(),
+  fingerprint: z.object({ id: text, keys: z.record(text, text), isRevised: z.literal(true).optional() }).optional(),
+  build: BUILD.optional(),
+  tookMs: number.optional(),
+  evidence: z.array(EVIDENCE).optional(),
+  isTolerable: z.literal(true).optional(),
+});
+
+const gate = z.object({
+  failsOnRegression: z.boolean(),
+  accepted: z.array(z.object({ since: text, plan: text.optional(), target: text.optional(), metric: text.optional() })),
+  thresholds: z.array(z.object({ text, comparison: COMPARISON, plan: text, metric: text, factor: number })),
+});
+
+/** `merge` lists every shard that it expects, so their number needs a limit. */
+const shardNumber = z.int().min(1).max(10_000);
+
+export const SUITE_RUN: Format<SuiteRun> = format(
+  z.object({
+    format: z.literal(1),
+    night: fileName,
+    suite: fileName,
+    seed: number.optional(),
+    startedAt: timestamp,
+    tookMs: number,
+    faultlineVersion: text,
+    machine: host.extend({ probes: z.array(probe) }),
+    exitCode: z.int(),
+    headline: text,
+    runs: z.array(entry),
+    outcome: OUTCOME.optional(),
+    endedAt: timestamp.optional(),
+    shard: z.object({ index: shardNumber, of: shardNumber }).optional(),
+    digest: text.optional(),
+    label: text.optional(),
+    gate: gate.optional(),
+  }),
+);

@@ -1,0 +1,91 @@
+/** The format of verdict.json. */
+import { z } from "zod";
+import type { StoredVerdict } from "../stored-causes.ts";
+import { type Format, format, number, numbers, text, texts } from "./format.ts";
+import { COMPARISON, OUTCOME, TRAITS, UNIT, WINDOW } from "./shared.ts";
+
+const verdict = z.enum(["valid", "invalid", "unknown"]);
+
+const step = z.object({
+  actor: text,
+  member: text,
+  startNs: number,
+  endNs: number,
+  outcome: z.enum(["ok", "failed", "unknown"]),
+  request: text,
+  response: text,
+  revision: number.nullable(),
+  entries: z.array(z.object({ key: text, value: text.nullable() })),
+  operation: number.optional(),
+});
+
+const counterexample = z.object({
+  steps: z.array(step),
+  conflict: z.object({ wrong: number, against: number.nullable(), reason: text }),
+});
+
+const finding = z.object({
+  text,
+  operations: numbers,
+  atNs: number.nullable(),
+  sources: z.array(z.object({ file: text, line: number })).optional(),
+  rule: text.optional(),
+  class: text.optional(),
+  shape: text.optional(),
+  count: number.optional(),
+  shownNs: number.nullish(),
+  byMember: z.record(text, number).optional(),
+  byFault: z.record(text, number).optional(),
+  counterexample: counterexample.optional(),
+});
+
+const check = z.object({
+  check: text,
+  label: text.optional(),
+  subject: z.literal("application").optional(),
+  verdict,
+  summary: text,
+  findings: z.array(finding),
+  findingsTotal: number,
+  rules: texts.optional(),
+  judged: number.optional(),
+  notExercised: texts.optional(),
+  unchecked: texts.optional(),
+  warnings: texts.optional(),
+  tookMs: number,
+});
+
+const threshold = z.object({
+  text,
+  figure: text,
+  comparison: COMPARISON,
+  limit: number,
+  verdict: z.enum(["met", "missed", "inconclusive"]),
+  value: number.nullable(),
+  unit: UNIT.nullable(),
+  samples: number,
+  reason: text.optional(),
+  beyondTiming: z.literal(true).optional(),
+});
+
+const staleness = { member: text, reads: number, stale: number, worstNs: number, worstRevisions: number };
+
+export const VERDICT: Format<StoredVerdict> = format(
+  z.object({
+    run: text,
+    traits: TRAITS.optional(),
+    verdict,
+    outcome: OUTCOME.optional(),
+    headline: text,
+    exitCode: z.int(),
+    interrupted: z.boolean(),
+    crashed: texts.optional(),
+    crashReasons: texts.optional(),
+    thresholds: z.array(threshold).optional(),
+    checks: z.array(check),
+    silentPhases: z.array(z.object({ phase: text, requests: number, answered: number, reason: text })).optional(),
+    staleness: z.array(z.object({ window: WINDOW, ...staleness })),
+    stretchStaleness: z.array(z.object({ window: text, ...staleness })).optional(),
+    serializableAsLinearizable: verdict,
+  }),
+);

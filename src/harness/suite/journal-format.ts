@@ -1,0 +1,93 @@
+/** The format of a line of a suite run's journal. */
+import { z } from "zod";
+import { type Format, fileName, format, number, text, texts, timestamp } from "../history/formats/format.ts";
+import { BUILD, EVIDENCE } from "../history/formats/shared.ts";
+import { HOST, SUITE_METRIC } from "../history/formats/suite-run.ts";
+import type { ProcessIdentity } from "../host/pid.ts";
+import type { SuiteHost } from "../model/suite-run.ts";
+import type { Attempt } from "./attempt.ts";
+import type { ProbeTimes } from "./host-probes.ts";
+import { PARTS } from "./suite.ts";
+
+/** The facts that are fixed when a suite run starts. */
+export interface JournalHeader {
+  readonly format: 1;
+  readonly suite: string;
+  readonly seed: number;
+  readonly startedAt: string;
+  /** Identifies the suite's digest, label and shard. A suite run is resumed only if they are unchanged. */
+  readonly asks: string;
+  readonly faultlineVersion: string;
+  readonly machine: Omit<SuiteHost, "probes">;
+}
+
+/** Release 2d1094b did not store these fields. */
+type LaterField = "build" | "evidence" | "rules" | "crashes";
+export type StoredAttempt = Omit<Attempt, LaterField> & Partial<Pick<Attempt, LaterField>>;
+
+export type JournalLine =
+  | ({ readonly type: "night" } & JournalHeader)
+  | ({ readonly type: "owner" } & ProcessIdentity)
+  | { readonly type: "left" }
+  | ({ readonly type: "run" } & StoredAttempt)
+  | { readonly type: "host"; readonly machine: JournalHeader["machine"] }
+  | { readonly type: "probe"; readonly times: ProbeTimes };
+
+const cause = z.union([
+  z.object({
+    kind: z.literal("violation"),
+    check: text,
+    rule: text.optional(),
+    class: text.optional(),
+    shape: text.optional(),
+  }),
+  z.object({ kind: z.literal("crash"), site: text.nullable() }),
+  z.object({ kind: z.literal("liveness"), cause: z.enum(["restart-timeout", "membership-timeout", "unavailable"]) }),
+  z.object({ kind: z.literal("inconclusive"), cause: z.enum(["unresponsive", "no-verdict"]) }),
+  z.object({ kind: z.literal("inconclusive"), cause: z.literal("undecided"), check: text }),
+]);
+
+const attempt = z.object({
+  part: z.enum(PARTS),
+  plan: text,
+  target: text,
+  seed: number,
+  tookMs: number,
+  exitCode: z.int(),
+  headline: text,
+  command: text,
+  version: text.nullable(),
+  build: BUILD.nullish(),
+  folder: fileName.nullable(),
+  evidence: z.array(EVIDENCE).optional(),
+  broken: texts,
+  rules: z.record(text, texts).optional(),
+  crashes: z.array(text.nullable()).optional(),
+  causes: z.record(text, cause).optional(),
+  missed: texts,
+  missedBeyondTiming: texts.optional(),
+  figures: z.array(SUITE_METRIC),
+  pod: number.optional(),
+  isNoisy: z.literal(true).optional(),
+});
+
+const header = z.object({
+  format: z.literal(1),
+  suite: text,
+  seed: z.int(),
+  startedAt: timestamp,
+  asks: text,
+  faultlineVersion: text,
+  machine: HOST,
+});
+
+export const JOURNAL_LINE: Format<JournalLine> = format(
+  z.discriminatedUnion("type", [
+    header.extend({ type: z.literal("night") }),
+    z.object({ type: z.literal("owner"), pid: z.int().positive(), start: text }),
+    z.object({ type: z.literal("left") }),
+    attempt.extend({ type: z.literal("run") }),
+    z.object({ type: z.literal("host"), machine: HOST }),
+    z.object({ type: z.literal("probe"), times: z.record(text, number) }),
+  ]),
+);

@@ -1,0 +1,97 @@
+/** A suite's folder: what a job must carry over, what a damaged or older one gives, and a disk that fills up. */
+import assert from "node:assert/strict";
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { uncaughtFailure } from "../../../src/commands/bug-text.ts";
+import { EXIT } from "../../../src/harness/model/exit.ts";
+import { writeFindings } from "../../../src/harness/reproduce/hunt/findings.ts";
+import { exitCodeOfError } from "../../../src/harness/run/error.ts";
+import { readJournals } from "../../../src/harness/suite/journal.ts";
+import { mergeFolders } from "../../../src/harness/suite/merge-folders.ts";
+import { fakeSuiteRunner, suiteOf } from "./fake-runner.ts";
+
+const SUITE = await suiteOf("name: own\nbudget: 10m\nmustFail: null\nplans: [steady, short]\n");
+const VIOLATION = { exitCode: EXIT.safety, headline: "Stale", broken: ["watch"] };
+const FULL_DISK = Object.assign(new Error("ENOSPC: no space left on device, write"), {
+  code: "ENOSPC",
+  syscall: "write",
+});
+
+test("the carry-over list has the suite's state, findings and pages, and no raw or foreign file", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  writeFindings(join(fake.reports, "hunt-on-ts.json"), { format: 1, runs: 1, ingredients: {}, failures: {} });
+  writeFileSync(join(fake.reports, "foreign.json"), "{}");
+  const { night } = await fake.run(SUITE, () => VIOLATION);
+  const listed = readFileSync(join(fake.reports, "carry-over.txt"), "utf8").trim().split("\n");
+  // Derived from the folder, so that a new kind of state fails this test until it is listed.
+  const state = readdirSync(fake.reports, { recursive: true, encoding: "utf8" }).filter(
+    (path) => /\.\w+$/.test(path) && !/\/data\/|foreign/.test(path),
+  );
+  assert.deepEqual(listed.sort(), state.map((path) => `./${path}`).sort());
+  assert.ok(listed.includes("./hunt-on-ts.json") && listed.includes(`./${night}/run-2/report.html`));
+});
+
+test("a full disk is an environment error that hides no violation, and the suite resumes afterwards", async (t) => {
+  for (const [first, exitCode] of [
+    [{}, EXIT.environment],
+    [VIOLATION, EXIT.safety],
+  ] as const) {
+    const fake = fakeSuiteRunner(t);
+    const stopped = await fake.run(SUITE, (_, count) => {
+      if (count === 2) throw FULL_DISK;
+      return first;
+    });
+    assert.equal(stopped.exitCode, exitCode);
+    assert.ok(stopped.outcome.reasons.some(({ summary }) => summary.includes("no space left")));
+    assert.equal((await fake.run(SUITE, () => ({}))).night, stopped.night);
+  }
+  assert.equal(exitCodeOfError(FULL_DISK), EXIT.environment);
+  assert.deepEqual(uncaughtFailure(FULL_DISK, []), [EXIT.environment, FULL_DISK.message]);
+  assert.equal(uncaughtFailure(new TypeError("ENOSPC"), [])[0], EXIT.bug);
+});
+
+test("a dashboard that cannot be written prevents a pass, and leaves no temporary file", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  mkdirSync(join(fake.reports, "index.html"));
+  const { exitCode, headline, night } = await fake.run(SUITE, () => ({}));
+  assert.equal(exitCode, EXIT.environment);
+  assert.match(headline, /rename '[^']*index\.html'/);
+  assert.deepEqual(readdirSync(fake.reports).sort(), [night, "history.jsonl", "index.html"]);
+});
+
+test("merge does not take an earlier pass for a damaged last line, and the next suite run names the line", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const passed = await fake.run(SUITE, () => ({}));
+  appendFileSync(join(fake.reports, "history.jsonl"), `${JSON.stringify({ ...passed, runs: [{}] })}\n`);
+  const merge = () => mergeFolders([fake.reports], join(fake.reports, "merged"), Number.MAX_SAFE_INTEGER);
+  assert.throws(merge, /its last suite run cannot be read.*: 2\.$/);
+  await fake.run(SUITE, () => ({}));
+  assert.match(fake.logged.join("\n"), /Skipped lines of history\.jsonl .*: 2\./);
+  const { exitCode, runs } = merge();
+  assert.equal(exitCode, EXIT.pass);
+  assert.equal(readFileSync(join(fake.reports, "merged", runs[0]?.report ?? ""), "utf8"), "a page");
+});
+
+test("a journal of release 2d1094b, whose runs have no evidence, keeps its failures", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const { night } = await fake.run(SUITE, () => ({}));
+  const line = {
+    type: "run",
+    part: "plans",
+    plan: "steady",
+    target: "ts",
+    seed: 1,
+    tookMs: 1,
+    command: "faultline run steady",
+    version: null,
+    folder: "run-9",
+    crashed: [],
+    missed: [],
+    figures: [],
+    ...VIOLATION,
+  };
+  appendFileSync(join(fake.reports, night, "night.jsonl"), `\n${JSON.stringify(line)}`);
+  const attempt = readJournals(fake.reports, "own")[0]?.attempts.at(-1);
+  assert.deepEqual([attempt?.folder, attempt?.evidence[0]?.kind], ["run-9", "violation"]);
+});
