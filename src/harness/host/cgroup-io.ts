@@ -1,6 +1,6 @@
 /**
- * Limits a process's disk writes with a cgroup (v1 or v2), which requires root. The group's name contains faultline's
- * process ID, so that the next run can remove it if this one is killed.
+ * Limits a process's disk writes with a cgroup (v1 or v2), which requires root. The group's name identifies its
+ * owner, so that the watchdog or the next run can remove it if faultline is killed.
  */
 import {
   accessSync,
@@ -14,12 +14,14 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { leftAlone, stateOf, thisProcess } from "./owner.ts";
 import { deviceOf, wholeDiskOf } from "./device.ts";
-import { descendantsOf, processStart } from "./pid.ts";
+import { descendantsOf } from "./pid.ts";
 
 const CGROUP_V1 = "/sys/fs/cgroup/blkio";
 const CGROUP_V2 = "/sys/fs/cgroup";
-const PREFIX = "faultline-";
+/** The pids of the owner and the member, then the owner's scope and start, which releases up to 4da1c54c left out. */
+const GROUP_NAME = /^faultline-(\d+)-\d+(?:-([0-9a-f]+)-(.+))?$/;
 
 /** The root of the cgroup hierarchy, and the file and syntax for a write IOPS limit. */
 interface Hierarchy {
@@ -68,7 +70,8 @@ export interface Throttle {
  */
 export function throttleProcess(pid: number, folder: string, writesPerSecond: number): Throttle {
   const found = requireHierarchy();
-  const group = join(found.root, `${PREFIX}${process.pid}-${pid}`);
+  const owner = thisProcess();
+  const group = join(found.root, `faultline-${owner.pid}-${pid}-${owner.scope}-${owner.start}`);
   mkdirSync(group);
   let limit: Throttle;
   try {
@@ -124,14 +127,26 @@ function limitGroup({ root, file, rule }: Hierarchy, group: string, folder: stri
   };
 }
 
-/** Removes the cgroups of faultline processes that were killed. */
-export function sweepThrottles(): void {
+/** Removes the cgroups whose owners are gone. Returns messages about those that it could not decide on or remove. */
+export function sweepThrottles(): readonly string[] {
   const root = process.platform === "linux" ? hierarchy()?.root : undefined;
-  if (root === undefined || process.getuid?.() !== 0) return;
+  if (root === undefined || process.getuid?.() !== 0) return [];
+  const lines: string[] = [];
+  const doubtful: string[] = [];
   for (const name of readdirSync(root)) {
-    const harness = new RegExp(`^${PREFIX}(\\d+)-\\d+$`).exec(name)?.[1];
-    if (harness !== undefined && processStart(Number(harness)) === null) removeGroup(root, join(root, name));
+    const [, pid, scope, start = ""] = GROUP_NAME.exec(name) ?? [];
+    if (pid === undefined) continue;
+    const group = join(root, name);
+    const state = stateOf({ pid: Number(pid), start, scope });
+    if (state === "unknown") doubtful.push(group);
+    try {
+      if (state === "gone") removeGroup(root, group);
+    } catch (error) {
+      // Another sweep may have been faster.
+      if (existsSync(group)) lines.push(`cannot clean up ${group}: ${(error as Error).message}`);
+    }
   }
+  return [...lines, ...leftAlone("the cgroup", doubtful)];
 }
 
 /** Removes a cgroup, after moving any remaining processes to the root group. */

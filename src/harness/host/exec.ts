@@ -1,6 +1,8 @@
 /** Finds external programs, and runs short-lived ones with a timeout. */
 
 import { spawn } from "node:child_process";
+import { killGroup } from "./pid.ts";
+import { watchChild } from "./watchdog.ts";
 import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, resolve } from "node:path";
 import { withTimeout } from "../../base/with-timeout.ts";
@@ -40,9 +42,12 @@ export async function runCommand(command: readonly string[], options: CommandOpt
     detached: true,
     stdio: ["ignore", "pipe", "pipe"],
   });
+  watchChild(child, "tree");
   const output = collect(child.stdout);
   const errors = collect(child.stderr);
-  const end = (): void => killGroup(child.pid);
+  const end = (): void => {
+if (child.pid !== undefined) killGroup(child.pid);
+};
   ends.addEventListener("abort", end);
   try {
     const outcome = await new Promise<NodeJS.ErrnoException | number | string>((resolve) => {
@@ -58,15 +63,6 @@ export async function runCommand(command: readonly string[], options: CommandOpt
     throw new CommandFailure(`${command.join(" ")} ${why}: ${lastLine(errors()) || "no output"}`, errors());
   } finally {
     ends.removeEventListener("abort", end);
-  }
-}
-
-function killGroup(pid: number | undefined): void {
-  if (pid === undefined) return;
-  try {
-    process.kill(-pid, "SIGKILL");
-  } catch {
-    // The group has already exited.
   }
 }
 

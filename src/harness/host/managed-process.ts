@@ -1,6 +1,7 @@
 /** Starts, signals and stops a run's long-lived processes, and reads the end of their logs. */
 
 import { type ChildProcess, spawn } from "node:child_process";
+import { thisProcess } from "./owner.ts";
 import { randomUUID } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
@@ -11,7 +12,7 @@ import { pollUntil } from "../../env/poll.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import { FAMILY_VARIABLE, familyOf, signalFamily } from "./family.ts";
 import { type OutputPipe, openOutputPipe } from "./output-pipe.ts";
-import { descendantsOf, isRunning, type ProcessIdentity, processStart, signalEach } from "./pid.ts";
+import { descendantsOf, isRunning, type ProcessIdentity, signalEach } from "./pid.ts";
 import type { ProcessRegistry } from "./pid-registry.ts";
 
 const LOG_END_MAX_BYTES = 4 * 1024 * 1024;
@@ -55,7 +56,7 @@ export interface ProcessExit {
 
 /**
  * A child in its own process group, so that Ctrl-C reaches only the harness, which controls the order of shutdown. It
- * is killed if the harness exits, even by an uncaught error. If the harness is killed, the next run's `sweep` ends it.
+ * is killed if the harness exits, even by an uncaught error. If the harness is killed, the registry's watchdog ends it.
  */
 export class ManagedProcess {
   readonly name: string;
@@ -164,7 +165,7 @@ export class ManagedProcess {
 
   /** The pids of the daemons of a contained process, among others of its descendants. */
   familyPids(): readonly number[] {
-    return this.#family === undefined ? [] : familyOf(this.#family, harness()).map(({ pid }) => pid);
+    return this.#family === undefined ? [] : familyOf(this.#family, thisProcess()).map(({ pid }) => pid);
   }
 
   /** Until they are gone, descendants hold the files and the shared memory that a restart needs. */
@@ -180,7 +181,7 @@ export class ManagedProcess {
       // A stopped parent forks no more children, and a dead one would no longer list them.
       if (signal !== "SIGCONT") this.#signalGroup("SIGSTOP");
       const descendants = [...descendantsOf(this.pid)];
-      if (this.#family !== undefined) descendants.push(...signalFamily(this.#family, harness(), signal));
+      if (this.#family !== undefined) descendants.push(...signalFamily(this.#family, thisProcess(), signal));
       signalEach(descendants, signal);
       if (signal === "SIGKILL") this.#killed = [...this.#killed, ...descendants];
     }
@@ -195,10 +196,6 @@ export class ManagedProcess {
       if (!["ESRCH", "EPERM"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
     }
   }
-}
-
-function harness(): ProcessIdentity {
-  return { pid: process.pid, start: processStart(process.pid) ?? "0" };
 }
 
 /**

@@ -1,5 +1,7 @@
-/** Records a run's processes on disk, so that a later run can clean up if this one is killed. */
+/** Records a run's processes with the watchdog and on disk, so that they are cleaned up if the harness is killed. */
 import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { type OwnerProcess, thisProcess } from "./owner.ts";
+import { ifKilled } from "./watchdog.ts";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
@@ -8,12 +10,9 @@ import { type ProcessIdentity, processStart } from "./pid.ts";
 
 /** The content of processes.json in the run folder. */
 export interface RegistryFile {
-  /**
-   * The host that the processes ran on. Their IDs and start times mean nothing on another host, or in another container
-   * that shares the folder.
-   */
+  /** For people, and for releases up to 4da1c54c, which do not know `harness.scope`. */
   readonly host: string;
-  readonly harness: ProcessIdentity;
+  readonly harness: OwnerProcess;
   readonly keepData: boolean;
   readonly processes: readonly RegisteredProcess[];
 }
@@ -34,15 +33,13 @@ export class ProcessRegistry {
   static readonly #open = new Map<string, ProcessRegistry>();
   #users = 1;
   readonly #runDir: string;
-  readonly #harness: ProcessIdentity;
+  /** By pid, the function that takes a process off the watchdog's list. */
+  readonly #unwatch = new Map<number, () => void>();
   readonly #keepData: boolean;
   #processes: readonly RegisteredProcess[] = [];
 
   constructor(runDir: string, options: { readonly keepData: boolean }) {
-    const start = processStart(process.pid);
-    assert(start !== null, "a running process has a start time", { pid: process.pid });
     this.#runDir = runDir;
-    this.#harness = { pid: process.pid, start };
     this.#keepData = options.keepData;
     makeDirectories(runDir);
     this.#write();
@@ -61,12 +58,15 @@ export class ProcessRegistry {
   add(name: string, pid: number, family?: string): void {
     const start = processStart(pid);
     if (start === null) return;
+    this.#unwatch.set(pid, ifKilled({ kind: "tree", pid, start, family }));
     this.#processes = [...this.#processes, { name, pid, start, family }];
     this.#write();
   }
 
   /** Forgets a process. Call when it has exited. */
   remove(pid: number): void {
+    this.#unwatch.get(pid)?.();
+    this.#unwatch.delete(pid);
     this.#processes = this.#processes.filter((entry) => entry.pid !== pid);
     try {
       this.#write();
@@ -87,7 +87,7 @@ export class ProcessRegistry {
   #write(): void {
     const file: RegistryFile = {
       host: hostname(),
-      harness: this.#harness,
+      harness: thisProcess(),
       keepData: this.#keepData,
       processes: this.#processes,
     };
@@ -129,12 +129,16 @@ function isRegistryFile(value: unknown): value is RegistryFile {
     isIdentity(file.harness) &&
     typeof file.keepData === "boolean" &&
     Array.isArray(file.processes) &&
-    file.processes.every((entry: unknown) => isIdentity(entry) && typeof (entry as RegisteredProcess).name === "string")
+    file.processes.every(isRegistered)
   );
+}
+
+function isRegistered(value: unknown): boolean {
+  // A group is signalled as -pid, so 1 would hit every process. Only the harness may have that pid, in a container.
+  return isIdentity(value) && value.pid > 1 && typeof (value as RegisteredProcess).name === "string";
 }
 
 function isIdentity(value: unknown): value is ProcessIdentity {
   const identity = value as ProcessIdentity | null;
-  // A group is signalled as -pid, so 0 would hit our own group and 1 every process.
-  return Number.isSafeInteger(identity?.pid) && (identity?.pid ?? 0) > 1 && typeof identity?.start === "string";
+  return Number.isSafeInteger(identity?.pid) && (identity?.pid ?? 0) > 0 && typeof identity?.start === "string";
 }

@@ -39,10 +39,24 @@ export function isRunning({ pid, start }: ProcessIdentity): boolean {
   return processStart(pid) === start;
 }
 
+/** Whether no live process has this pid. Unlike a missing start time, that is proof: /proc may hide other users. */
+export function hasExited(pid: number): boolean {
+  if (processState(pid).startsWith("Z")) return true;
+  try {
+    process.kill(pid, 0);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "ESRCH";
+  }
+}
+
 /** Whether the process is stopped by SIGSTOP. */
 export function isStopped(pid: number): boolean {
-  const state = process.platform === "linux" ? procFields(pid)(STATE_FIELD) : stateFromPs(pid)[0];
-  return state?.startsWith("T") ?? false;
+  return processState(pid).startsWith("T");
+}
+
+function processState(pid: number): string {
+  return process.platform === "linux" ? procFields(pid)(STATE_FIELD) : (stateFromPs(pid)[0] ?? "");
 }
 
 /** Whether the process's main thread has Linux's default scheduling policy. False on systems without /proc. */
@@ -88,6 +102,11 @@ export function signalEach(processes: readonly { readonly pid: number }[], signa
     }
 }
 
+/** Kills the process group with this leader, also a paused one, unless it has exited or belongs to another user. */
+export function killGroup(leader: number): void {
+  signalEach([{ pid: -leader }], "SIGKILL");
+}
+
 /** Whether the process with this pid on this host runs in the container. It does not if the engine is on another. */
 export function isInContainer(pid: number, containerId: string): boolean {
   return procFile(pid, "cgroup").includes(containerId);
@@ -127,7 +146,8 @@ export function procEntries(folder: string): readonly string[] {
   }
 }
 
-function bootId(): string {
+/** Identifies this boot of Linux; empty if it cannot be read. */
+export function bootId(): string {
   try {
     return readFileSync("/proc/sys/kernel/random/boot_id", "latin1").trim();
   } catch {
@@ -146,7 +166,8 @@ function stateFromPs(pid: number): readonly string[] {
     const output = execFileSync("ps", ["-o", "stat=,lstart=", "-p", String(pid)], {
       encoding: "utf8",
       stdio: ["ignore", "pipe", "ignore"],
-      env: { ...process.env, LC_ALL: "C" },
+      // The start time must read the same for every observer.
+      env: { ...process.env, LC_ALL: "C", TZ: "UTC" },
     });
     return output.trim().split(/\s+/);
   } catch {

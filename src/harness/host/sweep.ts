@@ -1,12 +1,13 @@
 /** Cleans up the processes and data of runs whose faultline process was killed. */
 import { existsSync, readdirSync, rmSync } from "node:fs";
-import { hostname } from "node:os";
-import { join } from "node:path";
+import { leftAlone, stateOf } from "./owner.ts";
+import { makeSparse } from "./sparse.ts";
+import { basename, join } from "node:path";
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { sweepThrottles } from "./cgroup-io.ts";
-import { signalFamily } from "./family.ts";
-import { descendantsOf, isRunning, type ProcessIdentity, signalEach } from "./pid.ts";
+import { killTree } from "./family.ts";
+import { isRunning, type ProcessIdentity } from "./pid.ts";
 import { type RegistryFile, readRegistry, removeRegistry } from "./pid-registry.ts";
 
 const EXIT_TIMEOUT_MS = 5000;
@@ -15,52 +16,50 @@ const EXIT_TIMEOUT_MS = 5000;
 const DEPTH = 2;
 
 /**
- * For each run folder in `reportsDir` whose harness is gone, kills the process groups that it left, if pid and start
- * time still match, and removes its data unless that was to be kept. Resolves with a message for each such run.
+ * For each run folder in `reportsDir` whose harness is shown to be gone, kills the processes that its watchdog has not,
+ * and removes its data unless that was to be kept. Resolves with messages on what it cleaned up and what it left.
  */
-export async function sweep(reportsDir: string, depth: number = DEPTH): Promise<readonly string[]> {
-  sweepThrottles();
-  if (!existsSync(reportsDir)) return [];
-  const lines: string[] = [];
-  for (const entry of readdirSync(reportsDir, { withFileTypes: true })) {
-    if (!entry.isDirectory()) continue;
-    const folder = join(reportsDir, entry.name);
-    const line = await sweepRun(folder, entry.name);
-    if (line !== null) lines.push(line);
-    if (depth > 1) lines.push(...(await sweep(folder, depth - 1)));
+export async function sweep(reportsDir: string): Promise<readonly string[]> {
+  const lines = [...sweepThrottles()];
+  const doubtful: string[] = [];
+  for (const runDir of foldersIn(reportsDir, DEPTH)) {
+    try {
+      const registry = readRegistry(runDir);
+      if (registry === null) continue;
+      const state = stateOf(registry.harness);
+      if (state === "unknown") doubtful.push(runDir);
+      if (state === "gone") lines.push(await sweepRun(runDir, registry));
+    } catch (error) {
+      lines.push(`cannot clean up ${basename(runDir)}: ${(error as Error).message}`);
+    }
   }
-  return lines;
+  return [...lines, ...leftAlone("the data in", doubtful)];
 }
 
-async function sweepRun(runDir: string, run: string): Promise<string | null> {
-  let registry: RegistryFile | null;
+/** Skips the content of a folder that cannot be listed: it may be another user's, or its job may just have removed it. */
+function foldersIn(parent: string, depth: number): readonly string[] {
+  if (depth === 0) return [];
   try {
-    registry = readRegistry(runDir);
-  } catch (error) {
-    return `${run}: cannot tell what it left behind: ${(error as Error).message}`;
+    return readdirSync(parent, { withFileTypes: true })
+      .filter((entry) => entry.isDirectory())
+      .map((entry) => join(parent, entry.name))
+      .flatMap((folder) => [folder, ...foldersIn(folder, depth - 1)]);
+  } catch {
+    return [];
   }
-  if (registry === null || registry.host !== hostname() || isRunning(registry.harness)) return null;
+}
+
+async function sweepRun(runDir: string, registry: RegistryFile): Promise<string> {
   const leftOver = registry.processes.filter(isRunning);
-  for (const { family } of registry.processes)
-    if (family !== undefined) signalFamily(family, registry.harness, "SIGKILL");
-  for (const identity of leftOver) killGroup(identity);
-  if (!(await allGone(leftOver))) return `${run}: ${names(leftOver)} could not be stopped`;
+  for (const child of registry.processes) killTree(child, registry.harness);
+  if (!(await allGone(leftOver))) throw new Error(`${names(leftOver)} could not be stopped`);
   const dataDir = join(runDir, "data");
   const removesData = !registry.keepData && existsSync(dataDir);
   if (removesData) rmSync(dataDir, { recursive: true, force: true });
+  else await makeSparse(dataDir);
   removeRegistry(runDir);
   const stopped = leftOver.length === 0 ? "no process was left" : `stopped ${names(leftOver)}`;
-  return `${run} was killed: ${stopped}, data ${removesData ? "removed" : "left in place"}`;
-}
-
-/** Kills the process group that this process leads, and its descendants. SIGKILL also ends a paused group. */
-function killGroup({ pid }: ProcessIdentity): void {
-  signalEach(descendantsOf(pid), "SIGKILL");
-  try {
-    process.kill(-pid, "SIGKILL");
-  } catch {
-    // The group has exited, or belongs to another user. `allGone` finds out which.
-  }
+  return `cleaned up: ${basename(runDir)} was killed: ${stopped}, data ${removesData ? "removed" : "left in place"}`;
 }
 
 async function allGone(identities: readonly ProcessIdentity[]): Promise<boolean> {

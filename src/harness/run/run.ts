@@ -1,6 +1,7 @@
 /** Executes one plan from launch to report, and writes everything into one run folder. */
 
 import { randomBytes } from "node:crypto";
+import { makeSparse } from "../host/sparse.ts";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
@@ -74,6 +75,14 @@ class Run {
   }
 
   async execute(): Promise<RunResult> {
+    try {
+      return await this.#launchAndConclude();
+    } finally {
+      if (this.#folder !== "") await makeSparse(join(this.#folder, RUN_FILES.data));
+    }
+  }
+
+  async #launchAndConclude(): Promise<RunResult> {
     const { plan, registry, progress, reportsDir, interruption, inPod, profile = false } = this.#options;
     const journal = this.#journal;
     addSecretsOfPlan(plan);
@@ -244,7 +253,7 @@ class Run {
 
   async #sweepOnly(): Promise<null> {
     const { reportsDir, progress } = this.#options;
-    for (const line of await sweep(reportsDir)) progress.log(`cleaned up: ${line}`);
+    for (const line of await sweep(reportsDir)) progress.log(line);
     return null;
   }
 

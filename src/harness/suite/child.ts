@@ -1,5 +1,6 @@
 /** Runs faultline in a child process, and collects its exit code, JSON result and progress. */
 import { spawn } from "node:child_process";
+import { watchChild } from "../host/watchdog.ts";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { Comparison } from "../bench/compare/comparison.ts";
@@ -67,6 +68,7 @@ export async function runChild(options: ChildOptions): Promise<ChildEnd> {
     // Only the suite writes GitHub annotations.
     env: { ...environment, GITHUB_ACTIONS: "", NO_COLOR: "1" },
   });
+  watchChild(child, "process");
   const forward = (): void => void child.kill(interruption.by ?? "SIGTERM");
   interruption.signal.addEventListener("abort", forward);
   void interruption.again.then(forward);

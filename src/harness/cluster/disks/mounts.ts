@@ -1,7 +1,7 @@
 /**
  * Separate file systems for members that run as processes: a small tmpfs for the disk-full fault, or ext4 in a sparse
  * file for power loss. They are mounted in a mount namespace that a helper process holds. When that process exits, or
- * is killed by the next run's cleanup, the mounts and their loop devices disappear.
+ * is killed by the watchdog, the mounts and their loop devices disappear.
  */
 
 import { spawnSync } from "node:child_process";

@@ -27,7 +27,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
     if (describeTarget(target, kinds).image === undefined)
       throw new TargetError(`${formatTarget(target, kinds)} has no container image: run it without --runtime docker`);
   const engine = await connectEngine(options.environment);
-  for (const line of await sweepEngine(engine)) log(`cleaned up: ${line}`);
+  for (const line of await sweepEngine(engine)) log(line);
   const { dockerode, environment } = engine;
   const imageOptions = { dockerode, environment, log, signal, diskHooks: disks?.injectable === true };
   const { target, others } = await findServers(options, (one) => findMemberImage(one, kinds, imageOptions));
@@ -60,7 +60,7 @@ async function findRoleContainers(file: FileTarget, options: RuntimeOptions): Pr
   if (resources.dataMegabytes !== null)
     throw new TargetError("resources.dataMegabytes does not apply to a target file, whose data is in the run folder");
   const engine = await connectLocalEngine("a target file's", environment);
-  for (const line of await sweepEngine(engine)) log(`cleaned up: ${line}`);
+  for (const line of await sweepEngine(engine)) log(line);
   for (const { image = "" } of roles) await requireImage(image, { ...engine, log, signal });
   const target = { ...describeFound(file, options.registry.targets, name), command: [] };
   const proxy = proxyProgram(options.proxy, environment);

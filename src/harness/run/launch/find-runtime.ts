@@ -19,7 +19,7 @@ import type { Runtime, RuntimeOptions } from "./model.ts";
 export async function findRuntime(options: RuntimeOptions, reportsDir: string): Promise<Runtime> {
   if (options.runtime === "kubernetes")
     throw new RunError("this command cannot launch members on Kubernetes: use the runtime process or docker", "usage");
-  for (const line of await sweep(reportsDir)) options.log(`cleaned up: ${line}`);
+  for (const line of await sweep(reportsDir)) options.log(line);
   if (options.runtime === "process") return await findProcesses(options);
   // Imported lazily, because most runs need none of the code for containers.
   const { findContainers } = await import("./containers.ts");

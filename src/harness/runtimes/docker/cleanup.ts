@@ -1,14 +1,15 @@
 /** Removes a cluster's containers, networks and volumes from the engine, including those of killed runs. */
 import { spawn } from "node:child_process";
-import { hostname } from "node:os";
 import { fileURLToPath } from "node:url";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
-import { isRunning } from "../../host/pid.ts";
+import { leftAlone, stateOf } from "../../host/owner.ts";
+import { ifKilled } from "../../host/watchdog.ts";
 import { type Engine, engineErrorText, isAlreadyDone, withTimeout } from "./engine/engine.ts";
-import { abandoned, LABEL, type Labels } from "./labels.ts";
+import { LABEL, type Labels, ownersOf } from "./labels.ts";
 
 const REMOVE_TIMEOUT_MS = 20_000;
+const REMOVE_MAIN = fileURLToPath(new URL("./remove-main.js", import.meta.url));
 
 /** The number of objects removed. */
 interface Removed {
@@ -47,27 +48,35 @@ export async function removeCluster(engine: Engine, cluster: string): Promise<Re
 
 /** Leaves the removal to a detached process, because requests to the engine take time and the caller is exiting. */
 export function removeLater(cluster: string): void {
-  const program = fileURLToPath(new URL("./remove-main.js", import.meta.url));
-  const child = spawn(process.execPath, [program, cluster], { detached: true, stdio: "ignore" });
+  const child = spawn(process.execPath, [REMOVE_MAIN, cluster], { detached: true, stdio: "ignore" });
   child.on("error", () => undefined);
   child.unref();
 }
 
-/** Removes the clusters that killed faultline processes of this host left behind. Resolves with a message for each. */
+/** Has the watchdog remove the cluster if this process dies. Returns a function that cancels that. */
+export function removeIfKilled(cluster: string): () => void {
+  return ifKilled({ kind: "script", args: [REMOVE_MAIN, cluster] });
+}
+
+/** Removes the clusters whose owners are shown to be gone. Resolves with messages on what it removed and what it left. */
 export async function sweepEngine(engine: Engine): Promise<readonly string[]> {
   const { containers, networks, volumes } = await findAll(engine, LABEL.cluster);
   const labels = [...containers, ...networks, ...volumes].map((each) => each.labels);
   const lines: string[] = [];
-  for (const [cluster, run] of abandoned(labels, hostname(), isRunning)) {
+  const doubtful: string[] = [];
+  for (const { cluster, run, harness } of ownersOf(labels)) {
+    const state = stateOf(harness);
+    if (state === "unknown") doubtful.push(`${run} (label ${LABEL.cluster}=${cluster})`);
+    if (state !== "gone") continue;
     try {
       const removed = await removeCluster(engine, cluster);
       const counts = `${removed.containers} containers, ${removed.networks} networks, ${removed.volumes} volumes`;
-      lines.push(`${run} was killed: removed ${counts}`);
+      lines.push(`cleaned up: ${run} was killed: removed ${counts}`);
     } catch (error) {
-      lines.push(`${run} was killed: ${engineErrorText(error)}`);
+      lines.push(`cannot clean up ${run}: ${engineErrorText(error)}`);
     }
   }
-  return lines;
+  return [...lines, ...leftAlone("the containers of", doubtful)];
 }
 
 interface Labelled {

@@ -5,8 +5,7 @@
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { basename } from "node:path";
-import { assert } from "../../../base/assert.ts";
-import { type ProcessIdentity, processStart } from "../../host/pid.ts";
+import { type OwnerProcess, thisProcess } from "../../host/owner.ts";
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -20,22 +19,20 @@ export const LABEL = {
   host: "faultline.host",
   pid: "faultline.harness.pid",
   start: "faultline.harness.start",
+  scope: "faultline.harness.scope",
 } as const;
 
 export interface Owner {
   readonly cluster: string;
   readonly run: string;
-  /** An engine may serve several hosts, and a process ID is only meaningful on one of them. */
+  /** For people, and for releases up to 4da1c54c, which do not know `harness.scope`. */
   readonly host: string;
-  readonly harness: ProcessIdentity;
+  readonly harness: OwnerProcess;
 }
 
 /** This process as the owner of a new cluster. */
 export function newOwner(runDir: string): Owner {
-  const start = processStart(process.pid);
-  assert(start !== null, "a running process has a start time", { pid: process.pid });
-  const harness = { pid: process.pid, start };
-  return { cluster: randomBytes(6).toString("hex"), run: basename(runDir), host: hostname(), harness };
+  return { cluster: randomBytes(6).toString("hex"), run: basename(runDir), host: hostname(), harness: thisProcess() };
 }
 
 export function labelsOf({ cluster, run, host, harness }: Owner, part: string): Record<string, string> {
@@ -46,6 +43,7 @@ export function labelsOf({ cluster, run, host, harness }: Owner, part: string): 
     [LABEL.host]: host,
     [LABEL.pid]: String(harness.pid),
     [LABEL.start]: harness.start,
+    [LABEL.scope]: harness.scope ?? "",
   };
 }
 
@@ -54,20 +52,11 @@ export function ownerOf(labels: Labels): Owner | null {
   const { [LABEL.cluster]: cluster = "", [LABEL.run]: run = "", [LABEL.host]: host = "" } = labels;
   const { [LABEL.pid]: pid = "", [LABEL.start]: start = "" } = labels;
   if (!/^[0-9a-f]{12}$/.test(cluster) || run === "" || host === "" || !/^\d+$/.test(pid) || start === "") return null;
-  return { cluster, run, host, harness: { pid: Number(pid), start } };
+  return { cluster, run, host, harness: { pid: Number(pid), start, scope: labels[LABEL.scope] } };
 }
 
-/** Finds the clusters whose faultline process ran on `host` and has exited. Maps each cluster ID to its run's name. */
-export function abandoned(
-  found: readonly Labels[],
-  host: string,
-  isRunning: (harness: ProcessIdentity) => boolean,
-): ReadonlyMap<string, string> {
-  const clusters = new Map<string, string>();
-  for (const labels of found) {
-    const owner = ownerOf(labels);
-    if (owner === null || owner.host !== host || clusters.has(owner.cluster)) continue;
-    if (!isRunning(owner.harness)) clusters.set(owner.cluster, owner.run);
-  }
-  return clusters;
+/** The owners of the objects with these labels, one for each cluster. */
+export function ownersOf(found: readonly Labels[]): readonly Owner[] {
+  const owners = found.flatMap((labels) => ownerOf(labels) ?? []);
+  return [...new Map(owners.map((owner) => [owner.cluster, owner])).values()];
 }

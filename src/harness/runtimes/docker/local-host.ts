@@ -19,7 +19,7 @@ import { descendantsOf, signalEach } from "../../host/pid.ts";
 import type { Resources } from "../../model/plan.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import { type LaunchOptions, LocalHost, type LocalNetwork, withLocalNetwork } from "../process/local-host.ts";
-import { removeCluster, removeLater } from "./cleanup.ts";
+import { removeCluster, removeIfKilled, removeLater } from "./cleanup.ts";
 import { commonHostConfig } from "./container.ts";
 import { type DieEventWatch, watchDieEvents } from "./die-events.ts";
 import { type Engine, engineErrorText, withTimeout } from "./engine/engine.ts";
@@ -50,6 +50,7 @@ export class ContainerHost extends LocalHost<ContainerSlot> {
   override readonly options: ContainerOptions;
   readonly owner: Owner;
   #dieEvents: DieEventWatch | null = null;
+  #cancelRemoval: (() => void) | null = null;
 
   constructor(options: ContainerOptions, network: LocalNetwork) {
     super(options, network);
@@ -62,6 +63,7 @@ export class ContainerHost extends LocalHost<ContainerSlot> {
   }
 
   override async open(): Promise<string> {
+    this.#cancelRemoval = removeIfKilled(this.owner.cluster);
     const proxyVersion = await super.open();
     const died = (part: string, exitCode: number): void => this.slots.get(part)?.died(exitCode);
     this.#dieEvents = await watchDieEvents(this.options.engine, this.owner.cluster, died, this.events);
@@ -74,6 +76,7 @@ export class ContainerHost extends LocalHost<ContainerSlot> {
     await removeCluster(engine, this.owner.cluster).catch((error: unknown) =>
       log(`cannot remove this run's containers; the next run tries again: ${engineErrorText(error)}`),
     );
+    this.#cancelRemoval?.();
     this.#dieEvents?.close();
     await super.close();
   }

@@ -1,6 +1,6 @@
 /**
- * Removes the cluster whose ID is the one argument. `Host.killAll` runs this as a process that outlives
- * faultline.
+ * Removes the cluster whose ID is the one argument. `Host.killAll` and the watchdog run this as a process that
+ * outlives faultline.
  */
 
 import { removeCluster } from "./cleanup.ts";

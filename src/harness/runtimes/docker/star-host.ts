@@ -21,7 +21,7 @@ import type { Command } from "../../cluster/supervisor.ts";
 import type { StorageEnvironment } from "../../host/environment.ts";
 import { describeLogTail } from "../../host/managed-process.ts";
 import { Ports } from "../../host/ports.ts";
-import { removeCluster, removeLater } from "./cleanup.ts";
+import { removeCluster, removeIfKilled, removeLater } from "./cleanup.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
 import { type DieEventWatch, watchDieEvents } from "./die-events.ts";
 import { DockerDisks, whyNoDiskFault } from "./disks.ts";
@@ -53,6 +53,7 @@ class StarHost implements Host {
   /** The requests in flight that create a container, network, volume or event stream. `discard` waits for them. */
   readonly #creations = new Set<Promise<unknown>>();
   #dieEvents: DieEventWatch | null = null;
+  #cancelRemoval: (() => void) | null = null;
   /** Set once shutdown has begun, after which nothing may be created. */
   #isClosing = false;
 
@@ -86,6 +87,7 @@ class StarHost implements Host {
   async open(): Promise<string> {
     const { engine } = this.#options;
     const { dockerode } = engine;
+    this.#cancelRemoval = removeIfKilled(this.#layout.topology.id);
     await this.#create(async () => {
       const died = (part: string, exitCode: number): void => this.#died(part, exitCode);
       this.#dieEvents = await watchDieEvents(engine, this.#layout.topology.id, died, this.events);
@@ -198,6 +200,7 @@ class StarHost implements Host {
   }
 
   async #release(): Promise<void> {
+    this.#cancelRemoval?.();
     this.#dieEvents?.close();
     await this.#ports.close();
   }

@@ -1,10 +1,8 @@
 /** Deletes the namespaces that killed runs left behind, except those whose results can still be fetched. */
-import { createHash } from "node:crypto";
-import { readlinkSync } from "node:fs";
-import { hostname } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { shellLine } from "../../../../base/shell-word.ts";
-import { isRunning, processStart } from "../../../host/pid.ts";
+import { thisProcess } from "../../../host/owner.ts";
+import { isRunning } from "../../../host/pid.ts";
 import type { KubernetesApi } from "../api/api.ts";
 import { type ApiObject, type List, type Metadata, type Pod, selecting } from "../api/objects.ts";
 import { hasStatus, KubernetesError } from "../error.ts";
@@ -17,7 +15,8 @@ const CLOCK_ERROR_MS = 2000;
 
 /** This process as the owner of `run`. */
 export function ownerOf(run: string): NamespaceOwner {
-  return { run, machine: thisMachine(), pid: process.pid, start: processStart(process.pid) ?? "" };
+  const { pid, start } = thisProcess();
+  return { run, machine: thisMachine(), pid, start };
 }
 
 /** Deletes the namespaces of dead runs, and logs each. It waits up to 17 s for a run that was just killed. */
@@ -98,13 +97,7 @@ export function serverTime(api: KubernetesApi): number {
   throw new KubernetesError(`${client.server} sends no Date header, which is needed to tell live runs from dead ones`);
 }
 
-/** Containers may share a host name but not their processes, and /proc may hide the processes of other users. */
+/** Includes the user, because /proc may hide the processes of others. */
 function thisMachine(): string {
-  let processes = "";
-  try {
-    processes = readlinkSync("/proc/self/ns/pid");
-  } catch {
-    // Only Linux has PID namespaces.
-  }
-  return createHash("sha256").update(`${hostname()} ${process.getuid?.()} ${processes}`).digest("hex").slice(0, 16);
+  return `${thisProcess().scope}-${process.getuid?.()}`;
 }

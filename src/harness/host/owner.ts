@@ -1,0 +1,72 @@
+/**
+ * Decides whether the faultline process that owns a folder, a cgroup or a container is gone. A process ID proves that
+ * only where it was issued: another container or host may share the folder, the Docker engine and the host name.
+ */
+import { spawnSync } from "node:child_process";
+import { createHash, randomUUID } from "node:crypto";
+import { readlinkSync } from "node:fs";
+import { hostname } from "node:os";
+import { assert } from "../../base/assert.ts";
+import { bootId, hasExited, type ProcessIdentity, processStart } from "./pid.ts";
+
+export interface OwnerProcess extends ProcessIdentity {
+  /** Equal only for processes to which IDs and start times mean the same. Absent up to release 4da1c54c. */
+  readonly scope?: string | undefined;
+}
+
+/** Only `gone` permits a cleanup. An `unknown` owner may be running where this process cannot see it. */
+export type OwnerState = "running" | "gone" | "unknown";
+
+const NAMES_MAX = 5;
+
+let self: OwnerProcess | undefined;
+
+/** This process, as it is recorded on what it creates. */
+export function thisProcess(): OwnerProcess {
+  if (self !== undefined) return self;
+  const start = processStart(process.pid);
+  assert(start !== null, "a running process has a start time", { pid: process.pid });
+  // A process that cannot tell its scope gets one of its own, so that it neither sweeps nor is swept.
+  const facts = `${hostname()} ${scopeFacts() ?? randomUUID()}`;
+  self = { pid: process.pid, start, scope: createHash("sha256").update(facts).digest("hex").slice(0, 16) };
+  return self;
+}
+
+export function stateOf({ pid, start, scope }: OwnerProcess): OwnerState {
+  const currentStart = processStart(pid);
+  if (currentStart === start) return "running";
+  if (scope !== thisProcess().scope) return "unknown";
+  return currentStart !== null || hasExited(pid) ? "gone" : "unknown";
+}
+
+/** The message for what a sweep has left because its owners are `unknown`; none if there are no `names`. */
+export function leftAlone(what: string, names: readonly string[]): readonly string[] {
+  if (names.length === 0) return [];
+  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : "";
+  const list = `${names.slice(0, NAMES_MAX).join(", ")}${more}`;
+  return [`left alone: ${what} ${list}, whose owner may still be running in another container or on another host`];
+}
+
+/** Identifies the boot, and on Linux the namespaces that process IDs and start times are relative to. */
+function scopeFacts(): string | null {
+  if (process.platform !== "linux") {
+    const [sysctl, name] =
+      process.platform === "darwin" ? ["/usr/sbin/sysctl", "kern.bootsessionuuid"] : ["sysctl", "kern.boottime"];
+    const { status, stdout } = spawnSync(sysctl, ["-n", name], { encoding: "utf8" });
+    return status === 0 ? stdout : null;
+  }
+  const boot = bootId();
+  const pidNamespace = linkTarget("/proc/self/ns/pid");
+  // A /proc that was mounted for another PID namespace lists other processes under the same IDs.
+  const isOwnProc = linkTarget("/proc/self") === String(process.pid);
+  if (boot === "" || pidNamespace === null || !isOwnProc) return null;
+  return `${boot} ${pidNamespace} ${linkTarget("/proc/self/ns/time")}`;
+}
+
+function linkTarget(path: string): string | null {
+  try {
+    return readlinkSync(path);
+  } catch {
+    return null;
+  }
+}

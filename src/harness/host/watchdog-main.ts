@@ -1,0 +1,30 @@
+/** Carries out the last orders of a faultline process that has died (watchdog.ts). */
+import { spawn } from "node:child_process";
+import { nodeClock } from "../../env/node/clock.ts";
+import { pollUntil } from "../../env/poll.ts";
+import { sweepThrottles } from "./cgroup-io.ts";
+import { killTree } from "./family.ts";
+import { hasExited, isRunning, killGroup, signalEach } from "./pid.ts";
+import type { WatchdogOrders } from "./watchdog.ts";
+
+const EXIT_TIMEOUT_MS = 5000;
+
+const { harness, cleanups } = JSON.parse(process.argv[2] ?? "") as WatchdogOrders;
+for (const cleanup of cleanups) {
+  switch (cleanup.kind) {
+    case "tree":
+      killTree(cleanup, harness);
+      // A leader that wrote to the harness may have just died of SIGPIPE, and left the rest of its group behind.
+      if (hasExited(cleanup.pid)) killGroup(cleanup.pid);
+      break;
+    case "process":
+      if (isRunning(cleanup)) signalEach([cleanup], "SIGKILL");
+      break;
+    case "script":
+      spawn(process.execPath, cleanup.args, { stdio: "ignore" }).on("error", () => undefined);
+  }
+}
+// A cgroup cannot be removed while a process in it is still exiting.
+const dying = [harness, ...cleanups.filter((cleanup) => cleanup.kind !== "script")];
+await pollUntil(() => !dying.some(isRunning), { clock: nodeClock, intervalMs: 10, timeoutMs: EXIT_TIMEOUT_MS });
+sweepThrottles();
