@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { RUN_FILES } from "../harness/history/run-files.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { packRun } from "../harness/reproduce/pack/pack.ts";
+import { concludeIfKilled } from "../harness/run/evaluate/killed-run.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError, cannotWrite } from "./shared/exit.ts";
 import { argument, option, toggle } from "./shared/option.ts";
@@ -18,6 +19,7 @@ export const PACK: Command = defineCommand({
     trust: toggle("include the files that the commands of the plan's applications name"),
   },
   async run({ folder, out, trust }) {
+    await concludeIfKilled(folder);
     if (!existsSync(join(folder, RUN_FILES.verdict)))
       throw new CommandError(`${folder} has no ${RUN_FILES.verdict}: expected the folder of a finished run`);
     const text = await packRun(folder, trust === true, (line) => console.error(printable(line)));

@@ -22,7 +22,7 @@ export const REPORT: Command = defineCommand({
   async run({ folder, second, csv }) {
     if (csv) {
       if (second !== undefined) throw new CommandError("--csv takes one run");
-      requireFinishedRun(folder);
+      await requireFinishedRun(folder);
       const { writeCsv } = await import("../harness/report/csv.ts");
       return { text: writeCsv(folder).join("\n") };
     }
@@ -30,7 +30,7 @@ export const REPORT: Command = defineCommand({
       const { writeDashboard } = await import("../harness/report/dashboard/write.ts");
       return { text: writeDashboard(folder) };
     }
-    for (const run of [folder, ...(second === undefined ? [] : [second])]) requireFinishedRun(run);
+    for (const run of [folder, ...(second === undefined ? [] : [second])]) await requireFinishedRun(run);
     if (second === undefined) {
       const { writeReport } = await import("../harness/report/run/write.ts");
       return { text: await writeReport(folder) };
@@ -53,7 +53,9 @@ async function isReportsFolder(folder: string): Promise<boolean> {
   return true;
 }
 
-function requireFinishedRun(folder: string): void {
+async function requireFinishedRun(folder: string): Promise<void> {
+  const { concludeIfKilled } = await import("../harness/run/evaluate/killed-run.ts");
+  await concludeIfKilled(folder);
   for (const name of [RUN_FILES.plan, RUN_FILES.events, RUN_FILES.samples, RUN_FILES.verdict])
     if (!existsSync(join(folder, name)))
       throw new CommandError(`${join(folder, name)} is missing: expected the folder of a finished run`);

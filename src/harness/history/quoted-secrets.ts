@@ -20,10 +20,10 @@ const STORED = z.object({ format: z.literal(1), quoted: z.array(z.string()) });
 export class QuotedSecrets {
   readonly #quoted = new Set<string>();
 
-  /** Saves a new secret in an application's output at once, because the run may be killed. */
-  addOutput(folder: string, text: string): void {
+  /** Saves a new secret in an application's output or in an event at once, because the run may be killed. */
+  addOutput(folder: string, output: unknown): void {
     const before = this.#quoted.size;
-    this.#search(text);
+    this.#search(output);
     try {
       if (this.#quoted.size > before) this.#save(folder);
     } catch {

@@ -32,6 +32,7 @@ export const RUN_FILES = {
   /** The same plan in the YAML form that users write. */
   planText: "plan.yaml",
   events: "events.jsonl",
+  unfinished: "unfinished.jsonl",
   history: "history.jsonl.gz",
   account: "requests.jsonl.gz",
   apps: "apps.jsonl.gz",
@@ -127,10 +128,12 @@ export function readAccount(folder: string, samples: Samples): readonly AccountE
   return entries;
 }
 
-/** Empty for a plan that runs no application. */
+/** Empty for a plan that runs no application, and for a run that was killed before it stored their records. */
 export function readAppRecords(folder: string, { apps = [] }: Plan): readonly AppRecord[] {
   if (apps.every(({ command }) => command === undefined)) return [];
-  return readLines(packedOrPlain(folder, RUN_FILES.apps), APP_RECORD);
+  const path = packedOrPlain(folder, RUN_FILES.apps);
+  if (!existsSync(path) && existsSync(join(folder, RUN_FILES.unfinished))) return [];
+  return readLines(path, APP_RECORD);
 }
 
 export function readSamples(folder: string): Samples {
@@ -163,7 +166,7 @@ export function readVerdict(folder: string): Verdict {
   return typedVerdict(readJson(folder, RUN_FILES.verdict, VERDICT));
 }
 
-function jsonLines(values: readonly unknown[]): string {
+export function jsonLines(values: readonly unknown[]): string {
   return values.map((value) => `${JSON.stringify(value)}\n`).join("");
 }
 

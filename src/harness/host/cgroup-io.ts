@@ -14,8 +14,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { leftAlone, stateOf, thisProcess } from "./owner.ts";
 import { deviceOf, wholeDiskOf } from "./device.ts";
+import { leftAlone, stateOf, thisProcess } from "./owner.ts";
 import { descendantsOf } from "./pid.ts";
 
 const CGROUP_V1 = "/sys/fs/cgroup/blkio";

@@ -1,11 +1,11 @@
 /** Finds external programs, and runs short-lived ones with a timeout. */
 
 import { spawn } from "node:child_process";
-import { killGroup } from "./pid.ts";
-import { watchChild } from "./watchdog.ts";
 import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, resolve } from "node:path";
 import { withTimeout } from "../../base/with-timeout.ts";
+import { killGroup } from "./pid.ts";
+import { watchChild } from "./watchdog.ts";
 
 const OUTPUT_KEPT_CHARACTERS = 64 * 1024;
 
@@ -46,8 +46,8 @@ export async function runCommand(command: readonly string[], options: CommandOpt
   const output = collect(child.stdout);
   const errors = collect(child.stderr);
   const end = (): void => {
-if (child.pid !== undefined) killGroup(child.pid);
-};
+    if (child.pid !== undefined) killGroup(child.pid);
+  };
   ends.addEventListener("abort", end);
   try {
     const outcome = await new Promise<NodeJS.ErrnoException | number | string>((resolve) => {

@@ -2,7 +2,16 @@
  * Finds all processes that stem from one, also a daemon that has left its session and lost its parent. They inherit a
  * marker in their environment, which needs no privileges, unlike a cgroup. Finds none on systems without /proc.
  */
-import { descendantsOf, isRunning, killGroup, type ProcessIdentity, procEntries, processStart, procFile, signalEach } from "./pid.ts";
+import {
+  descendantsOf,
+  isRunning,
+  killGroup,
+  type ProcessIdentity,
+  procEntries,
+  processStart,
+  procFile,
+  signalEach,
+} from "./pid.ts";
 
 export const FAMILY_VARIABLE = "FAULTLINE_FAMILY";
 const ROUNDS_MAX = 20;
@@ -38,7 +47,10 @@ export function signalFamily(
 }
 
 /** Kills what a dead `harness` has left of a child: its family, and if it still runs, its descendants and its group. */
-export function killTree(child: ProcessIdentity & { readonly family?: string | undefined }, harness: ProcessIdentity): void {
+export function killTree(
+  child: ProcessIdentity & { readonly family?: string | undefined },
+  harness: ProcessIdentity,
+): void {
   const wasRunning = isRunning(child);
   if (child.family !== undefined) signalFamily(child.family, harness, "SIGKILL");
   if (!wasRunning) return;

@@ -1,7 +1,6 @@
 /** Starts, signals and stops a run's long-lived processes, and reads the end of their logs. */
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { thisProcess } from "./owner.ts";
 import { randomUUID } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
@@ -12,6 +11,7 @@ import { pollUntil } from "../../env/poll.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import { FAMILY_VARIABLE, familyOf, signalFamily } from "./family.ts";
 import { type OutputPipe, openOutputPipe } from "./output-pipe.ts";
+import { thisProcess } from "./owner.ts";
 import { descendantsOf, isRunning, type ProcessIdentity, signalEach } from "./pid.ts";
 import type { ProcessRegistry } from "./pid-registry.ts";
 

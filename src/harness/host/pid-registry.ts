@@ -1,12 +1,12 @@
 /** Records a run's processes with the watchdog and on disk, so that they are cleaned up if the harness is killed. */
 import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { type OwnerProcess, thisProcess } from "./owner.ts";
-import { ifKilled } from "./watchdog.ts";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { makeDirectories } from "../../env/node/directories.ts";
+import { type OwnerProcess, thisProcess } from "./owner.ts";
 import { type ProcessIdentity, processStart } from "./pid.ts";
+import { ifKilled } from "./watchdog.ts";
 
 /** The content of processes.json in the run folder. */
 export interface RegistryFile {
@@ -52,6 +52,11 @@ export class ProcessRegistry {
     const registry = known ?? new ProcessRegistry(runDir, options);
     ProcessRegistry.#open.set(runDir, registry);
     return registry;
+  }
+
+  /** Whether a host of the run in `runDir` has not closed yet. */
+  static isOpen(runDir: string): boolean {
+    return ProcessRegistry.#open.has(runDir);
   }
 
   /** Records a process, unless it has already exited. Synchronous, so that it can run in the same tick as the spawn. */

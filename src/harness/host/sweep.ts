@@ -1,14 +1,14 @@
 /** Cleans up the processes and data of runs whose faultline process was killed. */
 import { existsSync, readdirSync, rmSync } from "node:fs";
-import { leftAlone, stateOf } from "./owner.ts";
-import { makeSparse } from "./sparse.ts";
 import { basename, join } from "node:path";
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { sweepThrottles } from "./cgroup-io.ts";
 import { killTree } from "./family.ts";
+import { leftAlone, stateOf } from "./owner.ts";
 import { isRunning, type ProcessIdentity } from "./pid.ts";
 import { type RegistryFile, readRegistry, removeRegistry } from "./pid-registry.ts";
+import { makeSparse } from "./sparse.ts";
 
 const EXIT_TIMEOUT_MS = 5000;
 
@@ -36,7 +36,7 @@ export async function sweep(reportsDir: string): Promise<readonly string[]> {
   return [...lines, ...leftAlone("the data in", doubtful)];
 }
 
-/** Skips the content of a folder that cannot be listed: it may be another user's, or its job may just have removed it. */
+/** Skips the content of a folder that cannot be listed: it may be another user's, or just have been removed. */
 function foldersIn(parent: string, depth: number): readonly string[] {
   if (depth === 0) return [];
   try {

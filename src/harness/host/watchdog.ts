@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { thisProcess } from "./owner.ts";
 import { type ProcessIdentity, processStart } from "./pid.ts";
 
-export type Cleanup =
+type Cleanup =
   /** Kills the leader of a process group, with the group, its descendants and its family (family.ts). */
   | ({ readonly kind: "tree"; readonly family?: string | undefined } & ProcessIdentity)
   /** Kills only the process. For a child faultline, whose own watchdog must survive to do the rest. */

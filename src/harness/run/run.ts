@@ -1,7 +1,6 @@
 /** Executes one plan from launch to report, and writes everything into one run folder. */
 
 import { randomBytes } from "node:crypto";
-import { makeSparse } from "../host/sparse.ts";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
@@ -20,9 +19,14 @@ import {
   writeServer,
   writeVerdict,
 } from "../history/run-files.ts";
+import { markFinished, markUnfinished } from "../history/unfinished.ts";
 import { inspectEnvironment } from "../host/environment.ts";
+import { thisProcess } from "../host/owner.ts";
 import { faultlineVersion } from "../host/package.ts";
+import { ProcessRegistry } from "../host/pid-registry.ts";
+import { makeSparse } from "../host/sparse.ts";
 import { sweep } from "../host/sweep.ts";
+import type { RunEvent } from "../model/events.ts";
 import { EXIT, isFullDisk } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, type LaunchedTarget } from "../model/plan.ts";
@@ -31,7 +35,7 @@ import { planText } from "../plan/plan.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
 import { addSecretsOfPlan } from "../secrets/known.ts";
 import { checkRecorded } from "./evaluate/evaluate.ts";
-import { headerOf, samplesOfRun } from "./evaluate/samples.ts";
+import { environmentOf, headerOf, samplesOfRun } from "./evaluate/samples.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { throwIfInterrupted, unlessForced } from "./hooks.ts";
 import { Journal } from "./journal.ts";
@@ -63,11 +67,14 @@ class Run {
   #folder = "";
   #history: HistoryLog | null = null;
   readonly #quotedSecrets = new QuotedSecrets();
+  /** Appends to the events that outlive a kill. Null before the load and after the verdict. */
+  #storeEvent: ((event: RunEvent) => void) | null = null;
   #profiles: readonly MemberProfile[] = [];
 
   constructor(options: RunOptions) {
     this.#options = options;
     this.#journal = new Journal(options.progress, (event) => {
+      this.#storeEvent?.(event);
       if (this.#decided.signal.aborted || options.trial?.endsAt(event) !== true) return;
       this.#decided.abort();
       this.#journal.note("the trial ends here, so its checks are incomplete");
@@ -78,7 +85,9 @@ class Run {
     try {
       return await this.#launchAndConclude();
     } finally {
-      if (this.#folder !== "") await makeSparse(join(this.#folder, RUN_FILES.data));
+      // After a forced stop, members may still be writing.
+      if (this.#folder !== "" && !ProcessRegistry.isOpen(this.#folder))
+        await makeSparse(join(this.#folder, RUN_FILES.data));
     }
   }
 
@@ -153,6 +162,7 @@ class Run {
         },
         opened: (driver, meter) => {
           this.#options.onLoad?.({ run, plan, meter });
+          this.#startStoringEvents(run, subject);
           const header = headerOf(run, plan, registry, driver, subject);
           this.#history = new HistoryLog(this.#folder, header, driver.recorder, ({ message }) =>
             journal.note(`cannot write the history (${message}); the run continues and will be checked from memory`),
@@ -162,6 +172,25 @@ class Run {
     } finally {
       this.#profiles = (await profiler?.stop()) ?? [];
     }
+  }
+
+  #startStoringEvents(run: string, subject: SystemUnderTest): void {
+    const header = {
+      format: 1,
+      run,
+      command: this.#options.command(this.#folder),
+      startedAt: this.#journal.startedAt.toISOString(),
+      environment: environmentOf({ ...this.#options, version: faultlineVersion(), subject }),
+      harness: thisProcess(),
+    } as const;
+    const unfinished = { header, events: this.#journal.events };
+    // The report of a killed run is written by another process, which must know what to redact.
+    this.#quotedSecrets.addOutput(this.#folder, unfinished);
+    const append = markUnfinished(this.#folder, unfinished);
+    this.#storeEvent = (event) => {
+      this.#quotedSecrets.addOutput(this.#folder, event);
+      append(event);
+    };
   }
 
   #connection(run: string): Connection {
@@ -213,6 +242,8 @@ class Run {
       if (writeErrors.length > 0) throw writeErrors[0];
       await this.#quotedSecrets.finish(folder, [load.appRecords, recorder.lists().custom, events, samples, verdict]);
       writeVerdict(folder, verdict);
+      this.#storeEvent = null;
+      markFinished(folder);
       const leases = await readLeaseEvidence(folder, { ...this.#history.header, ...recorder.lists() });
       const { noPage = false, noPageOfPass = false } = this.#options;
       const needsReport = !noPage && (verdict.exitCode !== EXIT.pass || !noPageOfPass);

@@ -1,9 +1,9 @@
 /** Runs faultline in a child process, and collects its exit code, JSON result and progress. */
 import { spawn } from "node:child_process";
-import { watchChild } from "../host/watchdog.ts";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { Comparison } from "../bench/compare/comparison.ts";
+import { watchChild } from "../host/watchdog.ts";
 import type { StopSignal } from "../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
 import type { Metric } from "../model/metric.ts";

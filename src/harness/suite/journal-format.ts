@@ -3,7 +3,7 @@ import { z } from "zod";
 import { type Format, fileName, format, number, text, texts, timestamp } from "../history/formats/format.ts";
 import { BUILD, EVIDENCE } from "../history/formats/shared.ts";
 import { HOST, SUITE_METRIC } from "../history/formats/suite-run.ts";
-import type { ProcessIdentity } from "../host/pid.ts";
+import type { OwnerProcess } from "../host/owner.ts";
 import type { SuiteHost } from "../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
@@ -27,7 +27,7 @@ export type StoredAttempt = Omit<Attempt, LaterField> & Partial<Pick<Attempt, La
 
 export type JournalLine =
   | ({ readonly type: "night" } & JournalHeader)
-  | ({ readonly type: "owner" } & ProcessIdentity)
+  | ({ readonly type: "owner" } & OwnerProcess)
   | { readonly type: "left" }
   | ({ readonly type: "run" } & StoredAttempt)
   | { readonly type: "host"; readonly machine: JournalHeader["machine"] }
@@ -84,7 +84,7 @@ const header = z.object({
 export const JOURNAL_LINE: Format<JournalLine> = format(
   z.discriminatedUnion("type", [
     header.extend({ type: z.literal("night") }),
-    z.object({ type: z.literal("owner"), pid: z.int().positive(), start: text }),
+    z.object({ type: z.literal("owner"), pid: z.int().positive(), start: text, scope: text.optional() }),
     z.object({ type: z.literal("left") }),
     attempt.extend({ type: z.literal("run") }),
     z.object({ type: z.literal("host"), machine: HOST }),

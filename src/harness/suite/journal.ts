@@ -4,7 +4,7 @@ import { appendFileSync, existsSync, readdirSync, readFileSync, statSync } from 
 import { type ConfinedPath, findConfined, requireConfined } from "../history/confined-path.ts";
 import { parseAppended } from "../history/formats/format.ts";
 import { evidenceOfExitCode, typedEvidence } from "../history/stored-causes.ts";
-import { isRunning, processStart } from "../host/pid.ts";
+import { type OwnerState, stateOf, thisProcess } from "../host/owner.ts";
 import { EXIT, isFullDisk } from "../model/exit.ts";
 import { redact } from "../secrets/known.ts";
 import type { Attempt } from "./attempt.ts";
@@ -24,8 +24,8 @@ export interface SuiteJournal {
   readonly probes: readonly ProbeTimes[];
   /** The host of a fan-out's measured runs, which replaces the header's. Null if there is none. */
   readonly host: JournalHeader["machine"] | null;
-  /** Whether the process that last owned the suite run is still running it. */
-  readonly isRunning: boolean;
+  /** The state of the process that last owned the suite run; `gone` if it gave that up. */
+  readonly owner: OwnerState;
   readonly modifiedMs: number;
 }
 
@@ -36,7 +36,7 @@ export function createJournal(folder: string, header: JournalHeader): void {
 
 /** Records this process as the owner of the suite run. */
 export function takeOwnership(folder: string): void {
-  append(folder, { type: "owner", pid: process.pid, start: processStart(process.pid) ?? "" });
+  append(folder, { type: "owner", ...thisProcess() });
 }
 
 /** Gives up ownership: the suite run has ended, or another process may resume it. */
@@ -87,7 +87,7 @@ function readJournal(reportsDir: string, name: string): SuiteJournal | null {
     attempts: lines.flatMap((line) => (line.type === "run" ? [attemptOf(line)] : [])),
     probes: lines.flatMap((line) => (line.type === "probe" ? [line.times] : [])),
     host: lines.find((line) => line.type === "host")?.machine ?? null,
-    isRunning: owner?.type === "owner" && isRunning(owner),
+    owner: owner?.type === "owner" ? stateOf(owner) : "gone",
     modifiedMs: statSync(file).mtimeMs,
   };
 }

@@ -54,12 +54,14 @@ export function openSuiteRun(options: Omit<SuiteRunOptions, "run">): OpenSuiteRu
   checkReportsDir(reportsDir);
   const asks = JSON.stringify([digestOf(suite), suite.label, shard, ...(pods === undefined ? [] : [pods])]);
   const last = readJournals(reportsDir, suite.name).at(-1);
-  if (last?.isRunning === true)
+  if (last?.owner === "running")
     throw new RunError(`${last.folder}: this suite is already running; choose another directory with --out`, "usage");
   const { suiteRuns, unreadableLines } = readSuiteHistory(reportsDir);
   if (unreadableLines.length > 0) progress.log(skippedLinesText(unreadableLines));
   const isOver = last === undefined || suiteRuns.some(({ night }) => night === last.name);
-  if (!isOver) {
+  if (!isOver && last.owner === "unknown") {
+    progress.log(`${last.name} is not resumed: it may still be running in another container or on another host`);
+  } else if (!isOver) {
     const { header, modifiedMs } = last;
     const isSame = header.asks === asks && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;
     if (!startOver && isSame && Date.now() - modifiedMs < RESUMABLE_MS) {

@@ -6,6 +6,7 @@ import { createGzip } from "node:zlib";
 import { groupBy } from "../../base/group-by.ts";
 import { type ConfinedPath, filesIn, findConfined, removeConfined, requireConfined } from "../history/confined-path.ts";
 import { RUN_FILES } from "../history/run-files.ts";
+import { leftAlone } from "../host/owner.ts";
 import { EXIT } from "../model/exit.ts";
 import { formatBytes } from "../model/format.ts";
 import type { Attempt } from "./attempt.ts";
@@ -50,7 +51,10 @@ export function pruneSuiteRuns(
     removeConfined(path);
     log(`deleted ${path} (${formatBytes(bytes)}) to stay within keep.${limit}`);
   };
-  const journals = readJournals(reportsDir, name);
+  const all = readJournals(reportsDir, name);
+  const doubtful = all.filter(({ owner }) => owner === "unknown").map(({ folder }) => folder);
+  for (const line of leftAlone("the suite run", doubtful)) log(line);
+  const journals = all.filter(({ owner }) => owner !== "unknown");
   for (const { folder } of journals.slice(0, -keep.suiteRuns))
     remove({ path: folder, bytes: allocatedBytes(filesIn(folder)), limit: "suiteRuns" });
   for (const deletion of deletionsOf(journals.slice(-keep.suiteRuns).flatMap(runsIn), keep)) remove(deletion);

@@ -1,13 +1,13 @@
 /** Tests `faultline run` end to end with real clusters: output files, signals, and cleanup after crashes. */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { readEvents, readPlan, readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
 import { isRunning } from "../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../src/harness/host/pid-registry.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
-import { whyUnavailable } from "../../support/etcd-server.ts";
+import { eventually, whyUnavailable } from "../../support/etcd-server.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 
 const places: Workspace[] = [];
@@ -105,7 +105,7 @@ for (const [how, signals, expected] of [
     assert.equal(readRegistry(run), null);
   });
 
-test("the next run cleans up the processes that a killed run left behind", async () => {
+test("a killed run's processes end, it can be reported and packed, and the next run removes its data", async () => {
   const place = newWorkspace();
   const killed = place.run();
   await killed.waitForStderr(/phase "steady" begins/);
@@ -113,10 +113,17 @@ test("the next run cleans up the processes that a killed run left behind", async
   const processes = readRegistry(run)?.processes ?? [];
   killed.process.kill("SIGKILL");
   await killed.ended;
-  assert.equal(processes.filter(isRunning).length, 4, "the orphaned processes are still running");
+  assert.equal(processes.length, 4);
+  await eventually(() => !processes.some(isRunning), "the watchdog ends every process");
+  const pack = await faultline("pack", run);
+  assert.match(pack.stdout, /^# Inconclusive: the run was killed/, pack.stderr);
+  rmSync(join(run, "verdict.json"));
+  const report = await faultline("report", run);
+  assert.equal(report.code, 0, report.stderr);
+  assert.equal(readVerdict(run).outcome.status, "INCONCLUSIVE");
+  assert.ok(readEvents(run).some((event) => event.kind === "phase-started" && event.phase === "steady"));
   const next = place.run();
-  await next.waitForStderr(/cleaned up: .* was killed: stopped .*n1/);
-  assert.deepEqual(processes.filter(isRunning), []);
+  await next.waitForStderr(/cleaned up: .* was killed: no process was left, data removed/);
   assert.equal(existsSync(join(run, "data")), false);
   next.process.kill("SIGTERM");
   assert.equal((await next.ended).code, 143);

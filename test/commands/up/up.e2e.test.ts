@@ -248,10 +248,10 @@ test("the next start cleans up after kill -9, and a second Ctrl-C forces exit co
   const processes = killed.processes();
   const [left = ""] = killed.folders();
   await killed.signal("SIGKILL");
-  assert.equal(processes.filter(isRunning).length, 4, "the orphaned processes are still running");
+  assert.equal(processes.length, 4);
+  await eventually(() => !processes.some(isRunning), "the watchdog ends every process");
   const next = new Up(["--members", "1"], killed.out);
-  await next.program.waitForStderr(/cleaned up: .* was killed: stopped .*n1.*data removed/);
-  assert.deepEqual(processes.filter(isRunning), []);
+  await next.program.waitForStderr(/cleaned up: .* was killed: no process was left, data removed/);
   assert.equal(existsSync(join(left, "data")), false);
   rmSync(left, { recursive: true });
   await next.overview();

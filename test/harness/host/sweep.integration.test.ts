@@ -1,17 +1,24 @@
-/** After a `kill -9` of the harness, the next run cleans up what it left and touches nothing else. */
+/** After a `kill -9` of the harness, its watchdog and the next run clean up what it left and touch nothing else. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { whyNoThrottle } from "../../../src/harness/host/cgroup-io.ts";
+import { type OwnerProcess, thisProcess } from "../../../src/harness/host/owner.ts";
 import { isRunning, type ProcessIdentity, processStart } from "../../../src/harness/host/pid.ts";
 import { ProcessRegistry, type RegistryFile, readRegistry } from "../../../src/harness/host/pid-registry.ts";
-import { sweep } from "../../../src/harness/host/sweep.ts";
+import { sweep as sweepHost } from "../../../src/harness/host/sweep.ts";
 import { eventually, IDLE, temporaryDirectory } from "../cluster/support.ts";
 
 const timeout = 30_000;
+
+/** Leaves out the messages about cgroups, which other jobs on this host may have made. */
+async function sweep(reports: string): Promise<readonly string[]> {
+  return (await sweepHost(reports)).filter((line) => !line.includes("/sys/fs/cgroup"));
+}
 
 interface Dummy extends ProcessIdentity {
   readonly ended: Promise<unknown>;
@@ -32,11 +39,11 @@ function dummy(t: TestContext): Dummy {
   };
 }
 
-async function deadHarness(t: TestContext): Promise<ProcessIdentity> {
+async function deadHarness(t: TestContext): Promise<OwnerProcess> {
   const { pid, start, ended } = dummy(t);
   process.kill(pid, "SIGKILL");
   await ended;
-  return { pid, start };
+  return { ...thisProcess(), pid, start };
 }
 
 function leaveRun(reports: string, name: string, file: Partial<RegistryFile> & Pick<RegistryFile, "harness">): string {
@@ -62,7 +69,7 @@ test("a dead harness's processes are killed, its data removed and its logs kept,
   const lines = await sweep(reports);
   await Promise.all([left.ended, paused.ended]);
   assert.equal(lines.length, 1);
-  assert.match(lines[0] ?? "", /^run-1 was killed: stopped n1 \(\d+\), n2 \(\d+\), data removed$/);
+  assert.match(lines[0] ?? "", /^cleaned up: run-1 was killed: stopped n1 \(\d+\), n2 \(\d+\), data removed$/);
   assert.equal(existsSync(join(runDir, "data")), false);
   assert.equal(existsSync(join(runDir, "logs")), true);
   assert.equal(readRegistry(runDir), null);
@@ -72,7 +79,7 @@ test("a dead harness's processes are killed, its data removed and its logs kept,
 test("a run in a folder of runs is found, too", { timeout }, async (t) => {
   const reports = temporaryDirectory(t);
   const runDir = leaveRun(join(reports, "suite"), "run-1", { harness: await deadHarness(t) });
-  assert.match((await sweep(reports))[0] ?? "", /^run-1 was killed/);
+  assert.match((await sweep(reports))[0] ?? "", /^cleaned up: run-1 was killed/);
   assert.equal(existsSync(join(runDir, "data")), false);
 });
 
@@ -97,52 +104,110 @@ test("running, foreign and finished runs, and those with a broken registry, are 
 }, async (t) => {
   const reports = temporaryDirectory(t);
   const busy = dummy(t);
-  const self = { pid: process.pid, start: processStart(process.pid) as string };
   const harness = await deadHarness(t);
   const processes = [named(busy, "n1")];
-  const running = leaveRun(reports, "running", { harness: self, processes });
-  const foreign = leaveRun(reports, "foreign", { harness, processes, host: "another-machine" });
+  const running = leaveRun(reports, "running", { harness: thisProcess(), processes });
+  const foreign = leaveRun(reports, "foreign", { harness: { ...harness, pid: 1, scope: "another" }, processes });
+  const released = leaveRun(reports, "released", { harness: { ...harness, scope: undefined }, processes });
   mkdirSync(join(reports, "finished", "data"), { recursive: true });
   const broken = leaveRun(reports, "broken", { harness });
   writeFileSync(join(broken, "processes.json"), '{"processes":[{"pid":-1}]}');
   writeFileSync(join(reports, "a-file"), "");
   const lines = await sweep(reports);
-  assert.equal(lines.length, 1);
-  assert.match(lines[0] ?? "", /^broken: cannot tell what it left behind/);
-  for (const runDir of [running, foreign, broken, join(reports, "finished")])
+  assert.equal(lines.length, 2);
+  assert.match(lines[0] ?? "", /^cannot clean up broken: .* is not a list of processes$/);
+  assert.match(lines[1] ?? "", /^left alone: the data in \S+foreign, \S+released, whose owner may still be running/);
+  for (const runDir of [running, foreign, released, broken, join(reports, "finished")])
     assert.equal(existsSync(join(runDir, "data")), true, runDir);
   assert.equal(busy.hasEnded(), false);
   assert.deepEqual(await sweep(join(reports, "nowhere")), []);
 });
 
+/** The URL of a module in host/, as a string literal. */
+function hostModule(name: string): string {
+  return JSON.stringify(new URL(`../../../src/harness/host/${name}.js`, import.meta.url).href);
+}
+
+const UNSHARE_FLAGS = ["--user", "--map-root-user", "--pid", "--fork", "--mount-proc"];
+
+test("a job in another PID namespace with the same host name leaves a live run alone, and says so", {
+  timeout,
+  skip: spawnSync("unshare", [...UNSHARE_FLAGS, "true"]).status !== 0 && "PID namespaces are unavailable",
+}, (t) => {
+  const reports = temporaryDirectory(t);
+  const runDir = leaveRun(reports, "live", { harness: thisProcess() });
+  const script = `import(${hostModule("sweep")}).then(({ sweep }) => sweep(process.argv[1])).then(console.log)`;
+  const { stdout } = spawnSync("unshare", [...UNSHARE_FLAGS, process.execPath, "-e", script, reports]);
+  assert.match(String(stdout), /left alone: the data in \S+live,/);
+  assert.ok(existsSync(join(runDir, "data", "n1", "wal")));
+});
+
 /** Runs a harness that starts one member and then executes `end`. Resolves with the processes left in its registry. */
 async function endedHarness(runDir: string, end: string): Promise<readonly ProcessIdentity[]> {
-  const from = (path: string): string => new URL(path, import.meta.url).href;
   const harness = spawn(
     process.execPath,
     [
       "--input-type=module",
       "-e",
-      `import { ProcessRegistry } from ${JSON.stringify(from("../../../src/harness/host/pid-registry.js"))};
-       import { ManagedProcess } from ${JSON.stringify(from("../../../src/harness/host/managed-process.js"))};
+      `import { ProcessRegistry } from ${hostModule("pid-registry")};
+       import { ManagedProcess } from ${hostModule("managed-process")};
        const registry = new ProcessRegistry(${JSON.stringify(runDir)}, { keepData: false });
-       ManagedProcess.start({ name: "n1", command: ${JSON.stringify(IDLE)}, logFile: ${JSON.stringify(join(runDir, "n1.log"))}, registry });
+       const member = ManagedProcess.start({ name: "n1", command: ${JSON.stringify(IDLE)}, logFile: ${JSON.stringify(join(runDir, "n1.log"))}, registry });
        ${end}`,
     ],
-    { stdio: ["ignore", "inherit", "ignore"] },
+    { detached: true, stdio: ["ignore", "inherit", "ignore"] },
   );
   await once(harness, "exit");
   return readRegistry(runDir)?.processes ?? [];
 }
 
-test("a harness killed by SIGKILL leaves the registry that the sweep needs", { timeout }, async (t) => {
+const KILL_OWN_GROUP = 'process.kill(-process.pid, "SIGKILL");';
+
+test("a frozen member ends with a harness whose whole group is killed, without a next run", { timeout }, async (t) => {
   const reports = temporaryDirectory(t);
-  const left = await endedHarness(join(reports, "run-1"), 'process.kill(process.pid, "SIGKILL");');
+  const left = await endedHarness(join(reports, "run-1"), `member.pause(); ${KILL_OWN_GROUP}`);
   assert.equal(left.length, 1);
-  const { pid, start } = left[0] as ProcessIdentity;
-  assert.equal(processStart(pid), start, "the member outlives its harness");
-  assert.match((await sweep(reports))[0] ?? "", /stopped n1/);
-  await eventually(() => processStart(pid) === null);
+  await eventually(() => !left.some(isRunning));
+  assert.match((await sweep(reports))[0] ?? "", /no process was left/);
+});
+
+test("the watchdog ends a running command, and spares cancelled orders and reused pids", { timeout }, async (t) => {
+  const runDir = temporaryDirectory(t);
+  const spared = dummy(t);
+  const pidFile = join(runDir, "pid");
+  const command = ["sh", "-c", 'sleep 60 & echo $! > "$0"; sleep 60', pidFile];
+  await endedHarness(
+    runDir,
+    `import { statSync } from "node:fs";
+     import { runCommand } from ${hostModule("exec")};
+     import { ifKilled } from ${hostModule("watchdog")};
+     ifKilled({ kind: "tree", pid: ${spared.pid}, start: "${spared.start}" })();
+     ifKilled({ kind: "tree", pid: ${spared.pid}, start: "1@another" });
+     runCommand(${JSON.stringify(command)}, { signal: new AbortController().signal, timeoutMs: 60000 });
+     setInterval(() => {
+       if (statSync(${JSON.stringify(pidFile)}, { throwIfNoEntry: false })?.size > 0) ${KILL_OWN_GROUP}
+     }, 5);`,
+  );
+  await eventually(() => processStart(Number(readFileSync(pidFile, "utf8"))) === null);
+  assert.ok(isRunning(spared));
+});
+
+test("the watchdog removes the cgroup of a throttled member", {
+  timeout,
+  skip: whyNoThrottle() ?? false,
+}, async (t) => {
+  const runDir = temporaryDirectory(t);
+  await endedHarness(
+    runDir,
+    `import { readFileSync, writeFileSync } from "node:fs";
+     import { throttleProcess } from ${hostModule("cgroup-io")};
+     throttleProcess(member.pid, ${JSON.stringify(runDir)}, 100);
+     writeFileSync(${JSON.stringify(join(runDir, "cgroup"))}, readFileSync("/proc/" + member.pid + "/cgroup"));
+     ${KILL_OWN_GROUP}`,
+  );
+  const group = /faultline-.*/.exec(readFileSync(join(runDir, "cgroup"), "utf8"))?.[0];
+  assert.ok(group !== undefined);
+  await eventually(() => !["/sys/fs/cgroup", "/sys/fs/cgroup/blkio"].some((root) => existsSync(join(root, group))));
 });
 
 test("a harness that dies of an uncaught error kills its processes, and the sweep does the rest", {
@@ -152,7 +217,7 @@ test("a harness that dies of an uncaught error kills its processes, and the swee
   const left = await endedHarness(join(reports, "run-1"), 'setImmediate(() => { throw new Error("a bug"); });');
   assert.equal(left.length, 1);
   await eventually(() => !left.some(isRunning));
-  assert.match((await sweep(reports))[0] ?? "", /^run-1 was killed: no process was left/);
+  assert.match((await sweep(reports))[0] ?? "", /^cleaned up: run-1 was killed: no process was left/);
 });
 
 test("an orderly end leaves nothing to sweep", { timeout }, async (t) => {

@@ -3,11 +3,12 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { sweepEngine } from "../../../src/harness/runtimes/docker/cleanup.ts";
-import { temporaryDirectory } from "../../harness/cluster/support.ts";
+import { labelsOf, newOwner } from "../../../src/harness/runtimes/docker/labels.ts";
+import { eventually, temporaryDirectory } from "../../harness/cluster/support.ts";
 import { Faultline, faultline, GROW_PLAN, Workspace } from "../../support/faultline.ts";
 import { clustersOf, engineFor, timeout } from "./support.ts";
 
-test("after kill -9 the next run cleans up, and leaves objects without the full labels alone", {
+test("a sweep removes what a dead owner left, and nothing whose owner is in doubt or unlabelled", {
   timeout,
 }, async (t) => {
   const engine = await engineFor(t);
@@ -15,15 +16,29 @@ test("after kill -9 the next run cleans up, and leaves objects without the full 
   const Name = `faultline-test-${process.pid}`;
   const foreign = await engine.dockerode.createNetwork({ Name, Labels: { "faultline.cluster": "0123456789ab" } });
   t.after(() => foreign.remove());
-  const up = await oneMemberUp(t);
-  up.process.kill("SIGKILL");
-  await up.ended;
-  const pid = up.process.pid as number;
-  assert.equal((await clustersOf(engine, pid)).length, 1, "the cluster has not been removed yet");
-  const lines = (await sweepEngine(engine)).filter((line) => /-up-/.test(line));
-  assert.match(lines.join(), /was killed: removed 2 containers, 1 networks, 1 volumes/);
-  assert.deepEqual(await clustersOf(engine, pid), []);
+  const leaveVolume = async (run: string, changes: object) => {
+    const owner = newOwner(run);
+    const Labels = labelsOf({ ...owner, harness: { ...owner.harness, ...changes } }, "n1");
+    await engine.dockerode.createVolume({ Name: `${Name}-${run}`, Labels });
+    return engine.dockerode.getVolume(`${Name}-${run}`);
+  };
+  const dead = await leaveVolume("dead", { start: "1@earlier" });
+  const doubtful = await leaveVolume("doubtful", { start: "1@earlier", scope: "another" });
+  t.after(() => doubtful.remove());
+  assert.match((await sweepEngine(engine)).join("\n"), /^left alone: the containers of .*doubtful \(label /m);
+  await assert.rejects(dead.inspect(), { statusCode: 404 });
+  await doubtful.inspect();
   await foreign.inspect();
+});
+
+test("after kill -9 the watchdog removes the cluster", { timeout }, async (t) => {
+  const engine = await engineFor(t);
+  if (engine === null) return;
+  const up = await oneMemberUp(t);
+  const pid = up.process.pid as number;
+  assert.equal((await clustersOf(engine, pid)).length, 1);
+  up.process.kill("SIGKILL");
+  await eventually(async () => (await clustersOf(engine, pid)).length === 0);
 });
 
 test("Ctrl-C stops `up` cleanly, and nothing is left", { timeout }, async (t) => {

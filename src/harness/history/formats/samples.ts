@@ -104,6 +104,24 @@ const environment = z.object({
   proxy: text,
 });
 
+/** The first line of unfinished.jsonl. */
+export interface UnfinishedHeader extends Pick<Samples, "run" | "command" | "startedAt" | "environment"> {
+  readonly format: 1;
+  /** The process that executes the run. */
+  readonly harness: { readonly pid: number; readonly start: string };
+}
+
+export const UNFINISHED_HEADER: Format<UnfinishedHeader> = format(
+  z.object({
+    format: z.literal(1),
+    run: text,
+    command: text,
+    startedAt: timestamp,
+    environment,
+    harness: z.object({ pid: z.int().positive(), start: text }),
+  }),
+);
+
 const shapeTotal = z.object({ workload: text, shape: text, outcomes: z.record(z.enum(ACCOUNT_OUTCOMES), number) });
 
 export const SAMPLES: Format<Samples> = format(

@@ -4,6 +4,7 @@
 import { stepOf } from "../../checks/steps.ts";
 import { openHistory } from "../../history/reader.ts";
 import { historyOf, logOf, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
+import { untilKilled } from "../../history/unfinished.ts";
 import { isSliceEvent } from "../../model/events.ts";
 import { formatTimestamp } from "../../model/format.ts";
 import type { OperationRecord } from "../../model/history.ts";
@@ -42,7 +43,7 @@ export async function readEvidence(folder: string): Promise<PackEvidence> {
   const involved = new Set(findings.flatMap(({ operations }) => operations));
   const { header, records } = await openHistory(historyOf(folder));
   const operations: string[] = [];
-  for await (const record of records)
+  for await (const record of untilKilled(folder, records))
     if (record.type === "operation" && involved.has(record.id) && operations.length < OPERATIONS_MAX)
       operations.push(operationText(record));
   const events = readEvents(folder);

@@ -6,6 +6,7 @@ import { type EarlyExpiry, earlyExpiries } from "../../checks/lease.ts";
 import { MemberClocks } from "../../checks/member-clocks.ts";
 import { openHistory } from "../../history/reader.ts";
 import { historyOf, logOf, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
+import { untilKilled } from "../../history/unfinished.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import type { CustomRecord, IdentityRecord, LeaseRecord } from "../../model/history.ts";
@@ -127,7 +128,7 @@ async function readLeases(folder: string): Promise<LeaseHistory> {
   const leases: LeaseRecord[] = [];
   const identities: IdentityRecord[] = [];
   const custom: CustomRecord[] = [];
-  for await (const record of records)
+  for await (const record of untilKilled(folder, records))
     if (record.type === "lease") leases.push(record);
     else if (record.type === "identity") identities.push(record);
     else if (record.type === "custom") custom.push(record);

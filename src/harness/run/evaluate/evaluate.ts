@@ -17,6 +17,7 @@ import {
   readSamples,
   writeVerdict,
 } from "../../history/run-files.ts";
+import { isUnfinished } from "../../history/unfinished.ts";
 import { LEASES } from "../../load/kinds/leases.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
@@ -34,6 +35,7 @@ import { sharesStore } from "../observe/load.ts";
 import { electionTimeoutMsOf, hasQuota } from "../observe/recovery.ts";
 import { toWriteError } from "../write-error.ts";
 import { afterInterrupt, gate } from "./gate.ts";
+import { checkKilledRun, isFullyRecorded, KILLED } from "./killed-run.ts";
 import { type ReadTables, readTables } from "./read-tables.ts";
 import { currentSamples, starvationOf } from "./released-samples.ts";
 
@@ -47,11 +49,13 @@ interface RunFacts {
 }
 
 /**
- * Checks a run from the files in its folder and writes verdict.json there. For a killed run, which left only its
- * history, nothing is written. Rejects with `HistoryError` or a file system error.
+ * Checks a run from the files in its folder and writes verdict.json there. A killed run cannot pass. If it left
+ * only its history, as up to release 4da1c54c, nothing is written. Rejects with `HistoryError` or a file system error.
  */
 export async function checkRunFolder(folder: string, registry: Registry): Promise<Verdict> {
-  if (!existsSync(join(folder, RUN_FILES.samples))) return await checkUnfinished(folder, registry);
+  const wasKilled = isUnfinished(folder);
+  if (wasKilled && !isFullyRecorded(folder)) return await checkKilledRun(folder, registry);
+  if (!existsSync(join(folder, RUN_FILES.samples))) return await checkWithoutSamples(folder, registry);
   const plan = readPlan(folder);
   const run = {
     plan,
@@ -60,7 +64,9 @@ export async function checkRunFolder(folder: string, registry: Registry): Promis
     samples: readSamples(folder),
     appRecords: readAppRecords(folder, plan),
   };
-  const verdict = checkTables(run, await readTables(historyOf(folder), run.events), readAccount(folder, run.samples));
+  const tables = await readTables(historyOf(folder), run.events);
+  const doubts = [...(tables.doubts ?? []), ...(wasKilled ? [KILLED] : [])];
+  const verdict = checkTables(run, { ...tables, doubts }, readAccount(folder, run.samples));
   try {
     writeVerdict(folder, verdict);
   } catch (error) {
@@ -73,7 +79,7 @@ export async function checkRunFolder(folder: string, registry: Registry): Promis
  * Checks a run that has no samples.json. It can fail but not pass, because a history alone cannot verify all that a
  * plan requires.
  */
-async function checkUnfinished(folder: string, registry: Registry): Promise<Verdict> {
+async function checkWithoutSamples(folder: string, registry: Registry): Promise<Verdict> {
   const verdict = await checkHistory(historyOf(folder), registry);
   if (verdict.outcome.status !== "PASS" || !existsSync(join(folder, RUN_FILES.plan))) return verdict;
   const summary = `Inconclusive: ${join(folder, RUN_FILES.samples)} is missing, so crashes, liveness and thresholds were not checked`;

@@ -9,7 +9,7 @@ import { samplesOf } from "../../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";
 import type { HistoryHeader } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
-import type { Samples } from "../../model/samples.ts";
+import type { Environment, Samples } from "../../model/samples.ts";
 import { traitsField, traitsOf } from "../../model/store-traits.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
@@ -55,10 +55,29 @@ export function headerOf(
   };
 }
 
+/** Describes the host and the cluster. `saturated` is known only after the load. */
+export function environmentOf(
+  { subject, version, label, profile }: Pick<Recorded, "subject" | "version" | "label" | "profile">,
+  saturated: LoadResult["saturated"] = [],
+): Environment {
+  const { cluster, machine, description, build, buildName } = subject;
+  return {
+    ...machine,
+    warnings: [...machine.warnings, ...saturated.map(saturationWarning), ...(profile === true ? [PROFILED] : [])],
+    ...(saturated.length === 0 ? {} : { saturated }),
+    faultlineVersion: version,
+    target: description,
+    build,
+    ...(buildName === undefined ? {} : { buildName }),
+    ...(label === undefined ? {} : { label }),
+    proxy: cluster.proxyVersion,
+  };
+}
+
 /** Computes the metrics of a run that has just ended. */
 export function samplesOfRun(run: string, recorded: Recorded): Samples {
-  const { plan, registry, command, version, label, subject, load, journal } = recorded;
-  const { cluster, machine, description, build, buildName } = subject;
+  const { plan, registry, command, subject, load, journal } = recorded;
+  const { cluster } = subject;
   const { operations, watchEvents } = load.driver.recorder;
   const { events } = journal;
   const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry) * 1e6;
@@ -70,21 +89,7 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
       command,
       startedAt: journal.startedAt.toISOString(),
       durationNs: journal.nowNs(),
-      environment: {
-        ...machine,
-        warnings: [
-          ...machine.warnings,
-          ...load.saturated.map(saturationWarning),
-          ...(recorded.profile === true ? [PROFILED] : []),
-        ],
-        ...(load.saturated.length === 0 ? {} : { saturated: load.saturated }),
-        faultlineVersion: version,
-        target: description,
-        build,
-        ...(buildName === undefined ? {} : { buildName }),
-        ...(label === undefined ? {} : { label }),
-        proxy: cluster.proxyVersion,
-      },
+      environment: environmentOf(recorded, load.saturated),
       unsent: load.unsent,
       entries: load.driver.recorder.account.entries,
       phases: plan.phases,

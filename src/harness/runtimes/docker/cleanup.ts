@@ -58,7 +58,7 @@ export function removeIfKilled(cluster: string): () => void {
   return ifKilled({ kind: "script", args: [REMOVE_MAIN, cluster] });
 }
 
-/** Removes the clusters whose owners are shown to be gone. Resolves with messages on what it removed and what it left. */
+/** Removes the clusters whose owners are shown to be gone. Resolves with messages on what it removed or left. */
 export async function sweepEngine(engine: Engine): Promise<readonly string[]> {
   const { containers, networks, volumes } = await findAll(engine, LABEL.cluster);
   const labels = [...containers, ...networks, ...volumes].map((each) => each.labels);

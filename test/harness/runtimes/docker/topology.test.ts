@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clientProxy, peerProxy } from "../../../../src/harness/cluster/proxies.ts";
 import { parseDieEvent } from "../../../../src/harness/runtimes/docker/die-events.ts";
-import { abandoned, LABEL, labelsOf, type Owner, ownerOf } from "../../../../src/harness/runtimes/docker/labels.ts";
+import { LABEL, labelsOf, type Owner, ownerOf, ownersOf } from "../../../../src/harness/runtimes/docker/labels.ts";
 import { exitOf } from "../../../../src/harness/runtimes/docker/member-container.ts";
 import { peerUrl, proxyAliases, proxySpecs, topologyOf } from "../../../../src/harness/runtimes/docker/topology.ts";
 
@@ -49,7 +49,7 @@ const OWNER: Owner = {
   cluster: "0123456789ab",
   run: "20261122-170212-quickstart-7",
   host: "here",
-  harness: { pid: 4711, start: "99@boot" },
+  harness: { pid: 4711, start: "99@boot", scope: "5c09e" },
 };
 
 test("labels identify the owner, unless one is missing or invalid", () => {
@@ -65,8 +65,8 @@ test("labels identify the owner, unless one is missing or invalid", () => {
   assert.equal(ownerOf({}), null);
 });
 
-test("only clusters of this host's dead harnesses count as abandoned, each once", () => {
-  const other = { ...OWNER, cluster: "ba9876543210", harness: { pid: 1, start: "1@boot" } };
+test("each cluster with a full set of labels has one owner", () => {
+  const other = { ...OWNER, cluster: "ba9876543210", harness: { pid: 1, start: "1@boot", scope: "5c09e" } };
   const foreign = { ...OWNER, cluster: "aaaaaaaaaaaa", host: "elsewhere" };
   const found = [
     labelsOf(OWNER, "n1"),
@@ -76,10 +76,7 @@ test("only clusters of this host's dead harnesses count as abandoned, each once"
     { "org.testcontainers": "true" },
     { [LABEL.cluster]: "0123456789ab" },
   ];
-  const dead = abandoned(found, "here", ({ pid }) => pid === 1);
-  assert.deepEqual([...dead], [[OWNER.cluster, OWNER.run]]);
-  assert.equal(abandoned(found, "here", () => true).size, 0);
-  assert.equal(abandoned(found, "nowhere", () => false).size, 0);
+  assert.deepEqual(ownersOf(found), [OWNER, other, foreign]);
 });
 
 test("a container's exit code is decoded into a code or a signal", () => {

@@ -1,5 +1,8 @@
 /** Reads the operations of a finding, and those around them, from the history. Memory does not grow with its size. */
+
+import { dirname } from "node:path";
 import { openHistory } from "../../../history/reader.ts";
+import { untilKilled } from "../../../history/unfinished.ts";
 import type { OperationRecord } from "../../../model/history.ts";
 import { type DrawnRecord, type DrawnStep, isDrawnRecord, touches } from "../step-records.ts";
 import { Nearest } from "./nearest.ts";
@@ -32,7 +35,8 @@ export async function readOperations(
     const id = /"id":(\d+),/.exec(line)?.[1];
     return id === undefined || ids.has(Number(id));
   };
-  for await (const record of (await openHistory(file, undefined, isWanted)).records) {
+  const { records } = await openHistory(file, undefined, isWanted);
+  for await (const record of untilKilled(dirname(file), records)) {
     if (record.type === "operation" && ids.has(record.id)) found.set(record.id, record);
     if (found.size === ids.size) break;
   }
@@ -60,7 +64,8 @@ export async function readSurroundings(
     const [, start, end = start] = /"startNs":(\d+),"endNs":(\d+),/.exec(line) ?? /"atNs":(\d+),/.exec(line) ?? [];
     return start === undefined || !isFar(Number(start)) || !isFar(Number(end));
   };
-  for await (const record of (await openHistory(file, undefined, isWanted)).records) {
+  const { records } = await openHistory(file, undefined, isWanted);
+  for await (const record of untilKilled(dirname(file), records)) {
     if (!isDrawnRecord(record)) continue;
     const [startNs, endNs] = record.type === "event" ? [record.atNs, record.atNs] : [record.startNs, record.endNs];
     if (record.type === "operation" && startNs > untilNs) break;

@@ -2,6 +2,7 @@
 import { mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { makeDirectories } from "../../../../env/node/directories.ts";
+import { makeSparse } from "../../../host/sparse.ts";
 import { KubernetesError, PodGoneError } from "../error.ts";
 import type { RunNamespace } from "../namespace/run-namespace.ts";
 import { packFiles, Unpacker } from "./archive.ts";
@@ -56,6 +57,8 @@ export async function fetchFolder(
         signal,
       });
       if (!unpacker.isComplete) throw new KubernetesError("the transfer was cut off", { isTransient: true });
+      // The archive has no holes, so members' data arrives with all its preallocated space.
+      await makeSparse(staging);
       for (const name of readdirSync(staging)) renameSync(join(staging, name), join(to, name));
     } finally {
       unpacker.close();
