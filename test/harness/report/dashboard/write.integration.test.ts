@@ -149,10 +149,18 @@ test("text from stores and suites is escaped", () => {
     figures: run.figures.map((metric) => ({ ...metric, name: HOSTILE })),
   }));
   const page = indexOf([
-    { ...suiteRun, suite: HOSTILE, headline: HOSTILE, faultlineVersion: HOSTILE, exitCode: 2, runs },
+    {
+      ...suiteRun,
+      suite: HOSTILE.replaceAll("/", ""),
+      headline: HOSTILE,
+      faultlineVersion: HOSTILE,
+      exitCode: 2,
+      runs,
+    },
   ]);
   onlyOwnScripts(page);
   assert.equal(/<script>alert|<b>bold/.test(page), false);
+  assert.match(page, /&lt;script&gt;alert/);
 });
 
 test("the dashboard handles an empty history, a torn line and a single suite run", () => {
