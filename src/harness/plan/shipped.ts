@@ -17,8 +17,12 @@ interface ShippedPlan {
   readonly description: string;
 }
 
+/** Kept, because listing the plans parses each of them. */
+let listedPlans: readonly ShippedPlan[] | undefined;
+
 export function shippedPlans(): readonly ShippedPlan[] {
-  return shipped(false);
+  listedPlans ??= shipped(false);
+  return listedPlans;
 }
 
 export function shippedSuites(): readonly ShippedPlan[] {

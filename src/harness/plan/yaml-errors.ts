@@ -1,12 +1,10 @@
 /** Explains YAML syntax errors in plain terms, and rejects valid YAML that a plan cannot use. */
-import { type Document, isCollection, isScalar, type ParsedNode, visit, type YAMLMap } from "yaml";
+import { type Document, isCollection, isScalar, type Node, type ParsedNode, visit, type YAMLMap } from "yaml";
 
 /** An error at a character offset in the text. */
 export type LocatedError = readonly [offset: number, message: string];
 
-/**
- * The maximum number of YAML aliases. It limits the parsing time, because resolving one alias scans the whole document.
- */
+/** The maximum number of YAML aliases. It limits the parsing time, because resolving one scans all earlier ones. */
 export const ALIASES_MAX = 1000;
 
 // Characters that copying from a web page or word processor introduces, matched only outside values.
@@ -87,22 +85,31 @@ function strayCharacters(text: string, kinds: readonly RegExp[]): readonly Locat
  */
 export function structureErrors(document: Document.Parsed): readonly LocatedError[] {
   const found: LocatedError[] = [];
+  // The last node with each anchor so far. `alias.resolve` would traverse the whole document for every alias.
+  const anchors = new Map<string, Node>();
+  const noteAnchor = (node: Node): void => {
+    if (node.anchor !== undefined) anchors.set(node.anchor, node);
+  };
   let aliases = 0;
   visit(document, {
     Alias(_, alias, around) {
       const at = alias.range?.[0] ?? 0;
-      const anchored = alias.resolve(document);
+      const anchored = anchors.get(alias.source);
       if (anchored === undefined) found.push([at, `the anchor &${alias.source} is not defined before this alias`]);
       else if (around.includes(anchored)) found.push([at, `recursive alias of &${alias.source}`]);
       if (++aliases <= ALIASES_MAX) return undefined;
       found.push([at, `more than ${ALIASES_MAX} aliases`]);
       return visit.BREAK;
     },
-    Scalar(_, { type, source = "", range }, around) {
+    Scalar(_, scalar, around) {
+      noteAnchor(scalar);
+      const { type, source = "", range } = scalar;
       if (type !== "PLAIN" || !/^\/[/*].*[\s"]/s.test(source)) return;
       if (around.some((node) => isCollection(node) && node.flow)) found.push([range?.[0] ?? 0, NO_SLASH_COMMENTS]);
     },
+    Seq: (_, list) => noteAnchor(list),
     Map(_, map) {
+      noteAnchor(map);
       // Push the errors one by one: spreading them could exceed the maximum number of arguments of a call.
       for (const error of keyErrors(map as YAMLMap<ParsedNode>)) found.push(error);
     },
