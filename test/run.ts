@@ -17,6 +17,12 @@ const WAITING = Math.max(3, availableParallelism() - 1);
 /** How many files run at once. The other tiers compare measurements or share an engine, and run one at a time. */
 const CONCURRENCY: Partial<Record<Tier, number>> = { unit: availableParallelism(), integration: WAITING, e2e: WAITING };
 
+/**
+ * Tiers that download nothing, and so run without NODE_EXTRA_CA_CERTS. With it, every Node process parses all root
+ * certificates when it starts, which takes longer than the rest of Node's start.
+ */
+const OFFLINE: readonly Tier[] = ["unit", "smoke", "integration"];
+
 const UNIT_GUARD = new URL("./support/unit-guard.js", import.meta.url).href;
 const REPORTERS = ["spec", new URL("./support/file-reporter.js", import.meta.url).href];
 
@@ -55,6 +61,7 @@ const selected = selectedFiles();
 for (const tier of TIERS) {
   const files = selected.filter((file) => tierOf(file) === tier);
   if (files.length === 0) continue;
-  const { status } = spawnSync(process.execPath, nodeArguments(tier, files), { stdio: "inherit" });
+  const env = { ...process.env, ...(OFFLINE.includes(tier) && { NODE_EXTRA_CA_CERTS: undefined }) };
+  const { status } = spawnSync(process.execPath, nodeArguments(tier, files), { stdio: "inherit", env });
   if (status !== 0) process.exitCode = 1;
 }

@@ -31,7 +31,8 @@ export class Faultline {
   constructor(args: readonly string[], nodeArgs: readonly string[] = []) {
     this.process = spawn(process.execPath, [...nodeArgs, "--enable-source-maps", FAULTLINE, ...args], {
       stdio: ["ignore", "pipe", "pipe"],
-      env: { ...process.env, NO_COLOR: "1" },
+      // Extra root certificates would slow the start of the command and of every member.
+      env: { ...process.env, NO_COLOR: "1", NODE_EXTRA_CA_CERTS: undefined },
     });
     this.process.stdout?.on("data", (text: Buffer) => {
       this.#stdout += text.toString();
