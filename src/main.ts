@@ -11,9 +11,11 @@ if (major < NODE_MIN[0] || (major === NODE_MIN[0] && minor < NODE_MIN[1])) {
   process.exit(69);
 }
 
-const { uncaughtFailure } = await import("./commands/bug-text.ts");
+const argv = process.argv.slice(2);
+// The bundle has its own copy of this module, so it must not depend on state or on the identity of a class.
+const { allowsPlugins, uncaughtFailure } = await import("./commands/bug-text.ts");
 const crash = (error: unknown): never => {
-  const [exitCode, message] = uncaughtFailure(error, process.argv.slice(2));
+  const [exitCode, message] = uncaughtFailure(error, argv);
   console.error(message);
   process.exit(exitCode);
 };
@@ -25,9 +27,21 @@ process.on("unhandledRejection", (error) => {
 // Keep running if the reader of the progress output goes away (`| head`, or a closed terminal).
 process.stderr.on("error", () => undefined);
 
+type Program = typeof import("./commands/program.ts");
+
+/**
+ * A plugin imports the compiled modules, and must share their classes and state with the command. So the bundle, which
+ * starts faster, is used only if no plugin can be loaded. A worker receives its plugins with its tasks.
+ */
+async function loadProgram(): Promise<Program> {
+  if (allowsPlugins(argv) || argv[0] === "worker") return await import("./commands/program.ts");
+  const { runBundle } = await import("./bundle/run.ts");
+  return runBundle("faultline") as Program;
+}
+
 try {
-  const { runProgram } = await import("./commands/program.ts");
-  process.exit(await runProgram(process.argv.slice(2)));
+  const { runProgram } = await loadProgram();
+  process.exit(await runProgram(argv));
 } catch (error) {
   crash(error);
 }

@@ -91,9 +91,10 @@ function locate(path: string): readonly string[] {
 /** Returns the bundle's inputs, relative to the package's root. Rejects after esbuild has printed its errors. */
 async function writeBundle(program: Program): Promise<readonly string[]> {
   const file = bundleFile(program);
+  const entry = program === "faultline" ? "./commands/program.ts" : `./${program}/entry.ts`;
   const { outputFiles, metafile, warnings } = await build({
     stdin: {
-      contents: `import "./bundle/prelude.ts"; import "./${program}/entry.ts";`,
+      contents: `import "./bundle/prelude.ts"; import * as entry from "${entry}"; bundleHost.exports = entry;`,
       resolveDir: join(ROOT, "src"),
     },
     absWorkingDir: ROOT,
@@ -104,8 +105,8 @@ async function writeBundle(program: Program): Promise<readonly string[]> {
     target: "node20.19",
     banner: { js: `(function (require, bundleHost) { "use strict";` },
     footer: { js: "})" },
-    // Only a configuration file needs this large package.
-    external: ["yaml"],
+    // The server needs this large package only for a configuration file.
+    external: program === "faultline" ? [] : ["yaml"],
     plugins: [AS_SCRIPT],
     sourcemap: "external",
     sourcesContent: false,
@@ -119,7 +120,7 @@ async function writeBundle(program: Program): Promise<readonly string[]> {
   replaceFile(positionsFile(file), positionTable(JSON.parse(text(`${file}.map`))));
   replaceFile(`${file}.licenses.txt`, licences(inputs));
   replaceFile(file, asAscii(text(file)));
-  writeCodeCache(file);
+  if (program !== "faultline") writeCodeCache(file);
   return inputs;
 }
 
@@ -197,5 +198,6 @@ await Promise.all([
   ...PROGRAMS.map((program) =>
     update(program, [bundleFile(program), cacheFile(bundleFile(program))], () => writeBundle(program)),
   ),
+  update("faultline", [bundleFile("faultline")], () => writeBundle("faultline")),
   update("testcontainers", [TESTCONTAINERS_FILE], writeTestcontainers),
 ]);

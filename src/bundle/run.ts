@@ -7,9 +7,10 @@ import type { Script } from "node:vm";
 
 const fs = process.getBuiltinModule("node:fs");
 
-/** The programs that are bundled. Each is a folder of src/ with an entry.ts. */
+/** The programs that are bundled with a code cache. Each is a folder of src/ with an entry.ts. */
 export const PROGRAMS = ["etcd", "etcdctl", "mutants"] as const;
-export type Program = (typeof PROGRAMS)[number];
+/** faultline has no cache: a command runs so little of its bundle that loading one saves hardly any time. */
+export type Program = (typeof PROGRAMS)[number] | "faultline";
 
 /** A cache file starts with a CRC-32 of the bundle and of the rest of the file. */
 export const CHECKSUM_BYTES = 4;
@@ -20,10 +21,14 @@ interface Host {
   /** The `import.meta` of the bundled file at `path`, which is relative to this folder or, if given, to a package. */
   meta(path: string, packageName?: string): Pick<ImportMeta, "url" | "filename" | "dirname">;
   import(name: string): Promise<unknown>;
+  /** The bundle stores the exports of its entry module here. */
+  exports?: unknown;
 }
 
 export function bundleFile(program: Program): string {
-  return `${import.meta.dirname}/${program}.bundle.js`;
+  // The server's image contains all of this folder, and has no use for the harness.
+  const folder = program === "faultline" ? import.meta.dirname.replace(/bundle$/, "commands") : import.meta.dirname;
+  return `${folder}/${program}.bundle.js`;
 }
 
 /** V8 accepts a cache from another Node release with the same V8 version, but may crash on it. */
@@ -37,7 +42,8 @@ export function checksumOf(source: Uint8Array, cachedData: Uint8Array): number {
   return crc32(cachedData, crc32(source));
 }
 
-export function runBundle(program: Program): void {
+/** Returns the exports of the program's entry module. */
+export function runBundle(program: Program): unknown {
   const { createRequire } = process.getBuiltinModule("node:module");
   const require = createRequire(import.meta.url);
   const host: Host = {
@@ -55,6 +61,7 @@ export function runBundle(program: Program): void {
     return fs.realpathSync.native(`${folder}/${name}`);
   };
   compileBundle(bundleFile(program)).runInThisContext()(require, host);
+  return host.exports;
 }
 
 /** The script's `cachedDataRejected` is false if, and only if, it came from the cache. Throws if `file` is missing. */

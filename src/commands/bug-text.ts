@@ -12,7 +12,12 @@ export function uncaughtFailure(error: unknown, argv: readonly string[]): [exitC
  */
 export function bugText(error: unknown, argv: readonly string[]): string {
   const stack = error instanceof Error ? error.stack : String(error);
-  return argv.some((argument) => /^--(plugin(=|$)|trust$)/.test(argument))
+  return allowsPlugins(argv)
     ? `uncaught error in a plugin (such as a promise that it did not await) or in faultline: ${stack}`
     : `faultline has a bug: ${stack}`;
+}
+
+/** Whether the command line names a plugin, or allows those that a plan names. */
+export function allowsPlugins(argv: readonly string[]): boolean {
+  return argv.some((argument) => /^--(plugin(=|$)|trust$)/.test(argument));
 }

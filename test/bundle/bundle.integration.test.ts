@@ -9,6 +9,7 @@ import { fileURLToPath } from "node:url";
 import { writeCodeCache } from "../../src/bundle/code-cache.ts";
 import { bundleFile, cacheFile, compileBundle, PROGRAMS } from "../../src/bundle/run.ts";
 import { freePorts, ServerProcess } from "../support/etcd-server.ts";
+import { Faultline } from "../support/faultline.ts";
 
 const RUN = new URL("../../src/bundle/run.js", import.meta.url).href;
 
@@ -104,4 +105,25 @@ test("the licence of every bundled package is shipped", () => {
   const text = fs.readFileSync(`${bundleFile("etcd")}.licenses.txt`, "utf8");
   for (const name of ["lmdb", "pino", "prom-client"])
     assert.match(text, new RegExp(`^===== ${name} \\S+ .*\n\n[^=]`, "m"));
+});
+
+test("faultline runs from its bundle unless it may load a plugin, and a bug's stack names source files", async () => {
+  // Throws the name of the script that first calls console.error, before any translation of positions.
+  const sabotage = `const print = console.error;
+  console.error = () => {
+    console.error = print;
+    const translate = Error.prepareStackTrace;
+    Error.prepareStackTrace = (_, sites) => sites[1].getFileName();
+    const caller = new Error().stack;
+    Error.prepareStackTrace = translate;
+    throw new Error(caller);
+  };`;
+  const nodeArgs = ["--import", `data:text/javascript,${encodeURIComponent(sabotage)}`];
+  const bundled = await new Faultline(["check", "absent"], nodeArgs).ended;
+  assert.equal(bundled.code, 70);
+  assert.match(bundled.stderr, /Error: .*\/faultline\.bundle\.js\n/);
+  const line = Number(/src\/commands\/program\.ts:(\d+)/.exec(bundled.stderr)?.[1]);
+  assert.match(sourceLine("src/commands/program.ts", line), /console\.error/);
+  const trusting = await new Faultline(["check", "absent", "--trust"], nodeArgs).ended;
+  assert.match(trusting.stderr, /Error: .*\/commands\/program\.js\n/);
 });

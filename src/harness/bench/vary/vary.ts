@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { RUN_FILES } from "../../history/run-files.ts";
 import { plural } from "../../model/format.ts";
+import { chartsImage } from "../../report/document/chart.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { Progress } from "../../run/hooks.ts";
@@ -56,7 +57,6 @@ export async function varyRuns<One extends Variant & LoadedPlan>(
     page: "vary.html",
     json: ["vary.json", document.json],
     linked: async () => {
-      const { chartsImage } = await import("../../report/document/chart.ts");
       const concat = varyCharts(result).map(({ title, spec }) => ({ ...spec, title }));
       const title = { text: document.page?.about ?? name, offset: 16 };
       if (concat.length > 0)

@@ -1,6 +1,5 @@
 /** Renders the summary charts of benchmarks, which are Vega-Lite specifications, to SVG without a browser. */
-import { Error as ErrorLevel, parse, View } from "vega";
-import { type Config, compile, type TopLevelSpec } from "vega-lite";
+import type { Config, TopLevelSpec } from "vega-lite";
 import { type Html, html, raw } from "./html.ts";
 
 export interface Chart {
@@ -53,6 +52,9 @@ export function chartsImage(spec: TopLevelSpec): Promise<string> {
 }
 
 async function svgOf(spec: TopLevelSpec): Promise<string> {
+  // Vega takes long to load, and most results have no chart.
+  const { Error: ErrorLevel, parse, View } = await import("vega");
+  const { compile } = await import("vega-lite");
   const view = new View(parse(compile(spec, { config: CONFIG }).spec), { renderer: "none", logLevel: ErrorLevel });
   try {
     return (await view.toSVG()).replace(

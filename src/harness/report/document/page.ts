@@ -1,6 +1,7 @@
 /** Renders a result document as one self-contained page. */
 import { statusOf } from "../../model/outcome.ts";
 import { statusBadge } from "./badge.ts";
+import { chartFigure } from "./chart.ts";
 import { reportPage } from "./frame.ts";
 import { type Html, hrefOf, html } from "./html.ts";
 import { type Block, listedEvidence, type ResultDocument, sectionsFor, styled, type Text } from "./result.ts";
@@ -54,8 +55,7 @@ async function blockHtml(block: Block): Promise<Html> {
       block.columns,
       block.rows.map((row) => row.map(textHtml)),
     );
-  // Vega takes long to load, and most results have no chart.
-  return "spec" in block ? await (await import("./chart.ts")).chartFigure(block) : block;
+  return "spec" in block ? await chartFigure(block) : block;
 }
 
 function textHtml(given: Text): Html {
