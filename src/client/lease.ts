@@ -77,14 +77,20 @@ export class LeaseClient {
     return this.#keeper.keep(BigInt.asIntN(64, toId(id, "keepAlive", "id")), handler, ttlSeconds);
   }
 
-  /** Renews a lease once. The response's TTL is 0 if the lease does not exist. */
+  /**
+   * Renews a lease once. The response's TTL is 0 if the lease does not exist. If the time runs out during a retry, it
+   * rejects with the error that caused the retry.
+   */
   async keepAliveOnce(lease: bigint): Promise<LeaseKeepAliveResponse> {
     const id = toId(lease, "keepAliveOnce", "id");
     const { balancer, clock, timeoutMs } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
+    let lastError: GrpcError | null = null;
     for (;;) {
       const result = await this.#renew(id, Math.max(1, Math.ceil(deadlineMs - clock.monotonicMs())));
       if (!(result instanceof GrpcError)) return result;
+      if (result.code === StatusCode.DEADLINE_EXCEEDED) throw lastError ?? result;
+      lastError = result;
       const late = clock.monotonicMs() + ROUND_PAUSE_MS >= deadlineMs;
       if (late || balancer.closed || !(isRetriable(result, "read") || balancer.canAvoid(result))) throw result;
       await new Promise<void>((resume) => clock.after(ROUND_PAUSE_MS, resume));

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { type KeepAliveStreamHandler, type LeaseHandler, LeaseKeeper } from "../../src/client/lease-keeper.ts";
-import type { ServerStream } from "../../src/grpc/server.ts";
+import { SILENT } from "../../src/env/trace.ts";
+import { GrpcServer, type ServerStream } from "../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import {
   LeaseGrantResponse,
@@ -12,6 +13,7 @@ import {
 } from "../../src/proto/gen/etcdserverpb.ts";
 import { Lease } from "../../src/proto/gen/rpc.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { LogicalNetwork, LogicalTime } from "./logical-network.ts";
 import { clientOf, type FakeMember, startMember } from "./member.ts";
 
 interface Stream {
@@ -286,13 +288,38 @@ test("a lease is granted, kept alive despite one failing member, and revoked", a
   await client.lease.revoke(id);
 });
 
-test("keepAliveOnce rejects with the last error when no member succeeds in time", async (context) => {
-  const member = await memberWith(context, (stream) =>
-    stream.end(new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: no leader")),
+const NO_LEADER = new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: no leader");
+
+/** Calls `keepAliveOnce` in logical time. The member ends each attempt with the next error, and ignores the rest. */
+function keepAliveOnceAgainst(errors: GrpcError[]): Promise<LeaseKeepAliveResponse> {
+  const time = new LogicalTime();
+  const { clock } = time;
+  const server = new GrpcServer({ trace: SILENT, clock });
+  server.streaming(Lease.LeaseKeepAlive, (stream) =>
+    stream.receive({
+      message() {
+        const error = errors.shift();
+        if (error !== undefined) stream.end(error);
+      },
+      ended() {},
+      cancelled() {},
+    }),
   );
-  const client = clientOf([member.endpoint], { timeoutMs: 200 });
-  context.after(() => client.close());
-  await assert.rejects(client.lease.keepAliveOnce(1n), /etcdserver: no leader/);
+  const network = new LogicalNetwork(clock, new Map([["n1", server]]));
+  const client = clientOf(["n1"], { network, clock, timeoutMs: 200 });
+  return time.run(client.lease.keepAliveOnce(1n)).finally(() => client.close());
+}
+
+test("keepAliveOnce rejects with the last error when no member succeeds in time", async () => {
+  const stopped = new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: server stopped");
+  await assert.rejects(keepAliveOnceAgainst([stopped, ...new Array(100).fill(NO_LEADER)]), /etcdserver: no leader/);
+  await assert.rejects(keepAliveOnceAgainst([stopped, NO_LEADER]), /etcdserver: no leader/, "the last retry times out");
+});
+
+test("keepAliveOnce reports the timeout of its only attempt, and a final error after a retry", async () => {
+  await assert.rejects(keepAliveOnceAgainst([]), { code: StatusCode.DEADLINE_EXCEEDED });
+  const denied = new GrpcError(StatusCode.PERMISSION_DENIED, "etcdserver: permission denied");
+  await assert.rejects(keepAliveOnceAgainst([NO_LEADER, denied]), /permission denied/);
 });
 
 test("keepAlive takes an ID in every form that requests take, and rejects others at once", async (context) => {
