@@ -34,13 +34,16 @@ async function read(
   return kv === undefined ? null : new TextDecoder().decode(kv.value);
 }
 
-/**
- * Returns whether the put was acknowledged. The timeout is short so that the caller can retry a write that went to a
- * dead leader.
- */
-async function write(client: EtcdClient, key: string, value: string): Promise<boolean> {
+function put(client: EtcdClient, key: string, value: string, timeoutMs?: number): Promise<unknown> {
+  return client.kv.put({ key: bytes(key), value: bytes(value) }, { timeoutMs });
+}
+
+/** Only for puts that are repeated during an election, because one that went to the old leader gets no response. */
+const ATTEMPT_MS = 1000;
+
+async function isAcknowledged(request: Promise<unknown>): Promise<boolean> {
   try {
-    await client.kv.put({ key: bytes(key), value: bytes(value) }, { timeoutMs: 1000 });
+    await request;
     return true;
   } catch (error) {
     assert.ok(error instanceof GrpcError, String(error));
@@ -97,7 +100,7 @@ test("all acknowledged writes survive kill -9", async (context) => {
   const writers = Array.from({ length: 20 }, async (_, writer) => {
     for (let i = 0; writing; i++) {
       const key = `${writer}/${i}`;
-      if (!(await write(client, key, key))) return;
+      if (!(await isAcknowledged(put(client, key, key)))) return;
       acknowledged.add(key);
     }
   });
@@ -120,9 +123,12 @@ test("writes continue after the leader is killed, and it catches up after a rest
   const cluster = await clusterOf(context);
   const dead = await leaderOf(cluster);
   const others = cluster.clients.filter((_, i) => i !== dead);
-  assert.ok(await write(others[0] as EtcdClient, "k", "before"));
+  await put(others[0] as EtcdClient, "k", "before");
   await cluster.servers[dead]?.kill("SIGKILL");
-  await eventually(() => write(others[0] as EtcdClient, "k", "after"), "a write through another leader");
+  await eventually(
+    () => isAcknowledged(put(others[0] as EtcdClient, "k", "after", ATTEMPT_MS)),
+    "a write through another leader",
+  );
   assert.equal(await read(others[1] as EtcdClient, "k", false), "after");
   cluster.servers[dead]?.start();
   await cluster.servers[dead]?.ready();
@@ -138,10 +144,10 @@ test("a partitioned leader serves serializable reads but not linearizable ones",
   const cut = await leaderOf(cluster);
   const client = cluster.clients[cut] as EtcdClient;
   const other = cluster.clients[(cut + 1) % 3] as EtcdClient;
-  assert.ok(await write(client, "k", "old"));
+  await put(client, "k", "old");
   const name = NAMES[cut] as string;
   for (const [path, link] of cluster.links) if (path.split(">").includes(name)) link.cut();
-  await eventually(() => write(other, "k", "new"), "the others elect a leader");
+  await eventually(() => isAcknowledged(put(other, "k", "new", ATTEMPT_MS)), "the others elect a leader");
   assert.equal(await read(client, "k", true), "old");
   await assert.rejects(read(client, "k", false, 1000), GrpcError);
   assert.equal(await cluster.servers[cut]?.health("/health?serializable=true"), 200);
@@ -156,7 +162,7 @@ test("asymmetric partition: a leader that can receive but not send is replaced",
   const name = NAMES[muted] as string;
   for (const [path, link] of cluster.links) if (path.startsWith(`${name}>`)) link.cut();
   const other = cluster.clients[(muted + 1) % 3] as EtcdClient;
-  await eventually(() => write(other, "k", "new"), "another leader");
+  await eventually(() => isAcknowledged(put(other, "k", "new", ATTEMPT_MS)), "another leader");
   assert.notEqual(await leaderOf(cluster), muted);
 });
 
@@ -165,7 +171,7 @@ test("SIGTERM shuts down gracefully and releases the port and the data directory
   const server = new ServerProcess(context, { clientPort });
   server.start();
   await server.ready();
-  assert.ok(await write(clientOf(context, server), "k", "1"));
+  await put(clientOf(context, server), "k", "1");
   assert.equal(await server.kill("SIGTERM"), 0, server.log);
   server.start();
   await server.ready();
