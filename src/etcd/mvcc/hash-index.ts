@@ -12,7 +12,8 @@ const FLUSH_SLICE_KEYS = 50_000;
 
 export class HashIndex {
   readonly #isOf: (slot: Slot, key: Uint8Array) => boolean;
-  readonly #shards: readonly Shard[] = Array.from({ length: SHARDS }, () => new Shard());
+  /** A shard is created on first use, because creating all of them would be most of the cost of a small store. */
+  readonly #shards: (Shard | null)[] = new Array<Shard | null>(SHARDS).fill(null);
 
   /** `hasKey` tests whether a slot holds the given key. */
   constructor(hasKey: (slot: Slot, key: Uint8Array) => boolean) {
@@ -47,6 +48,7 @@ export class HashIndex {
   *flush(): Generator<void> {
     let added = 0;
     for (const shard of this.#shards) {
+      if (shard === null) continue;
       added += shard.queued;
       shard.flush();
       if (added < FLUSH_SLICE_KEYS) continue;
@@ -62,7 +64,9 @@ export class HashIndex {
   }
 
   #shardOf(hash: number): Shard {
-    return this.#shards[hash >>> (32 - SHARD_BITS)] as Shard;
+    const index = hash >>> (32 - SHARD_BITS);
+    this.#shards[index] ??= new Shard();
+    return this.#shards[index];
   }
 }
 
