@@ -113,7 +113,9 @@ test("the installed package builds its images and runs the quickstart in contain
   if (process.env["FAULTLINE_TEST_CONTAINERS"] === undefined)
     return t.skip("set FAULTLINE_TEST_CONTAINERS=1 where a Docker engine is available");
   assert.match(faultline(0, "run quickstart --runtime docker --seed 1 --out containers"), /VERDICT PASS/);
-  assert.ok(existsSync(join(project, onlyRun("containers"), "report.html")));
+  const run = join(project, onlyRun("containers"));
+  assert.equal(JSON.parse(readFileSync(join(run, "verdict.json"), "utf8")).outcome.status, "PASS");
+  assert.ok(lstatSync(join(run, "report.html")).size > 0);
 });
 
 test("the library's examples pass as the project's own tests", () => {
