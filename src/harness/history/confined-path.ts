@@ -58,7 +58,7 @@ export function removeConfined(path: ConfinedPath): void {
 /** Null if the path cannot be reached, in which case it cannot be followed either. */
 function statsOf(path: string): Stats | null {
   try {
-    return lstatSync(path);
+    return lstatSync(path, { throwIfNoEntry: false }) ?? null;
   } catch {
     return null;
   }

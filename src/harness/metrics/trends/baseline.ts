@@ -109,7 +109,8 @@ export class BaselineTracker {
   /** The latest values, excluding regressions. May overlap `#first`. */
   #latest: Point[] = [];
   #episode: Episode | null = null;
-  #fullLevel: Level | null = null;
+  /** The levels of the prefixes of `#first`, by their length. Each is used by several tests and values. */
+  #levels: Level[] = [];
 
   constructor(better: "lower" | "higher") {
     this.#sign = better === "lower" ? 1 : -1;
@@ -167,13 +168,13 @@ export class BaselineTracker {
   #drift({ runs, deviations }: (typeof DRIFTS)[number]): Shift | null {
     if (this.#latest.length < runs) return null;
     const points = this.#latest.slice(-runs);
+    const earlier = this.#levelBefore((points[0] as Point).index);
+    // A complete baseline from before the drift has the true noise, so the tests for a shift suffice.
+    if (earlier?.costs.length === BASELINE_MAX) return null;
     const costs = points.map(({ cost }) => cost);
     const end = Math.min(...costs.slice(-CONFIRMING_RUNS));
     // This also spares most series the fit, which takes quadratic time.
     if (end - median(costs.slice(0, CONFIRMING_RUNS)) < DRIFT_MIN / 2) return null;
-    const earlier = this.#levelBefore((points[0] as Point).index);
-    // A complete baseline from before the drift has the true noise, so the tests for a shift suffice.
-    if (earlier?.costs.length === BASELINE_MAX) return null;
     const slope = theilSenSlope(costs);
     const detrended = levelOf(costs.map((cost, i) => cost - slope * i));
     // A noisy metric sometimes lines up by chance, which a long baseline reveals.
@@ -198,12 +199,10 @@ export class BaselineTracker {
   }
 
   #levelBefore(index: number): Level | null {
-    const isFull = (this.#first[BASELINE_MAX - 1]?.index ?? index) < index;
-    if (isFull && this.#fullLevel !== null) return this.#fullLevel;
-    const costs = this.#first.filter((one) => one.index < index).map(({ cost }) => cost);
-    const level = costs.length < BASELINE_MIN ? null : levelOf(costs);
-    if (isFull) this.#fullLevel = level;
-    return level;
+    const length = this.#first.findLastIndex((point) => point.index < index) + 1;
+    if (length < BASELINE_MIN) return null;
+    this.#levels[length] ??= levelOf(this.#first.slice(0, length).map(({ cost }) => cost));
+    return this.#levels[length];
   }
 
   #open({ level, points }: Shift, driftRuns: number | null): void {
@@ -213,7 +212,7 @@ export class BaselineTracker {
     const since = driftRuns === null ? onsetOf(this.#latest.slice(-ONSET_RUNS), midpoint) : (points[1] as Point).index;
     this.#first = this.#first.filter(({ index }) => index < since);
     this.#latest = [];
-    this.#fullLevel = null;
+    this.#levels = [];
     const fixedAt = level.median + Math.min(size / 2, limitOf(level, SLOW));
     this.#episode = { since, driftRuns, baseline: level.median, fixedAt, worse, fixed: [] };
   }
@@ -236,7 +235,7 @@ export class BaselineTracker {
     this.#first = [...points];
     this.#latest = [...points];
     this.#episode = null;
-    this.#fullLevel = null;
+    this.#levels = [];
   }
 
   #valueOf(cost: number): number {

@@ -27,11 +27,15 @@ export interface MetricSeries {
   readonly metric: string;
 }
 
-export interface MetricPoint {
+/** One plan on one target in one suite run. */
+interface SeriesEntry {
   readonly suiteRun: SeriesRun;
   readonly run: SuiteEntry;
-  readonly measured: SuiteMetric;
   readonly version: PlanFingerprint;
+}
+
+export interface MetricPoint extends SeriesEntry {
+  readonly measured: SuiteMetric;
 }
 
 export interface Regression {
@@ -87,18 +91,21 @@ export function standingsOf(
 ): readonly SeriesStanding[] {
   const earlier = earlierSuiteRuns(current, history);
   const versionOf = planVersionsOf([...earlier, current]);
-  const pointsOf = ({ plan, target, metric }: MetricSeries, suiteRuns: readonly SeriesRun[]): MetricPoint[] =>
+  const entriesOf = ({ plan, target }: SuiteEntry, suiteRuns: readonly SeriesRun[]): SeriesEntry[] =>
     suiteRuns.flatMap((suiteRun) => {
-      const run = suiteRun.runs.find((one) => one.plan === plan && one.target === target);
-      const measured = findMetric(run?.figures ?? [], metric);
-      return run === undefined || measured === undefined ? [] : [{ suiteRun, run, measured, version: versionOf(run) }];
+      const run = suiteRun.runs.find((entry) => entry.plan === plan && entry.target === target);
+      return run === undefined ? [] : [{ suiteRun, run, version: versionOf(run) }];
     });
   // Each run of a plan in the `search` list has different faults, so its metrics cannot be compared over time.
   const runs = current.runs.filter(({ part }) => part !== "search");
-  return runs.flatMap((run) =>
-    [...run.figures.map(({ name }) => name), ...(run.unmeasured ?? [])].map((metric) => {
+  return runs.flatMap((run) => {
+    const earlierEntries = entriesOf(run, earlier);
+    const currentEntries = entriesOf(run, [current]);
+    const version = versionOf(run);
+    return [...run.figures.map(({ name }) => name), ...(run.unmeasured ?? [])].map((metric) => {
       const series = { plan: run.plan, target: run.target, metric };
-      const [points, [point], version] = [pointsOf(series, earlier), pointsOf(series, [current]), versionOf(run)];
+      const points = pointsOf(earlierEntries, metric);
+      const [point] = pointsOf(currentEntries, metric);
       const restartsMs = accepted.filter((one) => covers(one, series)).map(({ since }) => Date.parse(since));
       const groups = comparableGroups(points);
       const own = groups.get(conditionsOf({ suiteRun: current, version })) ?? [];
@@ -107,8 +114,17 @@ export function standingsOf(
       const regression = found ?? inheritedRegression(others, own, current, restartsMs);
       const isChecked = regression !== null || (baseline.length >= BASELINE_MIN && !run.unmeasured?.includes(metric));
       return { run, series, baseline, regression, isChecked, planChange: planChangeOf(points, version) };
-    }),
-  );
+    });
+  });
+}
+
+function pointsOf(entries: readonly SeriesEntry[], metric: string): readonly MetricPoint[] {
+  const points: MetricPoint[] = [];
+  for (const { suiteRun, run, version } of entries) {
+    const measured = findMetric(run.figures, metric);
+    if (measured !== undefined) points.push({ suiteRun, run, measured, version });
+  }
+  return points;
 }
 
 /** The runs of the same suite before `current`, oldest first. A shard counts only once it is merged. */

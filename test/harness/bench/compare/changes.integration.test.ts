@@ -35,8 +35,10 @@ function outcomes(change: number, spread: number): Readonly<Record<"pass" | "fai
 }
 
 test("under moderate noise, 10 % more CPU fails and an unchanged build passes", () => {
-  assert.ok(outcomes(0.1, 0.07).fail >= 970, JSON.stringify(outcomes(0.1, 0.07)));
-  assert.ok(outcomes(0, 0.04).pass >= 970, JSON.stringify(outcomes(0, 0.04)));
+  const slower = outcomes(0.1, 0.07);
+  assert.ok(slower.fail >= 970, JSON.stringify(slower));
+  const unchanged = outcomes(0, 0.04);
+  assert.ok(unchanged.pass >= 970, JSON.stringify(unchanged));
 });
 
 test("false alarms and false passes stay at 1 %, within the sampling error of a thousand comparisons", () => {

@@ -32,6 +32,7 @@ function indexOf(suiteRuns: readonly SuiteRun[]): string {
 }
 
 const MONTH = generatedHistory({ length: 60, plans: 7, metrics: 12, seed: 7, failures: 0.01 });
+const MONTH_PAGE = indexOf(MONTH);
 
 test("a year of 30 runs per day with 30 metrics each is shown in full, in under 2 MB", () => {
   const year = generatedHistory({ length: 365, plans: 10, metrics: 30, seed: 7, failures: 0.01 });
@@ -48,7 +49,7 @@ function failedRuns(suiteRuns: readonly SuiteRun[]): SuiteRun["runs"] {
 }
 
 test("suite runs are listed newest first, with the commands that reproduce their failures", () => {
-  const page = indexOf(MONTH);
+  const page = MONTH_PAGE;
   const list = page.slice(page.indexOf('id="suite-runs"'), page.indexOf('id="chosen"'));
   const dates = [...list.matchAll(/<b>\w+ (\d+ \w+ \d+), 02:00 UTC<\/b>/g)].map(([, date]) =>
     Date.parse(`${date} UTC`),
@@ -66,7 +67,7 @@ test("suite runs are listed newest first, with the commands that reproduce their
 });
 
 test("the header shows the latest failures, since when they fail, and the known ones", () => {
-  const head = indexOf(MONTH).split("<main>")[0] as string;
+  const head = MONTH_PAGE.split("<main>")[0] as string;
   assert.ok(/\d+ open regressions/.test(head) && head.lastIndexOf("open regressions") < head.indexOf("<h2>writes"));
   assert.match(head, /<h2>writes on ts<\/h2>[\s\S]*?Failed in 3 suite runs, since Wed 16 Dec; last passed Tue 15 Dec/);
   assert.match(
@@ -107,7 +108,7 @@ test("the dashboard leads with a regression, and with its chart, until it is fix
 });
 
 test("a change point names the versions around it, or the host if its probes changed too", () => {
-  const page = indexOf(MONTH);
+  const page = MONTH_PAGE;
   const changes = page.slice(page.indexOf('id="changes"'), page.indexOf('id="suite-runs"'));
   assert.match(changes, /: ts, between etcd-ts 3\.7\.\d+ \(node v20\.19\.0\) and etcd-ts 3\.7\.\d+ /);
   assert.match(changes, /noisy host: its cpu probe changed too/);

@@ -23,8 +23,10 @@ import { buildOf } from "../../cluster/programs.ts";
 import { UNORDERED } from "../failures.ts";
 import { groundFor, hasFault, plansFor } from "./grounds.ts";
 
+const TS_PLANS = plansFor("ts", 300);
+
 test("plans are deterministic and dense, and together use every feature", () => {
-  const plans = plansFor("ts", 300);
+  const plans = TS_PLANS;
   assert.deepEqual(plansFor("ts", 3), plans.slice(0, 3));
   const some = (what: string, holds: (plan: Plan) => boolean): void => assert.ok(plans.some(holds), what);
   for (const members of [1, 3, 5]) some(`${members} members`, (plan) => plan.members === members);
@@ -42,7 +44,7 @@ test("plans are deterministic and dense, and together use every feature", () => 
 });
 
 test("a member that a fault leaves behind catches up under load, and background faults join any plan", () => {
-  const plans = plansFor("ts", 100);
+  const plans = TS_PLANS.slice(0, 100);
   const catchesUp = plans.map((plan) => plan.faults.some(({ until }) => until === "needs-snapshot"));
   assert.ok(catchesUp.includes(true));
   assert.deepEqual(
