@@ -9,7 +9,6 @@ hunts:
 known:
   - { target: etcd, plan: hunt, check: linearizable, class: stale read, issue: 20418 }
   - { target: etcd, plan: hunt, check: watch, rule: Reliable, issue: 17529 }
-  - { target: etcd, plan: hunt, crash: failed to open snapshot backend, issue: 18055 }
-  - { target: etcd, plan: hunt, crash: failed to recover v3 backend from snapshot, issue: 20271 }
+  - { target: etcd, plan: hunt, crash: failed to find database snapshot file, issue: 18055 or 20271 }
   - { target: etcd@NEWEST, plan: hunt, crash: failed to open snapshot backend, issue: 18055 }
   - { target: etcd@NEWEST, plan: hunt, crash: "consistent_index isn't equal to snapshot index", issue: 20426 }

@@ -4,10 +4,8 @@ import { faultlineVersion } from "../harness/host/package.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { NEWEST_ETCD } from "../harness/model/newest-etcd.ts";
 import { kindOfExitCode } from "../harness/model/outcome.ts";
-import { redact } from "../harness/secrets/known.ts";
 import { bugText, uncaughtFailure } from "./bug-text.ts";
 import type { Command as DefinedCommand } from "./shared/command.ts";
-import { exitCodeOf } from "./shared/exit.ts";
 import { printable } from "./shared/printable.ts";
 
 const COMMANDER_PREFIX = /^error: /;
@@ -183,6 +181,8 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     // Commander has already printed its own message. It also throws for --help and --version, which are not errors.
     const isCommanderError = error instanceof CommanderError;
     if (isCommanderError && error.exitCode === 0) return EXIT.pass;
+    const { exitCodeOf } = await import("./shared/exit.ts");
+    const { redact } = await import("../harness/secrets/known.ts");
     const known = isCommanderError ? EXIT.usage : exitCodeOf(error);
     const message = redact(known === null ? bugText(error, argv) : (error as Error).message);
     if (!isCommanderError) console.error(printable(message));
