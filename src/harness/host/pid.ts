@@ -155,6 +155,11 @@ export function bootId(): string {
   }
 }
 
+/** The boot ID in a result of `processStart`; empty except on Linux. */
+export function bootOf(start: string): string {
+  return start.split("@")[1] ?? "";
+}
+
 function startFromPs(pid: number): string | null {
   const [state = "", ...start] = stateFromPs(pid);
   return state === "" || state.startsWith("Z") ? null : start.join(" ");

@@ -86,7 +86,7 @@ export async function runSuiteInPods(options: PodSuiteOptions, runtime: FanOutRu
   if (shards < runtime.parallel)
     options.progress.log("using one pod: only `search` is sharded, and the suite has none");
   const isExclusive = !sharesNodes && share.entries.some(isTimed);
-  const opened = openSuiteRun({ ...options, pods: { shards, isExclusive } });
+  const opened = await openSuiteRun({ ...options, pods: { shards, isExclusive } });
   const parts = Array.from(
     { length: shards },
     (_, i) => new SuiteShard(options, opened, { index: i + 1, of: shards }, isExclusive),

@@ -84,7 +84,13 @@ const header = z.object({
 export const JOURNAL_LINE: Format<JournalLine> = format(
   z.discriminatedUnion("type", [
     header.extend({ type: z.literal("night") }),
-    z.object({ type: z.literal("owner"), pid: z.int().positive(), start: text, scope: text.optional() }),
+    z.object({
+      type: z.literal("owner"),
+      pid: z.int().positive(),
+      start: text,
+      scope: text.optional(),
+      machine: text.optional(),
+    }),
     z.object({ type: z.literal("left") }),
     attempt.extend({ type: z.literal("run") }),
     z.object({ type: z.literal("host"), machine: HOST }),

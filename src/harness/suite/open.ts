@@ -12,7 +12,7 @@ import { checkReportsDir, makeRunFolder } from "../run/folder.ts";
 import type { SeriesContext } from "../run/series/series.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
-import { createJournal, readJournals, type SuiteJournal, takeOwnership } from "./journal.ts";
+import { createJournal, hasHeartbeat, readJournals, type SuiteJournal, takeOwnership } from "./journal.ts";
 import type { JournalHeader } from "./journal-format.ts";
 import type { RunRequest } from "./run-once.ts";
 import type { Suite } from "./suite.ts";
@@ -48,8 +48,8 @@ export interface SuiteRunOptions extends SeriesContext {
 /** A suite run that this process now owns. */
 export type OpenSuiteRun = Pick<SuiteJournal, "name" | "header" | "attempts" | "probes" | "host">;
 
-/** Resumes the suite's last run if it was interrupted, and otherwise starts a new one. Throws `RunError`. */
-export function openSuiteRun(options: Omit<SuiteRunOptions, "run">): OpenSuiteRun {
+/** Resumes the suite's last run if it was interrupted, and otherwise starts a new one. Rejects with `RunError`. */
+export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promise<OpenSuiteRun> {
   const { suite, reportsDir, seed, shard, randomSeed, now, startOver, version, progress, pods } = options;
   checkReportsDir(reportsDir);
   const asks = JSON.stringify([digestOf(suite), suite.label, shard, ...(pods === undefined ? [] : [pods])]);
@@ -59,17 +59,17 @@ export function openSuiteRun(options: Omit<SuiteRunOptions, "run">): OpenSuiteRu
   const { suiteRuns, unreadableLines } = readSuiteHistory(reportsDir);
   if (unreadableLines.length > 0) progress.log(skippedLinesText(unreadableLines));
   const isOver = last === undefined || suiteRuns.some(({ night }) => night === last.name);
-  if (!isOver && last.owner === "unknown") {
-    progress.log(`${last.name} is not resumed: it may still be running in another container or on another host`);
-  } else if (!isOver) {
+  if (!isOver) {
     const { header, modifiedMs } = last;
     const isSame = header.asks === asks && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;
-    if (!startOver && isSame && Date.now() - modifiedMs < RESUMABLE_MS) {
+    const isResumable = !startOver && isSame && Date.now() - modifiedMs < RESUMABLE_MS;
+    if (isResumable && (await isAbandoned(last, options))) {
       progress.log(`resuming ${last.name} after ${last.attempts.length} runs; use --new to start over`);
       takeOwnership(last.folder);
       return last;
     }
-    progress.log(`${last.name} was interrupted and is not resumed; its results stay in its folder`);
+    const state = last.owner === "gone" ? "was interrupted" : "may still be running elsewhere";
+    progress.log(`${last.name} ${state} and is not resumed; its results stay in its folder`);
   }
   const startedAt = now();
   const name = makeRunFolder(reportsDir, suite.name, startedAt);
@@ -86,6 +86,12 @@ export function openSuiteRun(options: Omit<SuiteRunOptions, "run">): OpenSuiteRu
   };
   createJournal(folder, header);
   return { name, header, attempts: [], probes: [], host: null };
+}
+
+async function isAbandoned(journal: SuiteJournal, { progress, interruption }: SeriesContext): Promise<boolean> {
+  if (journal.owner === "gone") return true;
+  progress.log(`checking whether ${journal.name} is still running elsewhere, which takes up to a minute`);
+  return !(await hasHeartbeat(journal, interruption.signal));
 }
 
 /**

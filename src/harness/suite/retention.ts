@@ -17,6 +17,11 @@ import type { Retention, Suite } from "./suite.ts";
 const LEVEL = 1;
 /** The unit of `Stats.blocks`, whatever the file system's block size. */
 const BLOCK_BYTES = 512;
+/**
+ * How long the journal of an `unknown` owner must be unchanged before its files count towards the limits. The owner may
+ * only be suspended, or be of a release up to 4da1c54c, which has no heartbeat.
+ */
+const ABANDONED_MS = 7 * 24 * 3_600_000;
 /** The large parts of a failed run, without which its report can still be read. The most useful is first. */
 const BULK: readonly string[] = [RUN_FILES.history, RUN_FILES.logs, RUN_FILES.profiles, RUN_FILES.data];
 
@@ -52,12 +57,19 @@ export function pruneSuiteRuns(
     log(`deleted ${path} (${formatBytes(bytes)}) to stay within keep.${limit}`);
   };
   const all = readJournals(reportsDir, name);
-  const doubtful = all.filter(({ owner }) => owner === "unknown").map(({ folder }) => folder);
+  const doubtful = all.filter(mayRunElsewhere).map(({ folder }) => folder);
   for (const line of leftAlone("the suite run", doubtful)) log(line);
-  const journals = all.filter(({ owner }) => owner !== "unknown");
-  for (const { folder } of journals.slice(0, -keep.suiteRuns))
+  const journals = all.filter((journal) => !mayRunElsewhere(journal));
+  // A running suite run need not be the newest: another job may have started and ended since.
+  const expired = journals.slice(0, -keep.suiteRuns).filter(({ owner }) => owner !== "running");
+  for (const { folder } of expired)
     remove({ path: folder, bytes: allocatedBytes(filesIn(folder)), limit: "suiteRuns" });
-  for (const deletion of deletionsOf(journals.slice(-keep.suiteRuns).flatMap(runsIn), keep)) remove(deletion);
+  const kept = journals.filter((journal) => !expired.includes(journal));
+  for (const deletion of deletionsOf(kept.flatMap(runsIn), keep)) remove(deletion);
+}
+
+function mayRunElsewhere({ owner, modifiedMs }: SuiteJournal): boolean {
+  return owner === "unknown" && Date.now() - modifiedMs < ABANDONED_MS;
 }
 
 /** A file or folder, and the space that is allocated to it. */

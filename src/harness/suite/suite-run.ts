@@ -34,7 +34,7 @@ import { baselineThresholds } from "./thresholds.ts";
  * folder cannot be created or another process is running the same suite.
  */
 export async function runSuite(options: SuiteRunOptions): Promise<DecidedSuiteRun> {
-  const opened = openSuiteRun(options);
+  const opened = await openSuiteRun(options);
   const runner = new SuiteRunner(options, opened);
   try {
     await runner.run();

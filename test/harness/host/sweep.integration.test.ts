@@ -7,7 +7,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { whyNoThrottle } from "../../../src/harness/host/cgroup-io.ts";
-import { type OwnerProcess, thisProcess } from "../../../src/harness/host/owner.ts";
+import { type OwnerProcess, stateOf, thisProcess } from "../../../src/harness/host/owner.ts";
 import { isRunning, type ProcessIdentity, processStart } from "../../../src/harness/host/pid.ts";
 import { ProcessRegistry, type RegistryFile, readRegistry } from "../../../src/harness/host/pid-registry.ts";
 import { sweep as sweepHost } from "../../../src/harness/host/sweep.ts";
@@ -121,6 +121,15 @@ test("running, foreign and finished runs, and those with a broken registry, are 
     assert.equal(existsSync(join(runDir, "data")), true, runDir);
   assert.equal(busy.hasEnded(), false);
   assert.deepEqual(await sweep(join(reports, "nowhere")), []);
+});
+
+test("another boot shows that an owner is gone only on the same, identified machine", () => {
+  const observer = { pid: 8, start: "5@second", scope: "now", machine: "this" };
+  const owner = { pid: 7, start: "1@first", scope: "then", machine: "this" };
+  assert.equal(stateOf(owner, observer), "gone");
+  assert.equal(stateOf({ ...owner, start: "1@second" }, observer), "unknown");
+  assert.equal(stateOf({ ...owner, machine: "another" }, observer), "unknown");
+  assert.equal(stateOf({ ...owner, machine: undefined }, { ...observer, machine: undefined }), "unknown");
 });
 
 /** The URL of a module in host/, as a string literal. */

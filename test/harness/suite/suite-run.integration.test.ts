@@ -1,7 +1,7 @@
 /** Whole suite runs with scripted results: scheduling, reruns, resuming, searches and the self-check. */
 
 import assert from "node:assert/strict";
-import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
@@ -89,19 +89,6 @@ test("an interrupted suite run is resumed, and enters the history once it is com
   assert.equal(second.headline, "4 of 4 passed");
   assert.equal(readSuiteHistory(fake.reports).suiteRuns.length, 1);
   assert.notEqual((await fake.run(suite, () => ({}))).night, first.night, "a finished suite run is not resumed");
-});
-
-test("a suite run whose owner may be alive in another container is neither resumed nor pruned", async (t) => {
-  const fake = fakeSuiteRunner(t);
-  const suite = await suiteOf(`${TWO_BY_TWO}keep: { suiteRuns: 1 }\n`);
-  const first = await fake.run(suite, (_, __, stop) => {
-    stop("SIGINT");
-    return { exitCode: 130 };
-  });
-  const journal = join(fake.reports, first.night, "night.jsonl");
-  appendFileSync(journal, '\n{"type":"owner","pid":7,"start":"1@boot","scope":"another"}');
-  assert.notEqual((await fake.run(suite, () => ({}))).night, first.night);
-  assert.ok(existsSync(journal));
 });
 
 test("--new, another version of faultline or another seed starts a new suite run", async (t) => {

@@ -23,7 +23,7 @@ test("a sweep removes what a dead owner left, and nothing whose owner is in doub
     return engine.dockerode.getVolume(`${Name}-${run}`);
   };
   const dead = await leaveVolume("dead", { start: "1@earlier" });
-  const doubtful = await leaveVolume("doubtful", { start: "1@earlier", scope: "another" });
+  const doubtful = await leaveVolume("doubtful", { start: "1@earlier", scope: "another", machine: "another" });
   t.after(() => doubtful.remove());
   assert.match((await sweepEngine(engine)).join("\n"), /^left alone: the containers of .*doubtful \(label /m);
   await assert.rejects(dead.inspect(), { statusCode: 404 });

@@ -20,6 +20,7 @@ export const LABEL = {
   pid: "faultline.harness.pid",
   start: "faultline.harness.start",
   scope: "faultline.harness.scope",
+  machine: "faultline.harness.machine",
 } as const;
 
 export interface Owner {
@@ -44,15 +45,16 @@ export function labelsOf({ cluster, run, host, harness }: Owner, part: string): 
     [LABEL.pid]: String(harness.pid),
     [LABEL.start]: harness.start,
     [LABEL.scope]: harness.scope ?? "",
+    ...(harness.machine !== undefined && { [LABEL.machine]: harness.machine }),
   };
 }
 
 /** Returns null unless the labels are a complete and valid set. */
 export function ownerOf(labels: Labels): Owner | null {
   const { [LABEL.cluster]: cluster = "", [LABEL.run]: run = "", [LABEL.host]: host = "" } = labels;
-  const { [LABEL.pid]: pid = "", [LABEL.start]: start = "" } = labels;
+  const { [LABEL.pid]: pid = "", [LABEL.start]: start = "", [LABEL.scope]: scope, [LABEL.machine]: machine } = labels;
   if (!/^[0-9a-f]{12}$/.test(cluster) || run === "" || host === "" || !/^\d+$/.test(pid) || start === "") return null;
-  return { cluster, run, host, harness: { pid: Number(pid), start, scope: labels[LABEL.scope] } };
+  return { cluster, run, host, harness: { pid: Number(pid), start, scope, ...(machine !== undefined && { machine }) } };
 }
 
 /** The owners of the objects with these labels, one for each cluster. */
