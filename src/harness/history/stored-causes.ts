@@ -64,9 +64,16 @@ function typedCheck(result: CheckResult): CheckResult {
 }
 
 export function typedEvent(event: StoredEvent): RunEvent {
+  if (event.kind === "note") return { ...event, text: textOf(event.text) };
+  if (event.kind === "fault-measured")
+    return { ...event, figures: event.figures.map((metric) => ({ ...metric, value: Number(textOf(metric.value)) })) };
   if (event.kind !== "fault-unproven") return event;
   const cause = event.cause ?? UNVERIFIED_CAUSES.find(([pattern]) => pattern.test(event.reason))?.[1] ?? "no-effect";
   return { ...event, cause };
+}
+
+function textOf(value: unknown): string {
+  return typeof value === "object" ? JSON.stringify(value) : String(value);
 }
 
 export function typedSamples(samples: Samples): Samples {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readPlan, readSamples } from "../../../src/harness/history/run-files.ts";
+import { jsonLines, readEvents, readPlan, readSamples } from "../../../src/harness/history/run-files.ts";
 
 const RELEASED = "test/harness/report/released-run";
 
@@ -41,4 +41,15 @@ test("unknown fields are kept, and a wrong one is named in one line", (t) => {
   assert.throws(() => readSamples(folder), {
     message: `${file} is damaged: startLag.count: expected number, received string`,
   });
+});
+
+test("the events of a JavaScript plugin that logged a number or measured a text can be read", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "run-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const events = (text: unknown, value: unknown): readonly object[] => [
+    { atNs: 1, kind: "note", text },
+    { atNs: 2, kind: "fault-measured", fault: "own", figures: [{ name: "share", value }] },
+  ];
+  writeFileSync(join(folder, "events.jsonl"), jsonLines(events(42, "12.50")));
+  assert.deepEqual(readEvents(folder), events("42", 12.5));
 });

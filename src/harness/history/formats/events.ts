@@ -11,7 +11,9 @@ const ofMember = event.extend({ member: text });
 const ofFault = event.extend({ fault: text });
 const exit = { code: number.nullable(), signal: text.nullable(), planned: z.boolean() };
 /** A plugin in JavaScript may have recorded any other unit, which is shown as a count. */
-const unit = text.optional() as z.ZodType<FaultMetric["unit"]>;
+const unit = text.nullish() as z.ZodType<FaultMetric["unit"]>;
+/** It may also have logged or measured a value of any type, which `typedEvent` converts. */
+const anyValue: z.ZodType = z.unknown().optional();
 const progressing = z.literal(true).optional();
 
 export const EVENT: Format<StoredEvent> = format(
@@ -31,7 +33,7 @@ export const EVENT: Format<StoredEvent> = format(
     ofFault.extend({ kind: z.literal("fault-healed") }),
     ofFault.extend({
       kind: z.literal("fault-measured"),
-      figures: z.array(z.object({ name: text, value: number, unit })),
+      figures: z.array(z.object({ name: text, value: anyValue as z.ZodType<number>, unit })),
     }),
     ofFault.extend({ kind: z.literal("lock-sites"), sites: texts }),
     ofFault.extend({ kind: z.literal("round-trips"), when: WINDOW, membersNs: z.record(text, number.nullable()) }),
@@ -57,7 +59,7 @@ export const EVENT: Format<StoredEvent> = format(
       lastErrorNs: number.optional(),
     }),
     event.extend({ kind: z.literal("harness-broke"), reason: text }),
-    event.extend({ kind: z.literal("note"), text }),
+    event.extend({ kind: z.literal("note"), text: anyValue as z.ZodType<string> }),
   ]),
 );
 
