@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { after, before, test } from "node:test";
 import { gunzipSync } from "node:zlib";
@@ -66,6 +66,7 @@ const FILES = {
     name: "leaky",
     budget: "10m",
     targets: ["ts"],
+    mustFail: null,
     plans: [{ plan: "./small.yaml", set: Object.fromEntries(SETTINGS) }],
   }),
 };
@@ -117,6 +118,11 @@ test("the run folder keeps the evidence and the plan, and no passed value that n
   assert.deepEqual(JSON.parse(read(join(run, "plan.json"))).apps[0].command, COMMAND);
   for (const path of filesIn(run, /\.(jsonl?|yaml|gz|log)$/))
     assert.ok(!read(path).includes(VARIABLES.UNPRINTED), path);
+});
+
+test("the data that the failed run keeps is sparse", () => {
+  const files = filesIn(join(run, "data"), /./).map((path) => statSync(path));
+  assert.ok(files.some(({ size, blocks }) => size >= 2 ** 20 && blocks * 512 < size / 2));
 });
 
 test("later commands redact what they have no variable for, and keep the rest readable", () => {

@@ -17,7 +17,7 @@ export function isInnerPath(text: string): boolean {
 }
 
 /** The path of `inner` in `folder`, or null if it is not confined. The user chose `folder`, so it may be a link. */
-export function confine(folder: string, inner: string): ConfinedPath | null {
+function confine(folder: string, inner: string): ConfinedPath | null {
   if (!isInnerPath(inner)) return null;
   let path = folder;
   for (const name of inner.split("/")) {

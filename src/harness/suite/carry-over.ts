@@ -13,7 +13,7 @@ import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import { holdsFindings } from "../reproduce/hunt/findings.ts";
 import { JOURNAL_FILE } from "./journal.ts";
 
-export const CARRY_OVER_FILE = "carry-over.txt";
+const CARRY_OVER_FILE = "carry-over.txt";
 
 /**
  * Writes the list, with one path per line. It names itself, so that a job whose suite does not start still saves what

@@ -91,6 +91,8 @@ afterEach(() => assert.deepEqual(filesNamed(/^marker/), []));
 after(() => workspace.remove());
 
 function write(file: string, document: unknown): string {
+  // ext4 flushes a file that is overwritten, which adds up over a thousand cases.
+  rmSync(file, { force: true });
   writeFileSync(file, JSON.stringify(document));
   return file;
 }
