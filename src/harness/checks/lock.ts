@@ -22,7 +22,7 @@ export const LOCK: CheckKind = {
   whenEmpty: "No granted lock's wait queue could be read",
   whyNotApplicable: (plan) =>
     lacksWorkload(plan, "locks") && lacksWorkload(plan, "campaigns") && "requires the locks or the campaigns workload",
-  check: (run) => checkLocks(run.locks ?? [], run.leases, run.events, new MemberClocks(run)),
+  check: (run) => checkLocks(run.locks ?? [], run.leases, run.events, new MemberClocks(run), run.isTruncated),
 };
 
 /** The requests of one lease, which makes one attempt to take a lock or to lead. */
@@ -44,6 +44,7 @@ export function checkLocks(
   leases: readonly LeaseRecord[],
   events: readonly RunEvent[] = [],
   clocks: MemberClocks = new MemberClocks(),
+  isTruncated = false,
 ): CheckResult {
   const aliveNs = new Map<string, number>();
   for (const one of leases.filter(isRenewal))
@@ -53,7 +54,10 @@ export function checkLocks(
     const attempts = new Map<string, Attempt>();
     for (const [lease, own] of groupBy(queue, (record) => record.lease)) {
       const release = own.find(({ action }) => action === "unlock" || action === "resign");
-      const untilNs = Math.min(aliveNs.get(lease) ?? 0, release?.startNs ?? Number.POSITIVE_INFINITY);
+      // A release is recorded when it ends, so a truncated history may lack one that has already taken effect.
+      // The hold is then certain only for the moment of its grant.
+      const unreleasedNs = isTruncated ? (own.find(isAcquire)?.endNs ?? 0) + 1 : Number.POSITIVE_INFINITY;
+      const untilNs = Math.min(aliveNs.get(lease) ?? 0, release?.startNs ?? unreleasedNs);
       attempts.set(lease, { records: own, acquire: own.find(isAcquire), release, untilNs });
     }
     for (const rule of [firstWaiter, oneHolder, holderStatus, proclaimedValues, succession])

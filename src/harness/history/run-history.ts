@@ -30,6 +30,8 @@ export interface RunRecords {
   readonly watchers: readonly WatcherRecord[];
   readonly leases: readonly LeaseRecord[];
   readonly events: readonly RunEvent[];
+  /** Whether the file breaks off, so that it may lack requests that were in flight. Default: no. */
+  readonly isTruncated?: boolean;
   readonly calls?: readonly CallRecord[];
   readonly identities?: readonly IdentityRecord[];
   readonly lists?: readonly ListRecord[];

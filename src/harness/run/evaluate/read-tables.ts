@@ -6,6 +6,7 @@ import { bytesOf, type ObjectRecord, recordLists } from "../../history/record-li
 import type { RunHistory } from "../../history/run-history.ts";
 import { WatchEvents } from "../../history/watch-events.ts";
 import type { RunEvent } from "../../model/events.ts";
+import type { WatchEventRecord } from "../../model/history.ts";
 
 const TOO_LONG =
   "too many records for Node's heap; run `faultline check` with NODE_OPTIONS=--max-old-space-size=16384 (16 GB)";
@@ -33,15 +34,23 @@ export async function readTables(
   let bytes = 0;
   let lastNs = 0;
   const doubts: string[] = [];
+  // The events of a response are added together: if the file broke off among them, the rest would count as missed.
+  const response: WatchEventRecord[] = [];
+  const endResponse = (): void => {
+    for (const event of response) watchEvents.add(event);
+    response.length = 0;
+  };
   try {
     for await (const record of records) {
       bytes += bytesOf(record);
       if (bytes > bytesMax) throw new HistoryError(`${file}: ${TOO_LONG}`);
+      if (record.type !== "event" || record.atNs !== response[0]?.atNs) endResponse();
       if (record.type === "operation") operations.add(record);
-      else if (record.type === "event") watchEvents.add(record);
+      else if (record.type === "event") response.push(record);
       else others.push(record);
       if (record.type === "operation" || record.type === "call") lastNs = Math.max(lastNs, record.startNs);
     }
+    endResponse();
   } catch (error) {
     // Only a history recorded by faultline is known to be complete up to the start of its last request.
     if (!(error instanceof HistoryError && error.truncated) || header.run === "") throw error;
@@ -49,7 +58,7 @@ export async function readTables(
     others = others.map((record) => endedAt(record, lastNs));
     doubts.push(error.message);
   }
-  return { header, operations, watchEvents, events, ...recordLists(others), doubts };
+  return { header, operations, watchEvents, events, ...recordLists(others), doubts, isTruncated: doubts.length > 0 };
 }
 
 /**
