@@ -20,7 +20,7 @@ const STORED = z.object({ format: z.literal(1), quoted: z.array(z.string()) });
 export class QuotedSecrets {
   readonly #quoted = new Set<string>();
 
-  /** Saves a new secret in an application's output or in an event at once, because the run may be killed. */
+  /** Saves a new secret in `output`, which is plain data, at once, because the run may be killed. */
   addOutput(folder: string, output: unknown): void {
     const before = this.#quoted.size;
     this.#search(output);
@@ -31,7 +31,7 @@ export class QuotedSecrets {
     }
   }
 
-  /** Searches the run's evidence, which is plain data, and its logs. Rejects with system errors. */
+  /** Searches the last of the run's evidence, and its logs. Rejects with system errors. */
   async finish(folder: string, evidence: unknown): Promise<void> {
     this.#search(evidence);
     const logs = join(folder, RUN_FILES.logs);

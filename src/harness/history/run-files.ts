@@ -49,14 +49,22 @@ export const RUN_FILES = {
 /** An account of a run of several hours has under 100 MB. */
 const UNPACKED_MAX_BYTES = 500 * 1024 * 1024;
 
+/** Whether the run in `folder` has started its load, and is either still running or was killed. */
+export function isUnfinished(folder: string): boolean {
+  return existsSync(join(folder, RUN_FILES.unfinished));
+}
+
 /** The path of a run's history. Throws `RunFileError` if it is a link. */
 export function historyOf(folder: string): ConfinedPath {
   return packedOrPlain(folder, RUN_FILES.history);
 }
 
-/** A member's log. Null if there is none, or if the name, which comes from the run's files, leads out of the folder. */
+/**
+ * A member's log, for quoting. Null if there is none, if the name, which comes from the run's files, leads out of the
+ * folder, or if the run was killed before it searched its logs for secrets (quoted-secrets.ts).
+ */
 export function logOf(folder: string, member: string): ConfinedPath | null {
-  return findConfined(folder, `${RUN_FILES.logs}/${member}.log`, "file");
+  return isUnfinished(folder) ? null : findConfined(folder, `${RUN_FILES.logs}/${member}.log`, "file");
 }
 
 /** The gzip file of this name, or the plain file if the user has decompressed it. */
@@ -132,7 +140,7 @@ export function readAccount(folder: string, samples: Samples): readonly AccountE
 export function readAppRecords(folder: string, { apps = [] }: Plan): readonly AppRecord[] {
   if (apps.every(({ command }) => command === undefined)) return [];
   const path = packedOrPlain(folder, RUN_FILES.apps);
-  if (!existsSync(path) && existsSync(join(folder, RUN_FILES.unfinished))) return [];
+  if (!existsSync(path) && isUnfinished(folder)) return [];
   return readLines(path, APP_RECORD);
 }
 

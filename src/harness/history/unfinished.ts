@@ -2,7 +2,7 @@
  * Reads and writes unfinished.jsonl, which a run has from the start of its load until its verdict is stored. It holds
  * what the report of a killed run needs besides the history: a header, and then each event as it happens.
  */
-import { appendFileSync, existsSync, readFileSync, rmSync } from "node:fs";
+import { appendFileSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFile } from "../../env/node/replace-file.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -12,18 +12,13 @@ import { EVENT } from "./formats/events.ts";
 import { parseStored } from "./formats/format.ts";
 import { UNFINISHED_HEADER, type UnfinishedHeader } from "./formats/samples.ts";
 import { HistoryError } from "./reader.ts";
-import { jsonLines, RUN_FILES } from "./run-files.ts";
+import { isUnfinished, jsonLines, RUN_FILES } from "./run-files.ts";
 import { typedEvent } from "./stored-causes.ts";
 
 export interface UnfinishedRun {
   readonly header: UnfinishedHeader;
   /** In order of time. */
   readonly events: readonly RunEvent[];
-}
-
-/** Whether the run in `folder` has started its load, and is either still running or was killed. */
-export function isUnfinished(folder: string): boolean {
-  return existsSync(join(folder, RUN_FILES.unfinished));
 }
 
 /** Creates the file, or throws a system error. Returns a function that appends an event, and never throws. */

@@ -224,6 +224,7 @@ class Run {
         load,
         journal: this.#journal,
       });
+      this.#quotedSecrets.addOutput(folder, [load.appRecords, recorder.lists().custom, events, samples]);
       try {
         writeEvents(folder, events);
         writeAccount(folder, recorder.account.entries);
@@ -240,7 +241,7 @@ class Run {
         recorder,
       );
       if (writeErrors.length > 0) throw writeErrors[0];
-      await this.#quotedSecrets.finish(folder, [load.appRecords, recorder.lists().custom, events, samples, verdict]);
+      await this.#quotedSecrets.finish(folder, verdict);
       writeVerdict(folder, verdict);
       this.#storeEvent = null;
       markFinished(folder);

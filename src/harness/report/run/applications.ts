@@ -3,7 +3,7 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { exitText } from "../../checks/apps/kind.ts";
 import { HistoryError, openHistory } from "../../history/reader.ts";
-import { historyOf, RUN_FILES } from "../../history/run-files.ts";
+import { historyOf, isUnfinished, RUN_FILES } from "../../history/run-files.ts";
 import { holdsOf, pausesOf } from "../../metrics/holds.ts";
 import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
 import { isSystemError } from "../../model/exit.ts";
@@ -105,6 +105,8 @@ export async function readEntryLanes(
 ): Promise<readonly Lane[]> {
   // Reading a long history takes seconds. Only a plugin's check has its label stored.
   if (plan.plugins === undefined && checks.every(({ label }) => label === undefined)) return [];
+  // A killed run has not searched its entries for secrets.
+  if (isUnfinished(folder)) return [];
   const lanes = new Map<string, Marks>();
   try {
     const { records } = await openHistory(historyOf(folder), undefined, (line) => line.includes('"custom"'));

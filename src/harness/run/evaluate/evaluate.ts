@@ -9,6 +9,7 @@ import { clockRatesOf } from "../../faults/kinds/clock.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import {
   historyOf,
+  isUnfinished,
   RUN_FILES,
   readAccount,
   readAppRecords,
@@ -17,7 +18,6 @@ import {
   readSamples,
   writeVerdict,
 } from "../../history/run-files.ts";
-import { isUnfinished } from "../../history/unfinished.ts";
 import { LEASES } from "../../load/kinds/leases.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { runChecks } from "../../checks/run-checks.ts";
 import {
   historyOf,
+  isUnfinished,
   RUN_FILES,
   readPlan,
   readSamples,
@@ -11,7 +12,7 @@ import {
   writeSamples,
   writeVerdict,
 } from "../../history/run-files.ts";
-import { isUnfinished, readUnfinished, type UnfinishedRun } from "../../history/unfinished.ts";
+import { readUnfinished, type UnfinishedRun } from "../../history/unfinished.ts";
 import { isRunning } from "../../host/pid.ts";
 import { LEASES } from "../../load/kinds/leases.ts";
 import { samplesOf } from "../../metrics/samples.ts";
