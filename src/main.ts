@@ -14,9 +14,10 @@ if (major < NODE_MIN[0] || (major === NODE_MIN[0] && minor < NODE_MIN[1])) {
 const argv = process.argv.slice(2);
 // The bundle has its own copy of this module, so it must not depend on state or on the identity of a class.
 const { allowsPlugins, uncaughtFailure } = await import("./commands/bug-text.ts");
+let redact = (text: string): string => text;
 const crash = (error: unknown): never => {
   const [exitCode, message] = uncaughtFailure(error, argv);
-  console.error(message);
+  console.error(redact(message));
   process.exit(exitCode);
 };
 process.on("uncaughtException", crash);
@@ -34,7 +35,11 @@ type Program = typeof import("./commands/program.ts");
  * starts faster, is used only if no plugin can be loaded. A worker receives its plugins with its tasks.
  */
 async function loadProgram(): Promise<Program> {
-  if (allowsPlugins(argv) || argv[0] === "worker") return await import("./commands/program.ts");
+  if (allowsPlugins(argv) || argv[0] === "worker") {
+    // The uncaught error of a plugin may quote a secret, such as its database's URL.
+    redact = (await import("./harness/secrets/known.ts")).redact;
+    return await import("./commands/program.ts");
+  }
   const { runBundle } = await import("./bundle/run.ts");
   return runBundle("faultline") as Program;
 }

@@ -64,12 +64,15 @@ test("an unhandled rejection is published as a bug", async (t) => {
   assert.match(junit(), /<error message="faultline has a bug: Error: planted"/);
 });
 
-test("an unhandled rejection in a plugin is not reported as faultline's bug", async () => {
+test("an unhandled rejection in a plugin is redacted, and not reported as faultline's bug", async () => {
   const plugin = join(place.folder, "stray.mjs");
-  writeFileSync(plugin, 'Promise.reject(new Error("planted")); await new Promise((end) => setTimeout(end, 60_000));');
+  writeFileSync(
+    plugin,
+    'Promise.reject(new Error("planted db://me:pw@db")); await new Promise((end) => setTimeout(end, 60_000));',
+  );
   const { code, stderr } = await faultline("kinds", "--plugin", plugin);
   assert.equal(code, 70);
-  assert.match(stderr, /^uncaught error in a plugin .*: Error: planted/);
+  assert.match(stderr, /^uncaught error in a plugin .*: Error: planted db:\/\/me:_REDACTED_@db/);
 });
 
 test("an output that cannot be written is rejected before anything starts", async () => {
