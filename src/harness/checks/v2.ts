@@ -2,6 +2,7 @@
  * Checks that the registers of the workload `v2` are linearizable: first without the plain reads, then with them, so
  * that the result says which read mode is at fault.
  */
+import { TRUNCATED_REASON } from "../history/operations.ts";
 import { formatTimestamp, plural } from "../model/format.ts";
 import type { CustomRecord } from "../model/history.ts";
 import { V2_OPERATION, type V2Operation, type V2ReadMode } from "../model/v2-register.ts";
@@ -29,13 +30,14 @@ export const V2_LINEARIZABLE: CheckKind = {
   whenEmpty: "No v2 write, or no v2 read, succeeded",
   rules: Object.values(RULES),
   whyNotApplicable: (plan) => lacksWorkload(plan, "v2"),
-  check: ({ custom = [] }, { budget }) => checkV2(custom, budget),
+  check: ({ custom = [], isTruncated }, { budget }) => checkV2(custom, budget, isTruncated),
 };
 
-export function checkV2(records: readonly CustomRecord[], budget: Budget): CheckResult {
+export function checkV2(records: readonly CustomRecord[], budget: Budget, isTruncated = false): CheckResult {
   const all = records.flatMap(({ name, data, startNs, endNs }): Operation[] =>
     name === V2_OPERATION ? [{ ...(data as V2Operation), startNs, endNs }] : [],
   );
+  if (isTruncated) all.push(...writesInFlight(all));
   const completed = all.filter(({ outcome }) => outcome.kind !== "unknown");
   const reads = (mode: V2ReadMode): number => completed.filter((operation) => modeOf(operation) === mode).length;
   const writes = completed.filter(({ outcome }) => outcome.kind === "written").length;
@@ -50,6 +52,18 @@ export function checkV2(records: readonly CustomRecord[], budget: Budget): Check
   }
   const checked = writes === 0 || reads("quorum") + reads("plain") === 0 ? 0 : completed.length;
   return findings.result(V2_LINEARIZABLE, checked, verdicts.includes("unknown") ? "unknown" : "valid", summary);
+}
+
+/** A write is recorded when it ends, so a truncated history may have the reads of a value without its write. */
+function* writesInFlight(operations: readonly Operation[]): Generator<Operation> {
+  const written = new Set(operations.flatMap(({ request }) => (request.kind === "read" ? [] : request.value)));
+  for (const operation of operations) {
+    const value = observedBy(operation);
+    if (typeof value !== "string" || written.has(value)) continue;
+    written.add(value);
+    const outcome = { kind: "unknown", reason: TRUNCATED_REASON } as const;
+    yield { ...operation, request: { kind: "write", value }, outcome, startNs: 0 };
+  }
 }
 
 function modeOf({ request }: Operation): V2ReadMode | null {

@@ -20,12 +20,12 @@ const quorum = (value: string | null): Step => [{ kind: "read", mode: "quorum" }
 const plain = (value: string | null): Step => [{ kind: "read", mode: "plain" }, found(value)];
 
 /** Checks operations that ran one after another, each for half a second. */
-function check(steps: readonly Step[], budgetSteps = 1e6) {
+function check(steps: readonly Step[], budgetSteps = 1e6, isTruncated = false) {
   const records = steps.map(([request, outcome], i): CustomRecord => {
     const data = { client: i, member: "n1", key: "k0", request, outcome };
     return { type: "custom", name: V2_OPERATION, startNs: i * 1e9, endNs: (i + 0.5) * 1e9, data };
   });
-  return checkV2(records, { steps: budgetSteps, expired: () => false });
+  return checkV2(records, { steps: budgetSteps, expired: () => false }, isTruncated);
 }
 
 test("a stale plain read fails its own rule, and the summary says that the quorum reads are linearizable", () => {
@@ -39,6 +39,13 @@ test("a stale plain read fails its own rule, and the summary says that the quoru
     result.findings[0]?.text,
     'plain read of k0 through n1 at 3.000 s returned "k0 = 1", although write k0 = 2 was acknowledged by n1 at 1.500 s',
   );
+});
+
+test("a truncated history may lack the write of a value, which still takes effect only once", () => {
+  const steps = [write("1"), quorum("2")];
+  assert.equal(check(steps).verdict, "invalid");
+  assert.equal(check(steps, 1e6, true).verdict, "valid");
+  assert.equal(check([...steps, write("3"), quorum("2")], 1e6, true).verdict, "invalid");
 });
 
 test("wrong quorum reads and comparisons are violations", () => {
