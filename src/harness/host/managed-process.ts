@@ -227,9 +227,3 @@ export function readLogEnd(logFile: string, fromByte = 0): string {
     if (log !== null) closeSync(log);
   }
 }
-
-/** `logTail` preceded by the file's name, to end an error message with. */
-export function describeLogTail(logFile: string): string {
-  const tail = logTail(logFile);
-  return tail.trim() === "" ? `${logFile} is empty` : `the end of ${logFile}:\n${tail}`;
-}

@@ -1,6 +1,6 @@
 /** Extracts a member's crash signature from its log: the fatal message, in one line. */
 import { statSync } from "node:fs";
-import { readLogEnd } from "../host/managed-process.ts";
+import { logTail, readLogEnd } from "../host/managed-process.ts";
 
 /**
  * The maximum number of ordinary log entries between the fatal messages of one crash. A fatal message followed by more
@@ -78,6 +78,19 @@ export function crashSignature(log: string): string | null {
   const origin = message.startsWith("runtime error: ") ? panickingFunction(stack) : null;
   const plain = (origin === null ? message : `${message} in ${origin}`).replace(/[\p{Cc}\s]+/gu, " ").trim();
   return plain.length > REASON_MAX_CHARACTERS ? `${plain.slice(0, REASON_MAX_CHARACTERS)}...` : plain;
+}
+
+/**
+ * `logTail` preceded by the file's name, to end an error message with. If a stack trace has pushed the fatal message
+ * out of the tail, that message comes first.
+ */
+export function describeLogTail(logFile: string): string {
+  const tail = logTail(logFile);
+  if (tail.trim() === "") return `${logFile} is empty`;
+  const description = `the end of ${logFile}:\n${tail}`;
+  const isStackTrace = crashSignature(tail) === null && !tail.split("\n").some(isEntry);
+  const cause = isStackTrace ? crashSignature(readLogEnd(logFile)) : null;
+  return cause === null ? description : `${cause}; ${description}`;
 }
 
 /** The error that ended the start of the process, as etcd would have reported it without the verification. */

@@ -6,6 +6,7 @@ import { test } from "node:test";
 import {
   CrashReasons,
   crashSignature,
+  describeLogTail,
   foundNoCluster,
   refusedFlag,
 } from "../../../src/harness/targets/crash-signature.ts";
@@ -141,4 +142,14 @@ test("ETCD_VERIFY's exit after a failed start has the cause of that start, and a
   assert.equal(crashSignature(after("too many learners")), "bootstrap failed: too many learners");
   assert.ok(!isExpected(after("too many learners")));
   assert.ok(!isExpected(fatal("fatal", "Verification failed", "backend.Term (3) must be <= WAL.HardState.term, (2)")));
+});
+
+test("a log's tail comes with the cause that its stack trace hides, but not with that of an earlier process", (t) => {
+  const file = join(temporaryDirectory(t), "n1.log");
+  writeFileSync(file, "panic: no space left on device\n");
+  assert.match(describeLogTail(file), /^the end of /);
+  appendFileSync(file, "main.main()\n\tmain.go:9\n".repeat(20));
+  assert.match(describeLogTail(file), /^no space left on device; the end of /);
+  appendFileSync(file, `${info("starting")}\n`);
+  assert.match(describeLogTail(file), /^the end of /);
 });

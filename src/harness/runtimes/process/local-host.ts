@@ -15,9 +15,10 @@ import { fileRoles } from "../../cluster/roles/file-roles.ts";
 import { reserveInstances, routesOf } from "../../cluster/roles/layout.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
 import { serverRole } from "../../cluster/roles/server-role.ts";
-import { describeLogTail, logTail, ManagedProcess } from "../../host/managed-process.ts";
+import { logTail, ManagedProcess } from "../../host/managed-process.ts";
 import { ProcessRegistry } from "../../host/pid-registry.ts";
 import { Ports } from "../../host/ports.ts";
+import { describeLogTail } from "../../targets/crash-signature.ts";
 import { dialerEnvironment, pingDialer, startDialer } from "./dialer.ts";
 
 export interface LaunchOptions extends ClusterOptions {
