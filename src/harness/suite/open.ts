@@ -5,6 +5,7 @@ import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import { readSuiteHistory, skippedLinesText } from "../history/suite-history.ts";
 import { filesystemOf, inspectMachine } from "../host/environment.ts";
+import { plural } from "../model/format.ts";
 import { isFileTarget } from "../model/plan.ts";
 import type { Shard } from "../model/suite-run.ts";
 import { RunError } from "../run/error.ts";
@@ -64,7 +65,7 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
     const isSame = header.asks === asks && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;
     const isResumable = !startOver && isSame && Date.now() - modifiedMs < RESUMABLE_MS;
     if (isResumable && (await isAbandoned(last, options))) {
-      progress.log(`resuming ${last.name} after ${last.attempts.length} runs; use --new to start over`);
+      progress.log(`resuming ${last.name} after ${plural(last.attempts.length, "run")}; use --new to start over`);
       takeOwnership(last.folder);
       return last;
     }

@@ -4,7 +4,7 @@ import { type Dirent, existsSync, readdirSync } from "node:fs";
 import { join, posix } from "node:path";
 import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
 import { RunFileError } from "../../history/run-file-error.ts";
-import { RUN_FILES, readSamples, readVerdict } from "../../history/run-files.ts";
+import { isUnfinished, RUN_FILES, readSamples, readVerdict } from "../../history/run-files.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { formatCount } from "../../model/format.ts";
@@ -33,7 +33,7 @@ export function findOtherRuns(reportsDir: string, ofSuites: ReadonlySet<string>)
   const visit = (path: string, depth: number): void => {
     const entries = entriesOf(join(reportsDir, path));
     const names = entries.map(({ name }) => name);
-    if (depth > 0 && names.includes(RUN_FILES.verdict)) runs.push(path);
+    if (depth > 0 && (names.includes(RUN_FILES.verdict) || names.includes(RUN_FILES.unfinished))) runs.push(path);
     else if (depth === 0 || !names.includes(RUN_FILES.plan)) {
       if (depth > 0) pages.push(...names.filter((name) => name.endsWith(".html")).map((name) => `${path}/${name}`));
       for (const entry of depth < DEPTH_MAX ? entries : [])
@@ -73,6 +73,8 @@ function rowOf(reportsDir: string, run: string): Row {
   const folder = join(reportsDir, run);
   const report = `${run}/${RUN_FILES.report}`;
   const name = existsSync(join(reportsDir, report)) ? html`<a href="${hrefOf(report)}">${run}</a>` : run;
+  if (isUnfinished(folder) && !existsSync(join(folder, RUN_FILES.verdict)))
+    return [name, html`Still running, or killed. <code>faultline report</code> on its folder checks a killed run.`];
   try {
     addSecretsOfRun(folder);
     const { outcome, headline } = redact(readVerdict(folder));

@@ -201,3 +201,9 @@ test("ordinary runs and other results are indexed, newest first, with or without
     assert.deepEqual(list.match(/(?<=href=")[^"]*/g), ["out/2026-c%20%23%3Cb%3E/report.html", "out/capacity.html"]);
   }
 });
+
+test("a killed run is indexed before it has a verdict", () => {
+  const folder = reportsWith([]);
+  cpSync("test/harness/run/killed-run", join(folder, "2026-a"), { recursive: true });
+  assert.match(textOf(readFileSync(writeDashboard(folder), "utf8")), /2026-a\s*Still running, or killed/);
+});
