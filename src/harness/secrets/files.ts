@@ -3,11 +3,16 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import { parseEnv } from "node:util";
 import type { App } from "../model/apps.ts";
-import { namedWord, secretsIn } from "./find.ts";
+import { isSystemError } from "../model/exit.ts";
+import { mentionsSecret, namedWord, secretsIn, secretsInConfiguration } from "./find.ts";
 
 const ENV_FILE = /^\.env(rc$|$|[._-])|\.env$/i;
 const ENV_FILE_OPTION = /env[-_]?file|dotenv/i;
 const ENV_FILE_MAX_BYTES = 2 ** 20;
+/** A larger file is data rather than configuration. */
+const CONFIGURATION_MAX_BYTES = 128 * 1024;
+/** In a program, `token = next` assigns no secret. */
+export const PROGRAM: RegExp = /\.([cm]?[jt]sx?|py|go|rb|rs|java|kt|cs|php|pl|lua|clj|exs?|sh)$/;
 
 interface NamedFile {
   /** The path as it was written. */
@@ -36,18 +41,27 @@ export function isEnvFile(path: string, option: string): boolean {
   return ENV_FILE.test(basename(path)) || ENV_FILE_OPTION.test(option);
 }
 
-/** The secrets in the .env files that the application may load. Call it only with the user's consent. */
-export function secretsInEnvFiles(app: App): readonly string[] {
-  const named = filesNamedBy(app).flatMap(({ path, option }) => (isEnvFile(path, option) ? path : []));
-  return [resolve(app.dir, ".env"), ...named].flatMap((path) => {
+/** The secrets in the application's .env and in the files that it names. Call it only with the user's consent. */
+export function secretsInFilesOf(app: App): readonly string[] {
+  return [{ path: resolve(app.dir, ".env"), option: "" }, ...filesNamedBy(app)].flatMap(({ path, option }) => {
     try {
       const stats = statSync(path);
-      return stats.isFile() && stats.size <= ENV_FILE_MAX_BYTES
-        ? [...secretsIn(parseEnv(readFileSync(path, "utf8")))]
-        : [];
-    } catch {
+      const maxBytes = isEnvFile(path, option) ? ENV_FILE_MAX_BYTES : CONFIGURATION_MAX_BYTES;
+      return stats.isFile() && stats.size <= maxBytes ? secretsInFile(path, option, readFileSync(path, "utf8")) : [];
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
       // The application cannot read the file either.
       return [];
     }
   });
+}
+
+/** The secrets in the text of a .env file, a configuration file, or a file that holds just a password. */
+export function secretsInFile(path: string, option: string, text: string): readonly string[] {
+  if (isEnvFile(path, option)) return [...secretsIn(parseEnv(text))];
+  if (PROGRAM.test(path) || text.startsWith("#!") || text.includes("\0")) return [];
+  const content = text.trim();
+  // A number in the file of --token-file is a fencing token.
+  const isPassword = mentionsSecret(option) && !/\n|^\d*$/.test(content);
+  return [...secretsInConfiguration(text), ...(isPassword ? [content] : [])];
 }

@@ -1,4 +1,4 @@
-/** Decides what is a secret: a URL's password, and the value of a variable or an option whose name says so. */
+/** Decides what is a secret: credentials in a URL or a header, and a value whose name says so. */
 
 /** Stands for a secret. It needs no quotes in a shell, in YAML or in a URL. */
 export const REDACTED = "_REDACTED_";
@@ -19,7 +19,9 @@ const PATTERNS_KEY = /(^|\.)(leads|view)(\.(from|until|token|put|delete|snapshot
 const PACK_KEY = /^x-(evidence|files)$/;
 
 /** Matches the part before a URL's password, and the password. */
-export const URL_PASSWORD: RegExp = /(:\/\/[^\s:/?#"<>]{0,256}:)(?!\d+,)([^\s/"<>]{1,4096})(?=@)/g;
+const URL_PASSWORD = /(:\/\/[^\s:/?#"<>]{0,256}:)(?!\d+,)([^\s/"<>]{1,4096})(?=@)/g;
+/** Matches the part before the credentials of an HTTP Authorization header, and the credentials. */
+const AUTHORIZATION = /(authorization["']? ?[:=] ?["']?(?:bearer|basic|token) |^bearer (?=\S+$))([\w.~+/-]{8,}=*)/gi;
 /** Matches a private key in PEM or PGP form, even one whose end was cut off. */
 export const PRIVATE_KEY: RegExp =
   /-----BEGIN [A-Z\d ]{0,30}PRIVATE KEY[A-Z ]{0,6}-----(?:[^-]|-(?!----))*(?:-----END [A-Z\d ]+-----)?/g;
@@ -49,7 +51,7 @@ export function mentionsSecret(name: string): boolean {
   return SECRET_WORD.test(snakeCase(name));
 }
 
-export function isOrdinaryValue(value: string): boolean {
+function isOrdinaryValue(value: string): boolean {
   return ORDINARY_VALUE.test(value);
 }
 
@@ -80,6 +82,13 @@ export function* assignmentsIn(text: string): Generator<Assignment> {
   }
 }
 
+/** The passwords of URLs and the credentials of Authorization headers, which their syntax shows to be secrets. */
+export function* credentialsIn(text: string): Generator<Omit<Assignment, "name">> {
+  for (const pattern of [URL_PASSWORD, AUTHORIZATION])
+    for (const { index, 1: before = "", 2: value = "" } of text.matchAll(pattern))
+      if (!isOrdinaryValue(value)) yield { value, start: index + before.length };
+}
+
 /** The secrets in settings of any shape, such as a plan, a map of variables or a command. `name` is their key. */
 export function* secretsIn(settings: unknown, name = ""): Generator<string> {
   if (PATTERNS_KEY.test(name) || name === "description" || PACK_KEY.test(name)) return;
@@ -97,7 +106,7 @@ export function* secretsIn(settings: unknown, name = ""): Generator<string> {
     const secret = secretOf(name, text);
     if (secret !== null) yield secret;
     for (const assignment of assignmentsIn(text)) if (!isCode(assignment)) yield assignment.value;
-    for (const [, , password = ""] of text.matchAll(URL_PASSWORD)) if (!isOrdinaryValue(password)) yield password;
+    for (const { value } of credentialsIn(text)) yield value;
   }
 }
 

@@ -1,16 +1,7 @@
 /** Replaces secrets in texts and in data, also where they are escaped, encoded or cut short. */
 
 import { escapeHtml } from "../../base/escape-html.ts";
-import {
-  assignmentsIn,
-  isCode,
-  isOrdinaryValue,
-  namedWord,
-  PRIVATE_KEY,
-  REDACTED,
-  secretOf,
-  URL_PASSWORD,
-} from "./find.ts";
+import { assignmentsIn, credentialsIn, isCode, namedWord, PRIVATE_KEY, REDACTED, secretOf } from "./find.ts";
 
 /** A shorter secret, such as "1", is replaced only beside its name. */
 const WORD_MIN_LENGTH = 4;
@@ -48,8 +39,7 @@ export class Redactor {
   text(text: string, isIdentifier = false): string {
     const spans = this.#knownSpans(text, isIdentifier);
     for (const { index, 0: key } of text.matchAll(PRIVATE_KEY)) spans.push([index, index + key.length]);
-    for (const { index, 0: whole, 1: before = "", 2: password = "" } of text.matchAll(URL_PASSWORD))
-      if (!isOrdinaryValue(password)) spans.push([index + before.length, index + whole.length]);
+    for (const { value, start } of credentialsIn(text)) spans.push([start, start + value.length]);
     for (const { name, value, start } of assignmentsIn(text)) {
       const isCertain =
         CERTAIN_NAME.test(name) && text[start - 1] === "=" && !/^\d+$/.test(value) && !isCode({ name, value });

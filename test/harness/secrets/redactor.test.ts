@@ -100,3 +100,20 @@ test("a password that is a common word changes no outcome, path or number", () =
     summary: `sent ${REDACTED}.`,
   });
 });
+
+test("the credentials of an Authorization header are secrets, and code or prose about one is not", () => {
+  const redactor = redactorOf({
+    command: ["curl", "-H", "Authorization: Bearer first.made-up"],
+    env: { HEADER: "Bearer second-made-up" },
+  });
+  assert.equal(
+    redactor.text("first.made-up second-made-up { authorization: 'Basic bWFkZTp1cA==' }"),
+    "# # { authorization: 'Basic #' }".replaceAll("#", REDACTED),
+  );
+  const ordinary = [
+    "Authorization: Bearer $API_TOKEN",
+    'authorization: "Bearer " + value',
+    "Bearer authentication failed",
+  ];
+  assert.deepEqual(redactorOf(ordinary).data(ordinary), ordinary);
+});

@@ -6,16 +6,15 @@ import { basename, dirname, isAbsolute, join, relative } from "node:path";
 import type { App } from "../../model/apps.ts";
 import { PLAN_MAX_BYTES } from "../../plan/text.ts";
 import { filesOfPlugin } from "../../plugins/files.ts";
-import { filesNamedBy, isEnvFile, secretsInEnvFiles } from "../../secrets/files.ts";
-import { mentionsSecret, PRIVATE_KEY, secretsInConfiguration } from "../../secrets/find.ts";
+import { supplyLineOf } from "../../run/embedded-files.ts";
+import { filesNamedBy, isEnvFile, PROGRAM, secretsInFile, secretsInFilesOf } from "../../secrets/files.ts";
+import { mentionsSecret, PRIVATE_KEY } from "../../secrets/find.ts";
 import { addSecrets, redact } from "../../secrets/known.ts";
 
 /** The rest of a plan file's size is for the plan, the evidence and indentation. */
 const FILES_MAX_BYTES = PLAN_MAX_BYTES / 2;
 const KEY_FILE = /\.(key|ppk|jwk)$/i;
 const CREDENTIALS_FILE = /^\.(netrc|npmrc|pgpass)$|^kubeconfig$/;
-/** In a program, `token = next` assigns no secret. */
-const PROGRAM = /\.([cm]?[jt]sx?|py|go|rb|rs|java|kt|cs|php|pl|lua|clj|exs?|sh)$/;
 
 interface AppFile {
   readonly path: string;
@@ -42,7 +41,7 @@ export function packApps(apps: readonly App[]): PackedApps {
   while (!places.every((place) => isInside(root, place))) root = dirname(root);
   // The package.json that sets the type of the scripts may be far above them.
   const nameOf = (path: string): string => (isInside(root, path) ? relative(root, path) : basename(path));
-  addSecrets(apps.flatMap(secretsInEnvFiles));
+  addSecrets(apps.flatMap(secretsInFilesOf));
   const { texts, omitted } = readFiles(all);
   const embedded = [...texts].map(([path, text]) => ({
     name: nameOf(path),
@@ -59,9 +58,7 @@ export function packApps(apps: readonly App[]): PackedApps {
     files: Object.fromEntries(embedded.map(({ name, text }) => [join(folder, name), text])),
     supply: [
       ...[...omitted].map(([path, reason]) => `${join(folder, nameOf(path))}, which ${reason}`),
-      ...embedded.flatMap(({ name, text, original }) =>
-        text === original ? [] : `the secrets in ${join(folder, name)}`,
-      ),
+      ...embedded.flatMap(({ name, text, original }) => (text === original ? [] : supplyLineOf(join(folder, name)))),
     ],
   };
 }
@@ -82,7 +79,7 @@ function readFiles(all: readonly AppFile[]): Readonly<Record<"texts" | "omitted"
     if (text === null) omitted.set(path, "is binary or too large");
     else if (text.search(PRIVATE_KEY) >= 0) omitted.set(path, "holds a private key");
     else {
-      if (!PROGRAM.test(path) && !text.startsWith("#!")) addSecrets(secretsInConfiguration(text));
+      addSecrets(secretsInFile(path, "", text));
       texts.set(path, text);
       room -= Buffer.byteLength(text);
     }

@@ -10,7 +10,7 @@ import { sharedPlan } from "../../plan/secrets.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { BUILT_IN } from "../../registry.ts";
 import { readEvidence } from "../../report/run/evidence.ts";
-import { FILES_KEY } from "../../run/embedded-files.ts";
+import { FILES_KEY, SUPPLY_KEY } from "../../run/embedded-files.ts";
 import { redact } from "../../secrets/known.ts";
 import { packApps } from "./app-files.ts";
 
@@ -45,7 +45,7 @@ export async function packRun(folder: string, trust: boolean, log: (text: string
   for (const path of included) log(`included ${path}`);
   for (const needed of supply) log(`the recipient must supply ${needed}`);
   const extras = {
-    ...(supply.length > 0 && { "x-supply": supply }),
+    ...(supply.length > 0 && { [SUPPLY_KEY]: supply }),
     ...(included.length > 0 && { "x-included": included }),
     "x-evidence": redact(evidence),
     ...(included.length > 0 && { [FILES_KEY]: packed?.files }),

@@ -7,7 +7,7 @@ import type { LaunchRole, RoleMember } from "../../cluster/roles/role.ts";
 import type { Command } from "../../cluster/supervisor.ts";
 import type { App } from "../../model/apps.ts";
 import type { Plan } from "../../model/plan.ts";
-import { secretsInEnvFiles } from "../../secrets/files.ts";
+import { secretsInFilesOf } from "../../secrets/files.ts";
 import { addSecrets } from "../../secrets/known.ts";
 import { expand, placeholdersIn } from "../../targets/file/placeholders.ts";
 import { accountOf, findExecutable } from "../../targets/file/programs.ts";
@@ -52,7 +52,7 @@ export async function findApp(app: App, plan: Plan, context: ResolveContext): Pr
       throw new TargetError(`${owner}: {${placeholder}} ${reason}, or write {{${placeholder}}} for the text`);
   }
   const passed = passedVariables(app, context.environment);
-  if (command.length > 0) addSecrets([...passed.map(([, value]) => value), ...secretsInEnvFiles(app)]);
+  if (command.length > 0) addSecrets([...passed.map(([, value]) => value), ...secretsInFilesOf(app)]);
   const image = plan.runtime === "docker" ? app.image : undefined;
   const search = { owner, folder: dir, path, environment: context.environment };
   const programOf = (written: string): string => (image === undefined ? findExecutable(written, search) : written);

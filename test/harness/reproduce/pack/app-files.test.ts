@@ -136,6 +136,19 @@ phases: [{ name: p, duration: 1s }]
   assert.deepEqual([app?.env, app?.passEnv], [{ COLOUR: "red" }, ["DB_PASSWORD"]]);
 });
 
+test("a pack is refused until the secrets of its embedded files are filled in", async (t) => {
+  const { text, there } = await packed(t, true, PLAN, {
+    "src/app/main.js": 'const marker = "_REDACTED_";',
+    "src/app/w.conf": "password: hidden-7\n",
+  });
+  const file = join(there, parse(text).apps[0].dir, "w.conf");
+  await assert.rejects(loadPlanText(text, "pack", there, { trust: true }), {
+    message: `pack lacks a secret: replace _REDACTED_ in ${file}`,
+  });
+  writeFileSync(file, "password: mine\n");
+  await loadPlanText(text, "pack", there, { trust: true });
+});
+
 test("a stored run's redactions apply to its pack, and damaged ones stop it", async (t) => {
   const run = temporaryDirectory(t);
   cpSync("test/harness/report/released-run", run, { recursive: true });
