@@ -9,7 +9,7 @@ import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename } from "node:path";
-import { selectTests, TIERS, type Tier, tierOf } from "./support/tiers.ts";
+import { NONE_SELECTED, selectTests, TIERS, type Tier, tierOf } from "./support/tiers.ts";
 
 /** Concurrency for tiers whose tests mostly wait for sockets and timers: even two cores can run three files at once. */
 const WAITING = Math.max(3, availableParallelism() - 1);
@@ -38,7 +38,7 @@ function selectedFiles(): readonly string[] {
     return selectTests(files.sort(), words);
   } catch (error) {
     console.error((error as Error).message);
-    process.exit(64);
+    process.exit(NONE_SELECTED);
   }
 }
 
@@ -58,10 +58,18 @@ function nodeArguments(tier: Tier, files: readonly string[]): readonly string[] 
 }
 
 const selected = selectedFiles();
+let hasRunTests = false;
 for (const tier of TIERS) {
   const files = selected.filter((file) => tierOf(file) === tier);
   if (files.length === 0) continue;
   const env = { ...process.env, ...(OFFLINE.includes(tier) && { NODE_EXTRA_CA_CERTS: undefined }) };
   const { status } = spawnSync(process.execPath, nodeArguments(tier, files), { stdio: "inherit", env });
+  // A pattern need not match in every tier. The program of the tier kubernetes has its own exit codes.
+  if (status === NONE_SELECTED && tier !== "kubernetes") continue;
+  hasRunTests = true;
   if (status !== 0) process.exitCode = 1;
+}
+if (!hasRunTests) {
+  console.error(`"${[...words, ...options].join(" ")}" selects no test`);
+  process.exitCode = NONE_SELECTED;
 }

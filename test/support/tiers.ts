@@ -4,6 +4,9 @@ import { relative } from "node:path";
 export const TIERS = ["unit", "smoke", "integration", "e2e", "gate", "docker", "package", "kubernetes"] as const;
 export type Tier = (typeof TIERS)[number];
 
+/** The exit code for arguments that select no test. */
+export const NONE_SELECTED = 64;
+
 const isTier = (word: string): word is Tier => TIERS.includes(word as Tier);
 
 /** The tier of a test file, whose path starts with `test/`. Throws if its name has an unknown one. */
