@@ -57,6 +57,14 @@ test("a failed case fails its step, whatever follows it", () => {
   assert.match(stdout, /^code failed; see .*\n {2}FAILED with exit code 0, expected 2: true$/m);
 });
 
+test("the summary has a command to paste for a case that failed or hung", () => {
+  const functions = 'half() { printf "half a line"; false; }; text_of_half() { command_text whole "$@"; }';
+  const steps = { "fails 1m": "check half 'two words' ''", "hangs 1s": "echo '$ first'; echo '$ second'; sleep 600" };
+  const { stdout } = scriptWith(steps, functions).run();
+  assert.match(stdout, /^fails failed; see \/.*\n {2}FAILED .*: whole two\\ words ''$/m);
+  assert.match(stdout, /^hangs failed; see .*\n {2}its last case was: second$/m);
+});
+
 test("the summary counts skipped steps, parts and tests, with their reasons", () => {
   const skippedTest = `'${process.execPath}' --test-reporter=spec -e 'require("node:test")("x", { skip: "no Go" })'`;
   const { status, stdout } = scriptWith({
