@@ -35,17 +35,14 @@ type Program = typeof import("./commands/program.ts");
  * starts faster, is used only if no plugin can be loaded. A worker receives its plugins with its tasks.
  */
 async function loadProgram(): Promise<Program> {
-  if (allowsPlugins(argv) || argv[0] === "worker") {
-    // The uncaught error of a plugin may quote a secret, such as its database's URL.
-    redact = (await import("./harness/secrets/known.ts")).redact;
-    return await import("./commands/program.ts");
-  }
+  if (allowsPlugins(argv) || argv[0] === "worker") return await import("./commands/program.ts");
   const { runBundle } = await import("./bundle/run.ts");
   return runBundle("faultline") as Program;
 }
 
 try {
-  const { runProgram } = await loadProgram();
+  const { loadRedact, runProgram } = await loadProgram();
+  redact = await loadRedact();
   process.exit(await runProgram(argv));
 } catch (error) {
   crash(error);

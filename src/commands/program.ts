@@ -163,6 +163,11 @@ Examples:
   # try random plans for ten minutes, and shrink those that fail
   faultline hunt --budget 10m`;
 
+/** Returns the `redact` that knows this program's secrets. The bundle and the compiled modules each have their own. */
+export async function loadRedact(): Promise<(text: string) => string> {
+  return (await import("../harness/secrets/known.ts")).redact;
+}
+
 /**
  * Runs one command and returns its exit code. Errors are also published to the requested outputs, such as `--junit`.
  */
@@ -182,7 +187,7 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     const isCommanderError = error instanceof CommanderError;
     if (isCommanderError && error.exitCode === 0) return EXIT.pass;
     const { exitCodeOf } = await import("./shared/exit.ts");
-    const { redact } = await import("../harness/secrets/known.ts");
+    const redact = await loadRedact();
     const known = isCommanderError ? EXIT.usage : exitCodeOf(error);
     const message = redact(known === null ? bugText(error, argv) : (error as Error).message);
     if (!isCommanderError) console.error(printable(message));

@@ -6,7 +6,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { FAULTLINE, faultline, Workspace } from "../../support/faultline.ts";
+import { FAULTLINE, Faultline, faultline, Workspace } from "../../support/faultline.ts";
 
 const place = new Workspace();
 after(() => place.remove());
@@ -62,6 +62,15 @@ test("an unhandled rejection is published as a bug", async (t) => {
   child.kill("SIGUSR2");
   assert.equal((await ended)[0], 70);
   assert.match(junit(), /<error message="faultline has a bug: Error: planted"/);
+});
+
+test("an uncaught error of the bundled command is redacted", async () => {
+  const sabotage = 'process.stdout.write = () => process.nextTick(() => { throw new Error("db://me:pw@db"); });';
+  const preload = join(place.folder, "uncaught.cjs");
+  writeFileSync(preload, sabotage);
+  const { code, stderr } = await new Faultline(["kinds"], ["--require", preload]).ended;
+  assert.equal(code, 70);
+  assert.match(stderr, /^faultline has a bug: Error: db:\/\/me:_REDACTED_@db/);
 });
 
 test("an unhandled rejection in a plugin is redacted, and not reported as faultline's bug", async () => {
