@@ -4,18 +4,20 @@ import { copyFileSync, mkdirSync, realpathSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { filesIn, findConfined, requireConfined } from "../history/confined-path.ts";
 import { appendSuiteRun, readSuiteHistory, skippedLinesText } from "../history/suite-history.ts";
+import { EXIT } from "../model/exit.ts";
 import type { SuiteEntry, SuiteRun } from "../model/suite-run.ts";
 import { writeDashboard } from "../report/dashboard/write.ts";
-import { RunError } from "../run/error.ts";
+import { exitCodeOfError, RunError } from "../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../run/folder.ts";
 import { writeCarryOver } from "./carry-over.ts";
 import { readJournals } from "./journal.ts";
 import { mergeShards } from "./merge.ts";
-import type { DecidedSuiteRun } from "./outcome.ts";
+import { type DecidedSuiteRun, storageEvidence } from "./outcome.ts";
 
 /**
  * Merges the last suite run in each of `folders` into a new folder in `out`, and appends it to the history there.
- * Throws `RunError`, before anything is written, if the folders are not distinct runs of the same suite.
+ * Throws `RunError`, before anything is written, if the folders are not distinct runs of the same suite. A result
+ * that cannot be stored does not pass, and keeps the shards' failures.
  */
 export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: number): DecidedSuiteRun {
   const found = folders.map((folder) => ({ folder, last: lastSuiteRun(folder) }));
@@ -27,16 +29,29 @@ export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: 
       throw new RunError(`${folder} has ${nameOf(last)}, but ${first.folder} has ${nameOf(first.last)}`, "usage");
   }
   checkReportsDir(out);
-  const name = makeRunFolder(out, first.last.suite, new Date(first.last.startedAt));
-  const shards = found.map(({ folder, last }, i) => {
-    const runs = last.runs.map((one) => withReport(one, folder, last, out, join(name, `machine-${i + 1}`)));
-    return { folder, suiteRun: { ...last, runs }, unfinished: unfinishedAfter(last, folder) };
-  });
-  const merged = mergeShards(shards, { name, now: new Date(), maxAgeMs, history: readSuiteHistory(out).suiteRuns });
-  appendSuiteRun(out, merged);
-  writeDashboard(out);
-  writeCarryOver(out);
-  return merged;
+  const context = { now: new Date(), maxAgeMs, history: readSuiteHistory(out).suiteRuns };
+  const shards = found.map(({ folder, last }) => ({
+    folder,
+    suiteRun: last,
+    unfinished: unfinishedAfter(last, folder),
+  }));
+  try {
+    const name = makeRunFolder(out, first.last.suite, new Date(first.last.startedAt));
+    const copied = shards.map((shard, i) => {
+      const { folder, suiteRun } = shard;
+      const runs = suiteRun.runs.map((run) => withReport(run, folder, suiteRun, out, join(name, `machine-${i + 1}`)));
+      return { ...shard, suiteRun: { ...suiteRun, runs } };
+    });
+    const merged = mergeShards(copied, { ...context, name });
+    appendSuiteRun(out, merged);
+    writeDashboard(out);
+    writeCarryOver(out);
+    return merged;
+  } catch (error) {
+    if (exitCodeOfError(error) !== EXIT.environment) throw error;
+    const unstored = mergeShards(shards, { ...context, name: first.last.night }, [storageEvidence(error as Error)]);
+    return { ...unstored, runs: unstored.runs.map((run) => ({ ...run, report: null })) };
+  }
 }
 
 /**

@@ -29,9 +29,14 @@ const HOUR_MS = 3_600_000;
 
 /**
  * Merges one or more shards, given in any order. A shard that is missing, duplicated, stale, or from another suite file
- * or build makes the result inconclusive. Failures that any shard found still count.
+ * or build makes the result inconclusive. Failures that any shard found still count. `ofMerge` is evidence about the
+ * merge itself.
  */
-export function mergeShards(results: readonly ShardResult[], context: MergeContext): DecidedSuiteRun {
+export function mergeShards(
+  results: readonly ShardResult[],
+  context: MergeContext,
+  ofMerge: readonly Evidence[] = [],
+): DecidedSuiteRun {
   const shards = results.toSorted((a, b) => (a.suiteRun.shard?.index ?? 1) - (b.suiteRun.shard?.index ?? 1));
   const suiteRuns = shards.map(({ suiteRun }) => suiteRun);
   const { shard, outcome, exitCode, headline, ...first } = suiteRuns[0] as SuiteRun;
@@ -49,7 +54,7 @@ export function mergeShards(results: readonly ShardResult[], context: MergeConte
   const count = shard?.of ?? 0;
   const expected = Array.from({ length: count }, (_, i) => `shard ${i + 1}/${count}`);
   const ofHistory = isSound && merged.gate !== undefined ? historyEvidence(merged, merged.gate, context.history) : [];
-  return decideSuiteRun(merged, expected, [...evidence, ...ofHistory]);
+  return decideSuiteRun(merged, expected, [...evidence, ...ofHistory, ...ofMerge]);
 }
 
 /** The entries of all shards, with those that ended in the same way merged. */

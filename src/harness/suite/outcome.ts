@@ -46,6 +46,11 @@ export function outcomeOfEntry(evidence: readonly Evidence[]): Outcome {
   return decideOutcome([ABOUT_RUN.subject], [{ ...ABOUT_RUN, kind: "pass", summary: "" }, ...evidence]);
 }
 
+/** As evidence, a full disk prevents a pass without hiding the failures found so far. */
+export function storageEvidence({ message }: Error): Evidence {
+  return { subject: "output", kind: "environment", summary: `cannot store the suite run: ${message}` };
+}
+
 function noiseWarning(runs: readonly SuiteEntry[]): readonly Evidence[] {
   const noisy = new Set(runs.filter(({ noisyFigures }) => noisyFigures !== undefined).map(runSubject));
   const summary = `Timed on a noisy node, so thresholds on timing do not gate and metrics enter no baseline: ${[...noisy].join(", ")}`;

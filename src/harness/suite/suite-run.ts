@@ -19,7 +19,13 @@ import { type ProbeTimes, probesOf } from "./host-probes.ts";
 import { addAttempt, addProbe, releaseOwnership } from "./journal.ts";
 import { withKnown } from "./known.ts";
 import { digestOf, type OpenSuiteRun, openSuiteRun, type SuiteRunOptions } from "./open.ts";
-import { type DecidedSuiteRun, decideSuiteRun, outcomeOfEntry, type UndecidedSuiteRun } from "./outcome.ts";
+import {
+  type DecidedSuiteRun,
+  decideSuiteRun,
+  outcomeOfEntry,
+  storageEvidence,
+  type UndecidedSuiteRun,
+} from "./outcome.ts";
 import { compressData, pruneSuiteRuns } from "./retention.ts";
 import { argumentsOf, seedOf } from "./run-arguments.ts";
 import { type Job, nextRun, progressText } from "./schedule.ts";
@@ -76,10 +82,10 @@ export function concludeSuiteRun(
   }
 }
 
-/** As evidence, a full disk prevents a pass without hiding the failures found so far. Rethrows other errors. */
+/** Rethrows any other error. */
 function systemErrorEvidence(error: unknown): Evidence {
   if (!isSystemError(error)) throw error;
-  return { subject: "output", kind: "environment", summary: `cannot store the suite run: ${error.message}` };
+  return storageEvidence(error);
 }
 
 /** The folders of self-checks and of passed search runs are not worth keeping; their seeds are recorded. */

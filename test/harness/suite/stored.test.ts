@@ -1,6 +1,6 @@
 /** A suite's folder: what a job must carry over, what a damaged or older one gives, and a disk that fills up. */
 import assert from "node:assert/strict";
-import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { uncaughtFailure } from "../../../src/commands/bug-text.ts";
@@ -58,6 +58,26 @@ test("a dashboard that cannot be written prevents a pass, and leaves no temporar
   assert.equal(exitCode, EXIT.environment);
   assert.match(headline, /rename '[^']*index\.html'/);
   assert.deepEqual(readdirSync(fake.reports).sort(), [night, "history.jsonl", "index.html"]);
+});
+
+test("a merge that cannot store its result does not pass, and hides no violation", async (t) => {
+  for (const [result, exitCode] of [
+    [{}, EXIT.environment],
+    [VIOLATION, EXIT.safety],
+  ] as const) {
+    const fake = fakeSuiteRunner(t);
+    await fake.run(SUITE, () => result);
+    symlinkSync("missing/folder", join(fake.reports, "no-folder"));
+    mkdirSync(join(fake.reports, "no-dashboard", "index.html"), { recursive: true });
+    for (const out of ["no-folder", "no-dashboard"]) {
+      const { outcome } = mergeFolders([fake.reports], join(fake.reports, out), Number.MAX_SAFE_INTEGER);
+      assert.equal(outcome.exitCode, exitCode, out);
+      assert.ok(
+        outcome.reasons.some(({ summary }) => summary.startsWith("cannot store the suite run")),
+        out,
+      );
+    }
+  }
 });
 
 test("merge does not take an earlier pass for a damaged last line, and the next suite run names the line", async (t) => {
