@@ -16,7 +16,6 @@ import {
 import type { Role } from "../model/roles.ts";
 import { suggestion } from "./advice.ts";
 import { duration, durationOrZero } from "./duration.ts";
-import { isFields } from "./json-schema.ts";
 import type { FaultRanges } from "./ranges.ts";
 import type { ValidationError } from "./text.ts";
 
@@ -98,7 +97,7 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
     shape[key] = namesake === undefined ? schema : z.union([namesake, schema]).optional();
   }
   const fault = z.strictObject(shape).transform((written, context): WrittenFault => {
-    const given = Object.entries(written).filter(([, value]) => isFields(value));
+    const given = Object.entries(written).filter(([, value]) => typeof value === "object" && value !== null);
     const [first] = given;
     if (first === undefined || given.length > 1) {
       const names = kinds.map((kind) => `\`${kind.name}\``).join(", ");

@@ -13,6 +13,7 @@ import { accountNameOf, MIX, WATCHERS } from "../../../src/harness/model/account
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { withWorkloadNames } from "../../../src/harness/model/workload-keys.ts";
 import { duration } from "../../../src/harness/plan/duration.ts";
+import { faultsSchema } from "../../../src/harness/plan/faults.ts";
 import { schemaAt } from "../../../src/harness/plan/json-schema.ts";
 import { planText } from "../../../src/harness/plan/plan.ts";
 import { planSchemas } from "../../../src/harness/plan/schema.ts";
@@ -105,4 +106,13 @@ test("a plugin's fault may be named like any later key of a fault, and is read a
 
 test("a plugin's requests are not counted as the run's own", () => {
   assert.deepEqual([MIX, WATCHERS, "leases"].map(accountNameOf), ["plugin mix", "plugin watchers", "leases"]);
+});
+
+test("a fault's kind is told from the common keys even if its schema returns an instance of a class", () => {
+  class Settings {
+    readonly level = 1;
+  }
+  const kind = { name: "own", description: "A fault.", settings: z.object({}).transform(() => new Settings()) };
+  const [written] = faultsSchema([kind]).parse([{ own: {}, phase: "steady" }]);
+  assert.deepEqual(written?.fault, { kind: "own", level: 1 });
 });
