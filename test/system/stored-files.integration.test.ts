@@ -5,19 +5,23 @@
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { writeAppRecords, writeServer } from "../../src/harness/history/run-files.ts";
+import { replaceFile } from "../../src/env/node/replace-file.ts";
+import { shapeTotals } from "../../src/harness/history/account.ts";
+import { RUN_FILES, writeAccount, writeAppRecords, writeServer } from "../../src/harness/history/run-files.ts";
 import { EXIT } from "../../src/harness/model/exit.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { writeCsv } from "../../src/harness/report/csv.ts";
 import { writeDashboard } from "../../src/harness/report/dashboard/write.ts";
 import { writePair } from "../../src/harness/report/pair/write.ts";
 import { writeReport } from "../../src/harness/report/run/write.ts";
+import { readFindings, writeFindings } from "../../src/harness/reproduce/hunt/findings.ts";
 import { packRun } from "../../src/harness/reproduce/pack/pack.ts";
 import { exitCodeOfError } from "../../src/harness/run/error.ts";
 import { checkRunFolder } from "../../src/harness/run/evaluate/evaluate.ts";
+import { concludeIfKilled } from "../../src/harness/run/evaluate/killed-run.ts";
 import { mergeFolders } from "../../src/harness/suite/merge-folders.ts";
 import { partitionedRun, S, writeRun } from "../harness/report/partitioned-run.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../harness/suite/fake-runner.ts";
@@ -104,8 +108,8 @@ async function assertHarmless(folder: string, commands: Commands, change: string
   }
 }
 
-/** Runs the commands on every marked and linked version of `folder`, and returns the number of marked fields. */
-async function tryEveryChange(folder: string, commands: Commands): Promise<number> {
+/** Runs the commands on every marked and linked version of `paths` in `folder`. Returns the number of marked fields. */
+async function tryEveryChange(folder: string, commands: Commands, paths = pathsIn(folder)): Promise<number> {
   const original = fs.mkdtempSync(join(root, "original-"));
   fs.cpSync(folder, original, { recursive: true });
   const restore = (): void => {
@@ -113,14 +117,14 @@ async function tryEveryChange(folder: string, commands: Commands): Promise<numbe
     fs.cpSync(original, folder, { recursive: true });
   };
   let fields = 0;
-  for (const path of pathsIn(original).filter((name) => /\.jsonl?(\.gz)?$/.test(name)))
+  for (const path of paths.filter((name) => /\.jsonl?(\.gz)?$/.test(name)))
     for (const [field, content] of markedVersions(join(original, path))) {
       fs.writeFileSync(join(folder, path), content);
       await assertHarmless(folder, commands, `the marker in ${path} ${field}`);
       restore();
       fields++;
     }
-  for (const path of pathsIn(original)) {
+  for (const path of paths) {
     // A command may refuse the bait for its content, but not the real file or folder that was moved outside.
     const moved = join(OUTSIDE, "moved");
     fs.renameSync(join(folder, path), moved);
@@ -135,9 +139,26 @@ async function tryEveryChange(folder: string, commands: Commands): Promise<numbe
   return fields;
 }
 
+/** The commands that read a run folder. They write their outputs into it, where `assertHarmless` searches them. */
+function readersOfRun(folder: string): Commands {
+  return {
+    report: () => writeReport(folder),
+    "report --csv": () => writeCsv(folder),
+    "report A B": () => writePair(folder, folder),
+    "report REPORTS": () => writeDashboard(dirname(folder)),
+    pack: async () => replaceFile(join(folder, "pack.yaml"), await packRun(folder, false, () => undefined)),
+    check: () => checkRunFolder(folder, BUILT_IN),
+  };
+}
+
+function killedRun(): string {
+  const folder = join(fs.mkdtempSync(join(root, "reports-")), "run");
+  fs.cpSync("test/harness/run/killed-run", folder, { recursive: true });
+  return folder;
+}
+
 test("a run folder cannot make report, pack or check leave it", async () => {
-  const reports = join(root, "reports");
-  const folder = join(reports, "run");
+  const folder = join(root, "reports", "run");
   const app = {
     name: "app",
     command: ["app"],
@@ -153,32 +174,42 @@ test("a run folder cannot make report, pack or check leave it", async () => {
     ...RUN.samples.timeline,
     buckets: RUN.samples.timeline.buckets.slice(0, 3),
   };
-  const samples = { ...RUN.samples, series: RUN.samples.series.slice(0, 3), timeline };
+  const requests = { workload: "api", shape: "count", member: "n1", count: 100, startNs: 0, endNs: S };
+  const account = [
+    { ...requests, outcome: "failed", reason: "no leader" },
+    { ...requests, outcome: "not-sent", reason: "too many requests", heldUpBy: "store" },
+  ] as const;
+  const samples = { ...RUN.samples, series: RUN.samples.series.slice(0, 3), timeline, account: shapeTotals(account) };
   const run = { ...RUN, plan: { ...RUN.plan, apps: [app] }, samples, records: RUN.records.slice(635, 645) };
   await writeRun(folder, run, { n1: [[2.1, "its own log"]] });
   writeServer(folder, {
     members: [{ member: "n1", process: [], metrics: [{ startNs: 0, endNs: S, role: "leader" }] }],
   });
   writeAppRecords(folder, [{ atNs: 2 * S, app: "app", instance: "app-n1", kind: "line", text: "ready" }]);
-  const pack = (): Promise<string> => packRun(folder, false, () => undefined);
-  const pages = {
-    report: () => writeReport(folder),
-    "report --csv": () => writeCsv(folder),
-    "report A B": () => writePair(folder, folder),
-    "report REPORTS": () => writeDashboard(reports),
-  };
-  for (const write of Object.values(pages)) await write();
-  assert.match(await pack(), /its own log/);
-  assert.match(fs.readFileSync(join(folder, "report.html"), "utf8"), /its own log/);
-  const fields = await tryEveryChange(folder, {
-    ...pages,
-    pack: async () => fs.writeFileSync(join(folder, "pack.yaml"), await pack()),
-    check: () => checkRunFolder(folder, BUILT_IN),
-  });
+  writeAccount(folder, account);
+  const commands = readersOfRun(folder);
+  // `check` would replace the verdict and its finding.
+  for (const [name, command] of Object.entries(commands)) if (name !== "check") await command();
+  for (const output of ["pack.yaml", "report.html"])
+    assert.match(fs.readFileSync(join(folder, output), "utf8"), /its own log/);
+  const absent = Object.values(RUN_FILES).filter(
+    (name) => name.includes(".json") && !fs.existsSync(join(folder, name)),
+  );
+  assert.deepEqual(absent, [RUN_FILES.unfinished, RUN_FILES.redactions], "each other format needs a test below");
+  const fields = await tryEveryChange(folder, commands);
   assert.ok(fields > 100, `only ${fields} fields`);
 });
 
-test("a suite folder cannot make merge, report or suite leave it", async (t) => {
+test("a killed run cannot make report, pack or check leave its folder", async () => {
+  const folder = killedRun();
+  const readers = Object.entries(readersOfRun(folder));
+  // As on the command line, each reader gets only a run that has been given a verdict.
+  const commands = Object.fromEntries(readers.map(([name, read]) => [name, () => concludeIfKilled(folder).then(read)]));
+  const fields = await tryEveryChange(folder, commands, [RUN_FILES.unfinished]);
+  assert.ok(fields > 20, `only ${fields} fields`);
+});
+
+test("a suite folder cannot make merge, report, hunt or suite leave it", async (t) => {
   const fake = fakeSuiteRunner(t);
   const suite = await suiteOf(
     "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\nkeep: { failuresPerKind: 1 }\n",
@@ -192,11 +223,24 @@ test("a suite folder cannot make merge, report or suite leave it", async (t) => 
     figures: [{ name: "put.steady.p99", value: 1, unit: "ns", better: "lower" }],
   });
   await fake.run({ ...suite, label: "rc1" }, failure);
+  // The only strings of a hunt's findings are keys, so they have the marker from the start.
+  const findings = join(fake.reports, "hunt-on-ts.json");
+  const counts = { runs: 1, ingredients: { [MARKER]: 1 } };
+  writeFindings(findings, { format: 1, ...counts, failures: { [MARKER]: counts } });
   const fields = await tryEveryChange(fake.reports, {
     merge: () => mergeFolders([fake.reports], join(fake.reports, "merged"), Number.MAX_SAFE_INTEGER),
     report: () => writeDashboard(fake.reports),
     // The same failure again makes retention delete the stored one.
     suite: () => fake.run(suite, failure),
+    "hunt --findings": () => writeFindings(findings, { ...readFindings(findings), runs: 2 }),
   });
   assert.ok(fields > 50, `only ${fields} fields`);
+});
+
+// This test must be the last. It makes the marker a secret of this process, which no later output would show.
+test("a run's list of secrets cannot make report, pack or check leave its folder", async () => {
+  const folder = killedRun();
+  await concludeIfKilled(folder);
+  fs.writeFileSync(join(folder, RUN_FILES.redactions), JSON.stringify({ format: 1, quoted: ["a secret"] }));
+  assert.equal(await tryEveryChange(folder, readersOfRun(folder), [RUN_FILES.redactions]), 1);
 });
