@@ -41,6 +41,18 @@ test("every error of etcd's API is in the catalogue with its code", { skip: NO_E
   );
 });
 
+test("the errors that etcd sends unmapped are in the catalogue as Unknown", () => {
+  const codes = new Map(Object.values<EtcdError>(ETCD_ERRORS).map(({ code, message }) => [message, CODES[code]]));
+  for (const message of [
+    "auth: authentication failed, password was given for no password user",
+    "not a primary lessor",
+    "election: no leader",
+    "election: not leader",
+    '"leader" field must be provided',
+  ])
+    assert.equal(codes.get(message), "Unknown", message);
+});
+
 test("no two errors share a text, and each has a valid gRPC code", () => {
   const errors = Object.values<EtcdError>(ETCD_ERRORS);
   assert.equal(new Set(errors.map(({ message }) => message)).size, errors.length);
