@@ -39,7 +39,7 @@ const scratch = mkdtempSync(join(tmpdir(), "faultline-recipes-"));
 after(() => rmSync(scratch, { recursive: true, force: true }));
 const skip = !(isInstalled("etcd") && isInstalled("make")) && "no etcd or no make on the PATH";
 
-let environment: NodeJS.ProcessEnv = { ...process.env, NO_COLOR: "1" };
+let environment: NodeJS.ProcessEnv = { ...process.env, NO_COLOR: "1", npm_config_prefer_offline: "true" };
 for (const role of ["AUTHOR", "COMMITTER"])
   environment = { ...environment, [`GIT_${role}_NAME`]: "user", [`GIT_${role}_EMAIL`]: "user@example.com" };
 

@@ -1,4 +1,4 @@
-/** A project outside the repository installs the packed tarball, and uses the docs' plugin by command and by import. */
+/** A project outside the repository installs the packed tarball, and uses its programs, libraries and plugins. */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -7,10 +7,31 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, before, test } from "node:test";
 import { writeDocumentedFiles } from "../../docs/files.ts";
+import { startWithFixedIds } from "../../etcdctl/fixed-ids.ts";
 import { isInstalled } from "../../support/etcd-server.ts";
+import { SMALL_PLAN } from "../../support/faultline.ts";
 
 const project = mkdtempSync(join(tmpdir(), "faultline-project-"));
 after(() => rmSync(project, { recursive: true, force: true }));
+
+/** A program that makes a put, a get, a request that fails with OUT_OF_RANGE, and a transaction. */
+const CLIENT_PROGRAM = `
+import { EtcdClient } from "faultline/client";
+import { compare, op } from "faultline/client/txn";
+const client = new EtcdClient({ endpoints: [process.argv[2]] });
+const key = new TextEncoder().encode("key");
+await client.kv.put({ key, value: new TextEncoder().encode("value") });
+const { kvs } = await client.kv.range({ key });
+const refused = await client.kv.range({ key, revision: 1000 }).catch((error) => error.code);
+const { succeeded, responses } = await client.kv.txn({
+  compare: [compare(key, { version: 0 })],
+  success: [op.put({ key })],
+  failure: [op.range({ key })],
+});
+const shown = responses[0]?.response?.kind === "responseRange" ? responses[0].response.value.kvs.length : null;
+console.log(new TextDecoder().decode(kvs[0]?.value), refused, succeeded, shown);
+client.close();
+`;
 
 function exec(expected: number, command: string, cwd = project): string {
   const [program = "", ...args] = command.split(" ");
@@ -34,13 +55,46 @@ before(() => {
   exec(0, `npm pack --ignore-scripts --pack-destination ${project}`, process.cwd());
   const [tarball] = readdirSync(project);
   writeFileSync(join(project, "package.json"), '{ "private": true, "type": "module" }');
-  exec(0, `npm install --no-audit --no-fund --prefer-offline ./${tarball}`);
+  exec(0, `npm install --no-audit --no-fund --prefer-offline --ignore-scripts ./${tarball}`);
   writeDocumentedFiles(project);
 });
 
-test("the package has the docs and the licence, and no tests", () => {
-  const has = (path: string): boolean => existsSync(join(project, "node_modules/faultline", path));
-  assert.deepEqual(["docs/guide/extending.md", "LICENSE", "dist/test"].map(has), [true, true, false]);
+test("the package has the docs, the licence and the Docker files, and no tests", () => {
+  const root = join(project, "node_modules/faultline");
+  const docker = ["Dockerfile", "local-base", "compose.yaml", "server/package.json", "server/npm-shrinkwrap.json"];
+  for (const file of ["docs/guide/extending.md", "LICENSE", ...docker.map((name) => `docker/${name}`)])
+    assert.ok(existsSync(join(root, file)), file);
+  assert.deepEqual(readdirSync(join(root, "dist")), ["src"]);
+});
+
+test("the three programs start", () => {
+  assert.equal(typeof JSON.parse(exec(0, "npx --silent --no-install faultline schema plan")), "object");
+  assert.match(exec(0, "node_modules/.bin/etcd-ts --version"), /^etcd Version: /);
+  assert.match(exec(0, "node_modules/.bin/etcdctl-ts version"), /^etcdctl version: /);
+});
+
+test("faultline/client needs only endpoints, in plain JavaScript and in strict TypeScript", async (t) => {
+  const { endpoint } = await startWithFixedIds(t, "etcd-ts");
+  writeFileSync(join(project, "plain.mjs"), CLIENT_PROGRAM);
+  assert.equal(exec(0, `node plain.mjs ${endpoint}`), "value 11 false 1\n");
+  // Compile as a project would that has no @types/node and does not set skipLibCheck.
+  writeFileSync(join(project, "client.mts"), CLIENT_PROGRAM.replace("process.argv[2]", `"${endpoint}"`));
+  const flags = "--strict --exactOptionalPropertyTypes --noUncheckedIndexedAccess --module nodenext --target es2022";
+  assert.equal(exec(0, `${resolve("node_modules/.bin/tsc")} ${flags} client.mts`), "");
+  assert.equal(exec(0, "node client.mjs"), "value 11 false 1\n");
+});
+
+test("a built-in plan is found by name", () => {
+  // The target is resolved after the plan is loaded, so an error about the target proves that the plan was found.
+  assert.match(faultline(69, "run quickstart --target etcd=./absent"), /absent is not an executable program/);
+});
+
+test("a run writes reports/ in the working directory", () => {
+  writeFileSync(join(project, "small.yaml"), SMALL_PLAN);
+  faultline(0, "run small.yaml");
+  const run = join(project, onlyRun("reports"));
+  assert.equal(JSON.parse(readFileSync(join(run, "verdict.json"), "utf8")).verdict, "valid");
+  assert.ok(existsSync(join(run, "report.html")));
 });
 
 test("the installation takes less than 130 MB on a disk with 4 KiB blocks", (t) => {
