@@ -53,7 +53,7 @@ for (const target of wanted.length > 0 ? wanted : Object.keys(FAULTS)) {
   // The stores' known watch bugs have plans of their own, so this run has no watchers.
   const settings = { clients: { watchersPerMember: 0 }, checks: ["linearizable", "converged"] };
   writeFileSync(plan, planWith(faults, 2, 3, { ...settings, flags: target === "kine" ? { endpoint: DURABLE } : {} }));
-  const run = new Faultline(["run", plan, "--target", target, "--out", reports]);
+  const run = new Faultline(["run", plan, "--target", target, "--trust", "--out", reports]);
   run.process.stderr?.pipe(process.stderr);
   const { code, stdout } = await run.ended;
   assert.equal(code, 0, stdout);
