@@ -7,7 +7,7 @@ import { type ConfinedPath, findConfined, requireConfined } from "../history/con
 import { parseAppended } from "../history/formats/format.ts";
 import { evidenceOfExitCode, typedEvidence } from "../history/stored-causes.ts";
 import { type OwnerState, stateOf, thisProcess } from "../host/owner.ts";
-import { EXIT, isFullDisk } from "../model/exit.ts";
+import { EXIT, isFullDisk, isSystemError } from "../model/exit.ts";
 import { RunError } from "../run/error.ts";
 import { redact } from "../secrets/known.ts";
 import type { Attempt } from "./attempt.ts";
@@ -144,5 +144,12 @@ function attemptOf(stored: StoredAttempt): Attempt {
 function append(folder: string, line: JournalLine): void {
   if (heartbeats.has(folder) && wasTakenOver(folder))
     throw new RunError(`${folder}: another job has resumed this suite run while this one was stalled`, "environment");
-  appendFileSync(requireConfined(folder, JOURNAL_FILE), `\n${JSON.stringify(line)}`);
+  const file = requireConfined(folder, JOURNAL_FILE);
+  try {
+    appendFileSync(file, `\n${JSON.stringify(line)}`);
+  } catch (error) {
+    // Node names the file if opening it fails, but not if writing does, and the user must know which disk is full.
+    if (isSystemError(error) && !("path" in error)) error.message += ` '${file}'`;
+    throw error;
+  }
 }

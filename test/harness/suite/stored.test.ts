@@ -1,6 +1,7 @@
 /** A suite's folder: what a job must carry over, what a damaged or older one gives, and a disk that fills up. */
 import assert from "node:assert/strict";
-import { appendFileSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import fs, { appendFileSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 import { uncaughtFailure } from "../../../src/commands/bug-text.ts";
@@ -49,6 +50,22 @@ test("a full disk is an environment error that hides no violation, and the suite
   assert.equal(exitCodeOfError(FULL_DISK), EXIT.environment);
   assert.deepEqual(uncaughtFailure(FULL_DISK, []), [EXIT.environment, FULL_DISK.message]);
   assert.equal(uncaughtFailure(new TypeError("ENOSPC"), [])[0], EXIT.bug);
+});
+
+test("a suite that starts on a full disk names the file that it cannot write", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const append = t.mock.method(fs, "appendFileSync", () => {
+    throw Object.assign(new Error(FULL_DISK.message), FULL_DISK);
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    append.mock.restore();
+    syncBuiltinESMExports();
+  });
+  await assert.rejects(
+    fake.run(SUITE, () => ({})),
+    { message: /no space left on device, write '.+night\.jsonl'/ },
+  );
 });
 
 test("a dashboard that cannot be written prevents a pass, and leaves no temporary file", async (t) => {
