@@ -11,6 +11,7 @@ import type { Shard } from "../model/suite-run.ts";
 import { RunError } from "../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../run/folder.ts";
 import type { SeriesContext } from "../run/series/series.ts";
+import { redact } from "../secrets/known.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 import { createJournal, hasHeartbeat, readJournals, type SuiteJournal, takeOwnership } from "./journal.ts";
@@ -67,7 +68,7 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
     if (isResumable && (await isAbandoned(last, options))) {
       progress.log(`resuming ${last.name} after ${plural(last.attempts.length, "run")}; use --new to start over`);
       takeOwnership(last.folder);
-      return last;
+      return { ...last, attempts: last.attempts.map((attempt) => withOriginalNames(attempt, suite)) };
     }
     const state = last.owner === "gone" ? "was interrupted" : "may still be running elsewhere";
     progress.log(`${last.name} ${state} and is not resumed; its results stay in its folder`);
@@ -87,6 +88,13 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
   };
   createJournal(folder, header);
   return { name, header, attempts: [], probes: [], host: null };
+}
+
+/** The journal redacts a name that contains a secret, but a run counts only under the names that the suite uses. */
+function withOriginalNames(attempt: Attempt, { entries }: Suite): Attempt {
+  const entry = entries.find(({ part, name }) => part === attempt.part && redact(name) === attempt.plan);
+  const target = entry?.targets.find((name) => redact(name) === attempt.target);
+  return { ...attempt, plan: entry?.name ?? attempt.plan, target: target ?? attempt.target };
 }
 
 async function isAbandoned(journal: SuiteJournal, { progress, interruption }: SeriesContext): Promise<boolean> {

@@ -8,6 +8,7 @@ import { uncaughtFailure } from "../../../src/commands/bug-text.ts";
 import { EXIT } from "../../../src/harness/model/exit.ts";
 import { writeFindings } from "../../../src/harness/reproduce/hunt/findings.ts";
 import { exitCodeOfError } from "../../../src/harness/run/error.ts";
+import { addSecrets } from "../../../src/harness/secrets/known.ts";
 import { readJournals } from "../../../src/harness/suite/journal.ts";
 import { mergeFolders } from "../../../src/harness/suite/merge-folders.ts";
 import { fakeSuiteRunner, suiteOf } from "./fake-runner.ts";
@@ -66,6 +67,17 @@ test("a suite that starts on a full disk names the file that it cannot write", a
     fake.run(SUITE, () => ({})),
     { message: /no space left on device, write '.+night\.jsonl'/ },
   );
+});
+
+test("a resumed suite keeps the violation of a plan whose name is also a password", async (t) => {
+  addSecrets(["app1"]);
+  const suite = await suiteOf("name: own\nbudget: 10m\nmustFail: null\nplans: [{ plan: steady, name: app1 }, short]\n");
+  const fake = fakeSuiteRunner(t);
+  await fake.run(suite, (_, count) => {
+    if (count === 2) throw FULL_DISK;
+    return VIOLATION;
+  });
+  assert.equal((await fake.run(suite, () => ({}))).exitCode, EXIT.safety);
 });
 
 test("a dashboard that cannot be written prevents a pass, and leaves no temporary file", async (t) => {
