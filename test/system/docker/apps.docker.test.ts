@@ -10,18 +10,21 @@ const SCRIPT = `
 const post = async (url, path, body) => (await fetch(url + path, { method: "POST", body })).json();
 const list = await post(process.env.ETCD_ENDPOINTS, "/v3/cluster/member/list", "{}");
 await post(list.members[0].clientURLs[0], "/v3/lease/grant", '{"TTL": 600}');
-console.log(fs.existsSync("/.dockerenv") ? "leased in a container" : "leased");
+console.log(fs.existsSync("/.dockerenv") ? "leased " + process.env.PASSED_BY_NAME : "leased");
 process.on("SIGTERM", () => process.exit());
 setInterval(() => {}, 1000);`;
 
-test("an instance runs from its image, is recognized at the advertised URL, and takes faults", {
+test("an instance runs from its image with its variables, is recognized at the advertised URL, and takes faults", {
   timeout,
 }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
   const context = { environment: engine.environment, log: () => undefined, signal: new AbortController().signal };
   const { reference: image } = await ensureBase({ ...engine, ...context });
-  const apps = [{ name: "a", image, command: ["node", "-e", `(async () => {${SCRIPT}})()`] }];
+  process.env["PASSED_BY_NAME"] = "in a container";
+  const apps = [
+    { name: "a", image, passEnv: ["PASSED_BY_NAME"], command: ["node", "-e", `(async () => {${SCRIPT}})()`] },
+  ];
   await withApps(t, { runtime: "docker", proxy: "embedded", apps }, async ({ events, printed, fault }) => {
     await printed("a-n1", "leased in a container");
     for (const kind of ["revoke-lease", "pause", "kill"])
