@@ -13,6 +13,10 @@ const SECRETS_MAX = 100_000;
 
 /** The fields that quote users and their programs. In any other, a single word is an identifier or a path. */
 const QUOTING_FIELD = /^(text|output|details|key|value|viewed|stored|env|command|prepare|verify)$/;
+/** The fields by which a stored record is matched with its baseline and its folder. Folder names show them anyway. */
+const IDENTITY_FIELD = /^(plan|target|suite|night|folder|report)$/;
+/** A name, a path or a built-in target. A plugin's target, `NAME=ARGUMENT`, may hold a real secret. */
+const IDENTITY_VALUE = /^((etcd|ts)=)?[\w./@+-]+$/;
 /** Matches the names whose values are replaced even if they are unknown. A log's `token=7` is a fencing token. */
 const CERTAIN_NAME = /^--|(^|\.)[A-Z][A-Z\d_]*$/;
 
@@ -73,6 +77,7 @@ export class Redactor {
         );
       if (![Object.prototype, null].includes(Object.getPrototypeOf(node))) return node;
       const fields = Object.entries(node).map(([key, field]) => {
+        if (!isQuote && isIdentity(key, field)) return [key, field];
         const isScalar = typeof field === "string" || typeof field === "number";
         const shown = isScalar ? this.#named(field, key, String(field)) : field;
         return [unquoted(key), copy(shown, isQuote || QUOTING_FIELD.test(key))];
@@ -92,6 +97,10 @@ export class Redactor {
   #knownSpans(text: string, isIdentifier: boolean): Span[] {
     return [...this.#spellings].flatMap((secret) => (isIdentifier && isPlainWord(secret) ? [] : spansOf(secret, text)));
   }
+}
+
+function isIdentity(key: string, field: unknown): boolean {
+  return typeof field === "string" && IDENTITY_FIELD.test(key) && IDENTITY_VALUE.test(field);
 }
 
 /** Whether one of our own identifiers could contain the secret by chance. */

@@ -90,10 +90,10 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
   return { name, header, attempts: [], probes: [], host: null };
 }
 
-/** The journal redacts a name that contains a secret, but a run counts only under the names that the suite uses. */
+/** The journal may redact a secret in a name, but a run counts only under the names that the suite uses. */
 function withOriginalNames(attempt: Attempt, { entries }: Suite): Attempt {
-  const entry = entries.find(({ part, name }) => part === attempt.part && redact(name) === attempt.plan);
-  const target = entry?.targets.find((name) => redact(name) === attempt.target);
+  const entry = entries.find(({ part, name }) => part === attempt.part && redact({ plan: name }).plan === attempt.plan);
+  const target = entry?.targets.find((name) => redact({ target: name }).target === attempt.target);
   return { ...attempt, plan: entry?.name ?? attempt.plan, target: target ?? attempt.target };
 }
 

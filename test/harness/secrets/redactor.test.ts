@@ -117,3 +117,13 @@ test("the credentials of an Authorization header are secrets, and code or prose 
   ];
   assert.deepEqual(redactorOf(ordinary).data(ordinary), ordinary);
 });
+
+test("a record keeps the names that it is found by, but a quote or a plugin's target does not", () => {
+  const redactor = redactorOf({ password: "orders2024" });
+  const names = { plan: "orders2024", target: "etcd=./orders2024/etcd", folder: "20261227-orders2024-7" };
+  assert.deepEqual(redactor.data(names), names);
+  assert.deepEqual(redactor.data({ target: "mine=orders2024", env: { plan: "orders2024" } }), {
+    target: `mine=${REDACTED}`,
+    env: { plan: REDACTED },
+  });
+});
