@@ -43,8 +43,8 @@ test("a checkout, the package built from it and one built from its archive name 
   const [checkout, archive] = [temporaryDirectory(t), temporaryDirectory(t)];
   const stamper = "dist/src/harness/targets/stamp-main.js";
   write(checkout, { "package.json": manifest, [MAIN]: "", ".gitattributes": `${stamper} export-subst\n` });
-  const imported = ["harness/targets/package-identity.js", "harness/host/exec.js", "base/with-timeout.js"];
-  for (const file of [stamper, ...imported.map((one) => `dist/src/${one}`)]) cpSync(file, join(checkout, file));
+  for (const folder of ["base", "harness/host", "harness/targets"])
+    cpSync(`dist/src/${folder}`, join(checkout, "dist/src", folder), { recursive: true });
   const git = (...words: string[]): Buffer =>
     execFileSync("git", ["-C", checkout, "-c", "user.name=t", "-c", "user.email=t@localhost", ...words]);
   git("init", "-q");
