@@ -9,8 +9,8 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, test } from "node:test";
 import { parse } from "yaml";
-import { readPage } from "../../docs/markdown.ts";
-import { eventually, isInstalled } from "../../support/etcd-server.ts";
+import { eventually, isInstalled } from "../support/etcd-server.ts";
+import { readPage } from "./markdown.ts";
 
 interface Step {
   readonly id?: string;
