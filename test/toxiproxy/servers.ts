@@ -3,20 +3,19 @@
  * `toxiproxy-server` on the PATH, or is built once with the local Go toolchain into the user's cache directory.
  */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { buildGoProgram } from "../../src/harness/targets/go-etcd-build.ts";
 import { ToxiproxyClient } from "../../src/toxiproxy/client.ts";
 import { freePorts } from "../support/etcd-server.ts";
 import { killOnExit } from "../support/resources.ts";
 import { startToxiproxy } from "./support.ts";
 
 const MODULE = "github.com/Shopify/toxiproxy/v2";
-const BUILD_TIMEOUT_MS = 180_000;
 const START_TIMEOUT_MS = 20_000;
 const TEST_TIMEOUT_MS = 120_000;
 const MAIN: string = fileURLToPath(new URL("../../src/toxiproxy/main.js", import.meta.url));
@@ -67,39 +66,13 @@ async function realBinary(): Promise<string> {
   if (existsSync(built)) return built;
   if (spawnSync("go", ["version"], { stdio: "ignore" }).status !== 0)
     return "neither toxiproxy-server nor a Go toolchain to build it with is on the PATH";
-  mkdirSync(folder, { recursive: true });
-  return await buildOnce(folder, built);
-}
-
-/** Several test files may call this concurrently: one builds, and the others wait. */
-async function buildOnce(folder: string, built: string): Promise<string> {
-  const lock = join(folder, "building");
-  try {
-    closeSync(openSync(lock, "wx"));
-  } catch {
-    while (existsSync(lock) && Date.now() - statSync(lock).mtimeMs < BUILD_TIMEOUT_MS) await sleep(100);
-    return existsSync(built) ? built : "another process could not build the real server";
-  }
-  const scratch = join(folder, `build-${process.pid}`);
-  try {
-    const environment = { ...process.env, GOBIN: scratch };
-    const go = spawn("go", ["install", `${MODULE}/cmd/server@${RELEASE}`], {
-      env: environment,
-      stdio: ["ignore", "ignore", "pipe"],
-      timeout: BUILD_TIMEOUT_MS,
-    });
-    let printed = "";
-    go.stderr.on("data", (bytes: Buffer) => {
-      printed = (printed + bytes.toString()).slice(-2000);
-    });
-    const [code] = (await once(go, "exit")) as [number | null];
-    if (code !== 0) return `go install ${MODULE}/cmd/server@${RELEASE} failed: ${printed.trim().split("\n").at(-1)}`;
-    renameSync(join(scratch, "server"), built);
-    return built;
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
-    rmSync(lock, { force: true });
-  }
+  const main = { path: `${MODULE}/cmd/server` };
+  const program = { name: "server", module: MODULE, version: RELEASE.slice(1), main, withoutGo: "Go is missing" };
+  const options = { environment: process.env, log: () => undefined, signal: new AbortController().signal };
+  return await buildGoProgram(program, folder, options).then(
+    () => built,
+    (error: Error) => `the real server could not be built: ${error.message}`,
+  );
 }
 
 /** Reads the module version that Go embeds in the binary. A build from a checkout has none and counts as the newest. */
