@@ -8,7 +8,9 @@ hunts:
 # Bugs of Go etcd that random plans do not avoid. Each has a plan in workloads/bugs/. `etcd` is Debian's 3.4.
 known:
   - { target: etcd, plan: hunt, check: linearizable, class: stale read, issue: 20418 }
+  - { target: etcd, plan: hunt, check: linearizable, class: lost write, issue: 17780 }
   - { target: etcd, plan: hunt, check: watch, rule: Reliable, issue: 17529 }
   - { target: etcd, plan: hunt, crash: failed to find database snapshot file, issue: 18055 or 20271 }
   - { target: etcd@NEWEST, plan: hunt, crash: failed to open snapshot backend, issue: 18055 }
   - { target: etcd@NEWEST, plan: hunt, crash: "consistent_index isn't equal to snapshot index", issue: 20426 }
+  - { target: etcd@NEWEST, plan: hunt, crash: "nil pointer dereference in bbolt.(*Tx).Bucket", issue: auth-snapshot }
