@@ -1,6 +1,6 @@
 /** `faultline run` on servers with deliberate bugs: the exit code is not 0, and the first line names the cause. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { readEvents } from "../../../src/harness/history/run-files.ts";
@@ -34,6 +34,7 @@ async function run(t: TestContext, plan: string, target: string, seed = "1") {
   const { code, stdout, stderr } = await workspace.run("--target", target, "--seed", seed, "--junit", junit, "--github")
     .ended;
   const folder = workspace.runs()[0] as string;
+  assert.ok(existsSync(join(folder, "report.html")), stderr);
   const page = readFileSync(join(folder, "report.html"), "utf8");
   return { code, stdout, stderr, folder, page, junit: readFileSync(junit, "utf8") };
 }
