@@ -5,6 +5,7 @@ import { dirname } from "node:path";
 import { parseArgs } from "node:util";
 import { makeDirectories } from "../../env/node/directories.ts";
 import {
+  classified,
   decideOutcome,
   type Evidence,
   type EvidenceKind,
@@ -101,7 +102,13 @@ export function publishError(name: string, kind: EvidenceKind, message: string, 
 
 function summaryOfError(name: string, kind: EvidenceKind, message: string): ResultDocument {
   const [headline = "", ...details] = message.split("\n");
-  const evidence = { subject: name, kind, summary: headline, details, durationMs: performance.now() };
+  const evidence = {
+    subject: name,
+    ...classified(kind, "no-result"),
+    summary: headline,
+    details,
+    durationMs: performance.now(),
+  };
   return { name, headline, outcome: decideOutcome([name], [evidence]), json: {}, sections: [] };
 }
 

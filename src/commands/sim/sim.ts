@@ -128,7 +128,9 @@ function jsonOf(summary: SimSummary, options: Options): object {
 function seedEvidence({ failures, undecided }: SimSummary): readonly Evidence[] {
   return [
     ...failures.map((result): Evidence => ({ subject: SEEDS, kind: "violation", summary: failureText(result) })),
-    ...undecided.map((summary): Evidence => ({ subject: SEEDS, kind: "inconclusive", summary })),
+    ...undecided.map(
+      (summary): Evidence => ({ subject: SEEDS, kind: "inconclusive", cause: "checker-budget", summary }),
+    ),
   ];
 }
 

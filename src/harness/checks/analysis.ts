@@ -4,6 +4,7 @@
  */
 
 import type { RunHistory } from "../history/run-history.ts";
+import type { Doubt } from "../model/doubts.ts";
 import { plural } from "../model/format.ts";
 import type { CheckResult, Finding, VerdictKind } from "../model/verdict.ts";
 import type { Budget } from "./budget.ts";
@@ -97,12 +98,17 @@ export class Analysis {
     const findings = new Findings(this.replay.history.recorded.events);
     for (const finding of [...(own?.findings ?? []), ...others]) findings.addFinding(finding);
     const total = (own?.total ?? 0) + others.length;
-    const doubt = presentation.doubt ?? this.#doubt(kind.name, own?.undecided ?? 0);
+    const doubt = this.#doubt(kind.name, presentation.doubt ?? null, own?.undecided ?? 0);
     const causes =
       own === undefined || own.explainedBy.size === 0 ? "" : ` (see the ${[...own.explainedBy].join(" and the ")})`;
     const rules = kind.rules?.filter((rule) => own?.rules.has(rule));
-    const summary = `${scope}: ${total > 0 ? `${plural(total, "anomaly", "anomalies")}${rules === undefined ? "" : ` against ${rules.join(", ")}`}${causes}` : (doubt ?? success)}.`;
-    const result = findings.result(kind, Math.max(checked, total), doubt === null ? "valid" : "unknown", summary);
+    const summary = `${scope}: ${total > 0 ? `${plural(total, "anomaly", "anomalies")}${rules === undefined ? "" : ` against ${rules.join(", ")}`}${causes}` : (doubt?.text ?? success)}.`;
+    const result = findings.result(
+      kind,
+      Math.max(checked, total),
+      total > 0 || doubt === null ? "valid" : doubt.cause,
+      summary,
+    );
     const notExercised = features.filter((feature) => this.uses(kind.name, feature) === 0);
     const unchecked = this.#unchecked(kind.name);
     return {
@@ -125,14 +131,16 @@ export class Analysis {
         : "valid";
   }
 
-  #doubt(check: ModelCheck, undecided: number): string | null {
+  #doubt(check: ModelCheck, missing: string | null, undecided: number): Doubt | null {
+    if (missing !== null) return { cause: "missing-data", text: missing };
     const doubt = this.replay.doubts.get(check);
     if (doubt !== undefined) return doubt;
     const [overwritten] = [...this.replay.sharedKeys].find(([, isOursToo]) => isOursToo) ?? [];
     if (overwritten !== undefined && this.replay.unchecked[check].has(SHARED))
-      return `another client wrote ${overwritten.name}, which the history writes too`;
+      return { cause: "other-clients", text: `another client wrote ${overwritten.name}, which the history writes too` };
     if (undecided === 0) return null;
-    return `${plural(undecided, "response")} could not be decided: the search found no order for the writes of unknown outcome, and no proof that there is none`;
+    const text = `${plural(undecided, "response")} could not be decided: the search found no order for the writes of unknown outcome, and no proof that there is none`;
+    return { cause: "checker-budget", text };
   }
 
   #unchecked(check: ModelCheck): string[] {
@@ -170,7 +178,7 @@ function compare(replay: Replay, compactions: Compactions): Replay {
   checkLeaseKeyLists(replay);
   checkErrors(replay, compactions);
   const doubt = checkWatches(replay, compactions);
-  if (doubt !== null) replay.doubts.set("watch", doubt);
+  if (doubt !== null) replay.doubts.set("watch", { cause: "missing-data", text: doubt });
   checkCompactionPace(replay, compactions);
   return replay;
 }

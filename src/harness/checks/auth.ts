@@ -66,7 +66,7 @@ export const AUTH: CheckKind = {
     const last = observations.at(-1);
     // Only the `observed` event shows that auth was enabled. The history alone does not record that.
     if (last === undefined)
-      return findings.result(AUTH, 0, "unknown", `${plural(findings.total, "authorized request")} rejected.`);
+      return findings.result(AUTH, 0, "missing-data", `${plural(findings.total, "authorized request")} rejected.`);
     const exempt = exemptMembers(events, Object.keys(last.members));
     const required = Object.entries(last.members).flatMap(([name, response]) =>
       exempt.includes(name) ? [] : [response],
@@ -76,6 +76,6 @@ export const AUTH: CheckKind = {
       findings.total > 0
         ? `${plural(findings.total, "access control violation")}.`
         : `${plural(served, "authorized request")} served; ${refused}.`;
-    return findings.result(AUTH, served, required.includes(null) ? "unknown" : "valid", summary);
+    return findings.result(AUTH, served, required.includes(null) ? "missing-data" : "valid", summary);
   },
 };

@@ -2,10 +2,11 @@
 
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { Span } from "../metrics/intervals.ts";
+import type { DoubtCause } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, formatTimestamp, plural } from "../model/format.ts";
 import type { OperationRecord } from "../model/history.ts";
-import type { CheckResult, CounterexampleStep, Finding, VerdictKind } from "../model/verdict.ts";
+import type { CheckResult, CounterexampleStep, Finding } from "../model/verdict.ts";
 
 export const FINDINGS_SHOWN_MAX = 20;
 
@@ -62,19 +63,15 @@ export class Findings {
 
   /**
    * The check's result: `invalid` if there is a finding; `unknown` if no operation of the load was `checked` (the
-   * harness's final reads do not count); `otherwise` in any other case. The caller fills in `tookMs`.
+   * harness's final reads do not count); in any other case `valid`, or `unknown` if `otherwise` is the cause of a doubt.
+   * The caller fills in `tookMs`.
    */
-  result(
-    check: CheckLabels,
-    checked: number,
-    otherwise: Exclude<VerdictKind, "invalid">,
-    summary: string,
-  ): CheckResult {
+  result(check: CheckLabels, checked: number, otherwise: "valid" | DoubtCause, summary: string): CheckResult {
     const hasNothing = checked === 0 && this.#total === 0;
     const rules = (check.rules ?? []).filter((rule) => this.#rules.has(rule));
     return {
       check: check.name,
-      verdict: this.#total > 0 ? "invalid" : hasNothing ? "unknown" : otherwise,
+      ...verdictOf(this.#total > 0 ? "invalid" : hasNothing ? "nothing-to-check" : otherwise),
       summary: hasNothing ? `${check.whenEmpty ?? "No matching entry was recorded"}: nothing to check.` : summary,
       findings: this.earliest(),
       findingsTotal: [...this.#byClass.values()].reduce((total, { tally }) => total - tally.count + 1, this.#total),
@@ -83,6 +80,10 @@ export class Findings {
       ...(rules.length === 0 ? {} : { rules }),
     };
   }
+}
+
+function verdictOf(result: "valid" | "invalid" | DoubtCause): Pick<CheckResult, "verdict" | "cause"> {
+  return result === "valid" || result === "invalid" ? { verdict: result } : { verdict: "unknown", cause: result };
 }
 
 /** A finding whose counterexample has the step that is `wrong`, the one that it contradicts, and any others. */

@@ -41,7 +41,7 @@ export const HASHES: CheckKind = {
     const readings = events.filter((event) => event.kind === "observed").filter(({ check }) => check === HASHES.name);
     const last = readings.at(-1);
     if (last === undefined)
-      return findings.result(HASHES, writes, "unknown", "The run did not collect the members' hashes.");
+      return findings.result(HASHES, writes, "missing-data", "The run did not collect the members' hashes.");
     // Includes hashes that a fault compared during the run: a divergence counts even if the members agree again later.
     for (const { members, text, atNs } of readings)
       if (hashesDiverge(members)) findings.add(`members hold different data: ${text}`, [], atNs);
@@ -57,11 +57,11 @@ export const HASHES: CheckKind = {
       return findings.result(
         HASHES,
         writes,
-        "unknown",
+        "missing-data",
         "The hashes are not comparable: a compaction had not reached all members yet.",
       );
     if (unresponsive.length > 0)
-      return findings.result(HASHES, writes, "unknown", `${unresponsive.join(", ")} did not report a hash.`);
+      return findings.result(HASHES, writes, "missing-data", `${unresponsive.join(", ")} did not report a hash.`);
     const scope = `${plural(members.length, "member")} after ${plural(writes, "acknowledged write")}`;
     return findings.result(HASHES, writes, "valid", `Equal hashes on ${scope}.`);
   },

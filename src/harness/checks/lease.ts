@@ -93,7 +93,7 @@ export function checkLease(
   const summary =
     `${plural(granted, "lease")} granted, ${plural(renewals.length - granted, "keepalive")} acknowledged; ` +
     `${plural(expired, "lease")} expired, ${early === 0 ? "none" : formatCount(early)} of them early${others}.`;
-  return findings.result(LEASE, renewals.length - granted, granted < planned ? "unknown" : "valid", summary);
+  return findings.result(LEASE, renewals.length - granted, granted < planned ? "missing-data" : "valid", summary);
 }
 
 /** The leases that expired early, in order of expiry. */

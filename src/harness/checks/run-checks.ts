@@ -3,6 +3,7 @@
 import { Operations } from "../history/operations.ts";
 import type { RunHistory, RunRecords } from "../history/run-history.ts";
 import { WatchEvents } from "../history/watch-events.ts";
+import type { Doubt } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, plural } from "../model/format.ts";
 import type { WindowSummary } from "../model/samples.ts";
@@ -32,7 +33,7 @@ export interface RunChecksOptions {
   /** The named intervals for which staleness is reported. Default: none. */
   readonly intervals?: readonly StalenessWindow[];
   readonly interruptedBy: VerdictInput["interruptedBy"];
-  /** Reasons, besides those in the events, why the run cannot pass even if all checks do. */
+  /** Failures of the harness that the events do not record, such as a truncated history. */
   readonly doubts?: readonly string[];
   /** A monotonic clock in milliseconds. */
   readonly nowMs: () => number;
@@ -102,15 +103,21 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
     interruptedBy: options.interruptedBy,
     crashed: crashes.map(({ member }) => member),
     crashReasons: crashes.flatMap(({ reason }) => reason ?? []),
-    doubts: [...(options.doubts ?? []), ...records.events.flatMap(doubtOf)],
+    doubts: [
+      ...(options.doubts ?? []).map((text): Doubt => ({ cause: "harness-failed", text })),
+      ...records.events.flatMap(doubtOf),
+    ],
     isUnobserved: checks.length === 0 && (apps?.planned.length ?? 0) > 0,
     liveness: options.liveness === undefined ? [] : checkLiveness(records, options.liveness),
   });
 }
 
-/** Expands the short form of a result; a full result is returned as it is. */
+/** Expands the short form of a result, and gives a cause to a plugin's `unknown`. */
 function resultOf(kind: CheckKind, report: CheckResult | CheckReport): CheckResult {
-  if ("verdict" in report) return report;
+  if ("verdict" in report) {
+    if (report.verdict !== "unknown") return report;
+    return { ...report, cause: report.cause ?? (report.judged === 0 ? "nothing-to-check" : "missing-data") };
+  }
   const findings = new Findings();
   for (const { text, operations = [], atNs = null } of report.findings) findings.addFinding({ text, operations, atNs });
   const counts = `${plural(findings.total, "violation")} in ${formatCount(report.checked)} checked.`;
@@ -126,9 +133,10 @@ function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
   return events.filter((event) => event.kind !== "converged" && event.kind !== "watchers-waited");
 }
 
-function doubtOf(event: RunEvent): string[] {
-  if (event.kind === "fault-unproven") return [`fault ${event.fault} could not be verified`];
-  return event.kind === "harness-broke" ? [event.reason] : [];
+function doubtOf(event: RunEvent): Doubt[] {
+  if (event.kind === "fault-unproven")
+    return [{ cause: "fault-unverified", text: `fault ${event.fault} could not be verified` }];
+  return event.kind === "harness-broke" ? [{ cause: "harness-failed", text: event.reason }] : [];
 }
 
 /** `lags` has each serializable read's distance from the newest acknowledged revision. */

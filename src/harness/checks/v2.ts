@@ -51,7 +51,7 @@ export function checkV2(records: readonly CustomRecord[], budget: Budget, isTrun
     summary += ` With ${plural(reads("plain"), "plain read")}: ${RESULTS[verdict]}.`;
   }
   const checked = writes === 0 || reads("quorum") + reads("plain") === 0 ? 0 : completed.length;
-  return findings.result(V2_LINEARIZABLE, checked, verdicts.includes("unknown") ? "unknown" : "valid", summary);
+  return findings.result(V2_LINEARIZABLE, checked, verdicts.includes("unknown") ? "checker-budget" : "valid", summary);
 }
 
 /** A write is recorded when it ends, so a truncated history may have the reads of a value without its write. */

@@ -1,5 +1,6 @@
 /** Combines the results of a run's checks with its crashes, signals and liveness into its verdict and outcome. */
 
+import type { Doubt, DoubtCause } from "../model/doubts.ts";
 import type { StopSignal } from "../model/events.ts";
 import {
   ABOUT_RUN,
@@ -14,6 +15,7 @@ import {
 import type { CheckName } from "../model/plan.ts";
 import { type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
+import { waive } from "../model/waivers.ts";
 
 export interface VerdictInput extends HasTraits {
   readonly run: string;
@@ -31,7 +33,7 @@ export interface VerdictInput extends HasTraits {
   /** The crash signatures: the fatal log message of each crashed member. */
   readonly crashReasons?: readonly string[];
   /** Reasons why the run cannot pass, such as a fault without effect or a failure of the harness. */
-  readonly doubts: readonly string[];
+  readonly doubts: readonly Doubt[];
   /** The result of the liveness check; absent for a standalone history. */
   readonly liveness?: readonly Evidence[];
   /** The run only hosted the user's own clients, so liveness is all that it can show. */
@@ -49,7 +51,7 @@ export function combine(input: VerdictInput): Verdict {
   const missing = input.planned.filter((name) => !input.checks.some((result) => result.check === name));
   const checks = [
     ...input.checks.map((result) => (hasStoreFailed(input) ? excused(result) : result)),
-    ...missing.map((name) => inconclusive(name, "The check was planned but did not run.")),
+    ...missing.map((name) => inconclusive(name, "no-result", "The check was planned but did not run.")),
   ];
   const kinds = checks.map((result) => result.verdict);
   const verdict = worstOf(input.doubts.length > 0 ? [...kinds, "unknown"] : kinds);
@@ -83,7 +85,12 @@ function hasStoreFailed({ checks, crashed, liveness = [] }: VerdictInput): boole
 /** An application relies on the store's guarantees, so what it does on a failed store proves nothing against it. */
 function excused(result: CheckResult): CheckResult {
   if (result.subject === undefined || result.verdict !== "invalid") return result;
-  return { ...result, verdict: "unknown", summary: `The store failed, which may explain this. ${result.summary}` };
+  return {
+    ...result,
+    verdict: "unknown",
+    cause: "store-failed",
+    summary: `The store failed, which may explain this. ${result.summary}`,
+  };
 }
 
 /** Runs a check and records its duration. A check that throws is inconclusive. */
@@ -97,12 +104,16 @@ function attempt(check: CheckName, run: () => CheckResult): CheckResult {
   try {
     return run();
   } catch (error) {
-    return inconclusive(check, `The check itself failed: ${error instanceof Error ? error.message : String(error)}`);
+    return inconclusive(
+      check,
+      "check-threw",
+      `The check itself failed: ${error instanceof Error ? error.message : String(error)}`,
+    );
   }
 }
 
-function inconclusive(check: CheckName, summary: string): CheckResult {
-  return { check, verdict: "unknown", summary, findings: [], findingsTotal: 0, tookMs: 0 };
+function inconclusive(check: CheckName, cause: DoubtCause, summary: string): CheckResult {
+  return { check, verdict: "unknown", cause, summary, findings: [], findingsTotal: 0, tookMs: 0 };
 }
 
 /** Adds evidence to a verdict, and recomputes its outcome, headline and exit code. */
@@ -138,15 +149,29 @@ function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict
   return { outcome, headline: sentences.filter((text) => text !== "").join(". "), exitCode };
 }
 
-function checkEvidence({ check, subject, verdict, summary, warnings = [] }: CheckResult): readonly Evidence[] {
+function checkEvidence(result: CheckResult): readonly Evidence[] {
+  const { check, warnings = [], tolerated = [] } = result;
   const topic = about("check", check);
-  const failure = subject === undefined ? "Consistency violation" : "The application failed";
-  const results: Readonly<Record<VerdictKind, Evidence>> = {
-    valid: { ...topic, kind: "pass", summary },
-    invalid: { ...topic, kind: "violation", summary: `${failure} (${check}): ${summary}` },
-    unknown: { ...topic, kind: "inconclusive", summary: `Inconclusive (${check}): ${summary}` },
-  };
-  return [results[verdict], ...warnings.map((text): Evidence => ({ ...topic, kind: "warning", summary: text }))];
+  return [
+    verdictEvidence(result),
+    ...tolerated.map(({ deviation, count, summary }) =>
+      waive("deviation", { ...topic, kind: "violation", summary: `Deviation ${deviation}: ${summary}` }, count),
+    ),
+    ...warnings.map((summary): Evidence => ({ ...topic, kind: "warning", summary })),
+  ];
+}
+
+function verdictEvidence({ check, subject, verdict, cause = "unrecorded", summary }: CheckResult): Evidence {
+  const topic = about("check", check);
+  if (verdict === "valid") return { ...topic, kind: "pass", summary };
+  if (verdict === "invalid") {
+    const failure = subject === undefined ? "Consistency violation" : "The application failed";
+    return { ...topic, kind: "violation", summary: `${failure} (${check}): ${summary}` };
+  }
+  const doubt = { ...topic, summary: `Inconclusive (${check}): ${summary}` };
+  return cause === "store-failed"
+    ? waive("failed-store", { ...doubt, kind: "violation" })
+    : { ...doubt, kind: "inconclusive", cause };
 }
 
 function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interruptedBy }: VerdictInput): Evidence[] {
@@ -154,7 +179,9 @@ function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interrupted
   const evidence: Evidence[] = [
     ...(crashed.length > 0 ? [{ ...ABOUT_RUN, kind: "crash", summary: crash } as const] : []),
     ...interruptEvidence(ABOUT_RUN, interruptedBy),
-    ...doubts.map((doubt) => ({ ...ABOUT_RUN, kind: "inconclusive", summary: `Inconclusive: ${doubt}` }) as const),
+    ...doubts.map(
+      ({ cause, text }): Evidence => ({ ...ABOUT_RUN, kind: "inconclusive", cause, summary: `Inconclusive: ${text}` }),
+    ),
   ];
   return evidence.length > 0 ? evidence : [{ ...ABOUT_RUN, kind: "pass", summary: "No member crashed" }];
 }

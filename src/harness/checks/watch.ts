@@ -18,7 +18,7 @@ export const WATCH: ModelCheckKind = {
   check({ header: { watchEventsLost }, watchEvents, events }, options) {
     if (watchEventsLost > 0) {
       const summary = `${plural(watchEventsLost, "event")} could not be recorded: the history was full.`;
-      return new Findings().result(WATCH, watchEvents.length, "unknown", summary);
+      return new Findings().result(WATCH, watchEvents.length, "missing-data", summary);
     }
     const analysis = options.analysis();
     const { sessions } = analysis.replay.history;

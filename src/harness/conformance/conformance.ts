@@ -1,7 +1,7 @@
 /** Tests each target's conformance with etcd, one target after the other, and decides the outcome. */
 
 import type { BenchTarget } from "../bench/target.ts";
-import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../model/outcome.ts";
+import { classified, decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../model/outcome.ts";
 import { type Deviation, type Profile, traitsOf } from "../model/store-traits.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../run/series/series.ts";
 import type { Row } from "./row.ts";
@@ -69,7 +69,7 @@ export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean
   const ofRows = rows.map((row) => evidenceOfRow(isOneOfMany ? `${row.id} on ${subject}` : row.id, row, profile));
   const own = (kind: Evidence["kind"], text: string): readonly Evidence[] => [
     ...ofRows,
-    { subject, kind, summary: `${subject}: ${text}` },
+    { subject, ...classified(kind, "nothing-to-check"), summary: `${subject}: ${text}` },
   ];
   if (crashed.length > 0) return own("crash", `${crashed.join(", ")} crashed`);
   if (rows.some(({ profiles }) => profiles.includes(profile))) return own("pass", "no member was seen to crash");

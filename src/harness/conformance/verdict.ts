@@ -1,7 +1,7 @@
 /** Turns the observed rows of one store into a verdict for each profile, and into evidence for the outcome. */
 import { plural } from "../model/format.ts";
 import type { KnownIssue } from "../model/known-issues.ts";
-import { about, type Evidence } from "../model/outcome.ts";
+import { about, classified, type Evidence } from "../model/outcome.ts";
 import type { Deviation, Profile } from "../model/store-traits.ts";
 import { type RowObservation, statusText } from "./result.ts";
 import type { Row } from "./row.ts";
@@ -142,5 +142,5 @@ export function evidenceOfRow(subject: string, result: RowResult, profile: Profi
   const details = [`etcd: ${title}`, ...fields.map((field) => `${field}: ${JSON.stringify(last?.[field])}`)];
   const failure = ({ wrong: "violation", unsupported: "threshold", "not-tested": "inconclusive" } as const)[status];
   const kind = !result.profiles.includes(profile) ? "warning" : exemption === undefined ? failure : "known";
-  return { ...about("row", subject), kind, summary, details, durationMs };
+  return { ...about("row", subject), ...classified(kind, "no-result"), summary, details, durationMs };
 }

@@ -1,9 +1,19 @@
 /**
- * Derives typed causes for the files of release e8000bac and earlier, which hold them only as text. No other code reads
+ * Derives typed causes for the files of release 4da1c54c and earlier, which hold them only as text. No other code reads
  * a cause from faultline's own sentences. The patterns are those releases' wording, and do not follow today's.
  */
+
+import type { DoubtCause } from "../model/doubts.ts";
 import type { RunEvent, Unverified } from "../model/events.ts";
-import { ABOUT_RUN, about, decideOutcome, type Evidence, kindOfExitCode, mapEvidence } from "../model/outcome.ts";
+import {
+  ABOUT_RUN,
+  about,
+  classified,
+  decideOutcome,
+  type Evidence,
+  kindOfExitCode,
+  mapEvidence,
+} from "../model/outcome.ts";
 import type { Samples } from "../model/samples.ts";
 import type { CheckResult, Verdict } from "../model/verdict.ts";
 
@@ -23,6 +33,26 @@ const UNVERIFIED_CAUSES: readonly (readonly [RegExp, Unverified["cause"]])[] = [
   [/ keeps no file in its \{data\} directory/, "no-data"],
 ];
 
+/**
+ * The first pattern that matches the summary of a doubt gives its cause. Any other is "unrecorded", which no waiver
+ * covers. The first two quote arbitrary text, so they must precede the causes that can be waived.
+ */
+const DOUBT_PATTERNS: readonly (readonly [RegExp, DoubtCause])[] = [
+  [/The check itself failed: /, "check-threw"],
+  [/The store failed, which may explain this\. /, "store-failed"],
+  [/Liveness was not checked: |the run was killed or did not finish/, "harness-failed"],
+  [/The host starved the run /, "host-stall"],
+  [/The load generator fell behind, /, "generator-behind"],
+  [/(was not healed|were still catching up), so liveness is inconclusive: /, "unsettled"],
+  [/ failed with no fault active, but fewer than /, "unresponsive"],
+  [/The check was planned but did not run\.$|No result for /, "no-result"],
+  [/Inconclusive: fault \S+ could not be verified$/, "fault-unverified"],
+  [/Threshold inconclusive: /, "too-few-samples"],
+  [/: nothing to check\.$/, "nothing-to-check"],
+  [/ could not be decided: the search |The search budget ran out /, "checker-budget"],
+  [/ (did not report a hash|had no final read|could not catch up)\.$|The hashes are not comparable: /, "missing-data"],
+];
+
 /** The checks whose findings named their rules before their results did. */
 const UNLISTED_RULES: readonly string[] = ["lease", "lock"];
 
@@ -38,11 +68,29 @@ export function evidenceOfExitCode({
   crashed = [],
 }: Pick<Verdict, "exitCode" | "headline" | "crashed">): Evidence {
   const kind = kindOfExitCode(exitCode);
-  return { ...ABOUT_RUN, kind: kind === "crash" && crashed.length === 0 ? "threshold" : kind, summary: headline };
+  return {
+    ...ABOUT_RUN,
+    ...classified(kind === "crash" && crashed.length === 0 ? "threshold" : kind, "unrecorded"),
+    summary: headline,
+  };
 }
 
-/** The evidence of one run, with the source that its subject names. */
+/** The evidence of one run, with the source that its subject names and, for a doubt, its cause. */
 export function typedEvidence(evidence: Evidence): Evidence {
+  return withCause(withSource(evidence));
+}
+
+function withCause(evidence: Evidence): Evidence {
+  if (evidence.kind !== "inconclusive") return evidence;
+  const { summary, cause = causeOfSummary(summary) } = evidence;
+  return { ...evidence, cause };
+}
+
+function causeOfSummary(summary: string): DoubtCause {
+  return DOUBT_PATTERNS.find(([pattern]) => pattern.test(summary))?.[1] ?? "unrecorded";
+}
+
+function withSource(evidence: Evidence): Evidence {
   if (evidence.source !== undefined) return evidence;
   if (evidence.subject === ABOUT_RUN.subject) return { ...evidence, ...ABOUT_RUN };
   const [, type, name = ""] = /^(check|threshold) (.+)$/s.exec(evidence.subject) ?? [];
@@ -60,7 +108,8 @@ function typedCheck(result: CheckResult): CheckResult {
   const named = findings.flatMap(({ rule, text }) =>
     rule !== undefined && (UNLISTED_RULES.includes(result.check) || text.startsWith(`${rule}: `)) ? [rule] : [],
   );
-  return { ...(named.length === 0 ? {} : { rules: [...new Set(named)] }), ...result, findings };
+  const doubt = result.verdict === "unknown" ? { cause: causeOfSummary(result.summary) } : {};
+  return { ...doubt, ...(named.length === 0 ? {} : { rules: [...new Set(named)] }), ...result, findings };
 }
 
 export function typedEvent(event: StoredEvent): RunEvent {

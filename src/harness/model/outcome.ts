@@ -2,13 +2,15 @@
  * The one decision behind every exit code: what should have run, and the evidence of what did, become PASS, FAIL or
  * INCONCLUSIVE. A pass needs evidence for everything that was expected; the absence of a failure is not enough.
  */
+
+import type { DoubtCause } from "./doubts.ts";
 import type { StopSignal } from "./events.ts";
 import { EXIT, SIGNAL_EXITS } from "./exit.ts";
 
 export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
 
 /** The store under test was shown to be wrong, dead, unavailable or too slow. */
-type FailureKind = "violation" | "crash" | "liveness" | "threshold" | "regression";
+export type FailureKind = "violation" | "crash" | "liveness" | "threshold" | "regression";
 /** The causes of an inconclusive outcome: a signal, an error of faultline or its environment, or too little data. */
 type InconclusiveKind = StopSignal | "bug" | "usage" | "environment" | "inconclusive";
 /**
@@ -23,18 +25,39 @@ export type EvidenceKind = FailureKind | InconclusiveKind | "known" | "warning" 
  */
 type Source = { readonly type: "run" } | { readonly type: "check" | "threshold" | "row"; readonly name: string };
 
+/** The rows of the table in waivers.ts. Stored results hold these names. */
+export type WaiverName =
+  | "deviation"
+  | "failed-store"
+  | "stalled-host"
+  | "unsettled-cluster"
+  | "known-failure"
+  | "after-known-crash"
+  | "noisy-node";
+
+/** The kind of a piece of evidence. A doubt must have a cause, and keeps it when it is waived. */
+export type Classification =
+  | { readonly kind: "inconclusive"; readonly cause: DoubtCause }
+  | { readonly kind: Exclude<EvidenceKind, "inconclusive">; readonly cause?: DoubtCause };
+
 /** The result for one subject: a check, a threshold, a run, a shard or a compared metric. */
-export interface Evidence {
+export type Evidence = Classification & {
   /** A label that is never parsed: "check linearizable", "reads on ts", "shard 2/3". Becomes the JUnit test name. */
   readonly subject: string;
   /** Absent if the subject is anything else, such as liveness, a shard, or one run of a series. */
   readonly source?: Source;
-  readonly kind: EvidenceKind;
   /** One line that names the cause and can be read without `subject`. */
   readonly summary: string;
   /** Further lines: findings, or the command that reproduces it. */
   readonly details?: readonly string[];
   readonly durationMs?: number;
+  /** Set by `waive`: the waiver, the kind that it lowered, and the number of occurrences (default: 1). */
+  readonly waived?: { readonly by: WaiverName; readonly kind: EvidenceKind; readonly count?: number };
+};
+
+/** Classifies evidence whose kind is computed. `cause` applies only if that kind is `inconclusive`. */
+export function classified(kind: EvidenceKind, cause: DoubtCause): Classification {
+  return kind === "inconclusive" ? { kind, cause } : { kind };
 }
 
 type Topic = Pick<Evidence, "subject" | "source">;
@@ -93,6 +116,10 @@ export function statusOf(kind: EvidenceKind): Status {
   return KINDS[kind].status;
 }
 
+export function isFailure(kind: EvidenceKind): kind is FailureKind {
+  return statusOf(kind) === "FAIL";
+}
+
 /**
  * Decides the outcome. `expected` lists the subjects that need evidence; one that has none is inconclusive, and so is
  * an empty list. All evidence counts, expected or not, so a later attempt cannot erase an earlier failure.
@@ -101,9 +128,16 @@ export function decideOutcome(expected: readonly string[], evidence: readonly Ev
   const covered = new Set(evidence.filter(({ kind }) => kind !== "warning").map(({ subject }) => subject));
   const missing = [...new Set(expected)]
     .filter((subject) => !covered.has(subject))
-    .map((subject): Evidence => ({ subject, kind: "inconclusive", summary: `No result for ${subject}` }));
+    .map(
+      (subject): Evidence => ({
+        subject,
+        kind: "inconclusive",
+        cause: "no-result",
+        summary: `No result for ${subject}`,
+      }),
+    );
   if (expected.length === 0 && evidence.every(({ kind }) => statusOf(kind) === "PASS"))
-    missing.push({ subject: "checks", kind: "inconclusive", summary: "Nothing was checked" });
+    missing.push({ subject: "checks", kind: "inconclusive", cause: "no-result", summary: "Nothing was checked" });
   const all = [...evidence, ...missing].sort((a, b) => EVIDENCE_KINDS.indexOf(a.kind) - EVIDENCE_KINDS.indexOf(b.kind));
   const having = (status: Status): readonly Evidence[] => all.filter(({ kind }) => statusOf(kind) === status);
   const reasons = [...having("FAIL"), ...having("INCONCLUSIVE")];
@@ -156,11 +190,11 @@ export function evidenceOfPart(
 ): readonly Evidence[] {
   const { subject, details = [], durationMs } = part;
   const kept = [...reasons, ...notes.filter(({ kind }) => kind !== "pass")].map(
-    (one): Evidence => ({
+    ({ source: _source, durationMs: _durationMs, ...evidence }): Evidence => ({
+      ...evidence,
       subject,
-      kind: one.kind,
-      summary: `${subject}: ${one.summary}`,
-      details: [...(one.details ?? []), ...details],
+      summary: `${subject}: ${evidence.summary}`,
+      details: [...(evidence.details ?? []), ...details],
     }),
   );
   const all: Evidence[] = reasons.length === 0 ? [{ subject, kind: "pass", summary: part.summary }, ...kept] : kept;

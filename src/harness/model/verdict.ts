@@ -1,5 +1,6 @@
 /** The result of checking a run (verdict.json): each check's findings, the thresholds and the exit code. */
 
+import type { DoubtCause } from "./doubts.ts";
 import type { Outcome, Status } from "./outcome.ts";
 import type { CheckName } from "./plan.ts";
 import type { WindowSummary } from "./samples.ts";
@@ -72,6 +73,14 @@ export interface Finding {
   readonly counterexample?: Counterexample;
 }
 
+/** The occurrences of one named deviation in a run. */
+export interface ToleratedDefect {
+  readonly deviation: string;
+  readonly count: number;
+  /** One line that says what the store did. */
+  readonly summary: string;
+}
+
 export interface CheckResult {
   readonly check: CheckName;
   /** The heading of a plugin's check, stored so that the report can be written without the plugin. */
@@ -79,6 +88,8 @@ export interface CheckResult {
   /** What the check is about. Absent for the store. */
   readonly subject?: "application";
   readonly verdict: VerdictKind;
+  /** Why the verdict is `unknown`; absent for any other. faultline sets it for a plugin's check. */
+  readonly cause?: DoubtCause;
   /** A one-sentence summary for display. */
   readonly summary: string;
   /** The first findings, at most 20. `findingsTotal` counts all. */
@@ -100,6 +111,8 @@ export interface CheckResult {
   readonly unchecked?: readonly string[];
   /** Sentences on what is allowed but risky. They do not affect the verdict. */
   readonly warnings?: readonly string[];
+  /** The violations that named deviations of the store explain. They are not among `findings`. */
+  readonly tolerated?: readonly ToleratedDefect[];
   readonly tookMs: number;
 }
 

@@ -10,7 +10,7 @@ import {
   standingsOf,
 } from "../metrics/trends/standing.ts";
 import { formatChange, formatMetric } from "../model/format.ts";
-import type { Evidence } from "../model/outcome.ts";
+import { classified, type Evidence } from "../model/outcome.ts";
 import {
   type BaselineThreshold,
   type HistoryGate,
@@ -106,7 +106,7 @@ function regressionEvidence(
   const failure = doubt === "" ? "regression" : "inconclusive";
   return {
     subject: `${series.metric} of ${runSubject(run)}`,
-    kind: gate.failsOnRegression ? failure : "warning",
+    ...classified(gate.failsOnRegression ? failure : "warning", "not-comparable"),
     summary: `Regression in ${series.metric} of ${runSubject(run)}: ${size} since ${day}, ${onsetText(regression)}${doubt}`,
     details: [acceptanceText(series, levelStartOf(regression)), `repeat: ${run.command}`],
   };
@@ -122,12 +122,18 @@ function thresholdEvidence(
   const measured = findMetric(run.figures, metric);
   const repeat = `repeat: ${run.command}`;
   if (measured === undefined)
-    return { subject, kind: "inconclusive", summary: `${subject}: not measured`, details: [repeat] };
+    return {
+      subject,
+      kind: "inconclusive",
+      cause: "too-few-samples",
+      summary: `${subject}: not measured`,
+      details: [repeat],
+    };
   const result = evaluateAgainstBaseline(threshold, measured, earlier);
   if (result === null) {
     const why = planChange === null ? " on this kind of host" : `, because ${planChangeText(planChange.keys)}`;
     const summary = `${subject}: no baseline yet${why}; this run starts one`;
-    return { subject, kind: "inconclusive", summary };
+    return { subject, kind: "inconclusive", cause: "not-comparable", summary };
   }
   const level = (value: number): string => formatMetric({ value, unit: measured.unit });
   const values = `${level(measured.value)} (baseline ${level(result.baseline)}, limit ${level(result.limit)})`;

@@ -94,7 +94,9 @@ function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
     const summary = `${text}: missed in ${misses.length} of ${ended.length} runs`;
     if (misses.length >= MAJORITY) return details.length > 0 ? [{ ...topic, kind: "threshold", summary, details }] : [];
     if (ended.length >= MEASUREMENTS_MAX) return [{ ...topic, kind: "warning", summary, details }];
-    return [{ ...topic, kind: "inconclusive", summary: `${summary}, and not measured again`, details }];
+    return [
+      { ...topic, kind: "inconclusive", cause: "too-few-runs", summary: `${summary}, and not measured again`, details },
+    ];
   });
 }
 
@@ -103,7 +105,9 @@ function replacedBuild({ target, build }: Attempt, attempts: readonly Attempt[])
   if (build === null) return [];
   const latest = attempts.findLast((one) => one.target === target && one.build !== null)?.build ?? build;
   const summary = `Ran on ${buildText(build)}, but the target was then replaced by ${buildText(latest)}`;
-  return isSameBuild(build, latest) ? [] : [{ subject: "build", kind: "inconclusive", summary }];
+  return isSameBuild(build, latest)
+    ? []
+    : [{ subject: "build", kind: "inconclusive", cause: "not-comparable", summary }];
 }
 
 /** Whether a run is inconclusive for a harmless reason: a fault had no effect, or a check or threshold lacked data. */
@@ -180,7 +184,8 @@ function selfCheckEntry(job: Job, facts: SuiteRunFacts): SuiteEntry {
   const { ended } = job;
   const found = ended.find(detectedBug);
   const summary = `The deliberate bug was not detected in ${ended.length} runs, so a pass would prove nothing`;
-  const evidence = found === undefined ? [{ ...ABOUT_RUN, kind: "inconclusive", summary } as const] : [];
+  const evidence =
+    found === undefined ? [{ ...ABOUT_RUN, kind: "inconclusive", cause: "bug-undetected", summary } as const] : [];
   const line = entryOf(job, found ?? (ended.at(-1) as Attempt), ended, evidence, facts);
   return { ...line, broken: [], headline: found ? `The deliberate bug was detected: ${found.headline}` : summary };
 }

@@ -77,7 +77,12 @@ function shardEvidence(one: ShardResult, all: readonly ShardResult[], context: M
   if (problems.length === 0)
     return [{ subject, kind: "pass", summary: `Merged from ${one.folder}`, durationMs: tookMs }];
   const name = shard === undefined ? subject : `${subject} in ${one.folder}`;
-  return problems.map((problem) => ({ subject, kind: "inconclusive", summary: `${name} ${problem}` }));
+  return problems.map((problem) => ({
+    subject,
+    kind: "inconclusive",
+    cause: "not-comparable",
+    summary: `${name} ${problem}`,
+  }));
 }
 
 function problemsOf(one: ShardResult, before: readonly ShardResult[], context: MergeContext): readonly string[] {

@@ -2,6 +2,7 @@
 import { plural } from "../model/format.ts";
 import {
   ABOUT_RUN,
+  classified,
   decideOutcome,
   type Evidence,
   evidenceOfPart,
@@ -76,7 +77,16 @@ function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly
 /** The evidence for an entry that records none: it was skipped, or written by an earlier release. */
 function impliedEvidence({ outcome, exitCode, headline }: SuiteEntry): readonly Evidence[] {
   if (outcome === "passed") return [];
-  return [{ ...ABOUT_RUN, kind: outcome === "known" ? "known" : kindOfExitCode(exitCode), summary: headline }];
+  return [
+    {
+      ...ABOUT_RUN,
+      ...classified(
+        outcome === "known" ? "known" : kindOfExitCode(exitCode),
+        outcome === "skipped" ? "no-result" : "unrecorded",
+      ),
+      summary: headline,
+    },
+  ];
 }
 
 function toleratedEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): Evidence {
@@ -88,7 +98,7 @@ function toleratedEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): Eviden
   const conclusive = count(({ outcome }) => outcome !== "inconclusive" && outcome !== "skipped");
   return {
     ...ABOUT_RUN,
-    kind: conclusive >= CONCLUSIVE_PER_TOLERATED * inconclusive ? "warning" : "inconclusive",
+    ...classified(conclusive >= CONCLUSIVE_PER_TOLERATED * inconclusive ? "warning" : "inconclusive", "too-few-runs"),
     summary: `${inconclusive} of ${inconclusive + conclusive} search runs were inconclusive: ${run.headline}`,
   };
 }

@@ -8,6 +8,7 @@ import { SIGNAL_EXITS } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
 import {
   ABOUT_RUN,
+  classified,
   type Evidence,
   evidenceOf,
   headlineOf,
@@ -113,7 +114,7 @@ export function evidenceOfChild({ exitCode, report, error }: ChildEnd): readonly
   const kind = kindOfExitCode(exitCode);
   const isBug = kind === "pass" || (kind !== "violation" && statusOf(kind) === "FAIL");
   const summary = error === "" ? `The run ended with exit code ${exitCode} and no result` : error;
-  return [...evidence, { ...ABOUT_RUN, kind: isBug ? "bug" : kind, summary }];
+  return [...evidence, { ...ABOUT_RUN, ...classified(isBug ? "bug" : kind, "no-result"), summary }];
 }
 
 function outcomeIn(report: ChildEnd["report"]): Outcome | undefined {

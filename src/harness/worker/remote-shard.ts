@@ -2,7 +2,7 @@
 import { rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Clock } from "../../env/clock.ts";
-import { type Evidence, type EvidenceKind, kindOfExitCode } from "../model/outcome.ts";
+import { classified, type Evidence, type EvidenceKind, kindOfExitCode } from "../model/outcome.ts";
 import type { Shard } from "../model/suite-run.ts";
 import { makeFolder } from "../run/folder.ts";
 import type { Progress } from "../run/hooks.ts";
@@ -157,14 +157,22 @@ export class RemoteShard {
     if (this.loss !== null) {
       const { kind, reason, details } = this.loss;
       return [
-        { subject, kind, summary: `${subject} was lost: ${reason}`, details: [...details, ...pods] },
+        {
+          subject,
+          ...classified(kind, "no-result"),
+          summary: `${subject} was lost: ${reason}`,
+          details: [...details, ...pods],
+        },
         ...warnings,
       ];
     }
     const evicted = pods.length > 1 ? `, in ${pods.length} pods because of evictions` : "";
     if (isFinished)
       return [{ subject, kind: "pass", summary: `${subject} finished${evicted}`, details: pods }, ...warnings];
-    return [{ subject, kind: "inconclusive", summary: `${subject} was stopped early`, details: pods }, ...warnings];
+    return [
+      { subject, kind: "inconclusive", cause: "no-result", summary: `${subject} was stopped early`, details: pods },
+      ...warnings,
+    ];
   }
 
   #throwIfEnded(): void {

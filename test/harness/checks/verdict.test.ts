@@ -157,7 +157,10 @@ test("a crash fails the run, and an unverified fault makes it inconclusive", () 
   deepEqual([both.exitCode, both.headline], [2, "Consistency violation: watch. n2 crashed"]);
   const why = combine({ ...fine, crashed: ["n2", "n3"], crashReasons: ["disk full", "disk full"] });
   deepEqual([why.headline, why.crashReasons], ["n2, n3 crashed (disk full)", ["disk full"]]);
-  const leaky = combine({ ...fine, doubts: ["fault partition-leader could not be verified"] });
+  const leaky = combine({
+    ...fine,
+    doubts: [{ cause: "fault-unverified", text: "fault partition-leader could not be verified" } as const],
+  });
   deepEqual([leaky.verdict, leaky.exitCode], ["unknown", 3]);
   match(leaky.headline, /fault partition-leader could not be verified/);
 });

@@ -73,7 +73,9 @@ test("JUnit has a test for the run and for each check and threshold; an inconclu
 
 test("a crash and a fault without effect reach JUnit and the annotations, although every check passed", () => {
   const crashed = verdictOf("valid", { crashed: ["n2"], crashReasons: ["disk full"] }).outcome;
-  const doubtful = verdictOf("valid", { doubts: ["fault kill could not be verified"] }).outcome;
+  const doubtful = verdictOf("valid", {
+    doubts: [{ cause: "fault-unverified", text: "fault kill could not be verified" } as const],
+  }).outcome;
   assert.match(junitOf("x", crashed), /name="run" time="0.000"><failure message="n2 crashed \(disk full\)">/);
   assert.match(junitOf("x", doubtful), /name="run" time="0.000"><error message="Inconclusive: fault kill/);
   assert.deepEqual(annotationsOf(crashed), ["::error title=faultline run::n2 crashed (disk full)"]);

@@ -40,7 +40,7 @@ test("exit codes follow the documented precedence", () => {
 
 test("a warning alone, or an empty list of expected results, is inconclusive", () => {
   assert.deepEqual(decideOutcome(["a"], [one("a", "warning")]).reasons, [
-    { subject: "a", kind: "inconclusive", summary: "No result for a" },
+    { subject: "a", kind: "inconclusive", cause: "no-result", summary: "No result for a" },
   ]);
   assert.equal(decideOutcome([], []).status, "INCONCLUSIVE");
   assert.equal(decideOutcome([], [one("a", "pass")]).status, "INCONCLUSIVE");

@@ -85,7 +85,12 @@ test("a known failure does not hide a missed threshold, a liveness failure or an
   const violation = { ...about("check", "watch"), kind: "violation", summary: "" } as const;
   const crash = { ...ABOUT_RUN, kind: "crash", summary: "" } as const;
   const liveness = { subject: "liveness", kind: "liveness", summary: "" } as const;
-  const undecided = { ...about("check", "converged"), kind: "inconclusive", summary: "" } as const;
+  const undecided = {
+    ...about("check", "converged"),
+    kind: "inconclusive",
+    cause: "missing-data",
+    summary: "",
+  } as const;
   const exitCodeOf = async (known: string, fate: ScriptedResult): Promise<number> =>
     (await runWithKnown(t, known, fate)).exitCode;
   assert.equal(await exitCodeOf(entry, { ...violating("Ordered"), evidence: [violation, liveness] }), 1);

@@ -80,7 +80,9 @@ function atLimit({ steps, rate }: Pick<Capacity, "steps" | "rate">): RateStep | 
 function evidenceOfSearch(capacity: Capacity, range: RateRange): readonly Evidence[] {
   const { steps, missedAt, limitedBy, beyond } = capacity;
   const subject = searchName(capacity);
-  const inconclusive = (why: string): Evidence[] => [{ subject, kind: "inconclusive", summary: `${subject}: ${why}` }];
+  const inconclusive = (why: string): Evidence[] => [
+    { subject, kind: "inconclusive", cause: "too-few-samples", summary: `${subject}: ${why}` },
+  ];
   const [last, held] = [steps.at(-1), atLimit(capacity)];
   if (last === undefined) return inconclusive("no step was completed");
   const stopped =
@@ -121,7 +123,12 @@ function evidenceOfRequirement(result: ThresholdResult, capacity: Capacity): Evi
   const atMost =
     limitedBy === "server" && result.value !== null ? (result.value * Number(missedAt)) / Number(rate) : Infinity;
   if (!meetsThreshold(result, atMost)) return { subject, kind: "threshold", summary };
-  return { subject, kind: "inconclusive", summary: `${summary}, but the true limit may be high enough` };
+  return {
+    subject,
+    kind: "inconclusive",
+    cause: "too-few-samples",
+    summary: `${summary}, but the true limit may be high enough`,
+  };
 }
 
 /** One warning for each kind of doubt, however many searches it concerns. */

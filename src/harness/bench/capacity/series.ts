@@ -2,7 +2,7 @@
 import { saturationWarning } from "../../load/saturation.ts";
 import type { RateStep } from "../../model/capacity.ts";
 import { formatRate } from "../../model/format.ts";
-import { type Evidence, statusOf } from "../../model/outcome.ts";
+import { type Evidence, isFailure } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Environment } from "../../model/samples.ts";
 import type { Progress } from "../../run/hooks.ts";
@@ -58,7 +58,7 @@ export async function searchAll(
     const warnings = environment.warnings.filter((warning) => !ofStep.includes(warning));
     searched.environment ??= { ...environment, warnings };
     for (const { kind, summary, details = [] } of checkReasons(result.verdict))
-      if (statusOf(kind) === "FAIL")
+      if (isFailure(kind))
         searched.failures.push({
           subject: name,
           kind,

@@ -137,6 +137,7 @@ export class Bench implements ClusterTarget {
       liveness.push({
         ...ABOUT_RUN,
         kind: "inconclusive",
+        cause: "unresponsive",
         summary: "No request succeeded in the capacity phase",
       });
     return { ...this.#ended(journal, liveness), samples: open, capacityPerSecond };

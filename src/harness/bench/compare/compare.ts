@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
 import { evaluateRunThresholds, percentilesIn } from "../../metrics/thresholds.ts";
 import type { MetricUnit } from "../../model/metric.ts";
-import { type Evidence, interruptEvidence } from "../../model/outcome.ts";
+import { classified, type Evidence, interruptEvidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -143,7 +143,11 @@ class ComparisonRunner {
     const [doubt] = [...a.reasons, ...b.reasons];
     if (doubt !== undefined) {
       const kind = ++this.#discarded > DISCARDED_MAX ? "inconclusive" : "warning";
-      this.#evidence.push({ subject, kind, summary: `${subject} was discarded: ${doubt.summary}` });
+      this.#evidence.push({
+        subject,
+        ...classified(kind, "too-few-runs"),
+        summary: `${subject} was discarded: ${doubt.summary}`,
+      });
       return "discarded";
     }
     this.#pairs.push({

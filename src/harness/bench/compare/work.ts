@@ -2,7 +2,7 @@
 
 import { formatMetric } from "../../model/format.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
-import type { Evidence } from "../../model/outcome.ts";
+import { classified, type Evidence } from "../../model/outcome.ts";
 import { median } from "../../stats/median.ts";
 import { hodgesLehmann } from "../../stats/signed-rank.ts";
 import type { Pair } from "./comparison.ts";
@@ -35,7 +35,9 @@ export function compareErrorRates(
     const text = (side: "a" | "b"): string => formatMetric({ value: median(rates(side)), unit: "share" });
     const isProven = gap > 0 && hodgesLehmann(differences, GAP_TAIL).low > 0;
     const summary = `The builds did not do the same work: ${name} error rate ${text("a")} in ${a}, ${text("b")} in ${b}`;
-    return [{ subject: WORK_SUBJECT, kind: isProven ? "regression" : "inconclusive", summary }];
+    return [
+      { subject: WORK_SUBJECT, ...classified(isProven ? "regression" : "inconclusive", "not-comparable"), summary },
+    ];
   });
   if (gaps.length > 0) return gaps;
   return [

@@ -97,5 +97,5 @@ export function evidenceOfTest({ name: subject, limitNs, latency, overLimit }: D
   }
   if (count >= needed) return { subject, kind: "pass", summary: `${p99}, below etcd's limit of ${limit}` };
   const summary = `${subject}: too few samples for a p99 (${formatCount(count)} of ${formatCount(needed)}); raise --budget`;
-  return { subject, kind: "inconclusive", summary };
+  return { subject, kind: "inconclusive", cause: "too-few-samples", summary };
 }

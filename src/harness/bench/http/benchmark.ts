@@ -140,7 +140,16 @@ export function evidenceOfTarget(subject: string, { measurements, crashed }: Tar
     const reasons = Object.entries(errors).map(([reason, times]) => `${formatCount(times)} × ${reason}`);
     const summary = `${subject}: ${formatCount(failed)} of ${formatCount(ok + failed)} ${mode} reads failed (${reasons[0]})`;
     if (failed > 0) return [{ subject, kind: "liveness", summary, details: reasons.slice(1) }];
-    return ok > 0 ? [] : [{ subject, kind: "inconclusive", summary: `${subject}: no ${mode} read was measured` }];
+    return ok > 0
+      ? []
+      : [
+          {
+            subject,
+            kind: "inconclusive",
+            cause: "too-few-samples",
+            summary: `${subject}: no ${mode} read was measured`,
+          },
+        ];
   });
   if (crashed.length > 0)
     problems.push({ subject, kind: "crash", summary: `${subject}: ${crashed.join(", ")} crashed` });

@@ -70,7 +70,12 @@ export async function measureReadModes(
     figures.push(...measured);
     evidence.push(...evidenceOfRun(subject, end, samples.command));
     if (exitCode === EXIT.pass && measured.length === 0)
-      evidence.push({ subject, kind: "inconclusive", summary: `${subject}: nothing was measured` });
+      evidence.push({
+        subject,
+        kind: "inconclusive",
+        cause: "too-few-samples",
+        summary: `${subject}: nothing was measured`,
+      });
   }
   evidence.push(...interruptEvidence("bench", context.interruption.by));
   const outcome = decideOutcome(setups.map(clusterText), evidence);

@@ -1,7 +1,14 @@
 /** Decides which combinations of `run --vary` meet the thresholds, and the outcome of the whole series. */
 import type { Cell } from "../../model/capacity.ts";
 import type { StopSignal } from "../../model/events.ts";
-import { decideOutcome, type Evidence, interruptEvidence, type Outcome, statusOf } from "../../model/outcome.ts";
+import {
+  classified,
+  decideOutcome,
+  type Evidence,
+  interruptEvidence,
+  type Outcome,
+  statusOf,
+} from "../../model/outcome.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { type MetricSummary, summarize } from "./metrics.ts";
 import { ROUNDS, runName, type Variant, type VariedRun, variantName } from "./rounds.ts";
@@ -43,7 +50,12 @@ export function conclude(
     const [subject, own = []] = [variantName(variant), runs[i]];
     if (own.length >= needed || own.length === 0 || own[0]?.run === null || signal !== null) return [];
     return [
-      { subject, kind: "inconclusive", summary: `The budget allowed ${own.length} of ${needed} runs of ${subject}` },
+      {
+        subject,
+        kind: "inconclusive",
+        cause: "too-few-runs",
+        summary: `The budget allowed ${own.length} of ${needed} runs of ${subject}`,
+      },
     ];
   });
   const evidence = [
@@ -55,7 +67,7 @@ export function conclude(
     ...(runs.flat().some(({ run }) => run !== null) ? unmeasured : []).map(
       (name): Evidence => ({
         subject: name,
-        kind: metrics.length === 0 ? "inconclusive" : "warning",
+        ...classified(metrics.length === 0 ? "inconclusive" : "warning", "too-few-samples"),
         summary: `No run has enough samples for ${name}`,
       }),
     ),
@@ -104,5 +116,12 @@ function thresholdEvidence(combinations: readonly Combination[]): readonly Evide
     return [{ subject, kind: "pass", summary: `The thresholds are met by ${suitable.join("; ")}` }];
   return gated.every(({ thresholds, hasFailed }) => thresholds === "missed" || hasFailed)
     ? [{ subject, kind: "threshold", summary: "No combination meets the thresholds in every run" }]
-    : [{ subject, kind: "inconclusive", summary: "No combination was shown to meet the thresholds" }];
+    : [
+        {
+          subject,
+          kind: "inconclusive",
+          cause: "too-few-runs",
+          summary: "No combination was shown to meet the thresholds",
+        },
+      ];
 }

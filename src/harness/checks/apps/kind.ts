@@ -63,7 +63,7 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
       const summary = reports.map((report) => report.summary).join(" ");
       const warnings = reports.flatMap((report) => report.warnings ?? []).slice(0, FINDINGS_SHOWN_MAX);
       return {
-        ...findings.result(labels, checked, isInDoubt ? "unknown" : "valid", summary),
+        ...findings.result(labels, checked, isInDoubt ? "missing-data" : "valid", summary),
         ...(reports.length > 0 ? { summary } : {}),
         ...(warnings.length > 0 ? { warnings } : {}),
       };

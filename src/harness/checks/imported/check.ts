@@ -36,7 +36,7 @@ export function checkImported(
     serializableAsLinearizable: checks[0]?.verdict ?? "unknown",
     interruptedBy: null,
     crashed: [],
-    doubts: history.doubts,
+    doubts: history.doubts.map((text) => ({ cause: "missing-data", text })),
   });
   // An imported history says nothing about crashes, so the note that no member crashed is dropped.
   const notes = verdict.outcome.notes.filter(({ source }) => source?.type !== "run");
@@ -64,7 +64,7 @@ function linearizable(history: KeyedHistory, initial: string | null, budget: Bud
   return findings.result(
     CHECK,
     checked,
-    undecided.length === 0 && isConclusive ? "valid" : "unknown",
+    undecided.length > 0 ? "checker-budget" : isConclusive ? "valid" : "missing-data",
     sentences.join(" "),
   );
 }

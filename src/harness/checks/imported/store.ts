@@ -46,7 +46,7 @@ export function checkReport(
     const findings = check.findings.map((finding) => cited(finding, sources));
     if (doubt === null || check.verdict !== "invalid") return { ...check, findings };
     const summary = `Inconclusive, because ${doubt}. ${findings[0]?.text ?? ""}`.trim();
-    return { ...check, verdict: "unknown", summary, findings: [], findingsTotal: 0 };
+    return { ...check, verdict: "unknown", cause: "other-clients", summary, findings: [], findingsTotal: 0 };
   });
 }
 

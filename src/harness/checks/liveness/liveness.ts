@@ -20,7 +20,7 @@ import { type Disruptions, disruptionsOf } from "./disruptions.ts";
 import { type ClassTotal, classTotals, type ErrorRate, errorRates, seeksCapacity } from "./error-rates.ts";
 import { type LivenessHistory, type Overdue, overdue } from "./overdue.ts";
 import { checkRecovery } from "./recovery.ts";
-import { evidence, failure, oneLine, percent, seconds, starvationText } from "./texts.ts";
+import { doubt, evidence, failure, oneLine, percent, seconds, starvationExcuse } from "./texts.ts";
 
 /** Number of election timeouts for which errors after a fault are not counted. The recovery probe follows. */
 export const RECOVERY_ELECTIONS = 10;
@@ -59,8 +59,8 @@ export function checkLiveness(run: LivenessHistory, options: LivenessOptions): r
   const has = (wanted: RunEvent["kind"]): boolean => events.some(({ kind }) => kind === wanted);
   if (has("harness-broke"))
     return [
-      evidence(
-        "inconclusive",
+      doubt(
+        "harness-failed",
         "Liveness was not checked: faultline, its runtime or a plugin failed and may have caused the errors",
       ),
     ];
@@ -114,7 +114,7 @@ export function checkLiveness(run: LivenessHistory, options: LivenessOptions): r
   if (found.length > 0 || has("interrupted")) return found;
   const lacksProbe = options.account !== undefined && has("fault-injected") && !has("recovery-probed");
   if (!has("converged") || lacksProbe)
-    return [evidence("inconclusive", "Liveness is inconclusive: the members were not probed after the load")];
+    return [doubt("no-result", "Liveness is inconclusive: the members were not probed after the load")];
   const doubts = mostlyFailing(rates, disruptions, options.thresholds);
   if (doubts.length > 0) return doubts;
   return [
@@ -142,8 +142,8 @@ function mostlyFailing(
     const failed = `${formatCount(errors)} of ${plural(requests, `${name} request`)} failed with no fault active`;
     const reason = reasonText(over.reduce((a, b) => (b.errors > a.errors ? b : a)));
     return [
-      evidence(
-        "inconclusive",
+      doubt(
+        "unresponsive",
         `Liveness is inconclusive: ${failed}, but fewer than ${ERRORS_MIN} in any interval; ${reason}`,
       ),
     ];
@@ -184,7 +184,7 @@ function checkRates(rates: readonly ErrorRate[], { thresholds, starvation }: Liv
   if (worst === undefined) return [];
   const others = over.filter((rate) => rate !== worst && (rate.member === null || worst.member !== null));
   const symptoms = [worst, ...others].map((rate) => rateText(rate, limitFor(rate)));
-  return [failure(symptoms, failed.length > 0 ? null : starvationText(starvation))];
+  return [failure(symptoms, failed.length > 0 ? null : starvationExcuse(starvation))];
 }
 
 function checkOverdue(all: readonly Overdue[], starved: SpanSet, starvation: readonly Starvation[]): Evidence[] {
@@ -192,7 +192,7 @@ function checkOverdue(all: readonly Overdue[], starved: SpanSet, starvation: rea
   const first = failed ?? all[0];
   if (first === undefined) return [];
   const symptoms = [first, ...all.filter((one) => one !== first)].map(({ text }) => text);
-  return [failure(symptoms, failed ? null : starvationText(starvation))];
+  return [failure(symptoms, failed ? null : starvationExcuse(starvation))];
 }
 
 /** A run cannot pass if the load generator did not send the plan's load, unless that was meant to find a limit. */
@@ -210,7 +210,7 @@ function checkGenerator({ account = [], intervals, thresholds }: LivenessOptions
     "request",
   );
   const symptom = `${requests} never sent, from ${seconds(first.startNs)} on (${first.reason})`;
-  return [failure([symptom], "The load generator fell behind")];
+  return [doubt("generator-behind", `The load generator fell behind, so liveness is inconclusive: ${symptom}`)];
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Evidence } from "../../model/outcome.ts";
 import type { Starvation } from "../../model/samples.ts";
 import type { Disruptions } from "./disruptions.ts";
 import type { LivenessHistory } from "./overdue.ts";
-import { failure, oneLine, seconds, starvationText } from "./texts.ts";
+import { type Excuse, failure, oneLine, seconds, starvationExcuse } from "./texts.ts";
 
 /** Returns a failure or inconclusive evidence if `step`, the event that ends one of the two, shows a problem. */
 export function checkRecovery(
@@ -17,11 +17,12 @@ export function checkRecovery(
   disruptions: Disruptions,
   starvation: readonly Starvation[],
 ): Evidence[] {
-  const excuse = ({ startNs, endNs }: Span, isProgressing = false): string | null => {
-    if (disruptions.unhealed.length > 0) return `Fault ${disruptions.unhealed.join(", ")} was not healed`;
-    if (isProgressing) return "The members were still catching up";
+  const excuse = ({ startNs, endNs }: Span, isProgressing = false): Excuse | null => {
+    if (disruptions.unhealed.length > 0)
+      return { waiver: "unsettled-cluster", fact: `Fault ${disruptions.unhealed.join(", ")} was not healed` };
+    if (isProgressing) return { waiver: "unsettled-cluster", fact: "The members were still catching up" };
     const isStarved = new SpanSet(starvation).freeNs({ startNs, endNs }) < (endNs - startNs) / 2;
-    return isStarved ? starvationText(starvation) : null;
+    return isStarved ? starvationExcuse(starvation) : null;
   };
   const hadFaults = run.events.some(({ kind }) => kind === "fault-injected");
   return run.events.flatMap((event) => {

@@ -63,6 +63,6 @@ export function checkRecipes(records: readonly CustomRecord[], clocks: MemberClo
       : plural(all.length, "anomaly", "anomalies");
   const summary = `${counts.join(", ")} (${hardships.join(", ")}): ${result}.`;
   const checked = hold.length + registration.length + commits;
-  const verdict = missing.length === 0 ? "valid" : "unknown";
+  const verdict = missing.length === 0 ? "valid" : "missing-data";
   return { ...findings.result(RECIPES, checked, verdict, summary), findingsTotal: all.length };
 }

@@ -36,7 +36,8 @@ function checkLosses(replay: Replay, compactions: Compactions, losses: readonly 
     const explain = (): Explanation => ({ class: "lost history", reason, against });
     const rule = check !== "watch" ? "Errors" : typeof source === "number" ? "PrevKV" : "Resumable";
     // Other clients can do that, but then the check has seen too little history to pass.
-    if (compactions.isShared) replay.doubts.set(check, replay.doubts.get(check) ?? `${reason} of this run`);
+    if (compactions.isShared)
+      replay.doubts.set(check, replay.doubts.get(check) ?? { cause: "other-clients", text: `${reason} of this run` });
     else replay.anomalies.add({ check, rule, source, revision, explain });
   }
 }

@@ -1,4 +1,6 @@
 /** One comparison of a history with its log: the anomalies that it finds, and what it could check. */
+
+import type { Doubt } from "../../model/doubts.ts";
 import { increase } from "../findings.ts";
 import type { Gaps } from "../gaps/gaps.ts";
 import type { IndexedHistory } from "../index/history.ts";
@@ -32,7 +34,7 @@ export class Replay {
   readonly exercised: Record<ModelCheck, Map<string, number>> = tallies();
   readonly unchecked: Record<ModelCheck, Map<string, number>> = tallies();
   /** Why a check cannot pass although it has no anomaly. */
-  readonly doubts: Map<ModelCheck, string> = new Map();
+  readonly doubts: Map<ModelCheck, Doubt> = new Map();
   readonly losses: Loss[] = [];
 
   constructor(oracle: Oracle, unexplained: ReadonlyMap<number, Unexplained>) {

@@ -1,11 +1,13 @@
 /** The formats of the values that several stored files hold. */
 import { z } from "zod";
 import type { BuildIdentity } from "../../model/build.ts";
+import { DOUBT_CAUSES, type DoubtCause } from "../../model/doubts.ts";
 import type { MetricUnit } from "../../model/metric.ts";
 import { EVIDENCE_KINDS, type Evidence, type Outcome } from "../../model/outcome.ts";
 import type { WindowSummary } from "../../model/samples.ts";
 import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits.ts";
 import type { Threshold } from "../../model/threshold.ts";
+import { WAIVER_NAMES } from "../../model/waivers.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
 
 export const UNIT: Format<MetricUnit> = format(z.enum(["ns", "share", "per-second", "bytes", "count"]));
@@ -23,15 +25,23 @@ const source = z.discriminatedUnion("type", [
   z.object({ type: z.enum(["check", "threshold", "row"]), name: text }),
 ]);
 
+const kind = z.enum(EVIDENCE_KINDS);
+const cause = z.enum(DOUBT_CAUSES).optional();
+const evidence = z.object({
+  subject: text,
+  source: source.optional(),
+  summary: text,
+  details: texts.optional(),
+  durationMs: number.optional(),
+  waived: z.object({ by: z.enum(WAIVER_NAMES), kind, count: number.optional() }).optional(),
+});
+
+/** Releases up to 4da1c54c stored no cause of a doubt. Readers add it with `typedEvidence`. */
 export const EVIDENCE: Format<Evidence> = format(
-  z.object({
-    subject: text,
-    source: source.optional(),
-    kind: z.enum(EVIDENCE_KINDS),
-    summary: text,
-    details: texts.optional(),
-    durationMs: number.optional(),
-  }),
+  z.discriminatedUnion("kind", [
+    evidence.extend({ kind: z.literal("inconclusive"), cause: cause as z.ZodType<DoubtCause> }),
+    evidence.extend({ kind: kind.exclude(["inconclusive"]), cause }),
+  ]),
 );
 
 export const OUTCOME: Format<Outcome> = format(

@@ -1,5 +1,6 @@
 /** The format of verdict.json. */
 import { z } from "zod";
+import { DOUBT_CAUSES } from "../../model/doubts.ts";
 import type { StoredVerdict } from "../stored-causes.ts";
 import { type Format, format, number, numbers, text, texts } from "./format.ts";
 import { COMPARISON, OUTCOME, TRAITS, UNIT, WINDOW } from "./shared.ts";
@@ -44,6 +45,7 @@ const check = z.object({
   label: text.optional(),
   subject: z.literal("application").optional(),
   verdict,
+  cause: z.enum(DOUBT_CAUSES).optional(),
   summary: text,
   findings: z.array(finding),
   findingsTotal: number,
@@ -52,6 +54,7 @@ const check = z.object({
   notExercised: texts.optional(),
   unchecked: texts.optional(),
   warnings: texts.optional(),
+  tolerated: z.array(z.object({ deviation: text, count: number, summary: text })).optional(),
   tookMs: number,
 });
 

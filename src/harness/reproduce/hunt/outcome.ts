@@ -1,7 +1,7 @@
 /** The outcome of a hunt, and its JSON. Each group of failures is evidence, and a pass needs enough conclusive runs. */
 import type { StopSignal } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
-import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
+import { classified, decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import { failureName, failureText } from "../trials/failure.ts";
 import { type FailureGroup, type HuntResult, isExpected } from "./hunt.ts";
 
@@ -18,7 +18,7 @@ export function outcomeOfHunt({ plans, passed, partial, failed, kinds, idle }: H
   const failures = kinds.map(
     (kind, i): Evidence => ({
       subject: failureText(kind.failure),
-      kind: isExpected(kind.failure) ? "warning" : kind.failure.kind,
+      ...classified(isExpected(kind.failure) ? "warning" : kind.failure.kind, "no-result"),
       summary: `${failureText(kind.failure)}: in ${kind.count} of ${plans} runs${kind.isNew ? "" : " (found by an earlier hunt too)"}`,
       // One bug often causes several failures in a run, and how to repeat that run is said once.
       details:
@@ -31,6 +31,7 @@ export function outcomeOfHunt({ plans, passed, partial, failed, kinds, idle }: H
     (check): Evidence => ({
       subject: `coverage of ${check}`,
       kind: "inconclusive",
+      cause: "nothing-to-check",
       summary: `The check ${check} had nothing to check in most of its runs`,
     }),
   );
@@ -39,7 +40,7 @@ export function outcomeOfHunt({ plans, passed, partial, failed, kinds, idle }: H
   const isCovered = passed + failed > 0 && undecided * 2 <= plans;
   const coverage: Evidence = {
     subject: SUBJECT,
-    kind: isCovered ? "pass" : "inconclusive",
+    ...classified(isCovered ? "pass" : "inconclusive", "too-few-runs"),
     summary: isCovered
       ? `${passed} of ${plans} runs passed`
       : `${plans - passed - failed} of ${plans} runs were inconclusive`,

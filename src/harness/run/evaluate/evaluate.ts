@@ -83,7 +83,7 @@ async function checkWithoutSamples(folder: string, registry: Registry): Promise<
   const verdict = await checkHistory(historyOf(folder), registry);
   if (verdict.outcome.status !== "PASS" || !existsSync(join(folder, RUN_FILES.plan))) return verdict;
   const summary = `Inconclusive: ${join(folder, RUN_FILES.samples)} is missing, so crashes, liveness and thresholds were not checked`;
-  return amendVerdict(verdict, [{ ...ABOUT_RUN, kind: "inconclusive", summary }]);
+  return amendVerdict(verdict, [{ ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary }]);
 }
 
 /** Checks a run that has just ended from its in-memory recording, so the verdict does not depend on its files. */

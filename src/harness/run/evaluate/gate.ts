@@ -2,7 +2,7 @@
 import { amendVerdict } from "../../checks/verdict.ts";
 import type { Interval } from "../../metrics/intervals.ts";
 import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
-import { about, type Evidence } from "../../model/outcome.ts";
+import { about, classified, type Evidence } from "../../model/outcome.ts";
 import type { Phase } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -30,7 +30,7 @@ export function gate(verdict: Verdict, results: readonly ThresholdResult[]): Ver
 export function thresholdEvidence(result: ThresholdResult): Evidence {
   return {
     ...about("threshold", result.text),
-    kind: KINDS[result.verdict],
+    ...classified(KINDS[result.verdict], "too-few-samples"),
     summary: `Threshold ${result.verdict}: ${result.text}, measured: ${measuredText(result)}`,
   };
 }

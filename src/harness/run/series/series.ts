@@ -4,7 +4,7 @@
  * error.
  */
 import { EXIT } from "../../model/exit.ts";
-import { type Evidence, evidenceOfPart, kindOfExitCode } from "../../model/outcome.ts";
+import { classified, type Evidence, evidenceOfPart, kindOfExitCode } from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { exitCodeOfError } from "../error.ts";
 import type { Interruption, Progress } from "../hooks.ts";
@@ -184,7 +184,7 @@ export function evidenceOfFailure(subject: string, { exitCode, text }: RunFailur
   const [cause = "", ...details] = text.split("\n");
   return {
     subject,
-    kind: kindOfExitCode(exitCode),
+    ...classified(kindOfExitCode(exitCode), "no-result"),
     summary: `${subject}: ${cause.replace(/; the end of (.*):$/, "; see $1")}`,
     details,
   };

@@ -8,7 +8,12 @@ import { RunError } from "../../../../src/harness/run/error.ts";
 import { type Behaviour, queue, type Store, simulate } from "./simulated.ts";
 
 const VIOLATION: Evidence = { ...about("check", "watch"), kind: "violation", summary: "Consistency violation (watch)" };
-const UNDECIDED: Evidence = { ...about("check", "watch"), kind: "inconclusive", summary: "Inconclusive (watch)" };
+const UNDECIDED: Evidence = {
+  ...about("check", "watch"),
+  kind: "inconclusive",
+  cause: "missing-data",
+  summary: "Inconclusive (watch)",
+};
 const FAST = { p99Ms: 5 };
 
 const first = ({ searches }: CapacityResult): Capacity => searches[0] as Capacity;

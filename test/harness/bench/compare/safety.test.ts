@@ -37,7 +37,7 @@ async function kindsAfter(first: Partial<VerdictInput>): Promise<readonly string
 }
 
 test("an inconclusive attempt is repeated once, and remains as a warning", async () => {
-  const doubts = ["the fault had no effect"];
+  const doubts = [{ cause: "fault-unverified", text: "the fault had no effect" } as const];
   assert.deepEqual(await kindsAfter({ doubts }), ["warning", "pass"]);
   const { evidence } = await runSafety("B", async () => result({ doubts }), new FakeContext());
   assert.deepEqual(
@@ -47,7 +47,7 @@ test("an inconclusive attempt is repeated once, and remains as a warning", async
 });
 
 test("a run with a crash, a liveness failure, an unresponsive phase or a signal is never repeated", async () => {
-  const doubts = ["the fault had no effect"];
+  const doubts = [{ cause: "fault-unverified", text: "the fault had no effect" } as const];
   assert.deepEqual(await kindsAfter({ crashed: ["n1"], doubts }), ["crash", "inconclusive"]);
   assert.deepEqual(await kindsAfter({ liveness: [{ subject: "liveness", kind: "liveness", summary: "" }] }), [
     "liveness",

@@ -1,0 +1,105 @@
+/** The causes of INCONCLUSIVE. Code decides by these names and never by the text of a summary. */
+
+export type DoubtCause =
+  | "check-threw"
+  | "nothing-to-check"
+  | "missing-data"
+  | "checker-budget"
+  | "other-clients"
+  | "store-failed"
+  | "fault-unverified"
+  | "harness-failed"
+  | "host-stall"
+  | "generator-behind"
+  | "unresponsive"
+  | "unsettled"
+  | "too-few-samples"
+  | "too-few-runs"
+  | "not-comparable"
+  | "bug-undetected"
+  | "no-result"
+  | "unrecorded";
+
+/** A reason why something cannot pass. `text` is for display. */
+export interface Doubt {
+  readonly cause: DoubtCause;
+  readonly text: string;
+}
+
+/** What each cause means and what the user can do about it, as Markdown for the guide to verdicts. */
+export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; readonly advice: string }>> = {
+  "check-threw": {
+    meaning: "A check threw an error or returned an invalid result, so it may have missed a violation.",
+    advice: "Fix the plugin, or report the bug in faultline. Then run `faultline check` on the run's folder.",
+  },
+  "nothing-to-check": {
+    meaning: "The run recorded nothing of the kind that a check examines.",
+    advice: "Add load that exercises the check, or remove the check from the plan.",
+  },
+  "missing-data": {
+    meaning: "A check lacked part of its input, such as a member's hash or the final read of a key.",
+    advice: "The summary names what is missing. If a member did not respond, read its log.",
+  },
+  "checker-budget": {
+    meaning: "The search for a valid order of the operations ended with neither an order nor a counterexample.",
+    advice: "Use more keys or fewer clients, so that fewer writes of unknown outcome overlap.",
+  },
+  "other-clients": {
+    meaning: "Requests that the history does not contain may explain what the store returned.",
+    advice: "Give the run keys that no other client writes, or include every client in an imported history.",
+  },
+  "store-failed": {
+    meaning: "An application broke its rules in a run in which the store failed too.",
+    advice: "Run the same plan on a store that passes it.",
+  },
+  "fault-unverified": {
+    meaning: "A fault was not injected or had no visible effect, so surviving it proves nothing.",
+    advice: "The report gives the reason. Make the fault longer, or move it away from other faults.",
+  },
+  "harness-failed": {
+    meaning: "faultline, its runtime or a plugin failed during the run, or the run was killed.",
+    advice: "Remove the cause that the summary names, and run again.",
+  },
+  "host-stall": {
+    meaning: "The store or an application was late while the host was measured to stall.",
+    advice: "Run again. If it recurs, use a runner with dedicated cores and a faster disk.",
+  },
+  "generator-behind": {
+    meaning: "The load generator could not send the planned load.",
+    advice: "Lower the rate, or give faultline more cores.",
+  },
+  unresponsive: {
+    meaning: "Most requests failed, but the errors do not prove a liveness failure.",
+    advice: "Suspect the store: read its errors in the report, and run for longer without faults.",
+  },
+  unsettled: {
+    meaning: "The run ended while a fault was still active or members were still catching up.",
+    advice: "Heal the faults earlier, or lower the load.",
+  },
+  "too-few-samples": {
+    meaning: "A metric was not measured, or not precisely enough to compare it with its limit.",
+    advice: "Raise the duration, the rate or `--budget`, or use a lower percentile.",
+  },
+  "too-few-runs": {
+    meaning: "A series has too few conclusive runs for its conclusion.",
+    advice: "Raise the budget. If runs were inconclusive, deal with their causes first.",
+  },
+  "not-comparable": {
+    meaning: "There is no baseline, or the results to combine come from different builds, plans, loads or hosts.",
+    advice: "Run both sides under the same conditions. The first suite run on a host starts its baseline.",
+  },
+  "bug-undetected": {
+    meaning: "A build that is known to be broken did not fail, so a pass would prove nothing.",
+    advice: "Allow more runs, or use a plan that provokes the bug more often.",
+  },
+  "no-result": {
+    meaning: "A planned check, run, row or shard gave no result.",
+    advice: "Look for an earlier error or an exhausted budget, and run the missing part.",
+  },
+  unrecorded: {
+    meaning: "The result was stored by an earlier release, and its text does not tell the cause.",
+    advice: "Run `faultline check` on the run's folder, or run again.",
+  },
+};
+
+export const DOUBT_CAUSES: readonly DoubtCause[] = Object.keys(DOUBTS) as DoubtCause[];

@@ -1,0 +1,95 @@
+/**
+ * The policy on what a verdict may forgive. Evidence is never dropped: `waive` lowers it under the name of a row of
+ * `WAIVERS`, and every output counts it. The caller establishes the fact that the row needs.
+ */
+import type { DoubtCause } from "./doubts.ts";
+import type { Evidence, FailureKind, WaiverName } from "./outcome.ts";
+
+/** A check that threw may have missed anything, and a doubt of unrecorded cause may be such a check. */
+type Waivable = FailureKind | Exclude<DoubtCause, "check-threw" | "unrecorded">;
+
+export interface Waiver {
+  /** The kinds of failure and the causes of doubt that it can lower. */
+  readonly covers: readonly Waivable[];
+  /** What the evidence turns into: a note, which allows a pass, or a doubt of this cause, which does not. */
+  readonly becomes: "known" | "warning" | DoubtCause;
+  /** The observed fact that must be present, as Markdown. */
+  readonly needs: string;
+  /** Where it stops, as Markdown. */
+  readonly limit: string;
+}
+
+/** The numbers in the waivers' limits. The code that applies a waiver reads them here. */
+export const WAIVER_LIMITS = {} as const;
+
+export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
+  // Within one run.
+  deviation: {
+    covers: ["violation"],
+    becomes: "warning",
+    needs: "The store is known to have this named deviation from etcd's guarantees.",
+    limit: "The same behaviour fails any other store.",
+  },
+  "failed-store": {
+    covers: ["violation"],
+    becomes: "store-failed",
+    needs: "The store had a violation, a crash or a liveness failure in the same run.",
+    limit: "It applies only to the checks of an application.",
+  },
+  "stalled-host": {
+    covers: ["liveness"],
+    becomes: "host-stall",
+    needs: "A stall of the host was measured.",
+    limit: "Errors outside the stall and its recovery time still fail.",
+  },
+  "unsettled-cluster": {
+    covers: ["liveness"],
+    becomes: "unsettled",
+    needs: "A fault was not healed, or the members' revisions were still advancing.",
+    limit: "It applies only to the probes after the load.",
+  },
+
+  // Listed by the user.
+  "known-failure": {
+    covers: ["violation", "crash", "liveness"],
+    becomes: "known",
+    needs: "An entry under `known` matches the plan, the target and the failure.",
+    limit: "Every other failure of the same run still counts.",
+  },
+  "after-known-crash": {
+    covers: ["nothing-to-check", "missing-data", "fault-unverified"],
+    becomes: "warning",
+    needs: "A member crashed, and so could be neither faulted nor checked.",
+    limit: "Every crash of the run must be listed under `known`.",
+  },
+
+  // In a series of runs.
+
+  // In measurements.
+  "noisy-node": {
+    covers: ["threshold", "regression", "too-few-samples"],
+    becomes: "warning",
+    needs: "Other work shared the Kubernetes node of a timed run.",
+    limit: "Thresholds that a slow host cannot explain still fail, and the metrics enter no baseline.",
+  },
+};
+
+export const WAIVER_NAMES: readonly WaiverName[] = Object.keys(WAIVERS) as WaiverName[];
+
+/** Whether the waiver can lower evidence of this kind or, for a doubt, of this cause. */
+export function covers(name: WaiverName, { kind, cause }: Pick<Evidence, "kind" | "cause">): boolean {
+  return WAIVERS[name].covers.some((covered) => covered === (kind === "inconclusive" ? cause : kind));
+}
+
+/**
+ * Lowers evidence under a waiver's name, or returns it unchanged if the waiver does not cover it. `count` is the number
+ * of occurrences that the evidence stands for, if there are several.
+ */
+export function waive(name: WaiverName, evidence: Evidence, count?: number): Evidence {
+  if (!covers(name, evidence)) return evidence;
+  const { becomes } = WAIVERS[name];
+  const waived = { by: name, kind: evidence.kind, ...(count === undefined ? {} : { count }) };
+  return becomes === "known" || becomes === "warning"
+    ? { ...evidence, kind: becomes, waived }
+    : { ...evidence, kind: "inconclusive", cause: becomes, waived };
+}
