@@ -1,6 +1,5 @@
 /** The definition of a conformance row: one call, request shape or guarantee. */
 
-import type { KnownIssue } from "../model/known-issues.ts";
 import type { Deviation } from "../model/store-traits.ts";
 import type { NO_QUORUM, OutageKind, Probe } from "./probe.ts";
 
@@ -18,8 +17,8 @@ export interface RowTraits {
   readonly outage?: OutageKind | typeof NO_QUORUM;
   /** The minor release of etcd 3 that added the call. A store that reports an older version may lack it. */
   readonly since?: number;
-  /** The bug of Go etcd that fails the row, and its issue number in etcd-io/etcd. */
-  readonly bug?: readonly [KnownIssue, number];
+  /** The id in `BUGS` of the bug that fails the row. It excuses a target that declares the bug's trigger. */
+  readonly bug?: string;
   /** kube-apiserver knows the releases with that bug, and does not send them the request. */
   readonly kubernetesAvoidsBug?: true;
   /** The deviation that a target declares if it fails the row by design. */

@@ -1,6 +1,6 @@
 /** Turns the observed rows of one store into a verdict for each profile, and into evidence for the outcome. */
 import { plural } from "../model/format.ts";
-import type { KnownIssue } from "../model/known-issues.ts";
+import { findBug, type KnownIssue } from "../model/known-issues.ts";
 import { about, classified, type Evidence } from "../model/outcome.ts";
 import type { Deviation, Profile } from "../model/store-traits.ts";
 import { type RowObservation, statusText } from "./result.ts";
@@ -60,8 +60,8 @@ function exemptionOf(row: Row, { status, detail }: RowObservation, facts: StoreF
   if (status === "unsupported" && since !== undefined && minor < since)
     return { kind: "newer-call", text: `added in etcd 3.${since}` };
   if (status !== "wrong" || !symptom?.test(detail)) return null;
-  if (bug !== undefined && facts.knownIssues.includes(bug[0]))
-    return { kind: "known-bug", text: `known bug, etcd issue ${bug[1]}` };
+  if (bug !== undefined && facts.knownIssues.some((issue) => issue === findBug(bug)?.trigger))
+    return { kind: "known-bug", text: `known bug, etcd issue ${bug}` };
   const isDeclared = deviation !== undefined && facts.deviations.includes(deviation);
   return isDeclared ? { kind: "deviation", text: `declared deviation ${deviation}` } : null;
 }

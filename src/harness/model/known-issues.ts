@@ -1,26 +1,272 @@
-/** The known bugs that a target can declare. */
+/**
+ * The catalogue of Go etcd's defects. A bug fails a run like any other violation: the catalogue only lets hunts avoid
+ * it, and lets conformance rows and a suite's `known` list name it.
+ */
 
-/** Known bugs, which `faultline hunt` avoids so that it does not keep finding them. Numbers are etcd-io/etcd issues. */
+/** What a target declares so that `faultline hunt` avoids it: the `trigger` of a bug, or a limit of its design. */
 export type KnownIssue =
-  /** A watch progress notification can overtake events (15220). */
   | "progress-overtakes-events"
-  /**
-   * A watch from a compacted revision misses its delete (18089), or one from a future revision gets old events (20221).
-   */
   | "watch-start-revision"
-  /** A member that catches up by snapshot sends its watchers events again (15271). */
   | "snapshot-repeats-events"
-  /** A waiter acquires a lock although its lease has expired (11456). */
   | "lock-without-lease"
-  /** A transaction that reads a compacted revision fails on one member and is applied on the others (18667). */
   | "compacted-read-in-txn"
-  /** A key that one transaction deleted and put is lost when that revision is compacted (22376). */
   | "compaction-loses-rewrite"
-  /** A removed member panics on a Status request (21966). */
   | "removed-member-panics"
-  /** A leader that was paused for longer than a TTL revokes leases that are alive (15247). */
   | "deposed-leader-revokes"
-  /** A lease does not expire after the wall clock was set back (12292). */
   | "lease-wall-clock"
   /** The database has no checksums, so corrupted data is served. */
   | "no-checksums";
+
+/** How a bug shows, in the terms of a `known` entry: as a failed check or "liveness", or in a crash signature. */
+type Symptom = { readonly check: string; readonly rule?: string; readonly class?: string } | { readonly crash: string };
+
+export interface Bug {
+  /** The number in etcd-io/etcd, or a name if we found no report. */
+  readonly id: string;
+  readonly summary: string;
+  /** The release before which none is affected. Absent if that is not known. */
+  readonly since?: string;
+  /** The first fixed release of each minor version that got the fix. Later minor versions have it from the start. */
+  readonly fixedIn: readonly string[];
+  readonly symptoms: readonly Symptom[];
+  /** The plans in workloads/bugs that reproduce it. */
+  readonly plans: readonly string[];
+  /** What hunts leave out on an affected release. Absent if they do not avoid the bug. */
+  readonly trigger?: KnownIssue;
+}
+
+export const BUGS: readonly Bug[] = [
+  {
+    id: "11456",
+    summary: "A lock is granted to a waiter whose lease has expired.",
+    fixedIn: ["3.5.0"],
+    symptoms: [{ check: "lock", rule: "FirstWaiter", class: "holder without a lease" }],
+    plans: ["etcd-11456"],
+    trigger: "lock-without-lease",
+  },
+  {
+    id: "12292",
+    summary: "A lease does not expire after the wall clock was set back.",
+    fixedIn: ["3.5.0"],
+    symptoms: [{ check: "liveness" }],
+    plans: ["etcd-12292"],
+    trigger: "lease-wall-clock",
+  },
+  {
+    id: "13766",
+    summary: "After a crash under load, a member skips an acknowledged write or applies it twice.",
+    since: "3.5.0",
+    fixedIn: ["3.5.3"],
+    symptoms: [{ check: "linearizable" }, { check: "converged" }],
+    plans: ["etcd-13766"],
+  },
+  {
+    id: "14370",
+    summary: "A single member acknowledges writes before they are in its WAL, and loses them on power loss.",
+    fixedIn: ["3.4.21", "3.5.5"],
+    symptoms: [{ check: "linearizable" }, { check: "converged" }],
+    plans: ["etcd-14370"],
+  },
+  {
+    id: "14571",
+    summary: "A member that starts from a snapshot rejects authorized users, and does not apply their writes.",
+    fixedIn: ["3.4.23", "3.5.6"],
+    symptoms: [{ check: "auth" }, { check: "converged" }],
+    plans: ["etcd-14571"],
+  },
+  {
+    id: "14685",
+    summary: "After a crash during defragmentation, a member skips an acknowledged write or applies it twice.",
+    since: "3.5.0",
+    fixedIn: ["3.5.6"],
+    symptoms: [{ check: "linearizable" }, { check: "converged" }],
+    plans: ["etcd-14685"],
+  },
+  {
+    id: "15220",
+    summary: "A requested progress notification overtakes events that it covers.",
+    fixedIn: ["3.4.31", "3.5.13"],
+    symptoms: [{ check: "watch", rule: "Bookmarkable" }],
+    plans: ["etcd-15220"],
+    trigger: "progress-overtakes-events",
+  },
+  {
+    id: "15247",
+    summary: "A paused leader resumes, considers live leases expired, and revokes them.",
+    fixedIn: [],
+    symptoms: [{ check: "lease", rule: "Expiry", class: "premature expiry" }],
+    plans: ["etcd-15247"],
+    trigger: "deposed-leader-revokes",
+  },
+  {
+    id: "15271",
+    summary: "After catching up from a snapshot, a member sends watch events again.",
+    fixedIn: ["3.4.25", "3.5.8"],
+    symptoms: [
+      { check: "watch", rule: "Ordered" },
+      { check: "watch", rule: "Unique" },
+    ],
+    plans: ["etcd-15271"],
+    trigger: "snapshot-repeats-events",
+  },
+  {
+    id: "17529",
+    summary: "A slow watcher silently skips compacted events.",
+    fixedIn: ["3.4.31", "3.5.13"],
+    symptoms: [{ check: "watch", rule: "Reliable" }],
+    plans: ["etcd-17529"],
+  },
+  {
+    id: "17780",
+    summary: "The revision decreases after a crash during compaction.",
+    fixedIn: ["3.4.32", "3.5.14"],
+    symptoms: [{ check: "linearizable" }, { check: "converged" }],
+    plans: ["etcd-17780"],
+  },
+  {
+    id: "18055",
+    summary: "A member panics if it receives a second snapshot before it has opened the first.",
+    fixedIn: [],
+    symptoms: [{ crash: "failed to open snapshot backend" }, { crash: "failed to find database snapshot file" }],
+    plans: ["etcd-18055"],
+  },
+  {
+    id: "18089",
+    summary: "A watch that starts at the compaction revision misses that revision's delete event.",
+    fixedIn: ["3.4.34", "3.5.16"],
+    symptoms: [
+      { check: "watch", rule: "Resumable" },
+      { check: "watch", rule: "Reliable" },
+    ],
+    plans: ["etcd-18089"],
+    trigger: "watch-start-revision",
+  },
+  {
+    id: "18667",
+    summary: "A transaction that puts a key and reads a compacted revision is applied on some members only.",
+    fixedIn: ["3.7.0"],
+    symptoms: [{ check: "linearizable" }, { check: "lists" }, { check: "converged" }, { check: "hashes" }],
+    plans: ["etcd-18667"],
+    trigger: "compacted-read-in-txn",
+  },
+  {
+    id: "19179",
+    summary:
+      "A member killed during compaction drops the tombstone at the compaction revision, so watches miss that delete.",
+    fixedIn: ["3.4.36", "3.5.18"],
+    symptoms: [
+      { check: "watch", rule: "Resumable" },
+      { check: "watch", rule: "Reliable" },
+    ],
+    plans: ["etcd-19179"],
+  },
+  {
+    id: "19557",
+    summary: "Members that were promoted from learners do not start after an upgrade from 3.5 to 3.6.",
+    since: "3.5.0",
+    fixedIn: ["3.5.20"],
+    symptoms: [{ crash: "too many learner members in cluster" }],
+    plans: ["etcd-19557"],
+  },
+  {
+    id: "19710",
+    summary: "grpc-proxy answers no watch progress request.",
+    fixedIn: [],
+    symptoms: [{ check: "liveness" }],
+    plans: ["etcd-19710"],
+  },
+  {
+    id: "20221",
+    summary: "After catching up from a snapshot, a member sends old events to watches that start at a future revision.",
+    fixedIn: ["3.4.38", "3.5.22", "3.6.2"],
+    symptoms: [{ check: "watch", rule: "Resumable" }],
+    plans: ["etcd-20221"],
+    trigger: "watch-start-revision",
+  },
+  {
+    id: "20271",
+    summary: "A member that is defragmented while it applies a snapshot later lacks those writes, or does not start.",
+    fixedIn: ["3.4.38", "3.5.23", "3.6.5"],
+    symptoms: [{ crash: "failed to find database snapshot file" }, { check: "linearizable" }, { check: "converged" }],
+    plans: ["etcd-20271"],
+  },
+  {
+    id: "20418",
+    summary: "A deposed leader that learns of its successor late serves stale linearizable reads.",
+    fixedIn: ["3.4.42", "3.5.28", "3.6.9"],
+    symptoms: [{ check: "linearizable", class: "stale read" }],
+    plans: ["etcd-20418"],
+  },
+  {
+    id: "20426",
+    summary:
+      "A leader that has committed nothing since its restart sends a snapshot that fails one of etcd's own assertions.",
+    fixedIn: [],
+    symptoms: [{ crash: "consistent_index isn't equal to snapshot index" }],
+    plans: ["etcd-20426"],
+  },
+  {
+    id: "21966",
+    summary: "A member that is removed while running panics on a Status request.",
+    fixedIn: [],
+    symptoms: [{ crash: "failed to find local ID in cluster" }],
+    plans: ["etcd-21966"],
+    trigger: "removed-member-panics",
+  },
+  {
+    id: "22376",
+    summary: "A key that one transaction deletes and re-creates is lost when exactly that revision is compacted.",
+    fixedIn: [],
+    symptoms: [{ check: "linearizable" }, { check: "converged" }, { crash: "range failed to find revision pair" }],
+    plans: ["etcd-22376", "etcd-22376-members"],
+    trigger: "compaction-loses-rewrite",
+  },
+  {
+    id: "auth-snapshot",
+    summary: "A member that applies a snapshot panics on an authenticated request.",
+    fixedIn: [],
+    symptoms: [{ crash: "nil pointer dereference in bbolt.(*Tx).Bucket" }],
+    plans: ["etcd-auth-snapshot"],
+  },
+  {
+    id: "prev-kv",
+    summary: "A new watch's first event lacks the prev_kv that the watch requested.",
+    fixedIn: [],
+    symptoms: [{ check: "watch", rule: "PrevKV", class: "wrong prev_kv" }],
+    plans: ["etcd-prev-kv"],
+  },
+];
+
+export function findBug(id: string): Bug | undefined {
+  return BUGS.find((bug) => bug.id === id);
+}
+
+/** Whether a release of Go etcd, such as "3.5.12", has the bug. An unknown version counts as older than all others. */
+export function affects({ since, fixedIn }: Bug, version: string | undefined): boolean {
+  const { minor, patch } = releaseOf(version);
+  const first = releaseOf(since);
+  if (minor < first.minor || (minor === first.minor && patch < first.patch)) return false;
+  const fixes = fixedIn.map(releaseOf);
+  const ownFix = fixes.find((fix) => fix.minor === minor);
+  if (ownFix !== undefined) return patch < ownFix.patch;
+  return fixes.length === 0 || fixes.some((fix) => fix.minor > minor);
+}
+
+/** What hunts avoid on a release of Go etcd. */
+export function knownIssuesOf(version: string | undefined): readonly KnownIssue[] {
+  const triggers = BUGS.filter((bug) => affects(bug, version)).flatMap(({ trigger }) => trigger ?? []);
+  return [...new Set(triggers), "no-checksums"];
+}
+
+/** The watch guarantees that the bug with this id violates. Undefined if the catalogue lists none. */
+export function watchRulesOf(id: string): readonly string[] | undefined {
+  const rules = (findBug(id)?.symptoms ?? []).flatMap((symptom) =>
+    "check" in symptom && symptom.check === "watch" ? (symptom.rule ?? []) : [],
+  );
+  return rules.length === 0 ? undefined : rules;
+}
+
+function releaseOf(version = ""): { readonly minor: number; readonly patch: number } {
+  const [, minor = 0, patch = 0] = version.split(".").map(Number);
+  return { minor, patch };
+}

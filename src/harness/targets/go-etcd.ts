@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { CommandFailure, runCommand } from "../host/exec.ts";
 import { isSystemError } from "../model/exit.ts";
-import type { KnownIssue } from "../model/known-issues.ts";
+import { knownIssuesOf } from "../model/known-issues.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
 import type { EtcdSource, GoEtcdTarget } from "../model/plan.ts";
 import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
@@ -99,7 +99,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       ...(version === undefined ? {} : { version }),
       ...(instrumented && { stock: { kind: "etcd", source } }),
       capabilities,
-      knownIssues: knownIssuesOf(minor, patch),
+      knownIssues: knownIssuesOf(version),
       variations: { ...(minor >= 5 && { assertions: { ETCD_VERIFY: "all" } }), flags: variedFlags(minor, patch) },
       image: (context, builder) => findImage(target, context, builder),
     };
@@ -135,23 +135,6 @@ function parsePlain(text: string): GoEtcdTarget | null {
     return { kind: "etcd", source: { kind: "binary", binary: argument || "etcd" } };
   const isRelease = text.startsWith("etcd@") && RELEASE.test(argument);
   return isRelease ? { kind: "etcd", source: { kind: "version", version: argument } } : null;
-}
-
-function knownIssuesOf(minor: number, patch: number): readonly KnownIssue[] {
-  /** `fixedIn` has the first fixed patch release of each affected minor release. Nothing was fixed before 3.4. */
-  const predates = (fixedIn: Readonly<Record<number, number>>): boolean => minor < 4 || patch < (fixedIn[minor] ?? 0);
-  const issues: KnownIssue[] = [
-    "compaction-loses-rewrite",
-    "removed-member-panics",
-    "deposed-leader-revokes",
-    "no-checksums",
-  ];
-  if (predates({ 4: 31, 5: 13 })) issues.push("progress-overtakes-events");
-  if (predates({ 4: 38, 5: 22, 6: 2 })) issues.push("watch-start-revision");
-  if (predates({ 4: 25, 5: 8 })) issues.push("snapshot-repeats-events");
-  if (minor < 5) issues.push("lock-without-lease", "lease-wall-clock");
-  if (minor < 7) issues.push("compacted-read-in-txn");
-  return issues;
 }
 
 /**

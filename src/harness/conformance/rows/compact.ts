@@ -72,7 +72,7 @@ export const COMPACT_ROWS: readonly Row[] = [
     {
       kubernetes: "optional",
       clusterWide: true,
-      bug: ["watch-start-revision", 18089],
+      bug: "18089",
       symptom: /events has length 1,/,
     },
     async (t) => {

@@ -35,7 +35,7 @@ const IDLE_PROGRESS_EVERY_MS = 100;
 
 const PROGRESS: RowTraits = {
   ...KUBERNETES,
-  bug: ["progress-overtakes-events", 15220],
+  bug: "15220",
   kubernetesAvoidsBug: true,
   symptom: /header.revision is/,
 };

@@ -102,7 +102,7 @@ export const DURABILITY_ROWS: readonly Row[] = [
   row(
     "durability.rewritten-key",
     "A key that one transaction deleted and put survives a compaction and a restart",
-    { ...RESTARTS, bug: ["compaction-loses-rewrite", 22376], symptom: /^KV.Range: kvs has length 0,/ },
+    { ...RESTARTS, bug: "22376", symptom: /^KV.Range: kvs has length 0,/ },
     async (t) => {
       const restart = restarter(t, "kill");
       // etcd only allows a put inside a deleted range if that range is open-ended. "~" sorts after the other keys.
