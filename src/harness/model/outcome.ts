@@ -33,6 +33,9 @@ export type WaiverName =
   | "unsettled-cluster"
   | "known-failure"
   | "after-known-crash"
+  | "unlucky-seeds"
+  | "generated-plans"
+  | "replaced-runs"
   | "noisy-node";
 
 /** The kind of a piece of evidence. A doubt must have a cause, and keeps it when it is waived. */

@@ -20,7 +20,23 @@ export interface Waiver {
 }
 
 /** The numbers in the waivers' limits. The code that applies a waiver reads them here. */
-export const WAIVER_LIMITS = {} as const;
+export const WAIVER_LIMITS = {
+  /** The inconclusive runs that a series may contain: a share of all its runs, or a number. */
+  inconclusiveRuns: {
+    "unlucky-seeds": { oneIn: 3 },
+    "generated-plans": { oneIn: 2 },
+    "replaced-runs": { count: 2 },
+  },
+} as const;
+
+/** The doubts of a run that proved too little, although the store served its load. */
+const TOO_LITTLE_PROVEN: readonly Waivable[] = [
+  "fault-unverified",
+  "nothing-to-check",
+  "missing-data",
+  "checker-budget",
+  "too-few-samples",
+];
 
 export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   // Within one run.
@@ -64,6 +80,26 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   },
 
   // In a series of runs.
+  "unlucky-seeds": {
+    covers: TOO_LITTLE_PROVEN,
+    becomes: "warning",
+    needs:
+      "The same plan was conclusive with other seeds, under a suite's `search` or in `fixed`. These choose how often they run, whereas `--repeat` and `--vary` must deliver every run that was asked for.",
+    limit: `At most 1 run in ${WAIVER_LIMITS.inconclusiveRuns["unlucky-seeds"].oneIn} is inconclusive.`,
+  },
+  "generated-plans": {
+    covers: [...TOO_LITTLE_PROVEN, "host-stall", "generator-behind", "unresponsive", "unsettled"],
+    becomes: "warning",
+    needs:
+      "`hunt` or `shrink` generated the plan. Such plans run side by side and are not tuned, so they may overload the host or leave the store no time to serve.",
+    limit: `At most 1 run in ${WAIVER_LIMITS.inconclusiveRuns["generated-plans"].oneIn} is inconclusive.`,
+  },
+  "replaced-runs": {
+    covers: [...TOO_LITTLE_PROVEN, "host-stall", "generator-behind"],
+    becomes: "warning",
+    needs: "`compare` discarded a pair of runs or a safety run, and decides on others instead.",
+    limit: `At most ${WAIVER_LIMITS.inconclusiveRuns["replaced-runs"].count} are discarded, because more could hide a build that is slow whenever the host is busy.`,
+  },
 
   // In measurements.
   "noisy-node": {

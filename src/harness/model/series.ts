@@ -1,0 +1,58 @@
+/** The one rule for how many inconclusive runs a series may contain, and of which causes. */
+import { type Evidence, statusOf } from "./outcome.ts";
+import { WAIVER_LIMITS, waive } from "./waivers.ts";
+
+/** The waivers that apply to a series. One without any, such as `run --repeat`, needs every run to be conclusive. */
+export type SeriesWaiver = keyof typeof WAIVER_LIMITS.inconclusiveRuns;
+
+/** One run, or several that ended alike. */
+export interface SeriesRun {
+  /** Passes may be left out. */
+  readonly evidence: readonly Evidence[];
+  /** The number of runs. Default: 1. */
+  readonly times?: number;
+}
+
+export interface JudgedSeries {
+  /** The runs in the given order, with all of their evidence, waived as far as the waiver allows. */
+  readonly runs: readonly SeriesRun[];
+  readonly total: number;
+  /** The number of runs with a doubt or an error, whether or not they also failed. */
+  readonly inconclusive: number;
+  /** Whether no doubt or error is left. Failures are never waived here, and do not affect it. */
+  readonly isConclusive: boolean;
+}
+
+/** Waives the doubts that `waiver` covers, unless more runs are inconclusive than its limit allows. */
+export function judgeSeries(waiver: SeriesWaiver, given: readonly SeriesRun[]): JudgedSeries {
+  const total = countRuns(given);
+  const inconclusive = countRuns(given.filter(isInconclusive));
+  const limit = WAIVER_LIMITS.inconclusiveRuns[waiver];
+  const allowed = "oneIn" in limit ? total / limit.oneIn : limit.count;
+  const waived = (run: SeriesRun): SeriesRun => ({
+    ...run,
+    evidence: run.evidence.map((evidence) => waive(waiver, evidence, run.times)),
+  });
+  const runs = inconclusive <= allowed ? given.map(waived) : given;
+  return { runs, total, inconclusive, isConclusive: !runs.some(isInconclusive) };
+}
+
+function isInconclusive({ evidence }: SeriesRun): boolean {
+  return evidence.some(({ kind }) => statusOf(kind) === "INCONCLUSIVE");
+}
+
+function countRuns(runs: readonly SeriesRun[]): number {
+  return runs.reduce((sum, { times = 1 }) => sum + times, 0);
+}
+
+/** Evidence with the same key is treated alike by every decision, so one piece can stand for that of several runs. */
+export function evidenceKey({ subject, kind, cause, waived }: Evidence): string {
+  return JSON.stringify([subject, kind, cause, waived?.by]);
+}
+
+/** `evidence`, counting also what was waived in `other`, which has the same key. */
+export function mergeEvidence(evidence: Evidence, other: Evidence): Evidence {
+  const { waived } = evidence;
+  if (waived === undefined) return evidence;
+  return { ...evidence, waived: { ...waived, count: (waived.count ?? 1) + (other.waived?.count ?? 1) } };
+}
