@@ -1,9 +1,11 @@
 /**
- * Generates the reference of faults, workloads and checks from the plan's schema. They sit between markers in
- * docs/, and `npm run generate:docs` rewrites them.
+ * Generates the reference of faults, workloads and checks from the plan's schema, and the tables of the verdict policy.
+ * They sit between markers in docs/, and `npm run generate:docs` rewrites them.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
+import { DOUBTS } from "../../src/harness/model/doubts.ts";
+import { WAIVERS, type Waiver } from "../../src/harness/model/waivers.ts";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { markdownTable } from "./markdown.ts";
@@ -25,6 +27,15 @@ const plan = planJsonSchema(BUILT_IN) as Schema;
 
 /** The generators of each page, by the names in their markers. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
+  "docs/guide/verdicts.md": {
+    causes: () =>
+      markdownTable(
+        ["cause", "meaning", "what to do"],
+        Object.entries(DOUBTS).map(([cause, { meaning, advice }]) => [`\`${cause}\``, meaning, advice]),
+      ),
+    waivers: () =>
+      markdownTable(["waiver", "covers", "result", "needs", "limit"], Object.entries(WAIVERS).map(waiverRow)),
+  },
   "docs/reference/faults.md": {
     faults: () => sections(BUILT_IN.faults, plan.properties?.["faults"]?.items),
   },
@@ -53,6 +64,11 @@ export function pages(): readonly { readonly file: string; readonly text: string
     }, text);
     return { file, text, wanted };
   });
+}
+
+function waiverRow([name, { covers, becomes, needs, limit }]: [string, Waiver]): string[] {
+  const result = becomes === "known" || becomes === "warning" ? becomes : `INCONCLUSIVE (\`${becomes}\`)`;
+  return [`\`${name}\``, covers.map((covered) => `\`${covered}\``).join(", "), result, needs, limit];
 }
 
 /** A section for each kind. A setting that an earlier kind has too is a link to that kind. */

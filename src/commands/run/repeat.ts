@@ -6,6 +6,7 @@ import { EXIT } from "../../harness/model/exit.ts";
 import { formatCount, formatDuration } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { policyLines } from "../../harness/report/text/policy.ts";
 import type { RepeatedRun, RepeatResult } from "../../harness/run/series/repeat.ts";
 import { blockLines, statusLine } from "../shared/outcome-text.ts";
 import { paint } from "../shared/table.ts";
@@ -29,7 +30,7 @@ export function repeatResult(
     headline,
     sections: [{ blocks: [table, rate] }],
     // The lines of the runs precede it, and have shown the evidence.
-    terminal: { text: ["", ...lines, statusLine(outcome, headline), rate].join("\n") },
+    terminal: { text: ["", ...lines, ...policyLines(outcome), statusLine(outcome, headline), rate].join("\n") },
     json: { planned: times, exitCode: outcome.exitCode, broken: violations, runs, metrics },
   };
 }

@@ -20,6 +20,7 @@ import { classIn, type IntervalRow, intervalDetails, intervalRows } from "../../
 import type { LeaseEvidence } from "../../harness/report/run/lease-evidence.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
+import { policyLines } from "../../harness/report/text/policy.ts";
 import { unresponsiveText } from "../../harness/report/text/unresponsive.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { formatTable, paint } from "../shared/table.ts";
@@ -46,6 +47,7 @@ export function verdictLines(verdict: Verdict, findingsMax = 3): string[] {
     ...warnings,
     ...evidenceLines(evidenceOf(outcome)),
     ...findings,
+    ...policyLines(outcome).map((line) => `  ${line}`),
     ...traitNotes(traitsOf(verdict)).map((note) => `  ${note}`),
     ...[...unchecked].map((note) => `  Note: ${note}`),
     ...(idle.length > 0 ? [`  Not exercised: ${idle.join("; ")}.`] : []),

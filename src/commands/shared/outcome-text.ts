@@ -9,6 +9,7 @@ import {
   type Text,
   type TextBlock,
 } from "../../harness/report/document/result.ts";
+import { policyLines } from "../../harness/report/text/policy.ts";
 import { formatTable, paint } from "./table.ts";
 
 const COLOURS = { PASS: "green", FAIL: "red", INCONCLUSIVE: "yellow" } as const satisfies Record<Status, string>;
@@ -25,6 +26,7 @@ export function terminalText(document: ResultDocument): string {
   const head = [
     statusLine(outcome, terminal.label === undefined ? headline : `${terminal.label}: ${headline}`),
     ...evidenceLines(evidence).flatMap((line, i) => [line, ...detailLines(evidence[i] as Evidence)]),
+    ...policyLines(outcome).map((line) => `  ${line}`),
   ];
   const body = sectionsFor("terminal", sections).map(({ title, blocks }) => [
     ...(title === undefined ? [] : [paint(oneLine(title), "bold")]),

@@ -3,6 +3,7 @@ import { plural } from "../model/format.ts";
 import { findBug, type KnownIssue } from "../model/known-issues.ts";
 import { about, classified, type Evidence } from "../model/outcome.ts";
 import type { Deviation, Profile } from "../model/store-traits.ts";
+import { waive } from "../model/waivers.ts";
 import { type RowObservation, statusText } from "./result.ts";
 import type { Row } from "./row.ts";
 
@@ -141,6 +142,7 @@ export function evidenceOfRow(subject: string, result: RowResult, profile: Profi
   const fields = last === undefined ? [] : (["request", "expected", "actual"] as const);
   const details = [`etcd: ${title}`, ...fields.map((field) => `${field}: ${JSON.stringify(last?.[field])}`)];
   const failure = ({ wrong: "violation", unsupported: "threshold", "not-tested": "inconclusive" } as const)[status];
-  const kind = !result.profiles.includes(profile) ? "warning" : exemption === undefined ? failure : "known";
-  return { ...about("row", subject), ...classified(kind, "no-result"), summary, details, durationMs };
+  const evidence = { ...about("row", subject), ...classified(failure, "no-result"), summary, details, durationMs };
+  if (!result.profiles.includes(profile)) return waive("outside-profile", evidence);
+  return exemption === undefined ? evidence : waive("exempt-row", evidence);
 }

@@ -15,6 +15,7 @@ import {
   mapEvidence,
 } from "../model/outcome.ts";
 import type { Samples } from "../model/samples.ts";
+import type { SuiteRun } from "../model/suite-run.ts";
 import type { CheckResult, Verdict } from "../model/verdict.ts";
 
 /** Releases up to 2d1094b stored no outcome. */
@@ -78,6 +79,16 @@ export function evidenceOfExitCode({
 /** The evidence of one run, with the source that its subject names and, for a doubt, its cause. */
 export function typedEvidence(evidence: Evidence): Evidence {
   return withCause(withSource(evidence));
+}
+
+/** A suite run with the causes of its doubts. */
+export function typedSuiteRun(suiteRun: SuiteRun): SuiteRun {
+  const { outcome, runs } = suiteRun;
+  return {
+    ...suiteRun,
+    ...(outcome === undefined ? {} : { outcome: mapEvidence(outcome, withCause) }),
+    runs: runs.map((run) => (run.evidence === undefined ? run : { ...run, evidence: run.evidence.map(withCause) })),
+  };
 }
 
 function withCause(evidence: Evidence): Evidence {

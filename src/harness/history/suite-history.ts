@@ -7,6 +7,7 @@ import { redact } from "../secrets/known.ts";
 import { requireConfined } from "./confined-path.ts";
 import { parseAppended } from "./formats/format.ts";
 import { SUITE_RUN } from "./formats/suite-run.ts";
+import { typedSuiteRun } from "./stored-causes.ts";
 
 /** The suite history: one line per suite run, oldest first, next to the folders of the runs. */
 export const SUITE_HISTORY_FILE = "history.jsonl";
@@ -38,7 +39,7 @@ export function readSuiteHistory(reportsDir: string): SuiteHistory {
     if (line.trim() === "") return;
     const suiteRun = parseAppended(line, SUITE_RUN);
     if (suiteRun === null) unreadableLines.push(i + 1);
-    else suiteRuns.push(suiteRun);
+    else suiteRuns.push(typedSuiteRun(suiteRun));
   });
   return { suiteRuns, unreadableLines };
 }

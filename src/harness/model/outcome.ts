@@ -36,6 +36,10 @@ export type WaiverName =
   | "unlucky-seeds"
   | "generated-plans"
   | "replaced-runs"
+  | "exempt-row"
+  | "outside-profile"
+  | "ungated-metric"
+  | "changed-conditions"
   | "noisy-node";
 
 /** The kind of a piece of evidence. A doubt must have a cause, and keeps it when it is waived. */
@@ -86,6 +90,13 @@ export interface Outcome {
   readonly reasons: readonly Evidence[];
   /** The remaining evidence: known failures, warnings and passes. */
   readonly notes: readonly Evidence[];
+  /** How often each waiver was applied, in order of their names. Absent if none was. */
+  readonly waived?: readonly WaiverCount[];
+}
+
+interface WaiverCount {
+  readonly by: WaiverName;
+  readonly count: number;
 }
 
 /**
@@ -144,12 +155,21 @@ export function decideOutcome(expected: readonly string[], evidence: readonly Ev
   const all = [...evidence, ...missing].sort((a, b) => EVIDENCE_KINDS.indexOf(a.kind) - EVIDENCE_KINDS.indexOf(b.kind));
   const having = (status: Status): readonly Evidence[] => all.filter(({ kind }) => statusOf(kind) === status);
   const reasons = [...having("FAIL"), ...having("INCONCLUSIVE")];
+  const waived = countWaivers(all);
   return {
     status: statusOf(reasons[0]?.kind ?? "pass"),
     exitCode: KINDS[all[0]?.kind ?? "pass"].exitCode,
     reasons,
     notes: having("PASS"),
+    ...(waived.length === 0 ? {} : { waived }),
   };
+}
+
+function countWaivers(evidence: readonly Evidence[]): readonly WaiverCount[] {
+  const counts = new Map<WaiverName, number>();
+  for (const { by, count = 1 } of evidence.flatMap(({ waived }) => waived ?? []))
+    counts.set(by, (counts.get(by) ?? 0) + count);
+  return [...counts].map(([by, count]) => ({ by, count })).sort((a, b) => a.by.localeCompare(b.by, "en"));
 }
 
 /** All evidence of an outcome, reasons first. */

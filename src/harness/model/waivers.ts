@@ -101,7 +101,35 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: `At most ${WAIVER_LIMITS.inconclusiveRuns["replaced-runs"].count} are discarded, because more could hide a build that is slow whenever the host is busy.`,
   },
 
+  // In conformance tests.
+  "exempt-row": {
+    covers: ["violation", "threshold"],
+    becomes: "known",
+    needs: "A row of `conformance` meets a bug of that etcd release, a declared deviation, or a later release's call.",
+    limit: "A wrong response must have the symptom of that bug or deviation.",
+  },
+  "outside-profile": {
+    covers: ["violation", "threshold", "no-result"],
+    becomes: "warning",
+    needs: "A row of `conformance` is not part of the store's profile.",
+    limit: "A crash still fails, and at least one row must be part of the profile.",
+  },
+
   // In measurements.
+  "ungated-metric": {
+    covers: ["regression", "too-few-samples"],
+    becomes: "warning",
+    needs:
+      "A suite lacks `regressions: fail`, a default limit of `compare` is optional, or `--vary` only shows the metric.",
+    limit:
+      "Thresholds, `--limit` and regressions that `compare` proves still count. `--vary` must measure some metric.",
+  },
+  "changed-conditions": {
+    covers: ["regression"],
+    becomes: "not-comparable",
+    needs: "The host's probes slowed along with the metric, or the plan or host changed while the regression was open.",
+    limit: "It is reported until the metric recovers or the regression is accepted.",
+  },
   "noisy-node": {
     covers: ["threshold", "regression", "too-few-samples"],
     becomes: "warning",

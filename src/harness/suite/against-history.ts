@@ -10,7 +10,7 @@ import {
   standingsOf,
 } from "../metrics/trends/standing.ts";
 import { formatChange, formatMetric } from "../model/format.ts";
-import { classified, type Evidence } from "../model/outcome.ts";
+import type { Evidence } from "../model/outcome.ts";
 import {
   type BaselineThreshold,
   type HistoryGate,
@@ -18,6 +18,7 @@ import {
   type SuiteEntry,
   type SuiteRun,
 } from "../model/suite-run.ts";
+import { waive } from "../model/waivers.ts";
 import {
   acceptanceText,
   doubtText,
@@ -103,13 +104,14 @@ function regressionEvidence(
   const size = `${formatChange(after / before)} (${levelText(regression, "before")} to ${levelText(regression, "after")})`;
   const doubt = doubtText(regression);
   const day = dateOf(first.suiteRun);
-  const failure = doubt === "" ? "regression" : "inconclusive";
-  return {
+  const evidence: Evidence = {
     subject: `${series.metric} of ${runSubject(run)}`,
-    ...classified(gate.failsOnRegression ? failure : "warning", "not-comparable"),
+    kind: "regression",
     summary: `Regression in ${series.metric} of ${runSubject(run)}: ${size} since ${day}, ${onsetText(regression)}${doubt}`,
     details: [acceptanceText(series, levelStartOf(regression)), `repeat: ${run.command}`],
   };
+  if (!gate.failsOnRegression) return waive("ungated-metric", evidence);
+  return doubt === "" ? evidence : waive("changed-conditions", evidence);
 }
 
 function thresholdEvidence(

@@ -1,5 +1,6 @@
 /** Timed runs on a node that other work shares: their measurements are shown, but decide nothing. */
 import { type Evidence, sourceName } from "../model/outcome.ts";
+import { covers, waive } from "../model/waivers.ts";
 import type { Attempt } from "./attempt.ts";
 import { outcomeOfEntry } from "./outcome.ts";
 import { type PlanSettings, SELF_CHECKS } from "./suite.ts";
@@ -16,13 +17,14 @@ export function isTimed({ part, plan, thresholds, metrics }: PlanSettings): bool
  */
 export function asNoisy(attempt: Attempt): Attempt {
   const { missedBeyondTiming: missed = [] } = attempt;
-  const isTiming = (one: Evidence): boolean =>
-    (one.kind === "threshold" && !missed.some((text) => text === sourceName(one, "threshold"))) ||
-    one.kind === "regression" ||
-    (one.kind === "inconclusive" && one.source?.type === "threshold");
+  const isTiming = (evidence: Evidence): boolean => {
+    if (!covers("noisy-node", evidence)) return false;
+    const threshold = sourceName(evidence, "threshold");
+    return evidence.kind === "inconclusive" ? threshold !== null : !missed.some((text) => text === threshold);
+  };
   if (!attempt.evidence.some(isTiming)) return { ...attempt, isNoisy: true };
-  const evidence = attempt.evidence.map(
-    (one): Evidence => (isTiming(one) ? { ...one, kind: "warning", summary: `${one.summary} (on a noisy node)` } : one),
+  const evidence = attempt.evidence.map((found) =>
+    isTiming(found) ? waive("noisy-node", { ...found, summary: `${found.summary} (on a noisy node)` }) : found,
   );
   return { ...attempt, isNoisy: true, evidence, missed, exitCode: outcomeOfEntry(evidence).exitCode };
 }

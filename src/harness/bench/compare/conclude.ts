@@ -2,16 +2,9 @@
 
 import { evaluateThresholds } from "../../metrics/thresholds.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
-import {
-  about,
-  classified,
-  decideOutcome,
-  type Evidence,
-  headlineOf,
-  type Outcome,
-  statusOf,
-} from "../../model/outcome.ts";
+import { about, decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
+import { waive } from "../../model/waivers.ts";
 import { thresholdEvidence } from "../../run/evaluate/gate.ts";
 import { median } from "../../stats/median.ts";
 import { changeOf, evaluateLimits, isLarge } from "./changes.ts";
@@ -102,7 +95,8 @@ function changeEvidence(change: LimitResult, [a, b]: ComparisonFindings["names"]
   if (change.decision === "pass") return { subject, kind: "pass", summary: text };
   if (change.decision === "fail") return { subject, kind: "regression", summary: `${regressionText(a, b)}: ${text}` };
   const summary = `Inconclusive: ${text}${change.pairs === 0 ? "" : `: ${neededText(change)} would decide it`}`;
-  return { subject, ...classified(change.limit.required ? "inconclusive" : "warning", "too-few-samples"), summary };
+  const doubt: Evidence = { subject, kind: "inconclusive", cause: "too-few-samples", summary };
+  return change.limit.required ? doubt : waive("ungated-metric", doubt);
 }
 
 function regressionText(a: string, b: string): string {

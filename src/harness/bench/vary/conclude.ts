@@ -1,15 +1,9 @@
 /** Decides which combinations of `run --vary` meet the thresholds, and the outcome of the whole series. */
 import type { Cell } from "../../model/capacity.ts";
 import type { StopSignal } from "../../model/events.ts";
-import {
-  classified,
-  decideOutcome,
-  type Evidence,
-  interruptEvidence,
-  type Outcome,
-  statusOf,
-} from "../../model/outcome.ts";
+import { decideOutcome, type Evidence, interruptEvidence, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
+import { waive } from "../../model/waivers.ts";
 import { type MetricSummary, summarize } from "./metrics.ts";
 import { ROUNDS, runName, type Variant, type VariedRun, variantName } from "./rounds.ts";
 
@@ -64,13 +58,11 @@ export function conclude(
     ...short,
     ...thresholdEvidence(combinations),
     // Runs without a verdict have given their own cause.
-    ...(runs.flat().some(({ run }) => run !== null) ? unmeasured : []).map(
-      (name): Evidence => ({
-        subject: name,
-        ...classified(metrics.length === 0 ? "inconclusive" : "warning", "too-few-samples"),
-        summary: `No run has enough samples for ${name}`,
-      }),
-    ),
+    ...(runs.flat().some(({ run }) => run !== null) ? unmeasured : []).map((name) => {
+      const summary = `No run has enough samples for ${name}`;
+      const doubt: Evidence = { subject: name, kind: "inconclusive", cause: "too-few-samples", summary };
+      return metrics.length === 0 ? doubt : waive("ungated-metric", doubt);
+    }),
   ];
   return {
     outcome: decideOutcome(

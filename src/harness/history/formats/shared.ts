@@ -50,5 +50,6 @@ export const OUTCOME: Format<Outcome> = format(
     exitCode: z.int(),
     reasons: z.array(EVIDENCE),
     notes: z.array(EVIDENCE),
+    waived: z.array(z.object({ by: z.enum(WAIVER_NAMES), count: number })).optional(),
   }),
 );

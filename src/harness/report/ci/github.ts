@@ -1,21 +1,28 @@
 /** An outcome as GitHub Actions annotations: workflow commands that the runner reads from a step's output. */
 import type { Evidence, Outcome } from "../../model/outcome.ts";
 import { trimDetails } from "../document/details.ts";
+import { waivedText } from "../text/policy.ts";
 
 /** Maximum number of annotations per level that GitHub shows for a step. */
 const ANNOTATIONS_MAX = 10;
 
-/** An error for every reason that the exit code is not 0, then a warning for every warning and known failure. */
-export function annotationsOf({ reasons, notes }: Outcome): readonly string[] {
+/**
+ * An error for every reason that the exit code is not 0, a warning for every warning and known failure, and a notice
+ * that counts the waivers. As the only one of its level, the notice is shown however many warnings there are.
+ */
+export function annotationsOf(outcome: Outcome): readonly string[] {
+  const { reasons, notes } = outcome;
   const lines = (level: "error" | "warning", evidence: readonly Evidence[]): readonly string[] =>
     evidence.slice(0, ANNOTATIONS_MAX).map(({ subject, summary, details = [] }) => {
       return annotation(level, `faultline ${subject}`, [summary, ...trimDetails(details)].join("\n"));
     });
   const warnings = notes.filter(({ kind }) => kind !== "pass");
-  return [...lines("error", reasons), ...lines("warning", warnings)];
+  const waived = waivedText(outcome);
+  const notices = waived === null ? [] : [annotation("notice", "faultline waivers", waived)];
+  return [...lines("error", reasons), ...lines("warning", warnings), ...notices];
 }
 
-function annotation(level: "error" | "warning", title: string, message: string): string {
+function annotation(level: "error" | "warning" | "notice", title: string, message: string): string {
   const property = escaped(title).replaceAll(":", "%3A").replaceAll(",", "%2C");
   return `::${level} title=${property}::${escaped(message)}`;
 }

@@ -25,7 +25,7 @@ export function junitOf(name: string, outcome: Outcome): string {
     if (!bySubject.has(one.subject)) bySubject.set(one.subject, []);
     bySubject.get(one.subject)?.push(one);
   }
-  const tests = suite(`faultline ${name}`, [...bySubject.values()].map(caseOf));
+  const tests = suite(`faultline ${name}`, [...bySubject.values()].map(caseOf), waiverProperties(outcome));
   return `<?xml version="1.0" encoding="UTF-8"?>\n<testsuites>\n${tests.markup}</testsuites>\n`;
 }
 
@@ -50,11 +50,17 @@ function resultOf(evidence: readonly Evidence[]): JunitCase["result"] {
   return kind === "known" || evidence.every((one) => one.kind === "warning") ? "skipped" : "";
 }
 
-function suite(name: string, cases: readonly JunitCase[]): Html {
+function waiverProperties({ waived }: Outcome): Html | null {
+  if (waived === undefined) return null;
+  return html`<properties>${waived.map(({ by, count }) => html`<property name="waived.${by}" value="${count}"/>`)}</properties>
+`;
+}
+
+function suite(name: string, cases: readonly JunitCase[], properties: Html | null): Html {
   const count = (result: JunitCase["result"]): number => cases.filter((one) => one.result === result).length;
   const seconds = cases.reduce((sum, one) => sum + one.seconds, 0);
   return html`<testsuite name="${legal(name)}" tests="${cases.length}" failures="${count("failure")}" errors="${count("error")}" skipped="${count("skipped")}" time="${seconds.toFixed(3)}">
-${cases.map(testCase)}</testsuite>
+${properties}${cases.map(testCase)}</testsuite>
 `;
 }
 

@@ -17,7 +17,8 @@ export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Sa
   return mapEvidence(outcome, (one): Evidence => {
     if (one === first) return { ...one, durationMs: durationNs / 1e6 };
     const check = checks.find(({ check }) => check === sourceName(one, "check"));
-    if (check === undefined) return one;
+    // A check's warnings and deviations share its subject, but not its findings or its duration.
+    if (check === undefined || one.kind === "warning") return one;
     return { ...one, details: check.findings.flatMap(findingLines), durationMs: check.tookMs };
   });
 }

@@ -3,6 +3,7 @@ import { plural } from "../../model/format.ts";
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
+import { policyLines } from "../text/policy.ts";
 import { type ReportLinks, reportLink } from "./links.ts";
 import { type ChartOf, regressionsCard, type SuiteStanding } from "./regressions.ts";
 import { type RunRow, type SuiteTable, streakOf } from "./table.ts";
@@ -19,12 +20,13 @@ export function latestSuiteRun(
   const noise = hostNoiseText(suiteRun);
   const rowsWith = (outcome: SuiteEntry["outcome"]): readonly RunRow[] =>
     rows.filter(({ runs }) => runs[0]?.outcome === outcome);
+  const policy = suiteRun.outcome === undefined ? [] : policyLines(suiteRun.outcome);
   const known = rowsWith("known");
   return html`<header>
 ${suiteRunBadge(suiteRun)} <span class="soft"><time datetime="${suiteRun.startedAt}">${startTimeOf(suiteRun)}</time></span>
 <h1>${suite}: ${countsOf(suiteRun)}${standing.open.length === 0 ? "" : `; ${plural(standing.open.length, "open regression")}`}</h1>
 ${suiteRun.outcome === undefined && suiteRun.exitCode !== 0 ? html`<p>${suiteRun.headline}</p>` : null}<p class="soft">Took ${durationOf(suiteRun)} · faultline ${suiteRun.faultlineVersion}</p>
-${regressionsCard(standing, chartOf)}${noise === "" ? null : html`<p class="warning">Noisy host: ${noise}. The metrics of this run are less reliable.</p>`}
+${policy.map((line) => html`<p class="soft">${line}</p>`)}${regressionsCard(standing, chartOf)}${noise === "" ? null : html`<p class="warning">Noisy host: ${noise}. The metrics of this run are less reliable.</p>`}
 ${findingsOf(standing).map(findingCard)}${[...rowsWith("failed"), ...rowsWith("inconclusive")].map((row) => runCard(row, suiteRuns, links))}
 ${
   known.length === 0

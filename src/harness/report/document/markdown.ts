@@ -1,5 +1,6 @@
 /** Renders a result document as Markdown, for a pull request or a job summary. */
 import { type Evidence, evidenceOf, type Outcome, statusOf } from "../../model/outcome.ts";
+import { policyLines } from "../text/policy.ts";
 import { trimDetails } from "./details.ts";
 import { html } from "./html.ts";
 import { type ResultDocument, type ResultSection, sectionsFor, styled, type TextBlock } from "./result.ts";
@@ -54,6 +55,7 @@ export function markdownOf(headline: string, outcome: Outcome): string {
     `### ${MARKS[outcome.status]} ${outcome.status}: ${plain(headline)}`,
     table(["", "subject", "result"], rows),
     ...(evidence.length > ROWS_MAX ? [`and ${evidence.length - ROWS_MAX} more`] : []),
+    ...policyLines(outcome),
     ...explained.map(
       ({ subject, details = [] }) => `${plain(subject)}:\n\n${codeBlock(trimDetails(details).join("\n"))}`,
     ),

@@ -1,5 +1,6 @@
 /** Renders a result document as one self-contained page. */
 import { statusOf } from "../../model/outcome.ts";
+import { policyLines } from "../text/policy.ts";
 import { statusBadge } from "./badge.ts";
 import { chartFigure } from "./chart.ts";
 import { reportPage } from "./frame.ts";
@@ -30,9 +31,10 @@ export async function resultPage(document: ResultDocument): Promise<string> {
         ? html`<p class="warning">${summary}</p>`
         : html`<p>${statusBadge(statusOf(kind))} ${summary}</p>`,
     );
+  const policy = policyLines(outcome).map((line) => html`<p class="soft">${line}</p>`);
   const header = html`${statusBadge(outcome.status)} <span class="soft">${about ?? null}</span>
 <h1>${title ?? headline}</h1>${title === undefined ? null : html`<p>${headline}</p>`}
-${remarks}${sections.flatMap((section) => (section.title === undefined ? section.body : []))}`;
+${remarks}${policy}${sections.flatMap((section) => (section.title === undefined ? section.body : []))}`;
   const repeat = { title: "Repeat", body: command === undefined ? null : html`<pre class="command">${command}</pre>` };
   return reportPage({
     title: `${outcome.status}: ${name}`,

@@ -10,6 +10,7 @@ import { statusBadge } from "../document/badge.ts";
 import { type Html, html } from "../document/html.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { indicativeText, latencyText, MARK_LEGEND } from "../text/indicative.ts";
+import { policyLines } from "../text/policy.ts";
 import { formatTarget } from "../text/target.ts";
 import { unresponsiveText } from "../text/unresponsive.ts";
 import { incidentLinks } from "./incidents/finding-text.ts";
@@ -45,7 +46,7 @@ export function overview(
   return html`
 ${statusBadge(verdict.outcome.status)} <span class="soft run-name">${samples.run} · ${formatTarget(samples.environment.target)} · ${samples.startedAt}</span>
 <h1>${verdict.headline}</h1>
-${reasons(verdict, incidents)}
+${reasons(verdict, incidents)}${policyLines(verdict.outcome).map((line) => html`<p class="soft">${line}</p>`)}
 ${plan.description ? html`<p class="soft">${plan.description}</p>` : null}
 ${warnings.map((text) => html`<p class="warning">${text}</p>`)}
 ${scope === null ? html`<p>No phase was measured.</p>` : metrics(samples, verdict, scope)}
