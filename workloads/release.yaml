@@ -11,3 +11,8 @@ compare:
 # Uses the rest of the budget.
 search:
   - { plan: faults, name: faults again }
+
+# Each applies to the plans that can measure it. They are wide, so that only a broken store misses them.
+thresholds:
+  - request.run.degradation < 300ms
+  - cluster.run.elections-without-fault < 4

@@ -72,7 +72,7 @@ export interface Responder {
 }
 
 /** The names of a run's members, phases and keys, so that rows need to store only numbers. */
-interface RecorderNames {
+export interface RecorderNames {
   readonly members: readonly string[];
   /** The member index of each client and, in `watchers`, of each watcher. */
   readonly clients: readonly number[];

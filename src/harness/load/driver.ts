@@ -9,7 +9,8 @@ import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { RangeRequest, type RangeResponse } from "../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../proto/gen/rpc.ts";
-import { CUSTOM_LIMIT_TEXT, Recorder } from "../history/recorder.ts";
+import type { Operations } from "../history/operations.ts";
+import { CUSTOM_LIMIT_TEXT, Recorder, type RecorderNames } from "../history/recorder.ts";
 import type { RecoveryFailure } from "../model/account.ts";
 import type { PhaseGroup } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -96,6 +97,7 @@ interface LoadProgress extends Readonly<OutcomeCounts> {
 export class LoadDriver {
   readonly recorder: Recorder;
   readonly #options: LoadOptions;
+  readonly #names: RecorderNames;
   readonly #keys: Keys;
   readonly #workload: KvWorkload;
   /** With workers, it has only one client of each member, for the requests before and after the phases. */
@@ -150,20 +152,17 @@ export class LoadDriver {
     this.#ordinaryKeys = plan.keys.count - ownKeys;
     const clients = [...this.#clientsOf(members, false), ...this.#clientsOf(spares, true)];
     const all = [...members, ...spares];
-    this.recorder = new Recorder({
+    this.#names = {
       members: all.map(({ name }) => name),
       clients: clients.map(({ member }) => all.indexOf(member)),
       watchers: Array.from({ length: watchersPerMember * members.length }, (_, i) => i % members.length),
       phases: [...plan.phases.map(({ name }) => name), FINAL_PHASE],
       keyText: (key) => this.#keys.text(key),
-    });
+    };
+    this.recorder = new Recorder(this.#names);
     this.#otherPrng = prng.fork();
     const values = new Values(plan.keys.valueBytes);
-    this.#workload = new KvWorkload(this.#keys, values, this.recorder, {
-      perRange: plan.keys.perRange,
-      profile,
-      prng: this.#otherPrng.fork(),
-    });
+    this.#workload = this.#newWorkload(values, this.recorder);
     const common = {
       ...options,
       plan: {
@@ -196,6 +195,12 @@ export class LoadDriver {
             onCrash: (reason) => options.onEvent({ atNs: this.#nowNs(), kind: "harness-broke", reason }),
           });
     this.#phases = this.#phaseRunner();
+  }
+
+  #newWorkload(values: Values, recorder: Recorder): KvWorkload {
+    const { plan, profile } = this.#options;
+    const prng = this.#otherPrng.fork();
+    return new KvWorkload(this.#keys, values, recorder, { perRange: plan.keys.perRange, profile, prng });
   }
 
   #phaseRunner(): PhaseRunner {
@@ -363,6 +368,12 @@ export class LoadDriver {
     for (const watcher of this.#watchers) watcher.close();
   }
 
+  /** Whether the operation mix may use this key, which excludes those that workloads reserve. */
+  readonly isKeyOfMix = (key: string): boolean => {
+    const index = this.#keys.indexOf(new TextEncoder().encode(key));
+    return index >= 0 && index < this.#ordinaryKeys;
+  };
+
   /** Runs the recovery probe through these members, on connections of the mix. Call `endWorkloads` first. */
   probeRecovery(through: readonly string[], settings: ProbeSettings): Promise<ProbeResult> {
     const { members, profile = "etcd", logins } = this.#options;
@@ -377,6 +388,26 @@ export class LoadDriver {
       otherProbes: this.#workloads.probes,
       nowNs: this.#nowNs,
     });
+  }
+
+  /**
+   * Sends the operation mix of `phase` outside the history and the metrics, until `watch` resolves or the phase ends.
+   * `watch` gets the growing table of these operations. With workers, this thread sends the share of one of them.
+   */
+  async continueLoad(phase: Phase, watch: (operations: Operations) => Promise<void>): Promise<void> {
+    const { keys, clients } = this.#options.plan;
+    const { workers = 1 } = clients;
+    const loop =
+      phase.loop.kind === "open"
+        ? { ...phase.loop, ratePerSecond: phase.loop.ratePerSecond / workers }
+        : { ...phase.loop, concurrency: Math.ceil(phase.loop.concurrency / workers) };
+    const recorder = new Recorder(this.#names);
+    const workload = this.#newWorkload(new Values(keys.valueBytes), recorder);
+    const ended = new AbortController();
+    await Promise.all([
+      this.#mix.runApart({ ...phase, loop }, { workload, recorder, account: recorder.account }, ended.signal),
+      watch(recorder.operations).finally(() => ended.abort()),
+    ]);
   }
 
   /** The current counters, for a progress display. Each call starts a new interval for `perSecond`. */

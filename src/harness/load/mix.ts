@@ -59,6 +59,9 @@ interface MixOptions {
   readonly refusals?: NoSpaceTracker;
 }
 
+/** Where operations are recorded. */
+type MixRecords = Pick<MixOptions, "workload" | "recorder" | "account">;
+
 /** One run of a phase. */
 export interface PhaseOrder extends Pick<LoopOptions, "phase" | "signal" | "stopped" | "beganNs"> {
   /** The member that counts as the leader for the phase's `via`, or null to send to all members. */
@@ -86,7 +89,7 @@ export class Mix {
 
   /** Starts to connect. The caller must call `close`. */
   constructor(options: MixOptions) {
-    const { plan, share, ownsTurn, logins, network, clock } = options;
+    const { plan, ownsTurn, logins, network, clock } = options;
     this.#options = options;
     this.#pick = keyPicker(plan.ordinaryKeys, plan.keys.distribution);
     this.#phasePrngs = plan.phaseSeeds.map((seed) => new Prng(seed));
@@ -97,8 +100,14 @@ export class Mix {
       return { number, member: name, isSpare, link, login };
     });
     this.initial = this.#clients.flatMap((client) => (client === null || client.isSpare ? [] : [client]));
-    this.calls = new Calls({
-      ...options,
+    this.calls = this.#newCalls(options);
+  }
+
+  #newCalls(records: MixRecords): Calls {
+    const { plan, share } = this.#options;
+    return new Calls({
+      ...this.#options,
+      ...records,
       links: this.#clients.map((client) => client?.link),
       members: plan.clients.map(({ member }) => member.name),
       deadlineNs: plan.deadlineMs * 1e6,
@@ -112,11 +121,21 @@ export class Mix {
   }
 
   /** Runs this thread's share of a phase. Resolves with the number of dropped requests when none is in flight. */
-  async run(order: PhaseOrder): Promise<number> {
+  run(order: PhaseOrder): Promise<number> {
+    return this.#run(order, this.#options.plan.phases[order.phase], this.calls);
+  }
+
+  /** Runs a variant of one of the plan's phases on the same connections, and records it apart from the history. */
+  async runApart(phase: Phase, records: MixRecords, signal: AbortSignal): Promise<void> {
+    const index = this.#options.plan.phases.findIndex(({ name }) => name === phase.name);
+    await this.#run({ phase: index, leader: null, signal, stopped: () => {} }, phase, this.#newCalls(records));
+  }
+
+  async #run(order: PhaseOrder, phase: Phase | undefined, calls: Calls): Promise<number> {
     const { plan, share, clock, nowNs } = this.#options;
-    const [phase, prng] = [plan.phases[order.phase], this.#phasePrngs[order.phase]];
+    const prng = this.#phasePrngs[order.phase];
     assert(phase !== undefined && prng !== undefined, "the phase is one of the plan's");
-    const options = { ...order, calls: this.calls, clock, nowNs };
+    const options = { ...order, calls, clock, nowNs };
     const clientFor = clientPicker(this.#clients, phase, order.leader);
     const arrivalsPrng = prng.fork();
     const { loop } = phase;

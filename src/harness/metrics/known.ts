@@ -3,6 +3,7 @@ import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import {
   aliasName,
+  DEGRADATION_METRIC,
   failoverMetric,
   type MetricUnit,
   percentileOf,
@@ -14,7 +15,7 @@ import {
   WHOLE_RUN,
 } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
-import type { Plan } from "../model/plan.ts";
+import { isIdle, type Plan } from "../model/plan.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
 
 type Measures = Readonly<Record<string, MetricUnit>>;
@@ -47,6 +48,7 @@ export function planMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): Rea
   }
   if (intervals.length > 0) known.set(UNPROVOKED_METRIC, "count");
   if (plan.faults.length > 0) known.set(RECOVERY_METRIC, "ns");
+  if (hasLoadBeforeFaults(plan)) known.set(DEGRADATION_METRIC, "ns");
   for (const { name, leads } of plan.apps ?? []) if (leads !== undefined) known.set(failoverMetric(name), "ns");
   return known;
 }
@@ -64,6 +66,16 @@ export function unitOf(name: string, known: ReadonlyMap<string, MetricUnit>): Me
   const parts = splitMetricName(standard);
   const isPercentile = parts !== null && percentileOf(parts.measure) !== null;
   return known.get(isPercentile ? `${parts.what}.${parts.where}.p50` : standard);
+}
+
+/** Whether the plan has faults, and sends its operation mix before the first of them. */
+function hasLoadBeforeFaults({ phases, faults }: Pick<Plan, "phases" | "faults">): boolean {
+  for (const phase of faults.length === 0 ? [] : phases) {
+    const own = faults.filter((fault) => fault.phase === phase.name);
+    if (!isIdle(phase)) return own.every(({ atMs, after }) => atMs > 0 || after !== undefined);
+    if (own.length > 0) return false;
+  }
+  return false;
 }
 
 /** The intervals of a run in which everything happens exactly on schedule. */

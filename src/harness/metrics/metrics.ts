@@ -1,6 +1,7 @@
 /** Turns a run's samples into a flat list of metrics named WHAT.WHERE.MEASURE. */
 import {
   aliasName,
+  DEGRADATION_METRIC,
   failoverMetric,
   type Metric,
   RECOVERY_METRIC,
@@ -30,6 +31,7 @@ export function metricsOf(samples: Samples, verdict: Staleness): readonly Metric
     ...intervals.flatMap((interval) => intervalMetrics(interval, interval.name)),
     ...(total === undefined ? outagesOfRun(intervals) : intervalMetrics(total, WHOLE_RUN)),
     ...(samples.recoveryNs === undefined ? [] : [time(RECOVERY_METRIC, samples.recoveryNs, 1)]),
+    ...(samples.degradationNs === undefined ? [] : [time(DEGRADATION_METRIC, samples.degradationNs, 1)]),
     ...counted(UNPROVOKED_METRIC, samples.electionsWithoutFault),
     ...(samples.failovers ?? []).map(({ app, count, maxNs }) => time(failoverMetric(app), maxNs, count)),
     ...stalenessOf(verdict),

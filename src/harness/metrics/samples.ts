@@ -22,6 +22,7 @@ import type {
 } from "../model/samples.ts";
 import { comparisonsOf } from "./comparisons.ts";
 import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
+import { degradationNsOf } from "./degradation.ts";
 import { countElections, type Elections, electionsOf } from "./elections.ts";
 import { isIndicativeOnly, withIndicative } from "./indicative.ts";
 import {
@@ -77,7 +78,13 @@ export function samplesOf(input: SamplesInput, operations: Operations, watchEven
   if (entries === undefined) return builder.finish();
   for (const entry of entries) if (entry.heldUpBy === "store") builder.dropped(entry);
   const recoveryNs = recoveryNsOf(events, operations, entries);
-  return { ...builder.finish(), account: shapeTotals(entries), ...(recoveryNs === null ? {} : { recoveryNs }) };
+  const degradationNs = degradationNsOf(events);
+  return {
+    ...builder.finish(),
+    account: shapeTotals(entries),
+    ...(recoveryNs === null ? {} : { recoveryNs }),
+    ...(degradationNs === null ? {} : { degradationNs }),
+  };
 }
 
 /** Accumulates the samples. Add all operations, then all watch events, then call `finish`. */

@@ -93,4 +93,25 @@ export interface RecoveryFailure {
   readonly member: string;
   /** The last error. */
   readonly reason: string;
+  /** The attempts of the same probe on this member that succeeded. Absent for a stream, and in earlier releases. */
+  readonly successes?: number;
+  /** The key of the load that could not be written again. Absent for a key of the probe's own. */
+  readonly key?: string;
+}
+
+/** Requests that take far longer after the faults than before them. */
+export interface Slowdown {
+  /** The requests' operation class, or the member that they went to. */
+  readonly subject: string;
+  /** Their median latencies. */
+  readonly beforeNs: number;
+  readonly afterNs: number;
+}
+
+/** Whether the latency of the operation mix fell again after the faults. */
+export interface LatencyAfterFaults {
+  /** For how long the load was continued to find out, at the end of the recovery probe. */
+  readonly continuedNs: number;
+  /** The slowdowns that remained. */
+  readonly slowdowns: readonly Slowdown[];
 }

@@ -1,5 +1,5 @@
 /** The timeline of a run (events.jsonl): phases, faults, leader changes and member processes. */
-import type { RecoveryFailure } from "./account.ts";
+import type { LatencyAfterFaults, RecoveryFailure } from "./account.ts";
 
 /** A signal that stops a run gracefully: faults are healed, members stopped and the results so far written. */
 export type StopSignal = "SIGHUP" | "SIGINT" | "SIGTERM";
@@ -126,6 +126,10 @@ export type RunEvent = { readonly atNs: number } & (
       readonly failures: readonly RecoveryFailure[];
       /** When the probe's last error ended that successes followed. Absent if there was none. */
       readonly lastErrorNs?: number;
+      /** The revision that has the load's keys as the load left them. Absent if the probe did not write them. */
+      readonly finalRevision?: number;
+      /** Absent if it was not measured. */
+      readonly latency?: LatencyAfterFaults;
     }
   /** faultline itself failed, so the run proves nothing. */
   | { readonly kind: "harness-broke"; readonly reason: string }

@@ -26,6 +26,9 @@ export const WHOLE_RUN = "run";
 /** The time from the last heal until every shape of request succeeded again through every member. */
 export const RECOVERY_METRIC: string = `request.${WHOLE_RUN}.recovery`;
 
+/** The median latency that the faults added for good, or 0 if latency fell again within the recovery time. */
+export const DEGRADATION_METRIC: string = `request.${WHOLE_RUN}.degradation`;
+
 /** The elections that were not during a fault, or in the time to recover from one. */
 export const UNPROVOKED_METRIC: string = `cluster.${WHOLE_RUN}.elections-without-fault`;
 

@@ -309,6 +309,8 @@ export interface Samples {
   readonly account?: readonly ShapeTotal[];
   /** The time from the last heal until every shape of request succeeded again. Absent if that was not shown. */
   readonly recoveryNs?: number;
+  /** The latency that the worst lasting slowdown after the faults adds, or 0. Absent if it was not measured. */
+  readonly degradationNs?: number;
   /** How many of the run's `elections` no fault explains. */
   readonly electionsWithoutFault?: number;
   /** The failovers of each application that had any. */

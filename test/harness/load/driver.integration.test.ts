@@ -18,6 +18,7 @@ import type {
   WatcherRecord,
 } from "../../../src/harness/model/history.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";
+import { eventually } from "../../support/etcd-server.ts";
 import { checkOne } from "../checks/check-one.ts";
 import { TinyServer } from "./tiny-server.ts";
 
@@ -652,3 +653,12 @@ for (const workers of [1, 2])
       { plan: changed, signal: abort.signal, onEvent },
     );
   });
+
+test("a continued load reaches the store, but neither the history nor the counters", async () => {
+  await withDriver(async ({ driver, events }) => {
+    await driver.continueLoad({ ...open, durationMs: Number.MAX_SAFE_INTEGER }, (operations) =>
+      eventually(() => operations.length > 20 && operations.isOk(20), "a response"),
+    );
+    assert.deepEqual([driver.recorder.operations.length, driver.progress().ok, events], [0, 0, []]);
+  });
+});

@@ -1,25 +1,30 @@
 /**
- * Breaks each shape of request in turn, and runs a plan of `suite release` on that store. Exits with 1 if one passes.
+ * Runs a plan of `suite release`, with that suite's thresholds, on each broken store. Exits with 1 if one passes.
  *   npm run test:liveness -- [--only TEXT] [--jobs N] [-- FLAG...]
  * `--only` selects the breakages whose name, such as "lock silence start", has TEXT. `--jobs` (default: 2) run at once.
  * The flags are those of `faultline run`.
  */
+import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { BREAKAGES } from "./breakages.ts";
+import { parse } from "yaml";
+import { AILMENTS, BREAKAGES } from "./breakages.ts";
 import { runOnBroken } from "./broken-store.ts";
 
 const { values, positionals } = parseArgs({
   options: { only: { type: "string", default: "" }, jobs: { type: "string", default: "2" } },
   allowPositionals: true,
 });
-const nameOf = ({ shape, how, from }) => `${shape} ${how} ${from}`;
-const left = BREAKAGES.filter((breakage) => nameOf(breakage).includes(values.only));
+const nameOf = (breakage) =>
+  typeof breakage === "string" ? breakage : `${breakage.shape} ${breakage.how} ${breakage.from}`;
+const { thresholds } = parse(readFileSync("workloads/release.yaml", "utf8"));
+const flags = [...thresholds.flatMap((text) => ["--threshold", text]), ...positionals];
+const left = [...AILMENTS, ...BREAKAGES].filter((breakage) => nameOf(breakage).includes(values.only));
 if (left.length === 0) throw new Error(`no breakage has "${values.only}" in its name`);
 const codes = new Map<number | null, number>();
 
 async function work(): Promise<void> {
   for (let breakage = left.shift(); breakage !== undefined; breakage = left.shift()) {
-    const { code, stdout, stderr } = await runOnBroken(breakage, ...positionals);
+    const { code, stdout, stderr } = await runOnBroken(breakage, ...flags);
     codes.set(code, (codes.get(code) ?? 0) + 1);
     console.log(`${nameOf(breakage)}: exit code ${code}: ${stdout.split("\n")[0] || stderr.trim().split("\n").at(-1)}`);
     // 69: the store is too broken for the load to start. Any other code is a pass, or a fault of this test.

@@ -4,7 +4,6 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { setImmediate } from "node:timers/promises";
 import { parse } from "yaml";
 import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/node.ts";
@@ -57,6 +56,9 @@ async function probeAsItIs(options: Partial<RecoveryProbeOptions>) {
     members: [member],
     shapes: Object.keys(PROBES),
     otherProbes: {},
+    writes: [],
+    servedPerSecond: 1000,
+    isPaced: false,
     isThorough: true,
     profile: "etcd",
     prefix: `probe${probes++}/`,
@@ -110,20 +112,14 @@ test("a brief probe makes one batch of attempts instead of eight", async () => {
   assert.deepEqual([await attempts(true), await attempts(false)], [8, 64]);
 });
 
-test("after timeouts, the probe no longer sends more than a slow store can serve", async () => {
-  let [inFlight, sent] = [0, 0];
-  const send = async () => {
-    if (++sent > 1000) throw new Error("the probe keeps the store overloaded");
-    inFlight++;
-    await setImmediate();
-    const isOverloaded = inFlight > 8;
-    await setImmediate();
-    inFlight--;
-    return isOverloaded ? "deadline exceeded" : null;
-  };
-  const otherProbes = { a: send, b: send, c: send };
-  const { failures } = await probe(null, { shapes: ["a", "b", "c"], otherProbes, isBrief: true, timeoutMs: 60_000 });
-  assert.deepEqual([failures, sent], [[], 48]);
+test("the load's keys are written again, and their final state survives the probe's compactions", async () => {
+  const key = "load/1";
+  await client.kv.put({ key, value: "final" });
+  const writes = [{ key, shape: "update", member: "a member that has left" }] as const;
+  const { failures, finalRevision } = await probe(null, { shapes: ["update", "compaction"], writes, isBrief: true });
+  assert.deepEqual(failures, []);
+  const valueAt = async (revision) => Buffer.from((await client.kv.range({ key, revision })).kvs[0].value).toString();
+  assert.deepEqual([await valueAt(finalRevision), await valueAt(0)], ["final", "probe"]);
 });
 
 test("a store that recovers in time passes, and the result has its last error", async () => {

@@ -38,7 +38,8 @@ export function checkRecovery(
     const failures = event.failures.filter(({ member }) => !disruptions.lostNs.has(member));
     const symptoms = [...groupBy(failures, ({ shape }) => shape)].map(([shape, own]) => {
       const members = [...new Set(own.map(({ member }) => member))].sort().join(", ");
-      const what = `${shape} ${hadFaults ? "did not recover" : "failed"} on ${members}`;
+      const keys = own[0]?.key === undefined ? "" : ` of the load's keys, such as ${oneLine(own[0].key)},`;
+      const what = `${shape}${keys} ${hadFaults ? "did not recover" : "failed"} on ${members}`;
       return `${what} in ${seconds(endNs - startNs)} of probing after the load; last error: ${oneLine(own[0]?.reason ?? "")}`;
     });
     return symptoms.length === 0 ? [] : [failure(symptoms, excuse({ startNs, endNs }))];

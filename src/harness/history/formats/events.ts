@@ -55,8 +55,17 @@ export const EVENT: Format<StoredEvent> = format(
       startNs: number,
       members: texts,
       shapes: texts,
-      failures: z.array(z.object({ shape: text, member: text, reason: text })),
+      failures: z.array(
+        z.object({ shape: text, member: text, reason: text, successes: number.optional(), key: text.optional() }),
+      ),
       lastErrorNs: number.optional(),
+      finalRevision: number.optional(),
+      latency: z
+        .object({
+          continuedNs: number,
+          slowdowns: z.array(z.object({ subject: text, beforeNs: number, afterNs: number })),
+        })
+        .optional(),
     }),
     event.extend({ kind: z.literal("harness-broke"), reason: text }),
     event.extend({ kind: z.literal("note"), text: anyValue as z.ZodType<string> }),

@@ -149,6 +149,7 @@ export const SAMPLES: Format<Samples> = format(
     unsent: number,
     account: z.array(shapeTotal).optional(),
     recoveryNs: number.optional(),
+    degradationNs: number.optional(),
     electionsWithoutFault: number.optional(),
     failovers: z.array(z.object({ app: text, count: number, maxNs: number })).optional(),
   }),

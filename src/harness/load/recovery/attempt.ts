@@ -1,4 +1,4 @@
-/** One attempt of the recovery probe: a few requests through one member, on a key of the probe's own. */
+/** One attempt of the recovery probe: a few requests through one member, on one key. */
 import { prefixEnd } from "../../../base/bytes.ts";
 import type { Method } from "../../../base/codec.ts";
 import { compare, op } from "../../../client/txn.ts";
@@ -57,14 +57,18 @@ export interface AttemptOptions {
   readonly mayWrite: boolean;
   /** Distinguishes the keys of the attempts that run at the same time. */
   readonly name: string;
-  /** The attempt's position in its batch, by which a probe varies its requests. */
+  /** The attempt's position in its streak, by which a probe varies its requests. */
   readonly variant: number;
+  /** A key of the load. Default: one of the attempt's own. */
+  readonly key?: string | undefined;
+  /** Resolves when the next request may be sent. */
+  readonly pace: () => Promise<void>;
 }
 
 /** Every method rejects with `ProbeError`. */
 export class ProbeAttempt {
   readonly options: AttemptOptions;
-  /** A prefix that no other attempt in progress uses, as a range, and the attempt's key in it. */
+  /** A prefix that no other attempt in progress uses, as a range. The attempt's own key is in it. */
   readonly range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
   readonly key: Uint8Array;
 
@@ -73,7 +77,7 @@ export class ProbeAttempt {
     const start = new TextEncoder().encode(folder);
     this.options = options;
     this.range = { key: start, rangeEnd: prefixEnd(start) };
-    this.key = new TextEncoder().encode(`${folder}key`);
+    this.key = new TextEncoder().encode(options.key ?? `${folder}key`);
   }
 
   /** The connection for a request of this shape. */
@@ -89,6 +93,7 @@ export class ProbeAttempt {
     connection?: Connection,
   ): Promise<Response> {
     const shape = shapeOf(method.path, request);
+    await this.options.pace();
     const channel = connection ?? this.connection(shape);
     return await new Promise((resolve, reject) => {
       channel.unary(method, request, { timeoutMs: this.options.deadlineMs }, (error, response) =>
@@ -111,6 +116,7 @@ export class ProbeAttempt {
    */
   async stream<Request>(method: Method<Request, unknown>, request: Request, untilEnd = false): Promise<void> {
     const shape = shapeOf(method.path, request);
+    await this.options.pace();
     const connection = this.connection(shape);
     await new Promise<void>((resolve, reject) => {
       let isAnswered = false;

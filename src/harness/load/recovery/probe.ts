@@ -1,34 +1,48 @@
 /**
- * The recovery probe: shows that each shape of request that the load has sent succeeds again through each member. It
- * runs after the history has ended and on keys of its own, so it can neither hide a lost write nor enter a metric.
+ * The recovery probe: shows that each shape of request that the load has sent succeeds again through each member, and
+ * that the load's keys can be written again. It runs after the history has ended, so it can neither hide a lost write
+ * nor enter a metric.
  */
 
 import type { Login } from "../../../client/login.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { GrpcError } from "../../../grpc/status.ts";
 import { RECOVERY_STREAK, type RecoveryFailure } from "../../model/account.ts";
-import { isTimeout } from "../../model/history.ts";
+import { isBackpressure, isTimeout } from "../../model/history.ts";
+import type { OperationClass } from "../../model/operations.ts";
 import type { ShapeProbes } from "../kind.ts";
 import { Link, type LinkOptions } from "../link.ts";
 import { Pauses } from "../pause.ts";
 import { type AttemptOptions, ProbeAttempt, type ProbedMember, ProbeError } from "./attempt.ts";
 import { PROBES, probeExpiry, type RecoveryProbe, WRITING_SHAPES } from "./probes.ts";
+import { Throttle, type ThrottleSettings } from "./throttle.ts";
 
 /** The attempts of one probe that run at the same time. `ProbeWatches.create` has this many variants. */
 const BATCH = 8;
+/** The streaks in progress for each member. With more, each would wait longer for the throttle. */
+const STREAKS_PER_MEMBER = 4;
 /** The pause after an error. It limits the number of streaks that a failing store can try. */
 const RETRY_MS = 100;
 const POLL_MS = 10;
 
+/** The last write that the load sent to a key. */
+export interface LastWrite {
+  readonly key: string;
+  readonly shape: OperationClass;
+  readonly member: string;
+}
+
 /** What the run decides about its probe. */
-export interface ProbeSettings extends Pick<AttemptOptions, "deadlineMs"> {
+export interface ProbeSettings extends ThrottleSettings {
   /** The shapes to probe. One that has no probe is left out. */
   readonly shapes: readonly string[];
+  /** The writes of the load to repeat, in this order. */
+  readonly writes: readonly LastWrite[];
   /** Whether each shape needs a whole streak. If not, one attempt at a time shows that the store answers it at all. */
   readonly isThorough: boolean;
   /** Whether one batch is a whole streak. Default: false. */
   readonly isBrief?: boolean | undefined;
-  /** No streak begins after this long. One that has begun may finish. */
+  /** No streak begins again this long after its first error. One that has begun may finish. */
   readonly timeoutMs: number;
   /** How much longer than `timeoutMs` an expiry may take, because of other leases that expire first. */
   readonly expiryBacklogMs: number;
@@ -50,11 +64,24 @@ export interface RecoveryProbeOptions
 }
 
 export interface ProbeResult {
-  /** The shapes that were probed. */
+  /** The shapes that passed on every member, or are among the failures. After a failure, others may be left out. */
   readonly shapes: readonly string[];
   readonly failures: readonly RecoveryFailure[];
   /** When the last error that a streak followed ended. Absent if there was none. */
   readonly lastErrorNs?: number;
+  /** The revision that has the load's keys as the load left them. Absent if the probe did not write them. */
+  readonly finalRevision?: number;
+}
+
+/** A probe that must succeed `length` times in a row through one member. */
+interface Streak {
+  readonly probe: RecoveryProbe;
+  readonly member: ProbedMember;
+  readonly length: number;
+  /** The key of the load that it uses. Default: keys of its own. */
+  readonly key?: string;
+  /** Whether its attempts mostly wait, and so do not count as in flight. Default: false. */
+  readonly isIdle?: boolean;
 }
 
 /** Never rejects because of the store. After an abort, the result says nothing. */
@@ -62,7 +89,8 @@ export async function probeRecovery(options: RecoveryProbeOptions): Promise<Prob
   const { members, isThorough, isBrief, timeoutMs, expiryBacklogMs, signal } = options;
   const known: Record<string, RecoveryProbe> = { ...PROBES };
   for (const [shape, send] of Object.entries(options.otherProbes))
-    known[shape] = async ({ options: { member, name, deadlineMs } }) => {
+    known[shape] = async ({ options: { member, name, deadlineMs, pace } }) => {
+      await pace();
       const reason = await send(member, `recovery-${name}`, deadlineMs);
       if (reason !== null) throw new ProbeError(shape, reason);
     };
@@ -72,21 +100,57 @@ export async function probeRecovery(options: RecoveryProbeOptions): Promise<Prob
     WRITING_SHAPES.some((shape) => shapes.includes(shape)),
   );
   const probes = [...new Set(shapes.map((shape) => known[shape] as RecoveryProbe))];
-  const streak = isThorough
-    ? { batches: isBrief ? 1 : RECOVERY_STREAK / BATCH, width: BATCH }
-    : { batches: 2, width: 1 };
-  const onEachMember = (probe: RecoveryProbe, length = streak, through = members): Promise<void>[] =>
-    through.map((member) => prober.untilStreak(probe, member, length));
+  const thoroughLength = isBrief ? BATCH : RECOVERY_STREAK;
+  const onEachMember = (probe: RecoveryProbe, through = members): Streak[] =>
+    through.map((member) => ({ probe, member, length: isThorough ? thoroughLength : 2 }));
+  const probeRequests = async (): Promise<number | null> => {
+    await prober.complete(
+      probes.filter((probe) => probe !== PROBES.compaction).flatMap((probe) => onEachMember(probe)),
+    );
+    // Compactions would take away the revisions that the probes above read and watch.
+    if (shapes.includes("compaction"))
+      await asOperator(options, (through) => prober.complete(onEachMember(PROBES.compaction, through)));
+    return await repeatWrites(prober, options);
+  };
   const expiry: RecoveryProbe = (attempt) => probeExpiry(attempt, timeoutMs + expiryBacklogMs, signal);
-  await Promise.all([
-    ...probes.filter((probe) => probe !== PROBES.compaction).flatMap((probe) => onEachMember(probe)),
-    ...(isThorough && shapes.includes("lease-grant") ? onEachMember(expiry, { batches: 1, width: 1 }) : []),
+  const expiring = isThorough && shapes.includes("lease-grant") ? members : [];
+  // The wait for an expiry takes longest, so it starts first and everything else happens meanwhile.
+  const [, finalRevision] = await Promise.all([
+    prober.complete(expiring.map((member) => ({ probe: expiry, member, length: 1, isIdle: true }))),
+    probeRequests(),
   ]);
-  // Compactions come last, because they would take away the revisions that other probes read and watch.
-  if (prober.failures.length === 0 && shapes.includes("compaction"))
-    await asOperator(options, (through) => Promise.all(onEachMember(PROBES.compaction, streak, through)));
   const { failures, lastErrorNs } = prober;
-  return { shapes, failures, ...(lastErrorNs === null ? {} : { lastErrorNs }) };
+  const isDecided = (shape: string): boolean =>
+    !prober.unproven.has(known[shape] as RecoveryProbe) || failures.some((failure) => failure.shape === shape);
+  return {
+    shapes: shapes.filter(isDecided),
+    failures,
+    ...(lastErrorNs === null ? {} : { lastErrorNs }),
+    ...(finalRevision === null ? {} : { finalRevision }),
+  };
+}
+
+/**
+ * Writes keys of the load again, and resolves with the revision before that, or with null if it wrote none. No
+ * compaction may follow, because the state at that revision is the evidence if a check fails.
+ */
+async function repeatWrites(prober: Prober, { writes, members }: RecoveryProbeOptions): Promise<number | null> {
+  const [first] = members;
+  if (first === undefined || writes.length === 0) return null;
+  let revision: number | null = null;
+  const readRevision: RecoveryProbe = async (attempt) => {
+    revision = await attempt.revision();
+  };
+  await prober.complete([{ probe: readRevision, member: first, length: 1 }]);
+  await prober.complete(
+    writes.map(({ key, shape, member }) => ({
+      probe: PROBES[shape],
+      member: members.find(({ name }) => name === member) ?? first,
+      length: 1,
+      key,
+    })),
+  );
+  return revision;
 }
 
 /** Runs `use` with connections that have the root role, which compactions need. */
@@ -108,53 +172,89 @@ async function asOperator(
 class Prober {
   /** At most one for each shape and member. */
   readonly failures: RecoveryFailure[] = [];
+  /** The probes that failed or were left out on their own keys, on any member. */
+  readonly unproven: Set<RecoveryProbe> = new Set();
   lastErrorNs: number | null = null;
   readonly #options: RecoveryProbeOptions;
   readonly #mayWrite: boolean;
   readonly #pauses: Pauses;
+  readonly #throttle: Throttle;
   #lanes = 0;
-  /** The batches in flight of the probes that have had a timeout. */
-  #slowBatches = 0;
 
   constructor(options: RecoveryProbeOptions, mayWrite: boolean) {
     this.#options = options;
     this.#mayWrite = mayWrite;
     this.#pauses = new Pauses(options.clock, options.signal);
+    this.#throttle = new Throttle(options, options.clock, this.#pauses);
   }
 
-  /**
-   * Repeats the probe until `batches` batches of `width` attempts have succeeded in a row, or the time is up. After a
-   * timeout it takes turns with the other such probes, or their retries could keep a slow store overloaded.
-   */
-  async untilStreak(
-    probe: RecoveryProbe,
-    member: ProbedMember,
-    { batches, width }: { readonly batches: number; readonly width: number },
-  ): Promise<void> {
-    const { clock, timeoutMs, nowNs } = this.#options;
-    const untilMs = clock.monotonicMs() + timeoutMs;
+  /** Runs the streaks in order, a few at a time. After a failure it starts no more, since each could take as long. */
+  async complete(streaks: readonly Streak[]): Promise<void> {
+    const remaining = streaks.values();
+    const work = async (): Promise<void> => {
+      for (const streak of remaining) {
+        const hasPassed = this.failures.length === 0 && (await this.#untilStreak(streak));
+        if (!hasPassed && streak.key === undefined) this.unproven.add(streak.probe);
+      }
+    };
+    await Promise.all(Array.from({ length: STREAKS_PER_MEMBER * this.#options.members.length }, work));
+  }
+
+  /** Repeats the probe until the streak is complete. Resolves with false if the time since its first error runs out. */
+  async #untilStreak(streak: Streak): Promise<boolean> {
+    const { clock, timeoutMs, nowNs, isThorough } = this.#options;
+    const { member, length, key } = streak;
+    let untilMs: number | null = null;
     let lane = this.#lanes++;
-    let isSlow = false;
-    for (let left = batches; left > 0 && !this.#pauses.over; left--) {
-      while (isSlow && this.#slowBatches > 0 && clock.monotonicMs() < untilMs && !this.#pauses.over)
-        await this.#pauses.wait(POLL_MS);
-      if (isSlow) this.#slowBatches++;
-      const attempts = Array.from({ length: width }, (_, variant) => {
-        const options = { ...this.#options, member, mayWrite: this.#mayWrite, name: `${lane}-${variant}`, variant };
-        return this.#errorOf(probe, new ProbeAttempt(options));
-      });
-      const error = (await Promise.all(attempts)).find((one) => one !== null);
-      if (isSlow) this.#slowBatches--;
+    let successes = 0;
+    let inARow = 0;
+    while (inARow < length && !this.#pauses.over) {
+      // A retry is a single attempt, or a shape that gets no response would fill the throttle.
+      const isRetry: boolean = untilMs !== null && inARow === 0;
+      const width = isThorough && !isRetry ? Math.min(BATCH, length - inARow) : 1;
+      const variants = Array.from({ length: width }, (_, i) => (inARow + i) % BATCH);
+      const results = await this.#runBatch(streak, lane, variants);
+      const error = results.find((result) => result !== null);
+      successes += results.filter((result) => result === null).length;
+      inARow = error === undefined ? inARow + width : 0;
       if (error === undefined) continue;
-      isSlow ||= isTimeout(error.message);
-      if (clock.monotonicMs() >= untilMs)
-        return this.#failed({ shape: error.shape, member: member.name, reason: error.message });
+      untilMs ??= clock.monotonicMs() + timeoutMs;
+      if (clock.monotonicMs() >= untilMs) {
+        this.#failed({
+          shape: error.shape,
+          member: member.name,
+          reason: error.message,
+          successes,
+          ...(key && { key }),
+        });
+        return false;
+      }
       this.lastErrorNs = nowNs();
-      left = batches + 1;
       // New keys, because a failed attempt may still hold a lock on its own.
       lane = this.#lanes++;
       await this.#pauses.wait(RETRY_MS);
     }
+    return true;
+  }
+
+  /**
+   * Makes one attempt for each variant, and resolves with the error of each, or null for a success. Those that the
+   * throttle admits only after an error are left out.
+   */
+  async #runBatch(streak: Streak, lane: number, variants: readonly number[]): Promise<(ProbeError | null)[]> {
+    const { probe, member, key, isIdle } = streak;
+    const options = { ...this.#options, member, key, mayWrite: this.#mayWrite, pace: () => this.#throttle.pace() };
+    const results: (ProbeError | null)[] = [];
+    const attempt = async (variant: number): Promise<void> => {
+      if (results.some((result) => result !== null) || this.#pauses.over) return;
+      const error = await this.#errorOf(probe, new ProbeAttempt({ ...options, name: `${lane}-${variant}`, variant }));
+      if (error !== null && (isTimeout(error.message) || isBackpressure(error.message))) this.#throttle.backOff();
+      results.push(error);
+    };
+    await Promise.all(
+      variants.map((variant) => (isIdle ? attempt(variant) : this.#throttle.run(() => attempt(variant)))),
+    );
+    return results;
   }
 
   async #errorOf(probe: RecoveryProbe, attempt: ProbeAttempt): Promise<ProbeError | null> {

@@ -14,6 +14,7 @@ export async function withWatchStream(
   shape: string,
   use: (stream: ProbeWatches) => Promise<void>,
 ): Promise<void> {
+  await attempt.options.pace();
   const stream = new ProbeWatches(attempt, shape);
   await use(stream).finally(() => stream.close());
 }

@@ -64,7 +64,8 @@ export function eventText(event: RunEvent): string {
       if (failure !== undefined)
         return `recovery probe: ${failure.shape} failed on ${failure.member}: ${failure.reason}`;
       if (event.members.length === 0) return "recovery probe: skipped, because the cluster does not serve";
-      return `recovery probe: every request shape (${event.shapes.length}) succeeded on ${event.members.join(", ")}`;
+      const state = event.finalRevision === undefined ? "" : `; revision ${event.finalRevision} has the final state`;
+      return `recovery probe: every request shape (${event.shapes.length}) succeeded on ${event.members.join(", ")}${state}`;
     }
     case "leases-revoked":
       return `expired leases revoked, from the members' counters: ${formatCounts(event.counts)}`;

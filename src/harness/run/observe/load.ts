@@ -32,7 +32,7 @@ import type { Progress } from "../hooks.ts";
 import type { Journal } from "../journal.ts";
 import { AppObserver } from "./app-observer.ts";
 import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
-import { recoveryMsOf, verifyRecovery } from "./recovery.ts";
+import { awaitStreams, recoveryMsOf, verifyRecovery } from "./recovery.ts";
 import { ServerMeter, type ServerReadings } from "./server-meter.ts";
 import { lateWrites, settle } from "./settle.ts";
 
@@ -151,8 +151,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
     const realTimeNs = await runPhases(context, opened, controller, runs);
     await driver.finish();
-    runs.push(...(await afterLoad(context, driver)));
-    const appRecords = (await observer?.finish()) ?? [];
+    const appRecords = await afterLoad(context, driver, observer, runs);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
     const starvation = unionOf([...(await host.stop()), ...driver.workerStarvation]);
     const saturated = saturatedPhases(plan.phases, runs);
@@ -216,20 +215,35 @@ async function runSession(context: LoadContext, driver: LoadDriver, controller: 
   return 0;
 }
 
-/** Settles the cluster, cleans up after the workloads and probes recovery. Resolves with the run of the final reads. */
-async function afterLoad(context: LoadContext, driver: LoadDriver): Promise<readonly PhaseRun[]> {
-  const { plan, registry, signal, progress } = context;
+/**
+ * Settles the cluster, cleans up after the workloads, examines the applications and probes recovery. Adds the final
+ * reads to `runs`, and resolves with the applications' records.
+ */
+async function afterLoad(
+  context: LoadContext,
+  driver: LoadDriver,
+  observer: AppObserver | undefined,
+  runs: PhaseRun[],
+): Promise<readonly AppRecord[]> {
+  const { plan, registry, journal, signal, progress } = context;
   const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan, registry) };
   const settled = signal.aborted ? null : await settle(settling, driver, sharesStore(plan));
-  const cleanUp = async (): Promise<void> => {
-    if (!isExternal(plan.target)) return;
+  if (settled !== null) runs.push(settled.finalReads);
+  const members = settled?.recovered ?? [];
+  const areStreamsServed = await awaitStreams(context, driver, members);
+  // The requests of the cleanup are not part of the load.
+  const endedNs = journal.nowNs();
+  if (isExternal(plan.target)) {
     // A write of unknown outcome could still take effect after the cleanup, and would leave a key behind.
     if (hasUnknownOutcome(driver)) await lateWrites(progress);
     await driver.cleanUp();
-  };
-  const hadErrors = await verifyRecovery(context, driver, settled?.recovered ?? [], cleanUp);
+  }
+  driver.endWorkloads();
+  const appRecords = (await observer?.finish()) ?? [];
+  // The probe comes last, because its writes could refresh a stale cache in a member or an application.
+  const hadErrors = areStreamsServed && (await verifyRecovery(context, driver, members, endedNs));
   if (isExternal(plan.target) && hadErrors) await lateWrites(progress);
-  return settled === null ? [] : [settled.finalReads];
+  return appRecords;
 }
 
 async function runGroup(driver: LoadDriver, group: PhaseGroup, context: LoadContext): Promise<readonly PhaseRun[]> {

@@ -18,12 +18,17 @@ import type { Registry } from "../../registry.ts";
 import { ELECTION_TIMEOUT_MS } from "../../targets/command-line.ts";
 import type { Journal } from "../journal.ts";
 import { memberFlags } from "../launch/extra-targets.ts";
+import { measureDegradation } from "./degradation.ts";
+import { lastWrites } from "./written-keys.ts";
 
 const RECOVERY_TIMEOUT_MIN_MS = 20_000;
 /** The plan's deadline may be meant to provoke timeouts, and the probe sends many requests at once. */
 const PROBE_DEADLINE_MIN_MS = 2000;
 /** The interval at which what the members owe is checked, and progress is requested. */
 const OUTSTANDING_POLL_MS = 100;
+/** The number of the load's keys that are written again, and the same for a trial or an external cluster. */
+const PROBED_KEYS = 64;
+const PROBED_KEYS_FEW = 8;
 
 /** The election timeout that the members are launched with, or etcd's default for an external cluster. */
 export function electionTimeoutMsOf(plan: Plan, registry: Registry): number {
@@ -58,15 +63,13 @@ interface RecoveryContext {
 }
 
 /**
- * Verifies that `members` do what they owe the load's streams, and serve each of its shapes again. `endHistory` runs
- * in between: the probe's own requests are not recorded. Records the result, unless the run is interrupted or its load
- * has left nothing to doubt. Resolves with whether a request of the probe failed, and so may still take effect.
+ * Waits until `members` have delivered what the load's streams still expect, and resolves with whether they have. If
+ * not, it records a failed recovery probe, unless the run is interrupted.
  */
-export async function verifyRecovery(
+export async function awaitStreams(
   context: RecoveryContext,
   driver: LoadDriver,
   members: readonly string[],
-  endHistory: () => Promise<void>,
 ): Promise<boolean> {
   const { plan, registry, journal, signal } = context;
   const startNs = journal.nowNs();
@@ -80,15 +83,39 @@ export async function verifyRecovery(
   };
   const isDone = await pollUntil(() => outstanding().length === 0, polling);
   const failures = isDone ? [] : outstanding();
-  // The requests of the cleanup are not part of the load.
-  const endedNs = journal.nowNs();
-  await endHistory();
-  if (signal.aborted) return false;
-  driver.endWorkloads();
-  const result = failures.length > 0 ? { shapes: [], failures } : await probe(context, driver, members, endedNs);
-  if (result !== null && !signal.aborted)
-    journal.record({ atNs: journal.nowNs(), kind: "recovery-probed", startNs, members, ...result });
-  return result !== null && (result.lastErrorNs !== undefined || result.failures.length > 0);
+  if (failures.length > 0 && !signal.aborted)
+    journal.record({ atNs: journal.nowNs(), kind: "recovery-probed", startNs, members, shapes: [], failures });
+  return failures.length === 0;
+}
+
+/**
+ * Verifies that `members` serve the load again that ended at `endedNs`: its shapes and its keys, at its former latency.
+ * These requests are not in the history. Records the result, unless the run is interrupted or its load has left nothing
+ * to doubt. Resolves with whether a request of the probe failed, and so may still take effect.
+ */
+export async function verifyRecovery(
+  context: RecoveryContext,
+  driver: LoadDriver,
+  members: readonly string[],
+  endedNs: number,
+): Promise<boolean> {
+  const { plan, registry, journal, signal } = context;
+  const startNs = journal.nowNs();
+  const result = signal.aborted ? null : await probe(context, driver, members, endedNs);
+  if (result === null) return false;
+  const isServing = members.length > 0 && result.failures.length === 0 && !signal.aborted;
+  const measuring = { ...context, clock: nodeClock, recoveryMs: recoveryMsOf(plan, registry) };
+  const latency = isServing ? await measureDegradation(measuring, driver, members) : null;
+  if (!signal.aborted)
+    journal.record({
+      atNs: journal.nowNs(),
+      kind: "recovery-probed",
+      startNs,
+      members,
+      ...result,
+      ...(latency && { latency }),
+    });
+  return result.lastErrorNs !== undefined || result.failures.length > 0;
 }
 
 /** A plugin may send a shape only to see it rejected, and a compaction would take other clients' history. */
@@ -106,7 +133,7 @@ async function probe(
   endedNs: number,
 ): Promise<ProbeResult | null> {
   const totals = shapeTotals(driver.recorder.account.entries.filter(({ startNs }) => startNs < endedNs));
-  const { failed, unknown } = driver.progress();
+  const { ok, failed, unknown } = driver.progress();
   const hadErrors = failed + unknown > 0 || totals.some(({ outcomes }) => outcomes.failed + outcomes.unknown > 0);
   const isDoubted = hadErrors || journal.events.some(({ kind }) => kind === "fault-injected");
   const isOnlyMix = totals.every(
@@ -115,13 +142,17 @@ async function probe(
   if (!isDoubted && isOnlyMix) return null;
   const sum = (wanted: string): number =>
     totals.reduce((all, { shape, outcomes }) => all + (shape === wanted ? outcomes.ok : 0), 0);
+  const keys = isTrial || isExternal(plan.target) ? PROBED_KEYS_FEW : PROBED_KEYS;
   return await driver.probeRecovery(members, {
     shapes: [
       ...OPERATION_CLASSES.filter((name) => plan.phases.some(({ mix }) => (mix[name] ?? 0) > 0)),
       ...totals.filter((total) => isProbed(total, plan)).map(({ shape }) => shape),
     ],
+    writes: isDoubted ? lastWrites(driver.recorder.operations, keys, driver.isKeyOfMix) : [],
     // A cluster that others use gets no burst that its plan did not ask for.
     isThorough: isDoubted && !isExternal(plan.target),
+    isPaced: isExternal(plan.target),
+    servedPerSecond: totals.reduce((all, { outcomes }) => all + outcomes.ok, ok) / (endedNs / 1e9),
     // Whole streaks cost more CPU time than most trials' load, and the many trials of a series add up to as much.
     isBrief: isTrial,
     deadlineMs: Math.max(plan.clients.deadlineMs, PROBE_DEADLINE_MIN_MS),

@@ -1,0 +1,114 @@
+/** The recovery probe's concurrency and pace in logical time, and its choice among the load's keys. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
+import { Operations } from "../../../src/harness/history/operations.ts";
+import { probeRecovery } from "../../../src/harness/load/recovery/probe.ts";
+import { lastWrites } from "../../../src/harness/run/observe/written-keys.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+
+const DEADLINE_MS = 2000;
+const TIMEOUT = new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded");
+const SHAPES = ["get-linearizable", "get-serializable", "put", "delete", "update", "remove", "range", "count"];
+
+/** Probes three members that share one queue, in which each request takes `serviceMs`, even after its deadline. */
+async function probe(serviceMs: number, options = {}, errorOf = (_key: string): GrpcError | null => null) {
+  const clock = new ManualClock();
+  const seen = { requests: 0, timeouts: 0, mostInFlight: 0 };
+  let inFlight = 0;
+  let idleAtMs = 0;
+  const unary = (_method, request, _options, done) => {
+    seen.requests++;
+    seen.mostInFlight = Math.max(seen.mostInFlight, ++inFlight);
+    idleAtMs = Math.max(idleAtMs, clock.nowMs) + serviceMs;
+    const error = idleAtMs - clock.nowMs > DEADLINE_MS ? TIMEOUT : errorOf(Buffer.from(request.key ?? "").toString());
+    if (error === TIMEOUT) seen.timeouts++;
+    clock.after(error === TIMEOUT ? DEADLINE_MS : idleAtMs - clock.nowMs, () => {
+      inFlight--;
+      done(error, { header: { revision: 7 }, kvs: [] });
+    });
+  };
+  const probing = probeRecovery({
+    members: ["n1", "n2", "n3"].map((name) => ({ name, link: { connection: { unary } } })),
+    shapes: SHAPES,
+    writes: [],
+    otherProbes: {},
+    isThorough: true,
+    isPaced: false,
+    servedPerSecond: 1000 / serviceMs,
+    profile: "etcd",
+    prefix: "recovery/",
+    deadlineMs: DEADLINE_MS,
+    timeoutMs: 20_000,
+    tolerates: () => false,
+    clock,
+    nowNs: () => clock.nowMs * 1e6,
+    signal: new AbortController().signal,
+    ...options,
+  });
+  do await setImmediate();
+  while (clock.runNext(Number.POSITIVE_INFINITY));
+  return { ...(await probing), ...seen, seconds: clock.nowMs / 1000 };
+}
+
+test("a slow cluster gets no timeouts from the probe, even if that outlasts the recovery time", async () => {
+  const { failures, timeouts, seconds } = await probe(30);
+  assert.deepEqual([failures, timeouts], [[], 0]);
+  assert.ok(seconds > 20);
+});
+
+test("the probe backs off from a cluster that has become slower than it was", async () => {
+  const { failures, timeouts } = await probe(100, { servedPerSecond: 5000, isBrief: true });
+  assert.deepEqual(failures, []);
+  assert.ok(timeouts > 0);
+});
+
+test("a light load does not slow the probe of a fast cluster, whose concurrency is still bounded", async () => {
+  const { mostInFlight, seconds } = await probe(0.1, { servedPerSecond: 1 });
+  assert.ok(seconds < 0.3 && mostInFlight > 48 && mostInFlight <= 96, `${seconds} s, ${mostInFlight} in flight`);
+});
+
+test("a paced probe sends no faster than the load was served", async () => {
+  const { requests, seconds } = await probe(0.1, { servedPerSecond: 100, isPaced: true, isThorough: false });
+  assert.ok(seconds >= (requests - 1) / 100);
+});
+
+test("a cluster that answers nothing costs one recovery time, not one for each shape", async () => {
+  const { shapes, failures, seconds } = await probe(1, {}, () => TIMEOUT);
+  assert.deepEqual(shapes, SHAPES.slice(0, 4));
+  assert.deepEqual(new Set(failures.map(({ successes }) => successes)), new Set([0]));
+  assert.ok(seconds > 20 && seconds < 30, `${seconds} s`);
+});
+
+test("a store that accepts new keys but refuses one of the load's has not recovered", async () => {
+  const writes = ["a", "b"].map((key) => ({ key, shape: "put", member: "n2" }));
+  const locked = new GrpcError(StatusCode.INTERNAL, "locked");
+  const { failures } = await probe(1, { shapes: ["put"], writes }, (key) => (key === "b" ? locked : null));
+  assert.deepEqual(failures, [{ shape: "put", member: "n2", reason: "internal: locked", successes: 0, key: "b" }]);
+});
+
+test("keys whose last write failed come first, and a key that was only read is never written", () => {
+  const history = [
+    "put old ok",
+    "put healed failed",
+    "delete early failed",
+    "put late unknown",
+    "put healed ok",
+    "get read failed",
+    "get old failed",
+    "put reserved failed",
+  ];
+  const operations = Operations.of(
+    history.map((line, id) => {
+      const [kind, key, result] = line.split(" ");
+      const outcome = { kind: result, reason: "error", response: { kind, revision: id + 2 } };
+      const times = { intendedNs: id, startNs: id, endNs: id };
+      return { id, client: 0, member: "n1", phase: "p", request: { kind, key, value: "v" }, ...times, outcome };
+    }),
+  );
+  const chosen = (count: number) =>
+    lastWrites(operations, count, (key) => key !== "reserved").map(({ shape, key }) => `${shape} ${key}`);
+  assert.deepEqual(chosen(9), ["put late", "delete early", "put old", "put healed"]);
+  assert.deepEqual(chosen(1), ["put late"]);
+});
