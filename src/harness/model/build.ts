@@ -7,14 +7,36 @@ export interface BuildIdentity {
   readonly commit: string | null;
   /** The checkout had uncommitted changes. */
   readonly dirty: boolean;
+  /**
+   * A hash of what runs, after its scope: "files:9f2c41d07be3a516". Absent if faultline cannot see what runs, and in
+   * the records of releases up to 4da1c54c.
+   */
+  readonly hash?: string;
 }
 
 /**
- * Whether two builds have the same version and commit. Ignores `dirty`, which a run's own output in a checkout can
- * change.
+ * What a hash covers. One build has a different hash in each scope, because a plan decides whether it runs from files,
+ * an engine's image or a registry's digest, and a plugin's target may have another program for faults that need hooks.
+ */
+export type HashScope = "files" | "files-with-hooks" | "image" | "image-with-hooks" | "digest";
+
+/** The scope of a build's hash. Null if it has no hash. */
+export function hashScopeOf({ hash }: BuildIdentity): string | null {
+  return hash?.split(":", 1)[0] ?? null;
+}
+
+/**
+ * Whether two builds have the same version and commit, and the same hash if both have one of the same scope. Ignores
+ * `dirty`, which a run's own output in a checkout can change.
  */
 export function isSameBuild(a: BuildIdentity, b: BuildIdentity): boolean {
-  return a.version === b.version && a.commit === b.commit;
+  return a.version === b.version && a.commit === b.commit && (hashScopeOf(a) !== hashScopeOf(b) || a.hash === b.hash);
+}
+
+/** Like `isSameBuild`, but also accepts two builds of one clean commit, which two machines may compile differently. */
+export function isSameSource(a: BuildIdentity, b: BuildIdentity): boolean {
+  const isSameCleanCommit = a.commit !== null && a.commit === b.commit && !a.dirty && !b.dirty;
+  return isSameCleanCommit ? a.version === b.version : isSameBuild(a, b);
 }
 
 const SHORT_HASH_DIGITS = 7;
@@ -22,6 +44,11 @@ const SHORT_HASH_DIGITS = 7;
 /** Formats a build: "0.1.0 (f09421d)", "0.1.0 (f09421d-dirty)" or "3.7.3". */
 export function buildText(build: BuildIdentity): string {
   return build.commit === null ? build.version : `${build.version} (${commitText(build)})`;
+}
+
+/** Formats a build so that it can be told from a rebuild: "3.7.3 [files:9f2c41d07be3a516]". */
+export function hashedBuildText(build: BuildIdentity): string {
+  return build.hash === undefined ? buildText(build) : `${buildText(build)} [${build.hash}]`;
 }
 
 /** Formats a build's commit: "f09421d" or "f09421d-dirty". Null if it has none. */

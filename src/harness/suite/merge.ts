@@ -1,5 +1,5 @@
 /** Merges the shards of a suite run, and verifies that they are complete and belong together. */
-import { type BuildIdentity, buildText, isSameBuild } from "../model/build.ts";
+import { type BuildIdentity, hashedBuildText, isSameSource } from "../model/build.ts";
 import type { Evidence } from "../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
 import { historyEvidence } from "./against-history.ts";
@@ -113,15 +113,15 @@ function differenceOf(suiteRun: SuiteRun, { folder, suiteRun: other }: ShardResu
   if (suiteRun.digest !== other.digest) return `ran another suite file, or other plans or targets, than ${folder}`;
   if (suiteRun.label !== other.label)
     return `has the label ${suiteRun.label ?? "(none)"}, but ${folder} has ${other.label ?? "(none)"}`;
-  const builds = buildsOf(other);
-  for (const [target, build] of buildsOf(suiteRun)) {
-    const theirs = builds.get(target) ?? build;
-    if (!isSameBuild(build, theirs))
-      return `tested another build of ${target}: ${buildText(build)}, but ${folder} tested ${buildText(theirs)}`;
+  for (const { target, build } of suiteRun.runs) {
+    if (build === undefined) continue;
+    const theirs = buildsOf(other, target).find((tested) => !isSameSource(build, tested));
+    if (theirs !== undefined)
+      return `tested another build of ${target}: ${hashedBuildText(build)}, but ${folder} tested ${hashedBuildText(theirs)}`;
   }
   return null;
 }
 
-function buildsOf({ runs }: SuiteRun): ReadonlyMap<string, BuildIdentity> {
-  return new Map(runs.flatMap(({ target, build }) => (build === undefined ? [] : [[target, build]])));
+function buildsOf({ runs }: SuiteRun, target: string): readonly BuildIdentity[] {
+  return runs.flatMap((run) => (run.target === target ? (run.build ?? []) : []));
 }

@@ -16,6 +16,7 @@ import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 import { createJournal, hasHeartbeat, readJournals, type SuiteJournal, takeOwnership } from "./journal.ts";
 import type { JournalHeader } from "./journal-format.ts";
+import { findRebuiltTarget } from "./replaced-builds.ts";
 import type { RunRequest } from "./run-once.ts";
 import type { Suite } from "./suite.ts";
 
@@ -65,10 +66,11 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
     const { header, modifiedMs } = last;
     const isSame = header.asks === asks && header.faultlineVersion === version && (seed ?? header.seed) === header.seed;
     const isResumable = !startOver && isSame && Date.now() - modifiedMs < RESUMABLE_MS;
-    if (isResumable && (await isAbandoned(last, options))) {
+    const attempts = last.attempts.map((attempt) => withOriginalNames(attempt, suite));
+    if (isResumable && (await hasSameBuilds(attempts, options)) && (await isAbandoned(last, options))) {
       progress.log(`resuming ${last.name} after ${plural(last.attempts.length, "run")}; use --new to start over`);
       takeOwnership(last.folder);
-      return { ...last, attempts: last.attempts.map((attempt) => withOriginalNames(attempt, suite)) };
+      return { ...last, attempts };
     }
     const state = last.owner === "gone" ? "was interrupted" : "may still be running elsewhere";
     progress.log(`${last.name} ${state} and is not resumed; its results stay in its folder`);
@@ -95,6 +97,14 @@ function withOriginalNames(attempt: Attempt, { entries }: Suite): Attempt {
   const entry = entries.find(({ part, name }) => part === attempt.part && redact({ plan: name }).plan === attempt.plan);
   const target = entry?.targets.find((name) => redact({ target: name }).target === attempt.target);
   return { ...attempt, plan: entry?.name ?? attempt.plan, target: target ?? attempt.target };
+}
+
+async function hasSameBuilds(attempts: readonly Attempt[], options: Omit<SuiteRunOptions, "run">): Promise<boolean> {
+  const { suite, environment, progress, interruption } = options;
+  const log = (text: string): void => progress.log(text);
+  const change = await findRebuiltTarget(attempts, suite, { environment, log, signal: interruption.signal });
+  if (change !== null) log(change);
+  return change === null;
 }
 
 async function isAbandoned(journal: SuiteJournal, { progress, interruption }: SeriesContext): Promise<boolean> {

@@ -1,14 +1,16 @@
 /**
  * The targets `ts`, `ts=DIR` and `mutant:NAME`: this package's etcd-ts, another package's, and one with a seeded bug.
  */
-import { existsSync, readFileSync } from "node:fs";
+
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { nearest } from "../../base/nearest.ts";
 import { MEMBER_NODE_OPTIONS, nodeCommand } from "../../base/node-options.ts";
 import { MUTANT_NAMES } from "../../mutants/names.ts";
 import { CommandFailure, runCommand } from "../host/exec.ts";
-import { buildText } from "../model/build.ts";
+import { type BuildIdentity, buildText } from "../model/build.ts";
 import type { EtcdTsTarget, MutantTarget } from "../model/plan.ts";
+import { buildHash, fileChecksum } from "./build-hash.ts";
 import { etcdFlags } from "./command-line.ts";
 import { OWN_ROOT, packageIdentity } from "./package-identity.ts";
 import {
@@ -122,7 +124,7 @@ function variantOf(mutant: string | null, { diskHooks = false }: ResolveContext)
 
 async function ownName(mutant: string | null, context: ResolveContext): Promise<BuildName> {
   const label = mutant === null ? "etcd-ts" : `etcd-ts mutant (${mutant})`;
-  return { label, identity: await packageIdentity(OWN_ROOT, context) };
+  return { label, identity: await serverIdentity(OWN_ROOT, context) };
 }
 
 /**
@@ -141,8 +143,24 @@ async function findInPackage(directory: string, context: ResolveContext): Promis
     if (!(error instanceof CommandFailure)) throw error;
     throw new TargetError(`the etcd-ts in ${root} does not start: ${errorLine(error)}; ${advice}`);
   }
-  const identity = await packageIdentity(root, context);
+  const identity = await serverIdentity(root, context);
   return { command: memberCommand(main), label: `etcd-ts ${buildText(identity)}`, identity };
+}
+
+async function serverIdentity(root: string, context: ResolveContext): Promise<BuildIdentity> {
+  const hash = buildHash("files", serverFiles(join(root, "dist", "src")).map(fileChecksum));
+  return { ...(await packageIdentity(root, context)), hash };
+}
+
+/** The code of both servers, since a plan's faults decide which one runs. Without a bundle, any module may be in it. */
+function serverFiles(folder: string): readonly string[] {
+  const names = existsSync(join(folder, "bundle", "etcd.bundle.js"))
+    ? ["etcd/main.js", "mutants/main.js", "bundle/run.js", "bundle/etcd.bundle.js", "bundle/mutants.bundle.js"]
+    : readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".js"));
+  return names
+    .sort()
+    .map((name) => join(folder, name))
+    .filter((file) => existsSync(file));
 }
 
 function checkPackage(root: string): void {

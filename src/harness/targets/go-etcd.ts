@@ -10,6 +10,7 @@ import { isSystemError } from "../model/exit.ts";
 import { knownIssuesOf } from "../model/known-issues.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
 import type { EtcdSource, GoEtcdTarget } from "../model/plan.ts";
+import { buildHash, commandChecksums } from "./build-hash.ts";
 import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
 import { overlayDigest } from "./go-overlay.ts";
 import {
@@ -78,7 +79,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   },
   async resolve(target, context) {
     const etcd = await findGoEtcd(target.source, context, target);
-    return { command: [etcd.binary], ...nameOf(etcd, target) };
+    return { command: [etcd.binary], ...nameOf(etcd, target, context) };
   },
   describe(target, identity) {
     const { source, failpoints, instrumented } = target;
@@ -154,12 +155,17 @@ async function findImage(
     if (image !== null) return { image, label: `etcd ${version} (official image)`, identity };
   }
   const etcd = await findGoEtcd(source, context, target);
-  return { image: await builder.fromBinary(etcd.binary, etcd.version), ...nameOf(etcd, target) };
+  return { image: await builder.fromBinary(etcd.binary, etcd.version), ...nameOf(etcd, target, context) };
 }
 
-function nameOf({ version, compiler, commit }: GoEtcd, variant: BuildVariant): BuildName {
+function nameOf(
+  { binary, version, compiler, commit }: GoEtcd,
+  variant: BuildVariant,
+  context: ResolveContext,
+): BuildName {
   const label = `etcd ${version}${suffixOf(variant)} (${compiler})`;
-  return { label, identity: { version, commit: commit ?? null, dirty: false } };
+  const hash = buildHash("files", commandChecksums([binary], context.environment));
+  return { label, identity: { version, commit: commit ?? null, dirty: false, hash } };
 }
 
 /**

@@ -4,6 +4,7 @@ import { assert } from "../../base/assert.ts";
 import type { BuildIdentity } from "../model/build.ts";
 import type { LaunchedTarget, Target } from "../model/plan.ts";
 import { formatTarget } from "../plan/target.ts";
+import { buildHash, commandChecksums } from "./build-hash.ts";
 import { goEtcdFlags } from "./command-line.ts";
 import { crashSignature } from "./crash-signature.ts";
 import type { BuildName, MemberStatus, Program, ResolveContext, ServerBuild, TargetKind } from "./target.ts";
@@ -40,7 +41,14 @@ export function describeFound(
 /** Finds or builds the target's executable. Rejects with `TargetError`, or with the signal's reason. */
 export async function findProgram(target: LaunchedTarget, kinds: Kinds, context: ResolveContext): Promise<Program> {
   const found = await kindOf(target, kinds).resolve(target, context);
-  return { ...describeFound(target, kinds, found), command: found.command };
+  const scope = context.diskHooks === true ? "files-with-hooks" : "files";
+  const hash = found.identity?.hash ?? buildHash(scope, commandChecksums(found.command, context.environment));
+  return { ...withHash(describeFound(target, kinds, found), hash), command: found.command };
+}
+
+/** Sets the hash of a build's identity. */
+export function withHash<Build extends BuildName>(build: Build, hash: string): Build {
+  return { ...build, identity: { ...build.identity, hash } };
 }
 
 /** Finds a cluster's initial target and the others, one at a time, because each may start a long build. */

@@ -37,7 +37,7 @@ export interface ResolveContext {
 export interface BuildName {
   /** The build's display name, such as "etcd 3.7.3 (go1.26.8)". Default: the target as the plan writes it. */
   readonly label: string;
-  /** The build's version and commit. Default: version "unknown". */
+  /** The build's version, commit and hash. Default: version "unknown", and a hash of the command's files or image. */
   readonly identity: BuildIdentity;
 }
 

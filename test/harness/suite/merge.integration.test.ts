@@ -131,3 +131,19 @@ test("shards never run the same search seed, and only the first runs the measure
   });
   assert.equal(new Set(seeds).size, 60);
 });
+
+test("shards with different hashes merge only if they have the same clean commit", async (t) => {
+  const shards = [await shard(t, 1, { of: 2 }), await shard(t, 2, { of: 2 })];
+  const mergeBuilds = (commit: string | null, dirty: boolean, ...hashes: string[]): SuiteRun =>
+    merge(
+      shards.map((suiteRun, i) => {
+        const build = { version: "1", commit, dirty, hash: hashes[i] };
+        return { ...suiteRun, runs: suiteRun.runs.map((run) => ({ ...run, build })) };
+      }),
+    );
+  assert.equal(mergeBuilds("aaaaaaa", false, "files:1", "files:2").exitCode, 0);
+  assert.equal(mergeBuilds("aaaaaaa", true, "files:1", "files:1").exitCode, 0);
+  assert.equal(mergeBuilds("aaaaaaa", true, "files:1", "files:2").exitCode, 3);
+  assert.equal(mergeBuilds(null, false, "files:1").exitCode, 0);
+  assert.match(mergeBuilds(null, false, "files:1", "files:2").headline, /another build of ts: 1 \[files:2\], but/);
+});

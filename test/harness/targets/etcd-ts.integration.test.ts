@@ -39,6 +39,16 @@ test("a package that was built without a stamp has a version and no commit", { t
   assert.equal((await find(folder)).label, "etcd-ts 9.8.7");
 });
 
+test("a package's hash follows its server's code, with or without a bundle", { timeout }, async (t) => {
+  for (const file of ["dist/src/bundle/etcd.bundle.js", "dist/src/etcd/wal/wal.js"]) {
+    const hashOf = async (code: string) =>
+      (await find(write(temporaryDirectory(t), { "package.json": manifest, [MAIN]: "", [file]: code }))).identity.hash;
+    const hash = await hashOf("sync()");
+    assert.equal(await hashOf("sync()"), hash);
+    assert.notEqual(await hashOf("skip()"), hash);
+  }
+});
+
 test("a checkout, the package built from it and one built from its archive name the commit", { timeout }, async (t) => {
   const [checkout, archive] = [temporaryDirectory(t), temporaryDirectory(t)];
   const stamper = "dist/src/harness/targets/stamp-main.js";
@@ -51,7 +61,10 @@ test("a checkout, the package built from it and one built from its archive name 
   git("add", "-f", ".");
   git("commit", "-q", "--no-gpg-sign", "-m", "first");
   const clean = { version: "9.8.7", commit: git("rev-parse", "HEAD").toString().trim(), dirty: false };
-  const identify = async (folder: string) => (await find(folder)).identity;
+  const identify = async (folder: string) => {
+    const { version, commit, dirty } = (await find(folder)).identity;
+    return { version, commit, dirty };
+  };
   assert.deepEqual(await identify(checkout), clean);
 
   execFileSync("tar", ["-x", "-C", archive], { input: git("archive", "HEAD") });

@@ -1,4 +1,5 @@
 /** The dashboard's header: the open regressions, and the result of the latest suite run. */
+import { isSameSource } from "../../model/build.ts";
 import { plural } from "../../model/format.ts";
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
@@ -71,7 +72,11 @@ function since(row: RunRow, suiteRuns: readonly SuiteRun[]): Html | null {
   const howLong = failures === 1 ? "New failure" : `Failed in ${failures} suite runs, since ${first}`;
   if (lastPassed === null) return html`<p class="soft">${howLong}; it has never passed.</p>`;
   const [before, after] = [versionIn(lastPassed), versionIn(firstFailed)];
-  const builds = before === after ? `with the same build, ${after}` : `with ${before}; first failed with ${after}`;
+  const passedBuild = row.runs[lastPassed]?.build;
+  const failedBuild = row.runs[firstFailed]?.build;
+  const wasRebuilt = passedBuild !== undefined && failedBuild !== undefined && !isSameSource(passedBuild, failedBuild);
+  const ofSameName = wasRebuilt ? `with another build of ${after}` : `with the same build, ${after}`;
+  const builds = before === after ? ofSameName : `with ${before}; first failed with ${after}`;
   return html`<p class="soft">${howLong}; last passed ${dayOf(suiteRuns[lastPassed] as SuiteRun)} ${builds}.</p>
 `;
 }

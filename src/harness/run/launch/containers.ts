@@ -1,4 +1,5 @@
 /** The container runtime: connects to the Docker engine, and finds or builds the cluster's images. */
+
 import { join } from "node:path";
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 import { proxyProgram } from "../../faults/network/proxy-program.ts";
@@ -13,8 +14,9 @@ import { connectEngine, type Engine } from "../../runtimes/docker/engine/engine.
 import { findMemberImage, findProxyImage, requireImage } from "../../runtimes/docker/images/images.ts";
 import { ContainerHost, launchOnHostNetwork, whyNoRoleDiskFault } from "../../runtimes/docker/local-host.ts";
 import { launchInContainers } from "../../runtimes/docker/star-host.ts";
+import { buildHash } from "../../targets/build-hash.ts";
 import { findRoles } from "../../targets/file/programs.ts";
-import { describeFound, describeTarget, findServers } from "../../targets/resolve.ts";
+import { describeFound, describeTarget, findServers, withHash } from "../../targets/resolve.ts";
 import { TargetError } from "../../targets/target.ts";
 import type { Runtime, RuntimeOptions } from "./model.ts";
 
@@ -56,12 +58,14 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
 /** Prepares a target file's roles, whose containers share this host's network with a proxy that is a process. */
 async function findRoleContainers(file: FileTarget, options: RuntimeOptions): Promise<Runtime> {
   const { log, signal, resources, environment } = options;
-  const { roles, ...name } = await findRoles(file, { environment, log, signal }, "docker");
+  const { roles, ...found } = await findRoles(file, { environment, log, signal }, "docker");
   if (resources.dataMegabytes !== null)
     throw new TargetError("resources.dataMegabytes does not apply to a target file, whose data is in the run folder");
   const engine = await connectLocalEngine("a target file's", environment);
   for (const line of await sweepEngine(engine)) log(line);
-  for (const { image = "" } of roles) await requireImage(image, { ...engine, log, signal });
+  const imageIds: string[] = [];
+  for (const { image = "" } of roles) imageIds.push(await requireImage(image, { ...engine, log, signal }));
+  const name = withHash(found, buildHash("image", [file.sha256, ...imageIds]));
   const target = { ...describeFound(file, options.registry.targets, name), command: [] };
   const proxy = proxyProgram(options.proxy, environment);
   const needsOwnDisks = options.disks?.powerLoss === true || options.disks?.megabytes !== undefined;

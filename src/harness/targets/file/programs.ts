@@ -1,9 +1,11 @@
 /** Finds the programs and the users that a target file names, before anything is launched. */
+
 import { readdirSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { onPath, programIn, runCommand } from "../../host/exec.ts";
 import type { FileTarget, Runtime } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
+import { buildHash, commandChecksums } from "../build-hash.ts";
 import { findGoEtcd } from "../go-etcd.ts";
 import { findKine } from "../kine.ts";
 import { type BuildName, type ResolveContext, TargetError } from "../target.ts";
@@ -68,8 +70,21 @@ export async function findRoles(
       values,
     });
   }
-  const identity = { version: version ?? "unknown", commit: null, dirty: false };
+  const checksums = runtime === "process" ? roles.flatMap((role) => roleChecksums(role, context.environment)) : null;
+  const identity = {
+    version: version ?? "unknown",
+    commit: null,
+    dirty: false,
+    ...(checksums !== null && { hash: buildHash("files", [target.sha256, ...checksums]) }),
+  };
   return { label: version === undefined ? name : `${name} ${version}`, identity, roles };
+}
+
+function roleChecksums(role: FoundRole, environment: NodeJS.ProcessEnv): readonly string[] {
+  return commandsOf(role).flatMap(([, [written = "", ...args]]) => {
+    const command = [role.programs.get(written) as string, ...args.map((word) => expand(word, role.values))];
+    return commandChecksums(command, environment);
+  });
 }
 
 async function findProgram(

@@ -74,6 +74,11 @@ interface Recipe {
   readonly base: { readonly reference: string; readonly id: string };
 }
 
+/** Whether `buildImage` chose this reference. */
+export function isContentTag(reference: string): boolean {
+  return /^faultline-[\w-]+:[0-9a-f]{16}$/.test(reference);
+}
+
 /** Builds the image unless the engine has it. Its tag is a hash of all inputs. Rejects with `ImageError`. */
 export async function buildImage(recipe: Recipe, options: ImageOptions): Promise<string> {
   const { kind, version, files, dockerfile, target, base } = recipe;

@@ -1,14 +1,16 @@
 /** Finds or builds the images for members and for the proxy, and the base image under them. */
+
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { assert } from "../../../../base/assert.ts";
 import { CommandFailure, onPath, runCommand } from "../../../host/exec.ts";
 import { faultlineVersion, PACKAGE_FOLDER } from "../../../host/package.ts";
 import type { LaunchedTarget, ProxyChoice, Target } from "../../../model/plan.ts";
+import { buildHash } from "../../../targets/build-hash.ts";
 import { OFFICIAL_PROGRAM, officialImage } from "../../../targets/go-etcd-image.ts";
-import { describeFound, describeTarget } from "../../../targets/resolve.ts";
+import { describeFound, describeTarget, withHash } from "../../../targets/resolve.ts";
 import type { Program, TargetKind } from "../../../targets/target.ts";
-import { buildImage, builtImage, inspectImage, pullImage } from "./build.ts";
+import { buildImage, builtImage, inspectImage, isContentTag, pullImage } from "./build.ts";
 import { ImageError, type ImageOptions, type ProxyImage } from "./model.ts";
 import type { TarFile } from "./tar.ts";
 
@@ -43,22 +45,27 @@ export async function findMemberImage(
   });
   assert(found !== undefined, "targets without an image have been refused", { target: target.kind });
   const { image: reference, args = [] } = found;
-  await requireImage(reference, options);
-  return { ...describeFound(target, kinds, found), reference, command: args };
+  const id = await requireImage(reference, options);
+  // An image that is built here has a new ID after every build, but its tag is a hash of its content.
+  const content = isContentTag(reference) ? reference : id;
+  const hash = found.identity?.hash ?? buildHash(options.diskHooks === true ? "image-with-hooks" : "image", [content]);
+  return { ...withHash(describeFound(target, kinds, found), hash), reference, command: args };
 }
 
-/** Pulls the image unless the engine has it. Rejects with `ImageError` if that fails. */
-export async function requireImage(reference: string, options: ImageOptions): Promise<void> {
-  if (!(await ensurePulled(reference, options)))
-    throw new ImageError(`${reference} is not in the Docker engine and cannot be pulled`);
+/** Pulls the image unless the engine has it, and resolves with its ID. Rejects with `ImageError` if that fails. */
+export async function requireImage(reference: string, options: ImageOptions): Promise<string> {
+  const id = await ensurePulled(reference, options);
+  if (id === null) throw new ImageError(`${reference} is not in the Docker engine and cannot be pulled`);
+  return id;
 }
 
-/** Pulls the image unless the engine has it. Resolves with whether the engine has it now. */
-async function ensurePulled(reference: string, options: ImageOptions): Promise<boolean> {
-  if ((await inspectImage(reference, options)) !== null) return true;
+/** Pulls the image unless the engine has it. Resolves with its ID, or with null if the engine still lacks it. */
+async function ensurePulled(reference: string, options: ImageOptions): Promise<string | null> {
+  const present = await inspectImage(reference, options);
+  if (present !== null) return present.id;
   const failure = await pullImage(reference, options);
   if (failure !== null) options.log(`${reference} cannot be pulled: ${failure}`);
-  return (await inspectImage(reference, options)) !== null;
+  return (await inspectImage(reference, options))?.id ?? null;
 }
 
 /**
@@ -152,7 +159,7 @@ export async function embeddedProxyImage(options: ImageOptions): Promise<ProxyIm
 /** Shopify's Toxiproxy, or null if the engine does not have it and cannot pull it. It does not use the run's seed. */
 async function shopifyProxyImage(options: ImageOptions): Promise<ProxyImage | null> {
   const image = setting(options.environment["FAULTLINE_TOXIPROXY_IMAGE"], TOXIPROXY_IMAGE);
-  if (!(await ensurePulled(image, options))) return null;
+  if ((await ensurePulled(image, options)) === null) return null;
   return { image, name: "toxiproxy", command: (port) => ["-host=0.0.0.0", `-port=${port}`] };
 }
 

@@ -1,10 +1,12 @@
 /** Finds the images and commands of a plan's targets, on the user's machine, and refuses what pods cannot run. */
+
 import { MEMBER_NODE_OPTIONS, nodeCommand } from "../../../../base/node-options.ts";
 import type { ClusterBuilds } from "../../../cluster/cluster.ts";
 import { type DiskFaultType, whyUnsupported } from "../../../cluster/disk-faults.ts";
 import { NEWEST_ETCD } from "../../../model/newest-etcd.ts";
 import { isFileTarget, type LaunchedTarget, type ProxyChoice, type Target } from "../../../model/plan.ts";
 import { formatTarget } from "../../../plan/target.ts";
+import { buildHash } from "../../../targets/build-hash.ts";
 import { uses } from "../../../targets/file/parse.ts";
 import { type FoundRole, findRoles } from "../../../targets/file/programs.ts";
 import { OFFICIAL_PROGRAM, officialImage } from "../../../targets/go-etcd-image.ts";
@@ -115,11 +117,20 @@ export function buildsOf(wanted: WantedServers, found: FoundServers): PodBuilds 
     reference: image,
     command,
   });
-  const initial = describe(wanted.target, found.target);
+  const images = found.roles.length === 0 ? [found.target.image] : found.roles.map(({ image = "" }) => image);
+  const initial = withPinnedHash(describe(wanted.target, found.target), images);
   const others = found.others.map(
     ([key, server]) => [key, describe(wanted.others?.get(key) as LaunchedTarget, server)] as const,
   );
   return { initial, others: new Map(others), whyNoDiskFault: (fault) => whyNoDiskFault(initial, fault) };
+}
+
+/** Nodes pull their own images, so neither a tag nor a file on this machine says what runs. Only a digest does. */
+function withPinnedHash(program: Program, images: readonly string[]): Program {
+  const { hash: _, ...identity } = program.identity;
+  const digests = images.flatMap((image) => image.split("@")[1] ?? []);
+  const isPinned = digests.length === images.length;
+  return { ...program, identity: isPinned ? { ...identity, hash: buildHash("digest", digests) } : identity };
 }
 
 export const NO_POWER_LOSS = "a pod's volume cannot lose power: use --runtime process";
