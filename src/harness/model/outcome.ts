@@ -40,6 +40,7 @@ export type WaiverName =
   | "outside-profile"
   | "ungated-metric"
   | "changed-conditions"
+  | "retried-run"
   | "noisy-node";
 
 /** The kind of a piece of evidence. A doubt must have a cause, and keeps it when it is waived. */

@@ -124,6 +124,8 @@ export interface SuiteEntry {
   readonly report: string | null;
   /** Number of runs that this entry covers: repeats of a plan, or runs of a search with the same result. Default: 1. */
   readonly times?: number;
+  /** The attempts that were retried because the host stalled, in order. `times` leaves them out. */
+  readonly superseded?: readonly SupersededRun[];
   /** Names of the checks that found a violation. */
   readonly broken: readonly string[];
   /** The metrics that the suite tracks, at most 30. */
@@ -152,6 +154,11 @@ export interface SuiteEntry {
    * conclusive.
    */
   readonly isTolerable?: true;
+}
+
+/** An attempt that a retry has replaced. Its evidence is among that of its entry. */
+export interface SupersededRun extends Pick<SuiteEntry, "seed" | "headline" | "report"> {
+  readonly tookMs: number;
 }
 
 /** Hashes of the settings that decide what a plan measures. */

@@ -27,6 +27,8 @@ export const WAIVER_LIMITS = {
     "generated-plans": { oneIn: 2 },
     "replaced-runs": { count: 2 },
   },
+  /** How often a suite repeats a run that the host made inconclusive. */
+  retries: 2,
 } as const;
 
 /** The doubts of a run that proved too little, although the store served its load. */
@@ -99,6 +101,12 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     becomes: "warning",
     needs: "`compare` discarded a pair of runs or a safety run, and decides on others instead.",
     limit: `At most ${WAIVER_LIMITS.inconclusiveRuns["replaced-runs"].count} are discarded, because more could hide a build that is slow whenever the host is busy.`,
+  },
+  "retried-run": {
+    covers: ["host-stall", "generator-behind", "too-few-samples"],
+    becomes: "warning",
+    needs: "A run of a suite had a `host-stall` doubt, and the suite has run the plan again.",
+    limit: `At most ${WAIVER_LIMITS.retries} retries within the budget, and none after a failure or any other doubt. The last attempt counts in full.`,
   },
 
   // In conformance tests.

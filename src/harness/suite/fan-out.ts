@@ -211,7 +211,14 @@ class SuiteShard {
       seed,
     );
     const ended = job.ended.slice(-EARLIER_RUNS_SENT);
-    return { job: { ...job, entry, ended }, seed, args, command, folder: portablePath(folder), program };
+    return {
+      job: { ...job, entry, ended, superseded: [] },
+      seed,
+      args,
+      command,
+      folder: portablePath(folder),
+      program,
+    };
   }
 
   async #probe(remote: RemoteShard): Promise<ProbeTimes> {

@@ -1,14 +1,16 @@
 /** Turns a suite run's attempts into the entries that its history records, each with its evidence. */
+
 import { shellLine } from "../../base/shell-word.ts";
-import { buildText, isSameBuild } from "../model/build.ts";
+import { hashedBuildText } from "../model/build.ts";
 import { EXIT } from "../model/exit.ts";
 import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../model/outcome.ts";
-import type { Shard, SuiteEntry } from "../model/suite-run.ts";
+import type { Shard, SuiteEntry, SupersededRun } from "../model/suite-run.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { knownOf, knownText } from "./known.ts";
 import { medianMetrics } from "./metrics.ts";
 import { isTimed } from "./noise.ts";
 import { outcomeOfEntry } from "./outcome.ts";
+import { replacementOf } from "./replaced-builds.ts";
 import { argumentsOf, seedOf } from "./run-arguments.ts";
 import { detectedBug, type Job, jobsOf, MEASUREMENTS_MAX, trialsOf } from "./schedule.ts";
 import type { Suite } from "./suite.ts";
@@ -48,14 +50,16 @@ export function historyEntries(facts: SuiteRunFacts): readonly SuiteEntry[] {
 
 /** Merges entries that ended in the same way. Entries with different kinds of evidence stay apart, so none is lost. */
 export function mergeSimilarEntries(lines: readonly SuiteEntry[]): readonly SuiteEntry[] {
-  const alike = new Map<string, [SuiteEntry, ...SuiteEntry[]]>();
+  const alike = new Map<string | SuiteEntry, [SuiteEntry, ...SuiteEntry[]]>();
   for (const line of lines) {
     const { plan, target, outcome, exitCode, broken, isTolerable, evidence = [] } = line;
     // A crash's summary is its signature. Other summaries differ only in their numbers.
     const kinds = evidence.map(({ subject, kind, summary }) => [subject, kind, kind === "crash" ? summary : ""]);
     const key = JSON.stringify([plan, target, outcome, exitCode, broken, isTolerable, kinds]);
-    const same = alike.get(key);
-    if (same === undefined) alike.set(key, [line]);
+    // An entry with retries stays apart, so that each of its attempts is reported.
+    const group = line.superseded === undefined ? key : line;
+    const same = alike.get(group);
+    if (same === undefined) alike.set(group, [line]);
     else same.push(line);
   }
   return [...alike.values()].map((same) => {
@@ -100,14 +104,12 @@ function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
   });
 }
 
-/** Flags a run whose target was rebuilt before the suite run was resumed: it did not test the new build. */
-function replacedBuild({ target, build }: Attempt, attempts: readonly Attempt[]): readonly Evidence[] {
-  if (build === null) return [];
-  const latest = attempts.findLast((one) => one.target === target && one.build !== null)?.build ?? build;
-  const summary = `Ran on ${buildText(build)}, but the target was then replaced by ${buildText(latest)}`;
-  return isSameBuild(build, latest)
-    ? []
-    : [{ subject: "build", kind: "inconclusive", cause: "not-comparable", summary }];
+/** Flags a run whose target was rebuilt later in the suite run: it did not test the new build. */
+function replacedBuild(attempt: Attempt, attempts: readonly Attempt[]): readonly Evidence[] {
+  const replacement = replacementOf(attempt, attempts);
+  if (attempt.build === null || replacement === null) return [];
+  const summary = `Ran on ${hashedBuildText(attempt.build)}, but the target was then replaced by ${hashedBuildText(replacement)}`;
+  return [{ subject: "build", kind: "inconclusive", cause: "not-comparable", summary }];
 }
 
 /** Whether a run is inconclusive for a harmless reason: a fault had no effect, or a check or threshold lacked data. */
@@ -130,6 +132,7 @@ function entryOf(
   const outcome = outcomeOfEntry(evidence);
   const known = evidence.filter(({ kind }) => kind === "known").map(({ summary }) => summary);
   const passed = known.length > 0 ? "known" : "passed";
+  const superseded = job.superseded.filter((attempt) => part !== "search" || attempt.seed === seed);
   const figures = medianMetrics(ended);
   const isNoisy = isTimed(entry) && ended.some((one) => one.isNoisy === true);
   const unmeasured = trackedMetrics(entry).filter((name) => !figures.some((one) => one.name === name));
@@ -145,14 +148,21 @@ function entryOf(
     outcome: ({ PASS: passed, FAIL: "failed", INCONCLUSIVE: "inconclusive" } as const)[outcome.status],
     exitCode: outcome.status === "PASS" && known.length > 0 ? shown.exitCode : outcome.exitCode,
     headline: headlineOf(outcome, known.join("; ") || shown.headline),
-    evidence,
+    evidence: [...evidence, ...superseded.flatMap((attempt) => attempt.evidence)],
     broken,
     report: reportOf(shown),
     ...(isNoisy ? { figures: [], noisyFigures: figures } : { figures }),
     ...(unmeasured.length > 0 && !isNoisy ? { unmeasured } : {}),
-    tookMs: ended.reduce((sum, { tookMs }) => sum + tookMs, 0),
+    tookMs: [...ended, ...superseded].reduce((sum, { tookMs }) => sum + tookMs, 0),
     ...(ended.length > 1 ? { times: ended.length } : {}),
+    ...(superseded.length > 0
+      ? { superseded: superseded.map((attempt) => supersededRun(attempt, reportOf(attempt))) }
+      : {}),
   };
+}
+
+function supersededRun({ seed, tookMs, headline }: Attempt, report: string | null): SupersededRun {
+  return { seed, tookMs, headline, report };
 }
 
 function fingerprintField({ part, entry, target }: Job): Pick<SuiteEntry, "fingerprint"> {

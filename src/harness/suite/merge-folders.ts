@@ -39,7 +39,12 @@ export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: 
     const name = makeRunFolder(out, first.last.suite, new Date(first.last.startedAt));
     const copied = shards.map((shard, i) => {
       const { folder, suiteRun } = shard;
-      const runs = suiteRun.runs.map((run) => withReport(run, folder, suiteRun, out, join(name, `machine-${i + 1}`)));
+      const copy = <Run extends HasReport>(run: Run): Run =>
+        withReport(run, folder, suiteRun, out, join(name, `machine-${i + 1}`));
+      const runs = suiteRun.runs.map((run) => ({
+        ...copy(run),
+        ...(run.superseded && { superseded: run.superseded.map(copy) }),
+      }));
       return { ...shard, suiteRun: { ...suiteRun, runs } };
     });
     const merged = mergeShards(copied, { ...context, name });
@@ -77,8 +82,16 @@ function nameOf({ suite, faultlineVersion }: SuiteRun): string {
   return `a run of the suite ${suite} by faultline ${faultlineVersion}`;
 }
 
+type HasReport = Pick<SuiteEntry, "report">;
+
 /** Copies a run's regular files from a shard into the merged folder, and returns the entry with the new path. */
-function withReport(run: SuiteEntry, from: string, { night }: SuiteRun, out: string, into: string): SuiteEntry {
+function withReport<Run extends HasReport>(
+  run: Run,
+  from: string,
+  { night }: SuiteRun,
+  out: string,
+  into: string,
+): Run {
   const { report } = run;
   if (report === null || !report.startsWith(`${night}/`) || findConfined(from, report, "file") === null)
     return { ...run, report: null };

@@ -1,8 +1,10 @@
 /** The seed and the command line of each run of a suite. */
+
 import { namedPrng } from "../../base/named-prng.ts";
 import { refersToBaseline } from "../metrics/thresholds.ts";
 import type { Shard } from "../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
+import { pendingRetry } from "./retries.ts";
 import { type Job, needsMeasuringAgain, trialsOf } from "./schedule.ts";
 import { type PlanSettings, SELF_CHECKS, type Suite } from "./suite.ts";
 
@@ -14,6 +16,8 @@ const SEED_BOUND = 1_000_000;
  * the same load. Shards take turns in one sequence of search seeds.
  */
 export function seedOf(suiteSeed: number, job: Job, { index, of }: Shard): number {
+  const stalled = pendingRetry(job);
+  if (stalled !== null) return stalled.seed;
   const { part, entry, ended } = job;
   const trials = trialsOf(job);
   const last = trials.at(-1) ?? [];

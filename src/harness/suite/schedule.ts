@@ -1,8 +1,10 @@
 /** Decides which run of a suite comes next, from the runs that have ended and the remaining budget. */
+
 import { parseDurationMs } from "../../base/duration.ts";
 import { EXIT } from "../model/exit.ts";
 import { statusOf } from "../model/outcome.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
+import { applyRetries, type JobRuns, pendingRetry } from "./retries.ts";
 import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";
 
 /** The estimated time for launching, healing, final reads, checks and the report, until a plan has run once. */
@@ -15,11 +17,10 @@ const SELF_CHECK_RUNS_MAX = 3;
 const WITHOUT_VERDICT_MAX = 3;
 
 /** A plan on one target, with its runs so far. */
-export interface Job<Entry extends PlanSettings = SuitePlan> {
+export interface Job<Entry extends PlanSettings = SuitePlan> extends JobRuns {
   readonly part: Part;
   readonly entry: Entry;
   readonly target: string;
-  readonly ended: readonly Attempt[];
 }
 
 /**
@@ -29,8 +30,8 @@ export function jobsOf({ entries }: Suite, attempts: readonly Attempt[]): readon
   return entries.flatMap((entry) =>
     entry.targets.map((target) => {
       const { part, name } = entry;
-      const ended = attempts.filter((one) => one.part === part && one.plan === name && one.target === target);
-      return { part, entry, target, ended };
+      const own = attempts.filter((one) => one.part === part && one.plan === name && one.target === target);
+      return { part, entry, target, ...applyRetries(own) };
     }),
   );
 }
@@ -44,7 +45,9 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
   const last = all.find((job) => job.part === "after" && needsRun(job));
   const lastMs = last === undefined ? 0 : expectedMs(last.entry, attempts);
   const possible = all.filter(({ part, entry }) => part !== "after" && expectedMs(entry, attempts) <= leftMs - lastMs);
-  const required = possible.find(needsRun);
+  // Retries wait for the other plans, whose time they must not take. By then the host may have recovered, too.
+  const open = possible.filter(needsRun);
+  const required = open.find((job) => pendingRetry(job) === null) ?? open[0];
   if (required !== undefined) return required;
   const searched = possible.filter(
     ({ part, ended }) => part === "search" && ended.filter(hasNoVerdict).length < WITHOUT_VERDICT_MAX,
@@ -78,6 +81,7 @@ export function expectedMs({ part, name, plan, scale }: PlanSettings, attempts: 
 /** Whether the job needs another run before time is spent on new search seeds. */
 function needsRun(job: Job): boolean {
   const { part, ended } = job;
+  if (pendingRetry(job) !== null) return true;
   if (part === "search") return needsMeasuringAgain(trialsOf(job).at(-1) ?? []);
   if (part === "before" || part === "after") return ended.length === 0;
   if (part === "mustFail") return !ended.some(detectedBug) && ended.length < SELF_CHECK_RUNS_MAX;

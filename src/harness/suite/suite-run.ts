@@ -27,6 +27,7 @@ import {
   type UndecidedSuiteRun,
 } from "./outcome.ts";
 import { compressData, pruneSuiteRuns } from "./retention.ts";
+import { hasStalled, pendingRetry } from "./retries.ts";
 import { argumentsOf, seedOf } from "./run-arguments.ts";
 import { type Job, nextRun, progressText } from "./schedule.ts";
 import { shareOf } from "./shard.ts";
@@ -168,7 +169,9 @@ export class SuiteRunner {
   }
 
   /** Applies what the child process does not know: the suite's known failures and baseline thresholds. */
-  #withSuiteRules(attempt: Attempt): Attempt {
+  #withSuiteRules(ended: Attempt): Attempt {
+    // A stalled run measured the host, so it is neither compared with a baseline nor part of one.
+    const attempt = hasStalled(ended) ? { ...ended, figures: [] } : ended;
     if (SELF_CHECKS.includes(attempt.part)) return attempt;
     const current = this.result();
     const entry = this.#share.entries.find(({ part, name }) => part === attempt.part && name === attempt.plan);
@@ -222,12 +225,14 @@ export class SuiteRunner {
   }
 
   async #run(job: Job): Promise<Attempt | null> {
-    const { suite, shard, program, interruption, run } = this.#options;
+    const { suite, shard, program, interruption, progress, run } = this.#options;
     const seed = seedOf(this.#opened.header.seed, job, shard);
     const args = argumentsOf(job, suite, seed);
     const position = progressText(this.#share, this.#attempts, this.#series.leftMs);
     const request = { job, seed, args, command: shellLine(program, args), folder: this.#folder, interruption };
     const label = `${position}: ${job.entry.name} on ${job.target}`;
+    if (pendingRetry(job) !== null)
+      progress.log(`retrying ${job.entry.name} on ${job.target}, because the host stalled`);
     return resultOf(await this.#series.run(label, ({ status }) => run({ ...request, status })));
   }
 

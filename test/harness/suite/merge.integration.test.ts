@@ -124,8 +124,8 @@ test("shards never run the same search seed, and only the first runs the measure
     assert.ok(entry);
     const ended: Attempt[] = [];
     while (ended.length < 20) {
-      const seed = seedOf(7, { part: "search", entry, target: "ts", ended }, { index, of: 3 });
-      ended.push({ seed, missed: [] } as Partial<Attempt> as Attempt);
+      const seed = seedOf(7, { part: "search", entry, target: "ts", ended, superseded: [] }, { index, of: 3 });
+      ended.push({ seed, missed: [], evidence: [] } as Partial<Attempt> as Attempt);
     }
     return ended.map(({ seed }) => seed);
   });

@@ -54,7 +54,7 @@ test("a run is inconclusive if a later one has another hash of the same scope", 
 test("the hash of a target file or a plugin's target follows its script, and not its log", async (t) => {
   const folder = fakeSuiteRunner(t).reports;
   const file = join(folder, "store.yaml");
-  const command = ["sh", "{dir}/server.sh", "{dir}/server.log", "{client.port}"];
+  const command = ["sh", "{dir}/server.sh", "{dir}/server.log", "{client}"];
   writeFileSync(file, JSON.stringify({ name: "store", roles: [{ name: "store", command }] }));
   const kind = { name: "mine", resolve: () => ({ command: command.map((word) => word.replace("{dir}", folder)) }) };
   for (const find of [

@@ -347,13 +347,33 @@ describe("a suite", () => {
       const { suite, ran, job, reportsDir } = await runSuite("search: [trial]", () => ({}), { shard });
       const [search] = jobsOf(suite, []);
       const local = ran.map((_, runs) => {
-        const ended = Array.from({ length: runs }, (_, seed) => ({ seed, missed: [] }) as unknown as Attempt);
+        const ended = Array.from(
+          { length: runs },
+          (_, seed) => ({ seed, missed: [], evidence: [] }) as unknown as Attempt,
+        );
         return seedOf(7, { ...(search as NonNullable<typeof search>), ended }, shard);
       });
       assert.deepEqual([sorted(ran.map(({ seed }) => seed)), job.needs?.isExclusive], [sorted(local), false]);
       folders.push(reportsDir);
     }
     assert.equal(mergeFolders(folders, newFolder(), Infinity).exitCode, 0);
+  });
+
+  test("retries a stalled run in its pod, and `merge` copies the report of each attempt", async () => {
+    const stalled = {
+      exitCode: 3,
+      evidence: [{ ...ABOUT_RUN, kind: "inconclusive", cause: "host-stall", summary: "" }],
+    } as const;
+    const { ran, reportsDir } = await runSuite("search: [trial]", (_, { job }) =>
+      job.ended.length === 0 ? stalled : {},
+    );
+    assert.deepEqual([ran.length, new Set(ran.map(({ seed }) => seed)).size], [9, 6]);
+    const out = newFolder();
+    const { exitCode, runs } = mergeFolders([reportsDir], out, Infinity);
+    const reports = runs.flatMap(({ superseded = [] }) =>
+      superseded.map(({ report }) => readFileSync(join(out, report ?? ""), "utf8")),
+    );
+    assert.deepEqual([exitCode, new Set(reports).size], [0, 3]);
   });
 
   test("repeats a run that an eviction cut short, unless it had found a violation", async () => {

@@ -24,6 +24,9 @@ const entry = z.object({
   command: text,
   report: innerPath.nullable(),
   times: number.optional(),
+  superseded: z
+    .array(z.object({ seed: number, tookMs: number, headline: text, report: innerPath.nullable() }))
+    .optional(),
   broken: texts,
   figures: z.array(SUITE_METRIC),
   noisyFigures: z.array(SUITE_METRIC).optional(),

@@ -5,6 +5,6 @@ import { type Html, hrefOf, html } from "../document/html.ts";
 /** The run reports that still exist, as paths relative to the dashboard. */
 export type ReportLinks = ReadonlySet<string>;
 
-export function reportLink({ report }: SuiteEntry, links: ReportLinks): Html | null {
+export function reportLink({ report }: Pick<SuiteEntry, "report">, links: ReportLinks): Html | null {
   return report === null || !links.has(report) ? null : html`<a href="${hrefOf(report)}">report</a>`;
 }

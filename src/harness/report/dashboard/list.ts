@@ -34,6 +34,18 @@ function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden:
 ${suiteRun.exitCode === 0 ? null : html`<p>${suiteRun.outcome === undefined ? suiteRun.headline : headlineOf(suiteRun.outcome, "")}</p>`}${failed.map(
   (run) => html`<p>${runSubject(run)}: ${run.headline} ${reportLink(run, links)}</p><pre>${run.command}</pre>
 `,
-)}${hidden === 0 ? null : html`<p class="soft">${hidden} more in the grid above</p>`}</li>
+)}${hidden === 0 ? null : html`<p class="soft">${hidden} more in the grid above</p>`}${retriedRuns(suiteRun, links)}</li>
 `;
+}
+
+function retriedRuns({ runs }: SuiteRun, links: ReportLinks): Html | null {
+  const items = runs.flatMap((run) =>
+    (run.superseded ?? []).map(
+      ({ seed, headline, report }) =>
+        html`<p>${runSubject(run)}, seed ${seed}: ${headline} ${reportLink({ report }, links)}</p>`,
+    ),
+  );
+  return items.length === 0
+    ? null
+    : html`<details><summary>Retried attempts: ${items.length}</summary>${items}</details>`;
 }

@@ -18,7 +18,8 @@ const SUITE_RUNS_MAX = 800;
 export function writeDashboard(reportsDir: string): string {
   const history = redact(readSuiteHistory(reportsDir));
   const suiteRuns = history.suiteRuns.slice(-SUITE_RUNS_MAX).map(withStandardNames);
-  const reports = suiteRuns.flatMap(({ runs }) => runs.flatMap(({ report }) => (report === null ? [] : [report])));
+  const attempts = suiteRuns.flatMap(({ runs }) => runs.flatMap((run) => [run, ...(run.superseded ?? [])]));
+  const reports = attempts.flatMap(({ report }) => report ?? []);
   const links = new Set(reports.filter((report) => findConfined(reportsDir, report, "file") !== null));
   const missing = [
     ...(history.unreadableLines.length === 0 ? [] : [skippedLinesText(history.unreadableLines)]),
