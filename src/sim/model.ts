@@ -17,6 +17,7 @@ import type { Change, Message, Retention } from "../etcd/model.ts";
 import type { KvService } from "../etcd/service/kv.ts";
 import type { LeaseService } from "../etcd/service/lease.ts";
 import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
+import type { DoubtCause } from "../harness/model/doubts.ts";
 
 /** A machine number, or the leader at the time the fault begins. Without a leader, the fault is skipped. */
 export type Target = number | "leader";
@@ -304,6 +305,8 @@ export interface SeedResult {
   readonly failure: Failure | null;
   /** The checks that were inconclusive. */
   readonly undecided: readonly string[];
+  /** The cause of each entry of `undecided`. */
+  readonly causes: readonly DoubtCause[];
   readonly simulatedMs: number;
   readonly events: number;
   readonly operations: { readonly ok: number; readonly failed: number; readonly unknown: number };

@@ -10,6 +10,7 @@ import type { ClusterMember, LogBase } from "../etcd/model.ts";
 import { NEWEST } from "../etcd/mvcc/view.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import { runChecks } from "../harness/checks/run-checks.ts";
+import type { Doubt } from "../harness/model/doubts.ts";
 import type { RunEvent } from "../harness/model/events.ts";
 import type { LeaseRecord } from "../harness/model/history.ts";
 import type { CheckName } from "../harness/model/plan.ts";
@@ -69,7 +70,7 @@ class Simulation {
   readonly #safety: RaftSafety;
   readonly #operator: Operator;
   readonly #model = new ReferenceModel(BOOTSTRAP_INDEX);
-  readonly #undecided: string[] = [];
+  readonly #undecided: Doubt[] = [];
 
   constructor(scenario: Scenario, hooks: MutationHooks, trace: TraceSink) {
     const world = new World(scenario, trace, () => {
@@ -281,7 +282,8 @@ class Simulation {
     for (const result of verdict.checks) {
       if (result.verdict === "invalid")
         this.#world.fail("check", `${result.check}: ${result.findings[0]?.text ?? result.summary}`);
-      if (result.verdict === "unknown") this.#undecided.push(`${result.check}: ${result.summary}`);
+      if (result.verdict === "unknown")
+        this.#undecided.push({ cause: result.cause ?? "unrecorded", text: `${result.check}: ${result.summary}` });
     }
     this.#world.log("end", () => `${verdict.headline}; ${scheduler.eventsTotal} events`);
   }
@@ -291,7 +293,8 @@ class Simulation {
     return {
       seed: scenario.seed,
       failure,
-      undecided: this.#undecided,
+      undecided: this.#undecided.map(({ text }) => text),
+      causes: this.#undecided.map(({ cause }) => cause),
       simulatedMs: Math.round(scheduler.nowUs / 1000),
       events: scheduler.eventsTotal,
       operations: this.#tracker.counts,

@@ -125,11 +125,11 @@ function jsonOf(summary: SimSummary, options: Options): object {
   return { base, seeds: summary.seeds, mutant, ...summary.totals(), failures };
 }
 
-function seedEvidence({ failures, undecided }: SimSummary): readonly Evidence[] {
+function seedEvidence({ failures, undecided, causes }: SimSummary): readonly Evidence[] {
   return [
     ...failures.map((result): Evidence => ({ subject: SEEDS, kind: "violation", summary: failureText(result) })),
     ...undecided.map(
-      (summary): Evidence => ({ subject: SEEDS, kind: "inconclusive", cause: "checker-budget", summary }),
+      (summary, i): Evidence => ({ subject: SEEDS, kind: "inconclusive", cause: causes[i] ?? "unrecorded", summary }),
     ),
   ];
 }

@@ -1,4 +1,6 @@
 /** Adds up the results of many seeds, for the terminal and for `--json`. */
+
+import type { DoubtCause } from "../../harness/model/doubts.ts";
 import { formatCount } from "../../harness/model/format.ts";
 import type { SeedResult } from "../../sim/model.ts";
 import { formatTable } from "../shared/table.ts";
@@ -14,11 +16,14 @@ export interface SimTotals {
   readonly faults: Readonly<Record<string, number>>;
   readonly coverage: Readonly<Record<string, number>>;
   readonly undecided: readonly string[];
+  /** The cause of each entry of `undecided`. */
+  readonly causes: readonly DoubtCause[];
 }
 
 export class SimSummary {
   readonly failures: SeedResult[] = [];
   readonly undecided: string[] = [];
+  readonly causes: DoubtCause[] = [];
   seeds = 0;
   readonly #startMs = performance.now();
   readonly #operations = { ok: 0, failed: 0, unknown: 0 };
@@ -29,7 +34,7 @@ export class SimSummary {
   #events = 0;
 
   add(result: SeedResult): void {
-    const { seed, operations, failure, undecided, simulatedMs, events, faults, coverage } = result;
+    const { seed, operations, failure, undecided, causes, simulatedMs, events, faults, coverage } = result;
     this.addPart(1, failure === null ? [] : [result], {
       simulatedSeconds: simulatedMs / 1000,
       events,
@@ -38,6 +43,7 @@ export class SimSummary {
       faults,
       coverage,
       undecided: undecided.map((text) => `seed ${seed}: ${text}`),
+      causes,
     });
   }
 
@@ -54,6 +60,7 @@ export class SimSummary {
     this.failures.push(...failures);
     if (seeds > failures.length) this.#operationsMin = Math.min(this.#operationsMin, part.operationsMin);
     this.undecided.push(...part.undecided);
+    this.causes.push(...part.causes);
     addAll(this.#faults, part.faults);
     addAll(this.#coverage, part.coverage);
   }
@@ -70,6 +77,7 @@ export class SimSummary {
       faults: sorted(this.#faults),
       coverage: sorted(this.#coverage),
       undecided: this.undecided,
+      causes: this.causes,
     };
   }
 }

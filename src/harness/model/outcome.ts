@@ -36,6 +36,7 @@ export type WaiverName =
   | "unlucky-seeds"
   | "generated-plans"
   | "replaced-runs"
+  | "rate-probe"
   | "exempt-row"
   | "outside-profile"
   | "ungated-metric"

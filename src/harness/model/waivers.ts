@@ -5,8 +5,11 @@
 import type { DoubtCause } from "./doubts.ts";
 import type { Evidence, FailureKind, WaiverName } from "./outcome.ts";
 
-/** A check that threw may have missed anything, and a doubt of unrecorded cause may be such a check. */
-type Waivable = FailureKind | Exclude<DoubtCause, "check-threw" | "unrecorded">;
+/**
+ * A check that threw may have missed anything. So may the other two: a check whose `observe` threw is recorded as a
+ * failure of the harness, and an unrecorded cause can be any.
+ */
+type Waivable = FailureKind | Exclude<DoubtCause, "check-threw" | "harness-failed" | "unrecorded">;
 
 export interface Waiver {
   /** The kinds of failure and the causes of doubt that it can lower. */
@@ -39,6 +42,9 @@ const TOO_LITTLE_PROVEN: readonly Waivable[] = [
   "checker-budget",
   "too-few-samples",
 ];
+
+/** The doubts of a run whose load was more than the host or the store could serve. */
+const OVERLOADED: readonly Waivable[] = ["host-stall", "generator-behind", "unresponsive", "unsettled"];
 
 export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   // Within one run.
@@ -86,11 +92,11 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: TOO_LITTLE_PROVEN,
     becomes: "warning",
     needs:
-      "The same plan was conclusive with other seeds, under a suite's `search` or in `fixed`. These choose how often they run, whereas `--repeat` and `--vary` must deliver every run that was asked for.",
+      "The same plan was conclusive with other seeds, under a suite's `search`, in `fixed`, or for a threshold of `compare`. These choose how often they run, whereas `--repeat` and `--vary` must deliver every run that was asked for.",
     limit: `At most 1 run in ${WAIVER_LIMITS.inconclusiveRuns["unlucky-seeds"].oneIn} is inconclusive.`,
   },
   "generated-plans": {
-    covers: [...TOO_LITTLE_PROVEN, "host-stall", "generator-behind", "unresponsive", "unsettled"],
+    covers: [...TOO_LITTLE_PROVEN, ...OVERLOADED],
     becomes: "warning",
     needs:
       "`hunt` or `shrink` generated the plan. Such plans run side by side and are not tuned, so they may overload the host or leave the store no time to serve.",
@@ -100,7 +106,13 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: [...TOO_LITTLE_PROVEN, "host-stall", "generator-behind"],
     becomes: "warning",
     needs: "`compare` discarded a pair of runs or a safety run, and decides on others instead.",
-    limit: `At most ${WAIVER_LIMITS.inconclusiveRuns["replaced-runs"].count} are discarded, because more could hide a build that is slow whenever the host is busy.`,
+    limit: `At most ${WAIVER_LIMITS.inconclusiveRuns["replaced-runs"].count} pairs, and one safety run of each build, are discarded, because more could hide a build that is slow whenever the host is busy.`,
+  },
+  "rate-probe": {
+    covers: [...TOO_LITTLE_PROVEN, ...OVERLOADED],
+    becomes: "warning",
+    needs: "The run only served `bench capacity` or `compare` to find a rate, which takes overloading the store.",
+    limit: "The checks must pass at the capacity and just beyond it. In `compare`, some request must succeed.",
   },
   "retried-run": {
     covers: ["host-stall", "generator-behind", "too-few-samples"],

@@ -12,6 +12,7 @@ test("counters are relabelled in the terminal and keep their names in the totals
     seed: 1,
     failure: null,
     undecided: [],
+    causes: [],
     simulatedMs: 60_000,
     events: 10,
     operations: { ok: 5, failed: 0, unknown: 0 },

@@ -1,17 +1,22 @@
 /** Concludes from the steps of the searches: each one's capacity and bottleneck, and the outcome of them all. */
+
+import { groupBy } from "../../../base/group-by.ts";
 import { meetsThreshold } from "../../metrics/thresholds.ts";
 import type { Capacity, CapacityResult, RateStep } from "../../model/capacity.ts";
+import type { DoubtCause } from "../../model/doubts.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { formatRate } from "../../model/format.ts";
 import { decideOutcome, type Evidence, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { isExternal } from "../../model/plan.ts";
+import { evidenceKey, mergeEvidence } from "../../model/series.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
+import { waive } from "../../model/waivers.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { bottleneckOf } from "./bottleneck.ts";
 import { isRequirement } from "./design.ts";
 import { capacityText, isGridded, LIMITS, passText, searchName } from "./report/text.ts";
-import { type RateRange, Search } from "./search.ts";
+import { Search } from "./search.ts";
 import type { Searched } from "./series.ts";
 
 /** Contradictory steps further apart than this factor mean that another search may well find another limit. */
@@ -24,9 +29,10 @@ export function conclude(
   signal: StopSignal | null,
 ): Pick<CapacityResult, "outcome" | "headline" | "searches"> {
   const searches = all.map(capacityOf);
-  const evidence = all.flatMap(({ failures, design }, i) =>
-    failures.length > 0 ? failures : evidenceOfSearch(searches[i] as Capacity, design.range),
-  );
+  const evidence = all.flatMap((searched, i) => [
+    ...(searched.failures.length > 0 ? searched.failures : evidenceOfSearch(searches[i] as Capacity, searched)),
+    ...evidenceOfSteps(searched),
+  ]);
   const outcome = decideOutcome(searches.map(searchName), [
     ...interruptEvidence("bench", signal),
     ...evidence,
@@ -76,26 +82,39 @@ function atLimit({ steps, rate }: Pick<Capacity, "steps" | "rate">): RateStep | 
   return held.findLast(({ checks }) => checks === "PASS") ?? held.at(-1);
 }
 
+/** The steps' doubts and waivers. The first of each sort stands for the others. */
+function evidenceOfSteps({ remarks }: Searched): readonly Evidence[] {
+  const all = remarks.map(({ evidence }) => waive("rate-probe", evidence));
+  return [...groupBy(all, evidenceKey).values()].map((alike) => alike.reduce(mergeEvidence));
+}
+
 /** A search passes if it has found a rate, and consistency was checked both at that rate and just beyond it. */
-function evidenceOfSearch(capacity: Capacity, range: RateRange): readonly Evidence[] {
+function evidenceOfSearch(capacity: Capacity, { design: { range }, remarks }: Searched): readonly Evidence[] {
   const { steps, missedAt, limitedBy, beyond } = capacity;
   const subject = searchName(capacity);
-  const inconclusive = (why: string): Evidence[] => [
-    { subject, kind: "inconclusive", cause: "too-few-samples", summary: `${subject}: ${why}` },
+  const inconclusive = (why: string, cause: DoubtCause): Evidence[] => [
+    { subject, kind: "inconclusive", cause, summary: `${subject}: ${why}` },
   ];
   const [last, held] = [steps.at(-1), atLimit(capacity)];
-  if (last === undefined) return inconclusive("no step was completed");
+  if (last === undefined) return inconclusive("no step was completed", "no-result");
   const stopped =
     last.verdict === "undecided"
       ? `a threshold could not be evaluated (${last.reasons[0]})`
       : "the search stopped early";
+  const stopCause = last.verdict === "undecided" ? "too-few-samples" : "too-few-runs";
+  const causeAt = (index: number): DoubtCause =>
+    remarks.find(({ step }) => step === index)?.evidence.cause ?? stopCause;
   if (held === undefined) {
     const lowest = steps.findLast(({ rate, verdict }) => rate === missedAt && verdict === "missed");
-    if (lowest === undefined || limitedBy === null) return inconclusive(stopped);
+    if (lowest === undefined || limitedBy === null) return inconclusive(stopped, stopCause);
     const at = formatRate(lowest.rate);
-    if (limitedBy !== "server") return inconclusive(`${LIMITS[limitedBy]} even at ${at} (${lowest.reasons[0]})`);
+    if (limitedBy !== "server")
+      return inconclusive(
+        `${LIMITS[limitedBy]} even at ${at} (${lowest.reasons[0]})`,
+        limitedBy === "host" ? "host-stall" : "generator-behind",
+      );
     if (lowest.rate > range.min)
-      return inconclusive(`the thresholds were missed at ${at} (${lowest.reasons[0]}), and ${stopped}`);
+      return inconclusive(`the thresholds were missed at ${at} (${lowest.reasons[0]}), and ${stopped}`, stopCause);
     return [
       {
         subject,
@@ -106,10 +125,15 @@ function evidenceOfSearch(capacity: Capacity, range: RateRange): readonly Eviden
   }
   const requirements = held.thresholds.filter(isRequirement).map((one) => evidenceOfRequirement(one, capacity));
   const text = capacityText(capacity);
-  if (held.checks !== "PASS") return [...requirements, ...inconclusive(`${text}; ${held.checksReason}`)];
+  if (held.checks !== "PASS")
+    return [...requirements, ...inconclusive(`${text}; ${held.checksReason}`, causeAt(steps.indexOf(held)))];
   if (limitedBy !== "max-rate" && beyond === null) {
-    const doubt = steps.find(({ rate }) => rate === missedAt)?.checksReason ?? stopped;
-    return [...requirements, ...inconclusive(`${text}; consistency was not checked just beyond the limit: ${doubt}`)];
+    const missed = steps.findIndex(({ rate }) => rate === missedAt);
+    const doubt = steps[missed]?.checksReason ?? stopped;
+    return [
+      ...requirements,
+      ...inconclusive(`${text}; consistency was not checked just beyond the limit: ${doubt}`, causeAt(missed)),
+    ];
   }
   return [{ subject, kind: "pass", summary: `${subject}: ${text}` }, ...requirements];
 }

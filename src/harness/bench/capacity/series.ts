@@ -21,6 +21,8 @@ export interface Searched extends SearchSubject {
   readonly steps: RateStep[];
   /** Violations, crashes and runs without a result. The first one ends the search. */
   readonly failures: Evidence[];
+  /** The doubts of the steps, and what their runs waived. */
+  readonly remarks: { readonly step: number; readonly evidence: Evidence }[];
   environment: Environment | null;
 }
 
@@ -32,7 +34,13 @@ export async function searchAll(
 ): Promise<readonly Searched[]> {
   const { subjects, budgetMs } = prepared;
   const series = new Series(context, { budgetMs, firstSeed: subjects[0]?.target.plan.seed ?? 0 });
-  const all: readonly Searched[] = subjects.map((one) => ({ ...one, steps: [], failures: [], environment: null }));
+  const all: readonly Searched[] = subjects.map((one) => ({
+    ...one,
+    steps: [],
+    failures: [],
+    remarks: [],
+    environment: null,
+  }));
   const overheadsMs = [prepared.overheadMs];
   for (const _ of series.steps()) {
     const next = nextStep(all, series.leftMs - median(overheadsMs));
@@ -57,14 +65,13 @@ export async function searchAll(
     const ofStep = saturated.filter(({ phase }) => phase === prepared.phase).map(saturationWarning);
     const warnings = environment.warnings.filter((warning) => !ofStep.includes(warning));
     searched.environment ??= { ...environment, warnings };
-    for (const { kind, summary, details = [] } of checkReasons(result.verdict))
-      if (isFailure(kind))
-        searched.failures.push({
-          subject: name,
-          kind,
-          summary: `${label}: ${summary}`,
-          details: [...details, `repeat: ${result.samples.command}`],
-        });
+    const waived = result.verdict.outcome.notes.filter((note) => note.waived !== undefined);
+    for (const { source: _source, ...found } of [...checkReasons(result.verdict), ...waived]) {
+      const evidence = { ...found, subject: name, summary: `${label}: ${found.summary}` };
+      const details = [...(found.details ?? []), `repeat: ${result.samples.command}`];
+      if (isFailure(found.kind)) searched.failures.push({ ...evidence, details });
+      else searched.remarks.push({ step: searched.steps.length - 1, evidence });
+    }
     context.progress.log(`${label}: ${stepText(step)}`);
   }
   return all;

@@ -5,9 +5,10 @@ import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
 import { evaluateRunThresholds, percentilesIn } from "../../metrics/thresholds.ts";
 import type { MetricUnit } from "../../model/metric.ts";
-import { classified, type Evidence, interruptEvidence } from "../../model/outcome.ts";
+import { type Evidence, interruptEvidence, isFailure } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
+import type { SeriesRun } from "../../model/series.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced } from "../../run/hooks.ts";
@@ -19,15 +20,9 @@ import { runDuet } from "./duet.ts";
 import { capacityMetric } from "./limits.ts";
 import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
-import { failuresIn, findBuild, qualifyBuild, type ResolvedBuild, untestedBuild } from "./qualify.ts";
+import { findBuild, mayHaveHung, qualifyBuild, type ResolvedBuild, reasonsIn, untestedBuild } from "./qualify.ts";
 import { PAIR_MS, plannedLooks } from "./schedule.ts";
 import { namesOf } from "./text.ts";
-
-/**
- * The maximum number of inconclusive pairs of runs that may be discarded. More could hide a build that fails whenever
- * the host is busy.
- */
-const DISCARDED_MAX = 2;
 
 /**
  * Compares two builds and leaves a folder, which `saveComparison` completes. A crash, hang or violation in any run ends
@@ -48,7 +43,7 @@ class ComparisonRunner {
   readonly #evidence: Evidence[] = [];
   readonly #pairs: Pair[] = [];
   readonly #thresholdRuns: (readonly ThresholdResult[])[] = [];
-  #discarded = 0;
+  readonly #discarded: SeriesRun[] = [];
   /** The unit of every metric that any run had. */
   readonly #units = new Map<string, MetricUnit>();
   #name = "";
@@ -87,7 +82,7 @@ class ComparisonRunner {
       const rate = fixedRate(this.#options.phase, capacities);
       await this.#measure({ a, b }, rate);
       // After an interrupt, there is something to report only if a pair failed or was measured.
-      if (this.#pairs.length === 0 && this.#series.runs === this.#discarded) stopComparingIfInterrupted(options);
+      if (this.#pairs.length === 0 && this.#series.runs === this.#discarded.length) stopComparingIfInterrupted(options);
       return this.#end(builds, rate);
     } catch (error) {
       if (this.#name !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
@@ -123,7 +118,7 @@ class ComparisonRunner {
     }
   }
 
-  /** Runs one pair. An inconclusive pair is discarded with a warning; a failure is never discarded. */
+  /** Runs one pair. An inconclusive pair is discarded, but a failed one never is. */
   async #pair(
     builds: Readonly<Record<"a" | "b", ResolvedBuild>>,
     load: Plan,
@@ -137,17 +132,14 @@ class ComparisonRunner {
     const percentiles = percentilesIn([...limits, ...thresholds]);
     const duet = { folder: this.#folder, builds, load: { ...load, seed }, first, status, percentiles };
     const { a, b } = await runDuet(duet, this.#options);
-    const failures = [a, b].flatMap((run, i) => failuresIn(run, `${subject}, run of ${this.#names[i]}`));
-    this.#evidence.push(...failures);
-    if (failures.length > 0 || a.samples === null || b.samples === null) return "failed";
-    const [doubt] = [...a.reasons, ...b.reasons];
-    if (doubt !== undefined) {
-      const kind = ++this.#discarded > DISCARDED_MAX ? "inconclusive" : "warning";
-      this.#evidence.push({
-        subject,
-        ...classified(kind, "too-few-runs"),
-        summary: `${subject} was discarded: ${doubt.summary}`,
-      });
+    const evidence = [a, b].flatMap((run, i) => reasonsIn(run, `${subject}, run of ${this.#names[i]}`));
+    const hasFailed = evidence.some(({ kind }) => isFailure(kind)) || [a, b].some(mayHaveHung);
+    if (hasFailed || a.samples === null || b.samples === null) {
+      this.#evidence.push(...evidence);
+      return "failed";
+    }
+    if (evidence.length > 0) {
+      this.#discarded.push({ evidence });
       return "discarded";
     }
     this.#pairs.push({
@@ -181,6 +173,7 @@ class ComparisonRunner {
       looks: plannedLooks(budgetMs).length,
       evidence: [...this.#evidence, ...interruptEvidence("comparison", interruption.by)],
       pairs: this.#pairs,
+      discarded: this.#discarded,
       thresholdRuns: this.#thresholdRuns,
       units: this.#units,
       pairsMs: this.#series.runningMs,

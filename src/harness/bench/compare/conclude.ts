@@ -3,6 +3,7 @@
 import { evaluateThresholds } from "../../metrics/thresholds.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
+import { judgeSeries, type SeriesRun } from "../../model/series.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { waive } from "../../model/waivers.ts";
 import { thresholdEvidence } from "../../run/evaluate/gate.ts";
@@ -25,6 +26,8 @@ export interface ComparisonFindings {
   /** Evidence from single runs (safety, crashes, liveness) and from an interrupt. */
   readonly evidence: readonly Evidence[];
   readonly pairs: readonly Pair[];
+  /** The doubts of each pair that was not measured because of them. */
+  readonly discarded: readonly SeriesRun[];
   /** The thresholds' results in each of B's runs. */
   readonly thresholdRuns: readonly (readonly ThresholdResult[])[];
   /** The unit of every metric that any run had. */
@@ -43,17 +46,19 @@ const PERFORMANCE_SUBJECT = "performance";
 export function conclude(findings: ComparisonFindings): Conclusion {
   const { names, phase, pairs, units, limits } = findings;
   const safety = names.map(safetySubject);
+  const discarded = judgeSeries("replaced-runs", findings.discarded).runs.flatMap(({ evidence }) => evidence);
+  const ofRuns = [
+    ...findings.evidence,
+    ...discarded.map((doubt) => ({ ...doubt, summary: `${doubt.summary} (the pair was discarded)` })),
+  ];
   if (pairs.length === 0) {
-    const outcome = decideOutcome([...safety, PERFORMANCE_SUBJECT], findings.evidence);
+    const outcome = decideOutcome([...safety, PERFORMANCE_SUBJECT], ofRuns);
     return { judged: [], others: [], thresholds: [], ...withHeadline(outcome, [], names) };
   }
   const judged = evaluateLimits(pairs, limits, units, findings.looks);
-  const thresholds = findings.thresholds.map((one, i) =>
-    overRuns(
-      one,
-      findings.thresholdRuns.flatMap((run) => run[i] ?? []),
-    ),
-  );
+  const resultsOf = (index: number): readonly ThresholdResult[] =>
+    findings.thresholdRuns.flatMap((run) => run[index] ?? []);
+  const thresholds = findings.thresholds.map((threshold, i) => overRuns(threshold, resultsOf(i)));
   const outcome = decideOutcome(
     [
       ...safety,
@@ -62,13 +67,14 @@ export function conclude(findings: ComparisonFindings): Conclusion {
       ...thresholds.map(({ text }) => about("threshold", text).subject),
     ],
     [
-      ...findings.evidence,
+      ...ofRuns,
       // Attach the duration of all pairs to one piece of evidence only, because all metrics come from the same runs.
       ...compareErrorRates(pairs, phase, names).map((one, i) =>
         i === 0 ? { ...one, durationMs: findings.pairsMs } : one,
       ),
       ...judged.map((one) => changeEvidence(one, names)),
       ...thresholds.map(thresholdEvidence),
+      ...thresholds.flatMap(({ verdict }, i) => (verdict === "met" ? undecidedRuns(resultsOf(i)) : [])),
     ],
   );
   return { judged, others: othersOf(findings), thresholds, ...withHeadline(outcome, judged, names) };
@@ -130,6 +136,19 @@ function othersOf({ pairs, units, limits }: ComparisonFindings): readonly Change
     const change = changeOf(pairs, figure, unit, OTHERS_TAILS);
     return change.pairs === 0 ? [] : [change];
   });
+}
+
+/** The runs that `overRuns` left out, because they could not decide the threshold. */
+function undecidedRuns(runs: readonly ThresholdResult[]): readonly Evidence[] {
+  const undecided = runs.filter(({ verdict }) => verdict === "inconclusive");
+  const [first] = undecided;
+  if (first === undefined) return [];
+  const doubt = thresholdEvidence(first);
+  const summary = `${doubt.summary} (in ${undecided.length} of ${runs.length} runs)`;
+  return judgeSeries("unlucky-seeds", [
+    { evidence: [{ ...doubt, summary }], times: undecided.length },
+    { evidence: [], times: runs.length - undecided.length },
+  ]).runs.flatMap(({ evidence }) => evidence);
 }
 
 /** Evaluates a threshold over B's runs: on the worst for an outage, a maximum or a count, otherwise on the median. */

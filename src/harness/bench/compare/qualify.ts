@@ -2,6 +2,7 @@
 
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import { waive } from "../../model/waivers.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { peakRate, scaled } from "../../plan/scale.ts";
 import type { Progress } from "../../run/hooks.ts";
@@ -68,18 +69,20 @@ export async function qualifyBuild(
   const { flushed, capacityPerSecond } = solo;
   const build = { ...untestedBuild(candidate), capacityPerSecond };
   const cause = unsynced(flushed);
-  const failures: Evidence[] = [
+  const probed: Evidence[] = [
     ...(cause === null
       ? []
       : [{ subject: safetySubject(name), kind: "violation", summary: `${name} ${cause}` } as const]),
-    ...failuresIn(solo, `capacity run of ${name}`),
+    ...capacityEvidence(solo, name),
   ];
-  const safety = failures.length > 0 ? failures : await withinCapacity(candidate, capacityPerSecond, folder, options);
-  if (!("phases" in safety)) {
+  const fitted = allowsPass(probed) ? await withinCapacity(candidate, capacityPerSecond, folder, options) : null;
+  probed.push(...(fitted?.evidence ?? []));
+  if (fitted === null || !allowsPass(probed)) {
     const verdict = cause === null ? "unknown" : "broken";
     const promises = { ...build.promises, verdict, headline: cause ?? build.promises.headline, flushed } as const;
-    return { build: { ...build, promises }, evidence: safety };
+    return { build: { ...build, promises }, evidence: probed };
   }
+  const { safety } = fitted;
   progress.log(`${name}: safety run (${safety.name}), to check consistency under a fault`);
   const command = (runFolder: string): string => options.runCommand(runFolder, text);
   const attempt = (number: number, attemptProgress: Progress): Promise<RunResult> =>
@@ -93,7 +96,7 @@ export async function qualifyBuild(
     });
   const { verdict, evidence } = await runSafety(name, attempt, options);
   if (verdict.outcome.status !== "FAIL") stopComparingIfInterrupted(options);
-  return { build: { ...build, promises: safetyResultOf(verdict, flushed) }, evidence };
+  return { build: { ...build, promises: safetyResultOf(verdict, flushed) }, evidence: [...probed, ...evidence] };
 }
 
 /** Runs one build alone: the sync probe, then the plan's load. */
@@ -117,27 +120,34 @@ export function untestedBuild({ text, runtime: { label, identity } }: ResolvedBu
   return { target: text, label, build: identity, promises, capacityPerSecond: null };
 }
 
-/**
- * The evidence about `subject` that ends a comparison: a proven failure, or anything inconclusive in a run with zero
- * capacity, which may have hung.
- */
-export function failuresIn(
-  { reasons, capacityPerSecond, durationMs }: BenchResult,
-  subject: string,
-): readonly Evidence[] {
-  return reasons
-    .filter(({ kind }) => statusOf(kind) === "FAIL" || capacityPerSecond === 0)
-    .map(({ source: _, ...one }, i) => ({
-      ...one,
-      subject,
-      summary: `${subject}: ${one.summary}`,
-      durationMs: i === 0 ? durationMs : 0,
-    }));
+/** The reasons why a run did not pass, as evidence about `subject`. */
+export function reasonsIn({ reasons, durationMs }: BenchResult, subject: string): readonly Evidence[] {
+  return reasons.map(({ source: _, ...reason }, i) => ({
+    ...reason,
+    subject,
+    summary: `${subject}: ${reason.summary}`,
+    durationMs: i === 0 ? durationMs : 0,
+  }));
+}
+
+/** No doubt about such a run is waived. */
+export function mayHaveHung({ capacityPerSecond }: BenchResult): boolean {
+  return capacityPerSecond === 0;
+}
+
+/** The evidence of a run that only measures the capacity of the build `name`, to choose the rate of other runs. */
+export function capacityEvidence(run: BenchResult, name: string): readonly Evidence[] {
+  const reasons = reasonsIn(run, `capacity run of ${name}`);
+  return mayHaveHung(run) ? reasons : reasons.map((reason) => waive("rate-probe", reason));
+}
+
+function allowsPass(evidence: readonly Evidence[]): boolean {
+  return evidence.every(({ kind }) => statusOf(kind) === "PASS");
 }
 
 /**
  * Scales the safety plan down to a rate that the build can sustain, since overload would fail its liveness check.
- * Returns evidence instead if the run that measures this rate fails. `capacityPerSecond` is for the compared plan,
+ * Also returns the evidence of the run that measures this rate. `capacityPerSecond` is for the compared plan,
  * which may be far heavier, so it only decides whether to measure.
  */
 async function withinCapacity(
@@ -145,13 +155,14 @@ async function withinCapacity(
   capacityPerSecond: number,
   folder: string,
   { safety, durationMs = MEASURED_MS, progress, ...options }: CompareOptions,
-): Promise<Plan | readonly Evidence[]> {
+): Promise<{ readonly safety: Plan; readonly evidence: readonly Evidence[] }> {
   const [phase, planned] = [comparedPhase(safety), peakRate(safety)];
-  if (phase === null || 2 * planned <= sustainableRate(capacityPerSecond)) return safety;
+  if (phase === null || 2 * planned <= sustainableRate(capacityPerSecond)) return { safety, evidence: [] };
   const own = await findBuild({ text: name, target }, { ...options, progress, plan: safety });
   const load = { ...capacityPlan(safety, phase, durationMs / 2), target, seed };
   const solo = await runAlone(folder, own.runtime, load, (state) => progress.status(`${name}: ${state}`), options);
-  const failures = failuresIn(solo, `capacity run of ${name}`);
-  if (failures.length > 0) return failures;
-  return scaled(safety, { ratePerSecond: Math.min(planned, sustainableRate(solo.capacityPerSecond)) }) ?? safety;
+  const evidence = capacityEvidence(solo, name);
+  if (!allowsPass(evidence)) return { safety, evidence };
+  const ratePerSecond = Math.min(planned, sustainableRate(solo.capacityPerSecond));
+  return { safety: scaled(safety, { ratePerSecond }) ?? safety, evidence };
 }

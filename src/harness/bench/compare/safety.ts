@@ -1,6 +1,7 @@
 /** The safety run: a build must pass the consistency and liveness checks under a fault before its speed counts. */
 
 import { type Evidence, evidenceOfPart } from "../../model/outcome.ts";
+import { judgeSeries } from "../../model/series.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
 import type { Progress } from "../../run/hooks.ts";
@@ -19,8 +20,8 @@ export function safetySubject(name: string): string {
 }
 
 /**
- * Runs `attempt` (numbered from 1) and returns the last verdict, with evidence of every attempt. Only an inconclusive
- * attempt is repeated, and it remains as a warning. Rejects as `attempt` does.
+ * Runs `attempt` (numbered from 1) and returns the last verdict, with evidence of every attempt. An attempt is repeated
+ * only if all of its doubts can be waived. Rejects as `attempt` does.
  */
 export async function runSafety(
   name: string,
@@ -39,9 +40,12 @@ export async function runSafety(
       details: [`report: ${reportPath}`, `repeat this run: ${samples.command}`],
       durationMs: end.tookMs,
     };
-    if (number === ATTEMPTS_MAX || !mayRepeat(verdict))
-      return { verdict, evidence: [...earlier, ...evidenceOfPart(part, detailedOutcome(verdict, samples))] };
-    earlier.push({ ...part, kind: "warning", summary: `${subject} was repeated: ${verdict.headline}` });
+    const evidence = evidenceOfPart(part, detailedOutcome(verdict, samples));
+    const replaced = judgeSeries("replaced-runs", [{ evidence }]);
+    if (number === ATTEMPTS_MAX || !mayRepeat(verdict) || !replaced.isConclusive)
+      return { verdict, evidence: [...earlier, ...evidence] };
+    for (const found of replaced.runs.flatMap((run) => run.evidence))
+      earlier.push({ ...found, summary: `${found.summary} (the run was repeated)` });
   }
 }
 
@@ -49,8 +53,8 @@ export async function runSafety(
  * Whether the safety run may be repeated. Not after a phase without responses: that may have been a hang, which a
  * second attempt must not hide.
  */
-function mayRepeat({ outcome: { reasons }, silentPhases = [] }: Verdict): boolean {
-  return reasons.length > 0 && reasons.every(({ kind }) => kind === "inconclusive") && silentPhases.length === 0;
+function mayRepeat({ outcome, silentPhases = [] }: Verdict): boolean {
+  return outcome.status === "INCONCLUSIVE" && silentPhases.length === 0;
 }
 
 /** The safety run's result as comparison.json records it. */

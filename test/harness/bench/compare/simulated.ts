@@ -57,6 +57,7 @@ export function findingsOf(pairs: readonly Pair[], limits: readonly string[] = [
     looks: 1,
     evidence: names.map((name) => ({ subject: safetySubject(name), kind: "pass", summary: "passed" })),
     pairs,
+    discarded: [],
     thresholdRuns: [],
     units: UNITS,
     pairsMs: 400_000,
