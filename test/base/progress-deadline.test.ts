@@ -36,3 +36,12 @@ test("an oscillating counter is not progress", () => {
     23,
   );
 });
+
+test("a wait starts again after the host stood still, up to the maximum", () => {
+  const deadline = new ProgressDeadline({ startMs: 0, idleMs: 20, maxMs: 120, gapMaxMs: 10 });
+  const expired = [1, 26, 36, 46, 47, 121].map((nowMs) => {
+    deadline.observe(7, nowMs);
+    return deadline.isExpired(nowMs);
+  });
+  assert.deepEqual(expired, [false, false, false, false, true, true]);
+});

@@ -14,7 +14,7 @@ import { CHECK_KINDS } from "./catalogue.ts";
 import { withinTraits } from "./deviations.ts";
 import { Findings } from "./findings.ts";
 import type { AppEvidence, CheckKind, CheckReport } from "./kind.ts";
-import { checkLiveness, type LivenessOptions } from "./liveness/liveness.ts";
+import { checkLiveness, type LivenessOptions, stallsOf } from "./liveness/liveness.ts";
 import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
 import { unresponsivePhases } from "./unresponsive.ts";
 import { combine, guarded, type VerdictInput } from "./verdict.ts";
@@ -105,7 +105,7 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
     crashReasons: crashes.flatMap(({ reason }) => reason ?? []),
     doubts: [
       ...(options.doubts ?? []).map((text): Doubt => ({ cause: "harness-failed", text })),
-      ...records.events.flatMap(doubtOf),
+      ...records.events.flatMap((event) => doubtOf(event, records.events, options.liveness)),
     ],
     isUnobserved: checks.length === 0 && (apps?.planned.length ?? 0) > 0,
     liveness: options.liveness === undefined ? [] : checkLiveness(records, options.liveness),
@@ -133,10 +133,14 @@ function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
   return events.filter((event) => event.kind !== "converged" && event.kind !== "watchers-waited");
 }
 
-function doubtOf(event: RunEvent): Doubt[] {
-  if (event.kind === "fault-unproven")
-    return [{ cause: "fault-unverified", text: `fault ${event.fault} could not be verified` }];
-  return event.kind === "harness-broke" ? [{ cause: "harness-failed", text: event.reason }] : [];
+function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: LivenessOptions | undefined): Doubt[] {
+  if (event.kind === "harness-broke") return [{ cause: "harness-failed", text: event.reason }];
+  if (event.kind !== "fault-unproven") return [];
+  const text = `fault ${event.fault} could not be verified`;
+  const stalls = liveness && stallsOf(liveness);
+  return stalls?.explainsUnverified(event, events)
+    ? [{ cause: "host-stall", text: `${text}. ${stalls.excuse.fact}` }]
+    : [{ cause: "fault-unverified", text }];
 }
 
 /** `lags` has each serializable read's distance from the newest acknowledged revision. */

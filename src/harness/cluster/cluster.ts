@@ -153,6 +153,8 @@ export interface LaunchedCluster extends Cluster {
   readonly proxyUrl: string;
   /** The proxy and the other helpers that run as processes on this host, if any do. */
   readonly helperPids?: readonly number[] | undefined;
+  /** The members that currently run on this host, as processes or in containers. */
+  readonly memberPids?: readonly number[];
   readonly builds: ClusterBuilds;
   readonly disks: MemberDisks;
   /** Absent unless one of the plan's faults has `usesFailpoints`. */

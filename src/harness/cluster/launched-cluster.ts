@@ -142,6 +142,10 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     return this.#owner.proxyVersion;
   }
 
+  get memberPids(): readonly number[] {
+    return this.members.flatMap(({ name }) => this.member(name).supervisor.localPid ?? []);
+  }
+
   get helperPids(): readonly number[] | undefined {
     return this.host.helperPids;
   }

@@ -7,22 +7,35 @@ const TICKS_PER_SECOND = 100;
 const BUSY_FIELDS = [1, 2, 3];
 const STEAL_FIELD = 8;
 
+/** Counters since boot. */
+export interface CpuTimes {
+  readonly busySeconds: number;
+  readonly stolenSeconds: number;
+}
+
 /** The time that all cores have spent on processes since boot, in seconds. Null on systems without /proc. */
 export function busySeconds(): number | null {
-  return secondsOf(BUSY_FIELDS);
+  return cpuTimes()?.busySeconds ?? null;
 }
 
 /** The steal time of all cores since boot, in seconds. Null on systems without /proc. */
 export function stolenSeconds(): number | null {
-  return secondsOf([STEAL_FIELD]);
+  return cpuTimes()?.stolenSeconds ?? null;
 }
 
-function secondsOf(fields: readonly number[]): number | null {
+/** The total of the CPUs with these numbers (default: all). Null on systems without /proc. */
+export function cpuTimes(cpus?: readonly number[]): CpuTimes | null {
+  const names = new Set(cpus?.map((cpu) => `cpu${cpu}`) ?? ["cpu"]);
+  const rows = cpuRows().filter(([name = ""]) => names.has(name));
+  const secondsOf = (fields: readonly number[]): number =>
+    rows.flatMap((row) => fields.map((field) => Number(row[field] ?? 0))).reduce((a, b) => a + b) / TICKS_PER_SECOND;
+  return rows.length === 0 ? null : { busySeconds: secondsOf(BUSY_FIELDS), stolenSeconds: secondsOf([STEAL_FIELD]) };
+}
+
+function cpuRows(): string[][] {
   try {
-    const all = readFileSync("/proc/stat", "utf8").split(/\s+/, STEAL_FIELD + 1);
-    const ticks = fields.reduce((sum, field) => sum + Number(all[field]), 0);
-    return Number.isFinite(ticks) ? ticks / TICKS_PER_SECOND : null;
+    return (readFileSync("/proc/stat", "utf8").match(/^cpu.*/gm) ?? []).map((line) => line.split(/\s+/));
   } catch {
-    return null;
+    return [];
   }
 }

@@ -5,6 +5,7 @@ import { cpus } from "node:os";
 import { join } from "node:path";
 import { makeDirectories } from "../../env/node/directories.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
+import { cpuLimits } from "./cpu-limits.ts";
 
 const SYNC_WRITES = 200;
 const SYNC_PROBE = ".sync-probe";
@@ -32,6 +33,7 @@ export function inspectMachine(): Omit<MachineEnvironment, keyof StorageEnvironm
     platform: `${process.platform} ${process.arch}`,
     cpu: cpus()[0]?.model.trim() ?? "unknown",
     cores: cpus().length,
+    usableCores: cpuLimits().usableCores,
   };
 }
 

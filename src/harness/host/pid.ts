@@ -72,14 +72,44 @@ export function processUsage(pid: number): ProcessUsage | null {
   const field = procFields(pid);
   const kilobytes = /^VmRSS:\s*(\d+)/m.exec(procFile(pid, "status"))?.[1];
   if (field(START_FIELD) === "" || kilobytes === undefined) return null;
-  let cpuSeconds = CPU_FIELDS.reduce((ticks, number) => ticks + Number(field(number)), 0) / TICKS_PER_SECOND;
+  let cpuSeconds = cpuSecondsOf(field);
   let residentBytes = Number(kilobytes) * 1024;
-  for (const child of procFile(pid, `task/${pid}/children`).match(/\d+/g) ?? []) {
-    const usage = processUsage(Number(child));
+  for (const child of childrenOf(pid)) {
+    const usage = processUsage(child);
     cpuSeconds += usage?.cpuSeconds ?? 0;
     residentBytes += usage?.residentBytes ?? 0;
   }
   return { process: `${pid}@${field(START_FIELD)}`, cpuSeconds, residentBytes };
+}
+
+/** One process, without its living descendants. */
+export interface ProcessTimes {
+  readonly pid: number;
+  readonly cpuSeconds: number;
+  readonly isStopped: boolean;
+}
+
+/** A process and its descendants, without the trees of `except`. Empty if it has exited, and without /proc. */
+export function processTree(pid: number, except: readonly number[] = []): readonly ProcessTimes[] {
+  if (except.includes(pid)) return [];
+  const field = procFields(pid);
+  if (field(START_FIELD) === "") return [];
+  const root = { pid, cpuSeconds: cpuSecondsOf(field), isStopped: field(STATE_FIELD) === "T" };
+  return [root, ...childrenOf(pid).flatMap((child) => processTree(child, except))];
+}
+
+/** A thread's state as a letter of proc(5); empty if it cannot be read. */
+export function threadState(pid: number, thread: string): string {
+  return procFields(pid, `task/${thread}/stat`)(STATE_FIELD);
+}
+
+function cpuSecondsOf(field: (number: number) => string): number {
+  return CPU_FIELDS.reduce((ticks, number) => ticks + Number(field(number)), 0) / TICKS_PER_SECOND;
+}
+
+/** The children that the process's main thread has started. */
+function childrenOf(pid: number): readonly number[] {
+  return (procFile(pid, `task/${pid}/children`).match(/\d+/g) ?? []).map(Number);
 }
 
 /** All descendants of a process, parents first. Empty on systems without /proc. */
@@ -121,8 +151,8 @@ function startFromProc(pid: number): string | null {
 /**
  * Returns an accessor for the fields of /proc/PID/stat, numbered as in proc(5). All are "" if there is no such process.
  */
-function procFields(pid: number): (number: number) => string {
-  const stat = procFile(pid, "stat");
+function procFields(pid: number, file = "stat"): (number: number) => string {
+  const stat = procFile(pid, file);
   // Field 2, the command name, is in parentheses and may contain any character, so split after it.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (number) => fields[number - 3] ?? "";

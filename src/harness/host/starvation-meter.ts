@@ -1,6 +1,6 @@
 /**
- * Detects when the host starves the run of CPU or disk time. It measures the harness's own delays, so a slow store
- * cannot trigger it.
+ * Detects when the host starves the run of CPU or disk time. It measures the harness's own delays, which works on every
+ * system. `WaitMeter` adds the members' waits where they can be read.
  */
 import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,16 +12,20 @@ const TICK_MS = 10;
 const WINDOW_NS = 500e6;
 /** A window is starved when timers were overdue for more than this share of it. */
 const OVERDUE_SHARE_MAX = 0.5;
+/** A single timer that is this late shows that the process did not run at all, unless it was busy meanwhile. */
+const FREEZE_NS = 2e9;
 const SYNC_EVERY_MS = 1000;
 /** A sync slower than this is a disk stall: half the default election timeout. etcd itself warns at one second. */
 const SYNC_STALL_NS = 500e6;
 const PROBE_FILE = "sync-probe";
 
-/** Combines the intervals of several meters, in time order. Overlapping ones of the same resource become one. */
+/** Combines the intervals of several meters, in time order. Overlapping ones of the same kind become one. */
 export function unionOf(intervals: readonly Starvation[]): readonly Starvation[] {
   const union: Starvation[] = [];
   for (const interval of intervals.toSorted((a, b) => a.startNs - b.startNs)) {
-    const last = union.findLastIndex(({ resource }) => resource === interval.resource);
+    const last = union.findLastIndex(
+      ({ resource, cause }) => resource === interval.resource && cause === interval.cause,
+    );
     const before = union[last];
     if (before === undefined || before.endNs < interval.startNs) union.push(interval);
     else union[last] = { ...before, endNs: Math.max(before.endNs, interval.endNs) };
@@ -33,15 +37,19 @@ export function unionOf(intervals: readonly Starvation[]): readonly Starvation[]
 export class StarvationMeter {
   readonly #clock: Clock;
   readonly #nowNs: () => number;
+  readonly #cpuNs: () => number;
   readonly #found: Starvation[] = [];
   readonly #stopped = new AbortController();
+  #lastSyncsNs: readonly [number, number] = [0, 0];
   #timer: Timer | null = null;
   #syncing: Promise<void> = Promise.resolve();
 
-  constructor(clock: Clock, nowNs: () => number) {
+  /** `cpuNs` is a counter of the CPU time that this process has used. */
+  constructor(clock: Clock, nowNs: () => number, cpuNs: () => number = processCpuNs) {
+    this.#cpuNs = cpuNs;
     this.#clock = clock;
     this.#nowNs = nowNs;
-    this.#tick(nowNs(), 0);
+    this.#tick(nowNs(), cpuNs(), 0);
   }
 
   /** Also times one small sync per second in `folder`, which is on the members' disk. */
@@ -50,9 +58,14 @@ export class StarvationMeter {
     this.#syncing = this.#sync(join(folder, PROBE_FILE)).catch(() => undefined);
   }
 
+  /** How long syncs currently take: the faster of the last two, since any disk has outliers. 0 until then. */
+  get syncNs(): number {
+    return Math.min(...this.#lastSyncsNs);
+  }
+
   /** The starved intervals so far, in time order. */
   get found(): readonly Starvation[] {
-    return this.#found.toSorted((a, b) => a.startNs - b.startNs);
+    return unionOf(this.#found);
   }
 
   /** Resolves with the starved intervals in time order. May be called more than once. */
@@ -63,14 +76,18 @@ export class StarvationMeter {
     return this.found;
   }
 
-  #tick(windowStartNs: number, overdueNs: number): void {
+  /** `startNs` and `startCpuNs` are the readings at the start of the current window. */
+  #tick(startNs: number, startCpuNs: number, overdueNs: number): void {
     const dueNs = this.#nowNs() + TICK_MS * 1e6;
     this.#timer = this.#clock.after(TICK_MS, () => {
-      const nowNs = this.#nowNs();
-      const overdue = overdueNs + Math.max(0, nowNs - dueNs);
-      if (nowNs - windowStartNs < WINDOW_NS) return this.#tick(windowStartNs, overdue);
-      if (overdue > (nowNs - windowStartNs) * OVERDUE_SHARE_MAX) this.#add("cpu", windowStartNs, nowNs);
-      this.#tick(nowNs, 0);
+      const endNs = this.#nowNs();
+      const lateNs = Math.max(0, endNs - dueNs);
+      if (endNs - startNs < WINDOW_NS) return this.#tick(startNs, startCpuNs, overdueNs + lateNs);
+      const cpuNs = this.#cpuNs();
+      const window = { startNs, endNs, resource: "cpu" } as const;
+      if (lateNs >= FREEZE_NS && cpuNs - startCpuNs < lateNs / 4) this.#found.push({ ...window, cause: "freeze" });
+      else if (overdueNs + lateNs > (endNs - startNs) * OVERDUE_SHARE_MAX) this.#found.push(window);
+      this.#tick(endNs, cpuNs, 0);
     });
   }
 
@@ -85,17 +102,17 @@ export class StarvationMeter {
         const startNs = this.#nowNs();
         await file.write("x", 0);
         await file.datasync();
-        if (this.#nowNs() - startNs > SYNC_STALL_NS) this.#add("disk", startNs, this.#nowNs());
+        const endNs = this.#nowNs();
+        this.#lastSyncsNs = [this.#lastSyncsNs[1], endNs - startNs];
+        if (endNs - startNs > SYNC_STALL_NS) this.#found.push({ startNs, endNs, resource: "disk" });
       }
     } finally {
       await file.close();
     }
   }
+}
 
-  #add(resource: Starvation["resource"], startNs: number, endNs: number): void {
-    const last = this.#found.findLastIndex((one) => one.resource === resource);
-    const before = this.#found[last];
-    if (before?.endNs === startNs) this.#found[last] = { ...before, endNs };
-    else this.#found.push({ startNs, endNs, resource });
-  }
+function processCpuNs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) * 1000;
 }

@@ -31,6 +31,8 @@ export type WaiverName =
   | "failed-store"
   | "stalled-host"
   | "unsettled-cluster"
+  | "planned-errors"
+  | "damaged-member"
   | "known-failure"
   | "after-known-crash"
   | "unlucky-seeds"

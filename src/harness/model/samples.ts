@@ -239,11 +239,15 @@ export interface Outage {
   readonly endNs: number;
 }
 
-/** A period in which the host starved the harness of CPU or disk, and therefore probably the members too. */
+export const STARVATION_CAUSES = ["freeze", "stop", "neighbours", "steal", "throttling", "slow-disk"] as const;
+
+/** A period in which the host withheld CPU or disk time from the run. */
 export interface Starvation {
   readonly startNs: number;
   readonly endNs: number;
   readonly resource: "cpu" | "disk";
+  /** Absent if faultline only saw its own timers or syncs delayed, and in runs of earlier versions. */
+  readonly cause?: (typeof STARVATION_CAUSES)[number];
 }
 
 /** The properties of the host that affect performance. */
@@ -252,6 +256,8 @@ export interface MachineEnvironment {
   readonly platform: string;
   readonly cpu: string;
   readonly cores: number;
+  /** What faultline's cpuset and CPU quota leave of `cores`. Absent in runs of earlier versions. */
+  readonly usableCores?: number;
   readonly filesystem: string;
   /** The p99 fsync latency, measured in the data directory before the run. */
   readonly fsyncP99Ns: number | null;
@@ -303,6 +309,8 @@ export interface Samples {
   readonly realTimeNs?: number;
   /** The periods in which the host was short of CPU or disk time. Absent in runs of earlier versions. */
   readonly starvation?: readonly Starvation[];
+  /** The periods in which the run itself used up the usable cores. Absent in runs of earlier versions. */
+  readonly cpuSaturation?: readonly { readonly startNs: number; readonly endNs: number }[];
   /** Number of dropped requests: scheduled, but not sent because too many were in flight. */
   readonly unsent: number;
   /** The totals of the account of requests. Absent in runs of earlier versions. */

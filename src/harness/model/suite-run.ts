@@ -84,6 +84,8 @@ export interface SuiteHost {
   readonly cores: number;
   readonly node: string;
   readonly filesystem: string;
+  /** What the cpuset and the CPU quota leave of `cores`. Absent in records of earlier versions. */
+  readonly usableCores?: number | undefined;
   /**
    * Benchmarks run before and after the suite: a fixed CPU loop, synced writes, and a short run of a reference build.
    * Unmeasured probes are omitted.

@@ -24,6 +24,10 @@ export interface Waiver {
 
 /** The numbers in the waivers' limits. The code that applies a waiver reads them here. */
 export const WAIVER_LIMITS = {
+  /** A backlog may outlast the stall that caused it by this multiple of its length, up to the recovery time. */
+  stallBacklogFactor: 5,
+  /** The share of failed requests from which a shape counts as hanging. */
+  hangingShare: 0.9,
   /** The inconclusive runs that a series may contain: a share of all its runs, or a number. */
   inconclusiveRuns: {
     "unlucky-seeds": { oneIn: 3 },
@@ -63,8 +67,20 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   "stalled-host": {
     covers: ["liveness"],
     becomes: "host-stall",
-    needs: "A stall of the host was measured.",
-    limit: "Errors outside the stall and its recovery time still fail.",
+    needs: "A stall of the host was measured, which neither the store's own work nor the plan caused.",
+    limit: `It lasts for the recovery time after a freeze or a stop, and otherwise for at most ${WAIVER_LIMITS.stallBacklogFactor} times the stall's length. Refusals still fail, and on a host that is only slow, so does a shape that fails ${WAIVER_LIMITS.hangingShare * 100} % of its requests while another is served.`,
+  },
+  "planned-errors": {
+    covers: ["liveness"],
+    becomes: "warning",
+    needs: "The plan sets a quota, has a threshold on `errors`, or seeks the capacity of a store that still responds.",
+    limit: "Other errors than those of a full or overloaded store still fail, beyond what the threshold allows.",
+  },
+  "damaged-member": {
+    covers: ["liveness"],
+    becomes: "warning",
+    needs: "A member refused to start after a fault had damaged its data.",
+    limit: "The other members must go on serving if they are a quorum.",
   },
   "unsettled-cluster": {
     covers: ["liveness"],

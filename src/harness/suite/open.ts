@@ -78,7 +78,7 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
   const startedAt = now();
   const name = makeRunFolder(reportsDir, suite.name, startedAt);
   const folder = join(reportsDir, name);
-  const { cpu, cores, node } = inspectMachine();
+  const { cpu, cores, usableCores, node } = inspectMachine();
   const header: JournalHeader = {
     format: 1,
     suite: suite.name,
@@ -86,7 +86,7 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
     startedAt: startedAt.toISOString(),
     asks,
     faultlineVersion: version,
-    machine: { cpu, cores, node, filesystem: filesystemOf(realpathSync(folder)) },
+    machine: { cpu, cores, usableCores, node, filesystem: filesystemOf(realpathSync(folder)) },
   };
   createJournal(folder, header);
   return { name, header, attempts: [], probes: [], host: null };

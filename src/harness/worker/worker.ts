@@ -74,8 +74,11 @@ export class Worker {
   async run(): Promise<number> {
     const { folder, terminated, detached } = this.#options;
     mkdirSync(join(folder, INBOX), { recursive: true });
-    const { cpu, cores, node } = inspectMachine();
-    this.#send({ type: "hello", machine: { cpu, cores, node, filesystem: filesystemOf(realpathSync(folder)) } });
+    const { cpu, cores, usableCores, node } = inspectMachine();
+    this.#send({
+      type: "hello",
+      machine: { cpu, cores, usableCores, node, filesystem: filesystemOf(realpathSync(folder)) },
+    });
     const beat = (): void => this.#send({ type: "alive", isIdle: this.#isIdle });
     const heartbeat = detached === undefined ? setInterval(beat, HEARTBEAT_MS) : undefined;
     try {

@@ -8,7 +8,12 @@ test("overdue timers are starvation once they take up most of the time; jitter i
   const clock = new ManualClock();
   const originMs = clock.monotonicMs();
   let lostMs = 0;
-  const meter = new StarvationMeter(clock, () => (clock.monotonicMs() - originMs + lostMs) * 1e6);
+  let cpuNs = 0;
+  const meter = new StarvationMeter(
+    clock,
+    () => (clock.monotonicMs() - originMs + lostMs) * 1e6,
+    () => cpuNs,
+  );
   const tick = (times: number, lateMs: number): void => {
     for (let i = 0; i < times; i++) {
       lostMs += lateMs;
@@ -19,9 +24,13 @@ test("overdue timers are starvation once they take up most of the time; jitter i
   tick(40, 40);
   tick(100, 0);
   tick(1, 2990);
+  // A process that blocks its own event loop is not frozen.
+  cpuNs += 2e9;
+  tick(1, 2990);
   assert.deepEqual(await meter.stop(), [
     { startNs: 1.5e9, endNs: 3.5e9, resource: "cpu" },
-    { startNs: 4.5e9, endNs: 7.5e9, resource: "cpu" },
+    { startNs: 4.5e9, endNs: 7.5e9, resource: "cpu", cause: "freeze" },
+    { startNs: 7.5e9, endNs: 10.5e9, resource: "cpu" },
   ]);
   assert.equal(clock.hasTimers, false);
 });

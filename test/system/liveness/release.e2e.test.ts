@@ -21,8 +21,8 @@ describe("a broken store", { concurrency: true }, () => {
         "--rate",
         "100",
       );
-      // A starved host makes the same evidence inconclusive.
-      assert.equal(code, /The host starved the run/.test(stdout) ? 3 : 1, stdout + stderr);
+      // A starved host can make the same evidence inconclusive, or only the errors of the load beside it.
+      assert.equal(code, /^VERDICT INCONCLUSIVE.*The host starved the run/s.test(stdout) ? 3 : 1, stdout + stderr);
       assert.match(stdout, cause);
     });
 });

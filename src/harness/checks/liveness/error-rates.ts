@@ -11,6 +11,7 @@ import { type AccountEntry, MIX } from "../../model/account.ts";
 import { isBackpressure, isCompacted, isTimeout } from "../../model/history.ts";
 import type { Phase } from "../../model/plan.ts";
 import type { Disruptions } from "./disruptions.ts";
+import { isRefusal, type Stalls } from "./stalls.ts";
 
 /** Number of successes slower than half the deadline that indicates queueing: the store is saturated, not stuck. */
 const QUEUED_MIN = 10;
@@ -27,8 +28,7 @@ interface ErrorContext {
   readonly deadlineNs: number;
   /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
   readonly hasQuota: boolean;
-  /** The periods in which the host was starved, extended by the backlog and elections that can follow. */
-  readonly starved: SpanSet;
+  readonly stalls: Stalls;
   /** The periods around each leader change. */
   readonly elections: SpanSet;
 }
@@ -43,10 +43,14 @@ export interface ErrorRate extends Span, Pick<AccountEntry, "workload" | "shape"
   readonly errors: number;
   /** How many of `errors` a starved host can explain. */
   readonly starved: number;
+  /** How many of `starved` a freeze or a stop can explain. */
+  readonly halted: number;
   /** How many of `errors` no load can cause. */
   readonly defects: number;
   /** Number of errors from deliberate overload. */
   readonly overload: number;
+  /** Number of writes that the plan's quota rejected. */
+  readonly overQuota: number;
   /** The most frequent reason among `errors`; empty if there are none. */
   readonly reason: string;
 }
@@ -87,19 +91,20 @@ export function errorRates(
       continue;
     }
     const reason = operations.reason(row);
-    if ((shape === "look-back" && isCompacted(reason)) || (context.hasQuota && NO_SPACE.test(reason))) continue;
+    if (shape === "look-back" && isCompacted(reason)) continue;
     // A slow member still responds in order. A request that later ones overtook was lost, which only an election
-    // excuses.
+    // or a halt excuses: after a halt, Go etcd's peer streams time out and drop the proposals on them.
     const isLost = counts.firstSuccessNs < (startNs + endNs) / 2 && !context.elections.touches(startNs, endNs);
-    counts.addErrors(1, reason, causeOf(reason, isLost), context.starved.touches(intendedNs, endNs));
+    const cause = causeOf(reason, isLost, context);
+    counts.addErrors(1, reason, cause, stallBehind(reason, cause, { startNs: intendedNs, endNs }, context.stalls));
   }
   for (const { workload, shape, member, outcome, reason = "", heldUpBy, count, startNs, endNs } of account) {
     const counts = heldUpBy === "generator" ? null : gaps.countsOf(workload, shape, member, startNs, endNs);
     if (counts === null) continue;
     counts.requests += count;
-    if (outcome === "ok" || outcome === "expected" || (context.hasQuota && NO_SPACE.test(reason))) continue;
-    const cause = outcome === "not-sent" ? "drop" : causeOf(reason, false);
-    counts.addErrors(count, reason, cause, context.starved.touches(startNs, endNs));
+    if (outcome === "ok" || outcome === "expected") continue;
+    const cause = outcome === "not-sent" ? "drop" : causeOf(reason, false, context);
+    counts.addErrors(count, reason, cause, stallBehind(reason, cause, { startNs, endNs }, context.stalls));
   }
   return gaps.distinct().flatMap(ratesIn);
 }
@@ -187,12 +192,22 @@ export function classTotals(operations: Operations, intervals: readonly Span[]):
 }
 
 /** The cause of an error. A correct store can produce all but `defect`. */
-type Cause = "delay" | "drop" | "backpressure" | "unavailable" | "defect";
+type Cause = "delay" | "drop" | "backpressure" | "unavailable" | "quota" | "defect";
 
-function causeOf(reason: string, isLost: boolean): Cause {
+function causeOf(reason: string, isLost: boolean, { hasQuota }: ErrorContext): Cause {
+  if (hasQuota && NO_SPACE.test(reason)) return "quota";
   if (isTimeout(reason)) return isLost ? "defect" : "delay";
   if (isBackpressure(reason)) return "backpressure";
   return UNAVAILABLE.test(reason) ? "unavailable" : "defect";
+}
+
+type StallKind = "halt" | "slowdown";
+
+/** The kind of stall that can explain the error of a request; null if none can. */
+function stallBehind(reason: string, cause: Cause, { startNs, endNs }: Span, stalls: Stalls): StallKind | null {
+  if (!stalls.touches(startNs, endNs) || (cause !== "drop" && isRefusal(reason))) return null;
+  if (stalls.halts.touches(startNs, endNs)) return "halt";
+  return cause === "defect" ? null : "slowdown";
 }
 
 /**
@@ -213,16 +228,18 @@ function overloadOf(phase: Phase, load: readonly Counts[]): (cause: Cause) => bo
 function totalOf(
   all: readonly Counts[],
   isOverload: (cause: Cause) => boolean,
-): Pick<ErrorRate, "requests" | "errors" | "starved" | "defects" | "overload" | "reason"> {
-  const total = { requests: 0, errors: 0, starved: 0, defects: 0, overload: 0 };
+): Pick<ErrorRate, "requests" | "errors" | "starved" | "halted" | "defects" | "overload" | "overQuota" | "reason"> {
+  const total = { requests: 0, errors: 0, starved: 0, halted: 0, defects: 0, overload: 0, overQuota: 0 };
   const reasons = new Map<string, number>();
   for (const { requests, errors } of all) {
     total.requests += requests;
-    for (const { reason, cause, count, starved } of errors.values()) {
-      if (isOverload(cause)) total.overload += count;
+    for (const { reason, cause, count, starved, halted } of errors.values()) {
+      if (cause === "quota") total.overQuota += count;
+      else if (isOverload(cause)) total.overload += count;
       else {
         total.errors += count;
         total.starved += starved;
+        total.halted += halted;
         if (cause === "defect") total.defects += count;
         reasons.set(reason, (reasons.get(reason) ?? 0) + count);
       }
@@ -242,7 +259,7 @@ class Counts {
   /** Error counts by cause and reason. */
   readonly errors = new Map<
     string,
-    { readonly reason: string; readonly cause: Cause; count: number; starved: number }
+    { readonly reason: string; readonly cause: Cause; count: number; starved: number; halted: number }
   >();
 
   addSuccess(endNs: number, wasQueued: boolean): void {
@@ -250,10 +267,11 @@ class Counts {
     this.firstSuccessNs = Math.min(endNs, this.firstSuccessNs);
   }
 
-  addErrors(count: number, reason: string, cause: Cause, wasStarved: boolean): void {
+  addErrors(count: number, reason: string, cause: Cause, stall: StallKind | null): void {
     const key = `${cause} ${reason}`;
-    const same = this.errors.get(key) ?? put(this.errors, key, { reason, cause, count: 0, starved: 0 });
+    const same = this.errors.get(key) ?? put(this.errors, key, { reason, cause, count: 0, starved: 0, halted: 0 });
     same.count += count;
-    if (wasStarved && cause !== "defect") same.starved += count;
+    if (stall !== null) same.starved += count;
+    if (stall === "halt") same.halted += count;
   }
 }

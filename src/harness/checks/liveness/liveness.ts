@@ -5,7 +5,7 @@
  */
 
 import { groupBy } from "../../../base/group-by.ts";
-import type { Interval } from "../../metrics/intervals.ts";
+import type { Interval, Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { type AccountEntry, MIX, shapeLabel } from "../../model/account.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -15,12 +15,14 @@ import type { Evidence } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
 import type { Starvation } from "../../model/samples.ts";
 import type { Threshold } from "../../model/threshold.ts";
+import { WAIVER_LIMITS } from "../../model/waivers.ts";
 import { MemberClocks } from "../member-clocks.ts";
 import { type Disruptions, disruptionsOf } from "./disruptions.ts";
 import { type ClassTotal, classTotals, type ErrorRate, errorRates, seeksCapacity } from "./error-rates.ts";
-import { type LivenessHistory, type Overdue, overdue } from "./overdue.ts";
+import { type Health, type LivenessHistory, type Overdue, overdue } from "./overdue.ts";
 import { checkRecovery } from "./recovery.ts";
-import { doubt, evidence, failure, oneLine, percent, seconds, starvationExcuse } from "./texts.ts";
+import { isRefusal, Stalls } from "./stalls.ts";
+import { doubt, evidence, failure, oneLine, percent, seconds, tolerated } from "./texts.ts";
 
 /** Number of election timeouts for which errors after a fault are not counted. The recovery probe follows. */
 export const RECOVERY_ELECTIONS = 10;
@@ -29,8 +31,6 @@ const ERROR_RATE_MAX = 0.05;
 const ERRORS_MIN = 10;
 /** A workload may send a shape only a few times, and one election can fail this many without a fault. */
 const STRAY_ERRORS_MAX = 2;
-/** A backlog may outlast the starvation that caused it by this multiple of its length, up to the recovery time. */
-const BACKLOG_FACTOR = 5;
 /** An election can lose requests within this many election timeouts of the time at which the new leader was seen. */
 const ELECTION_REACH = 3;
 /** What is due may take this long plus two election timeouts, which is etcd's own request timeout. */
@@ -49,11 +49,13 @@ export interface LivenessOptions {
   /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
   readonly hasQuota: boolean;
   readonly starvation: readonly Starvation[];
+  /** The periods in which the run itself used up the CPU. Default: none. */
+  readonly cpuSaturation?: readonly Span[] | undefined;
   /** The requests besides the operations. Absent for runs of earlier versions, which had no recovery probe. */
   readonly account?: readonly AccountEntry[] | undefined;
 }
 
-/** Returns failures and inconclusive evidence, or else one pass and its warnings. An interrupted run gets no pass. */
+/** Returns failures and inconclusive evidence, or else one pass, and then warnings. An interrupted run has no pass. */
 export function checkLiveness(run: LivenessHistory, options: LivenessOptions): readonly Evidence[] {
   const { header, operations, events } = run;
   const has = (wanted: RunEvent["kind"]): boolean => events.some(({ kind }) => kind === wanted);
@@ -75,52 +77,95 @@ export function checkLiveness(run: LivenessHistory, options: LivenessOptions): r
   // A jump of the wall clock excuses nothing. A slow clock excuses errors, but only stretches deadlines.
   const disruptions = disruptionsBeside((rate) => rate === 1);
   const withoutDeadlines = disruptionsBeside((rate) => rate <= 1);
-  const withBacklog = options.starvation.map(({ startNs, endNs }) => ({
-    startNs,
-    endNs: endNs + Math.min(recoveryNs, BACKLOG_FACTOR * (endNs - startNs)),
-  }));
   const elections = clocks.terms.firstSeen
     .slice(1)
     .map(({ atNs }) => ({ startNs: atNs - ELECTION_REACH * electionNs, endNs: atNs + ELECTION_REACH * electionNs }));
-  const starved = new SpanSet(withBacklog);
+  const stalls = stallsOf(options);
   const all = errorRates(operations, options.account ?? [], {
     intervals: options.intervals,
     disruptions,
     members: header.members,
     deadlineNs: options.deadlineMs * 1e6,
     hasQuota: options.hasQuota,
-    starved,
+    stalls,
     elections: new SpanSet(elections),
   });
   const rates = all.filter(({ member }) => member === null);
+  const late = findOverdue(run, rates, {
+    unhealthy: new SpanSet([...withoutDeadlines.spans.spans, ...elections]),
+    clocks,
+    graceNs: GRACE_NS + 2 * electionNs,
+  });
+  const found = [
+    ...checkRecovery("converged", run, disruptions, stalls),
+    ...withProbe(checkRates(all, options, stalls), checkRecovery("recovery-probed", run, disruptions, stalls)),
+    ...checkOverdue(late.whileHealthy, rates, stalls),
+    ...checkGenerator(options, stalls),
+  ];
+  const notes = [...plannedErrors(all, late.whileOverloaded, options), ...refusedMembers(events)];
+  if (found.length > 0 || has("interrupted")) return [...found, ...notes];
+  const lacksProbe = options.account !== undefined && has("fault-injected") && !has("recovery-probed");
+  if (!has("converged") || lacksProbe)
+    return [doubt("no-result", "Liveness is inconclusive: the members were not probed after the load"), ...notes];
+  const doubts = mostlyFailing(rates, disruptions, options.thresholds);
+  if (doubts.length > 0) return [...doubts, ...notes];
+  return [
+    evidence("pass", passText(rates, events, [...disruptions.lostNs.keys()])),
+    ...notes,
+    ...(has("recovery-probed") ? [] : unchecked(classTotals(operations, options.intervals), rates)),
+  ];
+}
+
+/** The measured stalls of a run's host, with the cluster's recovery time. */
+export function stallsOf(options: Pick<LivenessOptions, "starvation" | "electionTimeoutMs">): Stalls {
+  return new Stalls(options.starvation, RECOVERY_ELECTIONS * options.electionTimeoutMs * 1e6);
+}
+
+/** If the load has already shown that the store fails, the probe only confirms that, and becomes a detail. */
+function withProbe(inLoad: readonly Evidence[], inProbe: readonly Evidence[]): readonly Evidence[] {
+  const [failed] = inLoad;
+  if (failed?.kind !== "liveness") return [...inLoad, ...inProbe];
+  return [{ ...failed, details: [...(failed.details ?? []), ...inProbe.map(({ summary }) => summary)] }];
+}
+
+/** Finds what was overdue. Deadlines start again after an interval with many errors, which are judged themselves. */
+function findOverdue(
+  run: LivenessHistory,
+  rates: readonly ErrorRate[],
+  health: Health,
+): Record<"whileHealthy" | "whileOverloaded", readonly Overdue[]> {
+  const all = overdue(run, health);
   const overloaded = rates.filter(
     ({ errors, overload, requests }) => errors + overload >= Math.max(ERRORS_MIN, requests * ERROR_RATE_MAX),
   );
-  const unhealthy = new SpanSet([...withoutDeadlines.spans.spans, ...elections, ...overloaded]);
-  const inLoad = checkRates(all, options);
-  // If the load has already shown that the store fails, the probe only repeats that with fewer details.
-  const hasFailed = inLoad.some(({ kind }) => kind === "liveness");
-  const found = [
-    ...checkRecovery("converged", run, disruptions, options.starvation),
-    ...inLoad,
-    ...(hasFailed ? [] : checkRecovery("recovery-probed", run, disruptions, options.starvation)),
-    ...checkOverdue(
-      overdue(run, { unhealthy, clocks, graceNs: GRACE_NS + 2 * electionNs }),
-      starved,
-      options.starvation,
-    ),
-    ...checkGenerator(options),
-  ];
-  if (found.length > 0 || has("interrupted")) return found;
-  const lacksProbe = options.account !== undefined && has("fault-injected") && !has("recovery-probed");
-  if (!has("converged") || lacksProbe)
-    return [doubt("no-result", "Liveness is inconclusive: the members were not probed after the load")];
-  const doubts = mostlyFailing(rates, disruptions, options.thresholds);
-  if (doubts.length > 0) return doubts;
-  return [
-    evidence("pass", passText(rates, events, [...disruptions.lostNs.keys()])),
-    ...(has("recovery-probed") ? [] : unchecked(classTotals(operations, options.intervals), rates)),
-  ];
+  if (all.length === 0 || overloaded.length === 0) return { whileHealthy: all, whileOverloaded: [] };
+  const overload = new SpanSet(overloaded);
+  return {
+    whileHealthy: overdue(run, { ...health, unhealthy: new SpanSet([...health.unhealthy.spans, ...overloaded]) }),
+    whileOverloaded: all.filter(({ startNs, endNs }) => overload.touches(startNs, endNs)),
+  };
+}
+
+/** Counts the errors and delays that would fail the run if the plan did not provoke or allow them. */
+function plannedErrors(rates: readonly ErrorRate[], late: readonly Overdue[], options: LivenessOptions): Evidence[] {
+  const isWithinPlan = (rate: ErrorRate): boolean => !isOverLimit(rate, options.thresholds);
+  const planned = rates
+    .filter((rate) => rate.member === null && isWithinPlan(rate))
+    .map((rate) => ({ ...rate, errors: rate.errors + rate.overload + rate.overQuota }))
+    .filter((rate) => exceeds(rate, rate.errors, ERROR_RATE_MAX));
+  const delays = rates.every(isWithinPlan) ? late : [];
+  const symptoms = planned.map((rate) => {
+    const what = `${formatCount(rate.errors)} of ${plural(rate.requests, `${shapeLabel(rate)} request`)}`;
+    return `${what} failed in ${rate.interval.name}, where the plan provokes or allows that`;
+  });
+  const count = total(planned, "errors") + delays.length;
+  return tolerated("planned-errors", [...symptoms, ...delays.map(({ text }) => text)], count);
+}
+
+function refusedMembers(events: readonly RunEvent[]): Evidence[] {
+  const members = new Set(events.flatMap((event) => (event.kind === "member-refused" ? event.member : [])));
+  const symptoms = [...members].map((member) => `${member} refused to start on damaged data, and served no more`);
+  return tolerated("damaged-member", symptoms, members.size);
 }
 
 /**
@@ -143,7 +188,7 @@ function mostlyFailing(
     const reason = reasonText(over.reduce((a, b) => (b.errors > a.errors ? b : a)));
     return [
       doubt(
-        "unresponsive",
+        total(over, "starved") === errors ? "host-stall" : "unresponsive",
         `Liveness is inconclusive: ${failed}, but fewer than ${ERRORS_MIN} in any interval; ${reason}`,
       ),
     ];
@@ -166,37 +211,75 @@ function unchecked(totals: readonly ClassTotal[], rates: readonly ErrorRate[]): 
   });
 }
 
-function checkRates(rates: readonly ErrorRate[], { thresholds, starvation }: LivenessOptions): Evidence[] {
-  const exceeds = (rate: ErrorRate, errors: number, limit: number): boolean =>
-    errors >= ERRORS_MIN && errors / rate.requests > limit;
-  // A threshold measures the mix, so for a workload it excuses only the errors that the mix can cause by its load.
-  const limitFor = (rate: ErrorRate): number =>
-    rate.workload !== MIX && exceeds(rate, rate.defects, ERROR_RATE_MAX) ? ERROR_RATE_MAX : limitOf(rate, thresholds);
+function exceeds(rate: ErrorRate, errors: number, limit: number): boolean {
+  return errors >= ERRORS_MIN && errors / rate.requests > limit;
+}
+
+/** A threshold measures the mix, so for a workload it excuses only the errors that the mix can cause by its load. */
+function effectiveLimit(rate: ErrorRate, thresholds: readonly Threshold[]): number {
+  const isDefective = rate.workload !== MIX && exceeds(rate, rate.defects, ERROR_RATE_MAX);
+  return isDefective ? ERROR_RATE_MAX : limitOf(rate, thresholds);
+}
+
+function isOverLimit(rate: ErrorRate, thresholds: readonly Threshold[], errors = rate.errors): boolean {
+  const limit = effectiveLimit(rate, thresholds);
+  // A threshold bounds the errors of all members together, and lets one member have them all.
+  return (rate.member === null || limit === ERROR_RATE_MAX) && exceeds(rate, errors, limit);
+}
+
+function checkRates(rates: readonly ErrorRate[], options: LivenessOptions, stalls: Stalls): Evidence[] {
+  const { thresholds, cpuSaturation = [] } = options;
   const over = rates
-    // A threshold bounds the errors of all members together, and lets one member have them all.
-    .filter((rate) => rate.member === null || limitFor(rate) === ERROR_RATE_MAX)
-    .filter((rate) => exceeds(rate, rate.errors, limitFor(rate)))
+    .filter((rate) => isOverLimit(rate, thresholds))
     .sort(
       (a, b) => Number(a.member !== null) - Number(b.member !== null) || b.errors / b.requests - a.errors / a.requests,
     );
-  const failed = over.filter((rate) => exceeds(rate, rate.errors - rate.starved, limitFor(rate)));
+  const failed = over.filter((rate) => {
+    const explained = hangsAlone(rate, rates, stalls) ? rate.halted : rate.starved;
+    return isOverLimit(rate, thresholds, rate.errors - explained);
+  });
   const [worst] = failed.length > 0 ? failed : over;
   if (worst === undefined) return [];
   const others = over.filter((rate) => rate !== worst && (rate.member === null || worst.member !== null));
-  const symptoms = [worst, ...others].map((rate) => rateText(rate, limitFor(rate)));
-  return [failure(symptoms, failed.length > 0 ? null : starvationExcuse(starvation))];
+  const textOf = (rate: ErrorRate): string => rateText(rate, effectiveLimit(rate, thresholds));
+  const symptoms = [textOf(worst) + saturationText(worst, cpuSaturation), ...others.map(textOf)];
+  return [failure(symptoms, failed.length > 0 ? null : stalls.excuse)];
 }
 
-function checkOverdue(all: readonly Overdue[], starved: SpanSet, starvation: readonly Starvation[]): Evidence[] {
-  const failed = all.find((one) => starved.freeNs(one) > one.limitNs);
+/** Whether nearly all requests of a shape failed while the same members served another. A slow host delays both. */
+function hangsAlone(rate: ErrorRate, rates: readonly ErrorRate[], stalls: Stalls): boolean {
+  const isServed = ({ requests, errors, overload }: ErrorRate): boolean =>
+    requests >= ERRORS_MIN && errors + overload <= requests * ERROR_RATE_MAX;
+  return (
+    rate.errors >= rate.requests * WAIVER_LIMITS.hangingShare &&
+    rates
+      .filter(({ workload, member, startNs }) => workload === MIX && member === rate.member && startNs === rate.startNs)
+      .some((other) => isServed(other) && stalls.isRefutedBy(other.shape, rate))
+  );
+}
+
+/** A run that uses up the CPU is not excused, since a store may waste it. But its user should know. */
+function saturationText(rate: ErrorRate, cpuSaturation: readonly Span[]): string {
+  const share = 1 - new SpanSet(cpuSaturation).freeNs(rate) / (rate.endNs - rate.startNs);
+  if (share < 0.5 || isRefusal(rate.reason)) return "";
+  return `; the run itself saturated the CPU for ${percent(share)} of that time, so the load may be too high for this host`;
+}
+
+function checkOverdue(all: readonly Overdue[], rates: readonly ErrorRate[], stalls: Stalls): Evidence[] {
+  // Contention that let every request meet its deadline cannot have held up anything for several of them.
+  const delayed = new SpanSet(rates.filter(({ starved }) => starved > 0));
+  const failed = all.find((late) => {
+    const stalled = delayed.touches(late.startNs, late.endNs) ? stalls.all : stalls.severe;
+    return stalled.freeNs(late) > late.limitNs;
+  });
   const first = failed ?? all[0];
   if (first === undefined) return [];
-  const symptoms = [first, ...all.filter((one) => one !== first)].map(({ text }) => text);
-  return [failure(symptoms, failed ? null : starvationExcuse(starvation))];
+  const symptoms = [first, ...all.filter((late) => late !== first)].map(({ text }) => text);
+  return [failure(symptoms, failed ? null : stalls.excuse)];
 }
 
 /** A run cannot pass if the load generator did not send the plan's load, unless that was meant to find a limit. */
-function checkGenerator({ account = [], intervals, thresholds }: LivenessOptions): Evidence[] {
+function checkGenerator({ account = [], intervals, thresholds }: LivenessOptions, stalls: Stalls): Evidence[] {
   const dropped = account.filter(({ workload, shape, heldUpBy, startNs }) => {
     if (heldUpBy !== "generator") return false;
     const interval = intervals.find((one) => one.startNs <= startNs && startNs < one.endNs);
@@ -210,6 +293,8 @@ function checkGenerator({ account = [], intervals, thresholds }: LivenessOptions
     "request",
   );
   const symptom = `${requests} never sent, from ${seconds(first.startNs)} on (${first.reason})`;
+  if (dropped.every(({ startNs, endNs }) => stalls.halts.touches(startNs, endNs)))
+    return [doubt("host-stall", `${stalls.excuse.fact}, so liveness is inconclusive: ${symptom}`)];
   return [doubt("generator-behind", `The load generator fell behind, so liveness is inconclusive: ${symptom}`)];
 }
 
@@ -242,7 +327,7 @@ function reasonText({ reason }: ErrorRate): string {
   return `most frequent error: ${oneLine(reason)}`;
 }
 
-function total(rates: readonly ErrorRate[], part: "requests" | "errors" | "overload"): number {
+function total(rates: readonly ErrorRate[], part: "requests" | "errors" | "starved" | "overload"): number {
   return rates.reduce((sum, rate) => sum + rate[part], 0);
 }
 

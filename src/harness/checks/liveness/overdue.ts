@@ -22,7 +22,7 @@ export interface Overdue extends Span {
   readonly text: string;
 }
 
-interface Health {
+export interface Health {
   /** Faults, recovery times, leader changes and overload. A deadline starts again after each. */
   readonly unhealthy: SpanSet;
   /** How long the cluster may take for something that is due. */

@@ -1,28 +1,27 @@
 /** Checks the end of a run: every member must serve again, and pass the recovery probe. */
 import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
-import { SpanSet } from "../../metrics/span-set.ts";
+import type { RecoveryFailure } from "../../model/account.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { exemptMembers } from "../../model/exempt.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import type { Starvation } from "../../model/samples.ts";
 import type { Disruptions } from "./disruptions.ts";
 import type { LivenessHistory } from "./overdue.ts";
-import { type Excuse, failure, oneLine, seconds, starvationExcuse } from "./texts.ts";
+import { isRefusal, type Stalls } from "./stalls.ts";
+import { type Excuse, failure, oneLine, seconds } from "./texts.ts";
 
 /** Returns a failure or inconclusive evidence if `step`, the event that ends one of the two, shows a problem. */
 export function checkRecovery(
   step: "converged" | "recovery-probed",
   run: LivenessHistory,
   disruptions: Disruptions,
-  starvation: readonly Starvation[],
+  stalls: Stalls,
 ): Evidence[] {
-  const excuse = ({ startNs, endNs }: Span, isProgressing = false): Excuse | null => {
+  const excuse = (isStalled: boolean, isProgressing = false): Excuse | null => {
     if (disruptions.unhealed.length > 0)
       return { waiver: "unsettled-cluster", fact: `Fault ${disruptions.unhealed.join(", ")} was not healed` };
     if (isProgressing) return { waiver: "unsettled-cluster", fact: "The members were still catching up" };
-    const isStarved = new SpanSet(starvation).freeNs({ startNs, endNs }) < (endNs - startNs) / 2;
-    return isStarved ? starvationExcuse(starvation) : null;
+    return isStalled ? stalls.excuse : null;
   };
   const hadFaults = run.events.some(({ kind }) => kind === "fault-injected");
   return run.events.flatMap((event) => {
@@ -32,7 +31,7 @@ export function checkRecovery(
       const symptom = unservedText(run, event, disruptions);
       return symptom === null
         ? []
-        : [failure([symptom], excuse({ startNs: atNs - waitedNs, endNs: atNs }, progressing))];
+        : [failure([symptom], excuse(stalls.explainsWait({ startNs: atNs - waitedNs, endNs: atNs }), progressing))];
     }
     const { startNs, atNs: endNs } = event;
     const failures = event.failures.filter(({ member }) => !disruptions.lostNs.has(member));
@@ -42,8 +41,23 @@ export function checkRecovery(
       const what = `${shape}${keys} ${hadFaults ? "did not recover" : "failed"} on ${members}`;
       return `${what} in ${seconds(endNs - startNs)} of probing after the load; last error: ${oneLine(own[0]?.reason ?? "")}`;
     });
-    return symptoms.length === 0 ? [] : [failure(symptoms, excuse({ startNs, endNs }))];
+    const isStalled = failures.every((failed) => isStalledProbe(failed, event, stalls));
+    return symptoms.length === 0 ? [] : [failure(symptoms, excuse(isStalled))];
   });
+}
+
+type Probed = Extract<RunEvent, { kind: "recovery-probed" }>;
+
+/** Whether the host can be why this shape failed the probe. */
+function isStalledProbe({ member, reason, successes }: RecoveryFailure, probe: Probed, stalls: Stalls): boolean {
+  const wait: Span = { startNs: probe.startNs, endNs: probe.atNs };
+  // The probe's own leases expire during a long halt.
+  if (stalls.interrupts(wait)) return !isRefusal(reason) || reason.includes("lease not found");
+  const hasPassed = (shape: string): boolean =>
+    !probe.failures.some((failed) => failed.shape === shape && failed.member === member);
+  const hangsAlone =
+    successes === 0 && probe.shapes.some((shape) => stalls.isRefutedBy(shape, wait) && hasPassed(shape));
+  return !isRefusal(reason) && !hangsAlone && stalls.explainsWait(wait);
 }
 
 type Converged = Extract<RunEvent, { kind: "converged" }>;

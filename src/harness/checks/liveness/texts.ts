@@ -2,7 +2,6 @@
 
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { Evidence, WaiverName } from "../../model/outcome.ts";
-import type { Starvation } from "../../model/samples.ts";
 import { waive } from "../../model/waivers.ts";
 
 const DETAILS_MAX = 20;
@@ -28,13 +27,10 @@ export function failure([main, ...details]: readonly string[], excuse: Excuse | 
   return excuse === null ? found : waive(excuse.waiver, found);
 }
 
-/** The excuse of a starved host. */
-export function starvationExcuse(starvation: readonly Starvation[]): Excuse {
-  const parts = (["cpu", "disk"] as const).flatMap((resource) => {
-    const ns = starvation.reduce((sum, one) => sum + (one.resource === resource ? one.endNs - one.startNs : 0), 0);
-    return ns === 0 ? [] : [`${resource === "cpu" ? "short of CPU" : "disk stalled"} for ${seconds(ns)}`];
-  });
-  return { waiver: "stalled-host", fact: `The host starved the run (${parts.join(", ")})` };
+/** Reports the first of `symptoms` as a note under a waiver that allows a pass; nothing if there are none. */
+export function tolerated(waiver: WaiverName, [main, ...details]: readonly string[], count: number): Evidence[] {
+  if (main === undefined) return [];
+  return [waive(waiver, { ...evidence("liveness", main), details: details.slice(0, DETAILS_MAX) }, count)];
 }
 
 /** A store's error as part of a line. */

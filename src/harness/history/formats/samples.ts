@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { ACCOUNT_OUTCOMES, type AccountEntry } from "../../model/account.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
-import { CONDITIONS, type Samples } from "../../model/samples.ts";
+import { CONDITIONS, type Samples, STARVATION_CAUSES } from "../../model/samples.ts";
 import type { ServerSamples } from "../../model/server.ts";
 import { type Format, format, number, numbers, text, texts, timestamp } from "./format.ts";
 import { BUILD, WINDOW } from "./shared.ts";
@@ -92,6 +92,7 @@ const environment = z.object({
   platform: text,
   cpu: text,
   cores: number,
+  usableCores: number.optional(),
   filesystem: text,
   fsyncP99Ns: number.nullable(),
   warnings: texts,
@@ -145,7 +146,10 @@ export const SAMPLES: Format<Samples> = format(
     startLag: latency,
     indicativeOnly: z.boolean().optional(),
     realTimeNs: number.optional(),
-    starvation: z.array(span.extend({ resource: z.enum(["cpu", "disk"]) })).optional(),
+    starvation: z
+      .array(span.extend({ resource: z.enum(["cpu", "disk"]), cause: z.enum(STARVATION_CAUSES).optional() }))
+      .optional(),
+    cpuSaturation: z.array(span).optional(),
     unsent: number,
     account: z.array(shapeTotal).optional(),
     recoveryNs: number.optional(),

@@ -4,7 +4,7 @@ import type { SuiteHost, SuiteMetric, SuiteRun } from "../../model/suite-run.ts"
 import { type Format, fileName, format, innerPath, number, text, texts, timestamp } from "./format.ts";
 import { BUILD, COMPARISON, EVIDENCE, OUTCOME, UNIT } from "./shared.ts";
 
-const host = z.object({ cpu: text, cores: number, node: text, filesystem: text });
+const host = z.object({ cpu: text, cores: number, node: text, filesystem: text, usableCores: number.optional() });
 const probe = z.object({ name: text, beforeNs: number, afterNs: number, ratio: number.nullable() });
 
 export const HOST: Format<Omit<SuiteHost, "probes">> = format(host);

@@ -1,4 +1,5 @@
 /** The text and table sections of the run report. */
+import { lengthOf } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { ACCOUNT_OUTCOMES, shapeLabel } from "../../model/account.ts";
 import { labelledBuildText } from "../../model/build.ts";
@@ -7,6 +8,7 @@ import { formatCount, formatDuration, formatMetric, formatShare, formatTimestamp
 import { standardName } from "../../model/metric.ts";
 import { memberNames, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
+import { starvationText } from "../../model/starvation.ts";
 import { THRESHOLD_STATUS, type ThresholdResult } from "../../model/threshold.ts";
 import { topologyText } from "../../model/topology.ts";
 import { CHECK_STATUS, type Verdict, type VerdictKind } from "../../model/verdict.ts";
@@ -116,6 +118,18 @@ export function events(log: readonly RunEvent[], epochMs: number | undefined): H
   return html`<div class="events">${folded(rows, 24, "events", factTable)}</div>`;
 }
 
+/** What the host withheld from the run, and for how long the run itself used up the CPU. */
+function hostRows({ starvation = [], cpuSaturation = [] }: Samples): (readonly [string, string])[] {
+  const rows: (readonly [string, string])[] = [];
+  if (starvation.length > 0) rows.push(["host stalls", starvationText(starvation)]);
+  if (cpuSaturation.length > 0) rows.push(["CPU saturated by the run", formatDuration(lengthOf(cpuSaturation))]);
+  return rows;
+}
+
+function coresText({ cores, usableCores = cores }: Samples["environment"]): string {
+  return usableCores < cores ? `${cores} cores, ${Number(usableCores.toFixed(2))} usable` : `${cores} cores`;
+}
+
 export function environment(plan: Plan, samples: Samples): Html {
   const { environment } = samples;
   const build = labelledBuildText(environment);
@@ -129,7 +143,8 @@ export function environment(plan: Plan, samples: Samples): Html {
     ["faultline", environment.faultlineVersion],
     ["Node", environment.node],
     ["platform", environment.platform],
-    ["CPU", `${environment.cpu}, ${environment.cores} cores`],
+    ["CPU", `${environment.cpu}, ${coresText(environment)}`],
+    ...hostRows(samples),
     ["data directory", `${environment.filesystem}, fsync p99 ${formatDuration(environment.fsyncP99Ns)}`],
     [
       "scheduling delay p50 / p99 / max",

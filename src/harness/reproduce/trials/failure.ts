@@ -80,8 +80,11 @@ export function anomaliesOf(
   unverified: readonly Unverified[] = [],
 ): readonly Anomaly[] {
   const anomalies: Anomaly[] = [];
+  const doubts = outcome?.reasons.filter(({ source }) => source?.type === "run").map(({ cause }) => cause) ?? [];
+  const hasHostStalledFaults = doubts.includes("host-stall") && !doubts.includes("fault-unverified");
   for (const cause of ["restart-timeout", "membership-timeout"] as const)
-    if (unverified.some((one) => one.cause === cause)) anomalies.push({ kind: "liveness", cause });
+    if (!hasHostStalledFaults && unverified.some((one) => one.cause === cause))
+      anomalies.push({ kind: "liveness", cause });
   if (outcome?.reasons.some(({ kind }) => kind === "liveness"))
     anomalies.push({ kind: "liveness", cause: "unavailable" });
   for (const { check, verdict, judged } of checks)

@@ -27,6 +27,7 @@ import type { HistoryHeader } from "../../model/history.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";
 import { isIdle, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
+import { isContention } from "../../model/starvation.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
@@ -140,11 +141,18 @@ function checkTables(
     hasUnrecordedCompactions: "--auto-compaction-retention" in memberFlags(plan, registry),
     compactingFaults: compactingFaults(plan, registry),
     isShared: sharesStore(plan),
-    apps: plan.apps && { planned: plan.apps, records: appRecords, starvation: starvationOf(samples) },
+    apps: plan.apps && {
+      planned: plan.apps,
+      records: appRecords,
+      starvation: starvationOf(samples).filter((stall) => !isContention(stall)),
+    },
     idlePhases: plan.phases.filter(isIdle).map(({ name }) => name),
     windows: samples.windows,
     intervals,
-    liveness: livenessOptionsOf(plan, registry, intervals, starvationOf(samples), account),
+    liveness: {
+      ...livenessOptionsOf(plan, registry, intervals, starvationOf(samples), account),
+      cpuSaturation: samples.cpuSaturation,
+    },
     interruptedBy: interrupted === undefined ? null : interrupted.signal,
     doubts: tables.doubts ?? [],
     nowMs: () => performance.now(),

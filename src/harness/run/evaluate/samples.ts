@@ -111,6 +111,7 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
   return {
     ...samples,
     starvation: load.starvation,
+    cpuSaturation: load.cpuSaturation,
     realTimeNs: load.realTimeNs,
     ...(failovers.length === 0 ? {} : { failovers }),
   };

@@ -14,7 +14,6 @@ import type { InjectionOptions } from "../../faults/injection.ts";
 import { watchLeaders } from "../../faults/members/leaders.ts";
 import { watchSnapshots } from "../../faults/members/snapshots.ts";
 import { GeneratorPriority, hostScheduler } from "../../host/priority.ts";
-import { StarvationMeter, unionOf } from "../../host/starvation-meter.ts";
 import { LoadDriver } from "../../load/driver.ts";
 import type { LoadMember } from "../../load/kind.ts";
 import type { PhaseRun } from "../../load/phase-runner.ts";
@@ -25,12 +24,12 @@ import type { AppRecord } from "../../model/app-checks.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatCount, formatDuration, formatRate } from "../../model/format.ts";
 import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../../model/plan.ts";
-import type { Starvation } from "../../model/samples.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import type { Registry } from "../../registry.ts";
 import type { Progress } from "../hooks.ts";
 import type { Journal } from "../journal.ts";
 import { AppObserver } from "./app-observer.ts";
+import { HostMeter, type HostReadings } from "./host-meter.ts";
 import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
 import { awaitStreams, recoveryMsOf, verifyRecovery } from "./recovery.ts";
 import { ServerMeter, type ServerReadings } from "./server-meter.ts";
@@ -78,11 +77,10 @@ export interface Session {
   inject(planned: PlannedFault): Promise<InjectedFault>;
 }
 
-export interface LoadResult extends ServerReadings {
+export interface LoadResult extends ServerReadings, HostReadings {
   readonly driver: LoadDriver;
   readonly appRecords: readonly AppRecord[];
   readonly unsent: number;
-  readonly starvation: readonly Starvation[];
   /** For how long the load generator had real-time priority. */
   readonly realTimeNs: number;
   /** The phases in which the load generator was saturated, which limits what the metrics say about the store. */
@@ -125,8 +123,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
       ? watchSnapshots({ cluster: cluster.launched, nowNs, record, signal: leadersEnd.signal })
       : null;
   const runs: PhaseRun[] = [];
-  const host = new StarvationMeter(nodeClock, nowNs);
-  if (context.diskFolder !== undefined) host.watchDisk(context.diskFolder);
+  const host = new HostMeter(context);
   let display: NodeJS.Timeout | undefined;
   const observer = context.apps && new AppObserver({ ...context, apps: context.apps, prng: prng.fork() });
   try {
@@ -153,9 +150,9 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     await driver.finish();
     const appRecords = await afterLoad(context, driver, observer, runs);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
-    const starvation = unionOf([...(await host.stop()), ...driver.workerStarvation]);
+    const hostReadings = await host.finish(driver.workerStarvation);
     const saturated = saturatedPhases(plan.phases, runs);
-    return { driver, ...(await meter.stop()), appRecords, unsent, starvation, realTimeNs, saturated };
+    return { driver, ...(await meter.stop()), ...hostReadings, appRecords, unsent, realTimeNs, saturated };
   } finally {
     clearInterval(display);
     leadersEnd.abort();

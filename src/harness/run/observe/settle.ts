@@ -163,7 +163,7 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
   const [startNs, startMs] = [nowNs(), nodeClock.monotonicMs()];
   const idleMs = Math.max(CONVERGE_IDLE_MS, recoveryMs);
   const maxMs = Math.max(CONVERGE_TIMEOUT_MS, 2 * idleMs);
-  const deadline = new ProgressDeadline({ startMs, idleMs, maxMs });
+  const deadline = new ProgressDeadline({ startMs, idleMs, maxMs, gapMaxMs: idleMs / 2 });
   const served = new Set<string>();
   const standstill = new Standstill(cluster);
   const attempt = async (): Promise<Converged | null> => {

@@ -10,6 +10,7 @@ import type { AccountEntry, RecoveryFailure } from "../../../../src/harness/mode
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { DEADLINE_REASON, FINAL_PHASE, type OperationRecord } from "../../../../src/harness/model/history.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
+import { anomaliesOf } from "../../../../src/harness/reproduce/trials/failure.ts";
 import { checkOne } from "../check-one.ts";
 import { leaseRecord } from "../simulated-leases.ts";
 
@@ -103,7 +104,7 @@ function evidenceOf(scenario: Scenario) {
 
 const kindOf = (scenario: Scenario): string =>
   evidenceOf(scenario)
-    .map(({ kind }) => kind)
+    .map(({ kind, waived }) => (kind === "warning" ? (waived?.by ?? kind) : kind))
     .join();
 const between = (from: number, to: number, reason: string) => (second: number) =>
   second >= from && second < to && reason;
@@ -188,7 +189,7 @@ test("an injection that failed halfway, and a kill from outside, excuse errors a
 test("a threshold on errors sets the plan's own limit, for the requests that it covers", () => {
   const put = between(0, 8, INTERNAL);
   for (const own of ["put.steady.errors < 30%", "request.run.unanswered <= 20%"])
-    assert.equal(kindOf({ put, thresholds: [own] }), "pass", own);
+    assert.equal(kindOf({ put, thresholds: [own] }), "pass,planned-errors", own);
   for (const other of ["put.steady.errors < 10%", "look-back.steady.errors < 30%", "put.steady.errors > 30%"])
     assert.equal(kindOf({ put, thresholds: [other] }), "liveness", other);
   assert.equal(kindOf({ put, phase: { measured: false } }), "pass");
@@ -199,7 +200,7 @@ test("an error is expected only where the plan provokes it", () => {
   assert.equal(kindOf({ put: compacted, form: "look-back" }), "pass");
   assert.equal(kindOf({ put: compacted }), "liveness");
   const full = between(10, 40, "resource exhausted: etcdserver: mvcc: database space exceeded");
-  assert.equal(kindOf({ put: full, hasQuota: true }), "pass");
+  assert.equal(kindOf({ put: full, hasQuota: true }), "pass,planned-errors");
   assert.equal(kindOf({ put: full }), "liveness");
 });
 
@@ -211,7 +212,7 @@ test("queueing and backpressure are deliberate overload in a search for capacity
     { kind: "open", ratePerSecond: 30, to: 9000, arrivals: "even" },
   ];
   for (const loop of loops) {
-    for (const put of [queue, backpressure]) assert.equal(kindOf({ put, phase: { loop } }), "pass");
+    for (const put of [queue, backpressure]) assert.equal(kindOf({ put, phase: { loop } }), "pass,planned-errors");
     assert.equal(kindOf({ put: between(20, 40, DEADLINE_REASON), phase: { loop } }), "liveness");
   }
   for (const put of [queue, backpressure]) assert.equal(kindOf({ put }), "liveness");
@@ -262,14 +263,14 @@ test("a member that never serves again fails the run, unless something else expl
   assert.equal(kindOf({ end: null }), "inconclusive");
 });
 
-test("a member that refused to start is exempt, and so is a cluster that loses its quorum that way", () => {
+test("waiver damaged-member stops at the other members, if they are a quorum", () => {
   const put = (second: number, member: string) => second >= 5 && member === "n2" && "not connected";
   const end = { unserved: { n2: "reads" } } as const;
   assert.equal(kindOf({ put, end }), "liveness,liveness");
-  assert.equal(kindOf({ put, end, events: [refused("n2", 5)] }), "pass");
+  assert.equal(kindOf({ put, end, events: [refused("n2", 5)] }), "pass,damaged-member");
   const all = { put: between(5, 40, NO_LEADER), end: { unserved: { n1: "reads" } } } as const;
-  assert.equal(kindOf({ ...all, events: [refused("n2", 5)] }), "liveness,liveness");
-  assert.equal(kindOf({ ...all, events: [refused("n2", 5), refused("n3", 6)] }), "pass");
+  assert.equal(kindOf({ ...all, events: [refused("n2", 5)] }), "liveness,liveness,damaged-member");
+  assert.equal(kindOf({ ...all, events: [refused("n2", 5), refused("n3", 6)] }), "pass,damaged-member");
   const exit = {
     atNs: 5 * S,
     kind: "member-exited",
@@ -279,7 +280,10 @@ test("a member that refused to start is exempt, and so is a cluster that loses i
     planned: true,
     crashed: false,
   } as const;
-  assert.equal(kindOf({ put: between(20, 40, NO_LEADER), events: [exit, refused("n2", 5)] }), "liveness");
+  assert.equal(
+    kindOf({ put: between(20, 40, NO_LEADER), events: [exit, refused("n2", 5)] }),
+    "liveness,damaged-member",
+  );
 });
 
 test("convergence is not required of a member that refused to start, nor for a marker write that follows it", () => {
@@ -349,7 +353,10 @@ test("one member's errors fail the run although the others dilute them, unless a
 
 test("a threshold on the mix excuses a workload's timeouts, but not its other errors", () => {
   const thresholds = ["request.run.errors <= 100%"];
-  assert.equal(kindOf({ thresholds, account: entries({ outcome: "unknown", reason: DEADLINE_REASON }) }), "pass");
+  assert.equal(
+    kindOf({ thresholds, account: entries({ outcome: "unknown", reason: DEADLINE_REASON }) }),
+    "pass,planned-errors",
+  );
   assert.equal(kindOf({ thresholds, account: entries({ outcome: "unknown", reason: INTERNAL }) }), "liveness");
 });
 
@@ -357,13 +364,16 @@ test("dropped requests are the store's errors or make the run inconclusive, exce
   assert.equal(kindOf({ account: dropped("store") }), "liveness");
   assert.equal(kindOf({ account: dropped("generator") }), "inconclusive");
   const ramp = { loop: { kind: "open", ratePerSecond: 30, to: 90, arrivals: "even" } } as const;
-  for (const account of [dropped("store"), dropped("generator")]) {
-    assert.equal(kindOf({ account, phase: ramp }), "pass");
-    assert.equal(kindOf({ account, thresholds: ["request.run.errors <= 100%"] }), "pass");
+  for (const [account, kinds] of [
+    [dropped("store"), "pass,planned-errors"],
+    [dropped("generator"), "pass"],
+  ]) {
+    assert.equal(kindOf({ account, phase: ramp }), kinds);
+    assert.equal(kindOf({ account, thresholds: ["request.run.errors <= 100%"] }), kinds);
   }
 });
 
-test("a failed recovery probe fails the run whatever its thresholds, unless the host was starved meanwhile", () => {
+test("a failed recovery probe fails the run whatever its thresholds", () => {
   const events = [...fault(30, 39), probed(MEMBERS.map((member) => ({ shape: "put", member, reason: INTERNAL })))];
   const scenario = { events, account: [], thresholds: ["request.run.errors <= 100%"] };
   assert.deepEqual(
@@ -372,7 +382,7 @@ test("a failed recovery probe fails the run whatever its thresholds, unless the 
       "Liveness failure: put did not recover on n1, n2, n3 in 20.0 s of probing after the load; last error: internal: boom",
     ],
   );
-  assert.equal(kindOf({ ...scenario, starvation: starved(63, 80) }), "inconclusive");
+  assert.equal(kindOf({ ...scenario, starvation: starved(63, 80) }), "liveness");
 });
 
 test("a run with a fault needs the recovery probe, unless it is a release's that had none", () => {
@@ -387,4 +397,100 @@ test("the errors of a phase that alternates are counted over all its slices", ()
     { atNs: (i + 0.9) * S, kind: "slice-ended", phase: "steady" },
   ]).flat();
   assert.equal(kindOf({ events, phase: { slices: 40 }, put: (_, __, i) => i % 5 === 0 && INTERNAL }), "liveness");
+});
+
+const stalled = (cause: string, from = 0, to = 90) => [
+  { startNs: from * S, endNs: to * S, resource: cause === "slow-disk" ? "disk" : "cpu", cause },
+];
+
+test("waiver stalled-host stops one recovery time after a freeze or a stop, and at refusals", () => {
+  const lostUntil = (end: number) => (second: number, _: string, i: number) =>
+    second >= 11 && second < end && i % 20 > 0 && DEADLINE_REASON;
+  for (const cause of ["freeze", "stop"]) {
+    const starvation = stalled(cause, 10, 11);
+    const [doubt] = evidenceOf({ put: lostUntil(21), starvation });
+    assert.deepEqual([doubt.kind, doubt.cause, doubt.waived.by], ["inconclusive", "host-stall", "stalled-host"]);
+    assert.equal(kindOf({ put: lostUntil(24), starvation }), "liveness");
+    assert.equal(kindOf({ put: between(11, 20, NO_LEADER), starvation }), "inconclusive");
+    for (const refusal of [INTERNAL, "unavailable: the key is locked"])
+      assert.equal(kindOf({ put: between(11, 20, refusal), starvation }), "liveness");
+  }
+  assert.equal(kindOf({ put: lostUntil(21), starvation: stalled("neighbours") }), "liveness");
+});
+
+test("a slow host does not explain a shape that hangs while another that needs as much is served", () => {
+  const kindBeside = (shape: string, cause: string, put = between(0, 40, DEADLINE_REASON)) =>
+    kindOf({ put, account: entries({ workload: "mix", shape }), starvation: stalled(cause) });
+  assert.equal(kindBeside("get-linearizable", "neighbours"), "liveness");
+  assert.equal(kindBeside("get-linearizable", "neighbours", between(10, 40, DEADLINE_REASON)), "inconclusive");
+  assert.equal(kindBeside("get-serializable", "neighbours"), "inconclusive");
+  assert.equal(kindBeside("get-linearizable", "slow-disk"), "inconclusive");
+  assert.equal(kindBeside("delete", "slow-disk"), "liveness");
+});
+
+test("a stall explains the probe's timeouts, unless a shape never succeeded while writes did", () => {
+  const kindAfter = (starvation, ...failures: Partial<RecoveryFailure>[]) => {
+    const timeout = { shape: "campaign", member: "n1", reason: DEADLINE_REASON, successes: 0 };
+    return kindOf({ starvation, events: [probed(failures.map((failure) => ({ ...timeout, ...failure })))] });
+  };
+  assert.equal(kindAfter(stalled("neighbours"), { successes: 5 }), "inconclusive");
+  assert.equal(kindAfter(stalled("neighbours", 63, 72), { successes: 5 }), "liveness");
+  assert.equal(kindAfter(stalled("neighbours"), {}), "liveness");
+  assert.equal(kindAfter(stalled("neighbours"), {}, { shape: "put" }), "inconclusive");
+  assert.equal(kindAfter(stalled("freeze", 70, 75), {}), "inconclusive");
+  assert.equal(kindAfter(stalled("freeze", 55, 62), {}), "liveness");
+  assert.equal(kindAfter(stalled("freeze", 70, 75), {}, { shape: "put", reason: INTERNAL }), "liveness");
+});
+
+test("contention explains a late expiry only if it also made requests time out", () => {
+  const leases = [leaseRecord("grant", 0, 0, 2), leaseRecord("time-to-live", 20, 20, 0)];
+  const kinds = [() => false as const, between(5, 6.5, DEADLINE_REASON)].map((put) => {
+    const { records, events, liveness } = runOf({ put, starvation: stalled("neighbours") });
+    return checkLiveness({ header: HEADER, operations: Operations.of(records), events, leases }, liveness)[0]?.kind;
+  });
+  assert.deepEqual(kinds, ["liveness", "inconclusive"]);
+});
+
+test("a fault that timed out shows a stuck cluster, unless the host stalled meanwhile", () => {
+  const resultOf = (cause: string, starvation) => {
+    const unverified = { atNs: 35 * S, kind: "fault-unproven", fault: "cut", cause, reason: "" };
+    const { records, events, liveness } = runOf({ events: [...fault(5, 36), unverified], starvation });
+    const verdict = runChecks(
+      { header: HEADER, operations: records, events, watchEvents: [], watchers: [], leases: [] },
+      { checks: [], windows: [], interruptedBy: null, nowMs: () => 0, liveness },
+    );
+    const isStuck = anomaliesOf(verdict, [unverified]).some(({ kind }) => kind === "liveness");
+    return [verdict.outcome.reasons[0].cause, isStuck];
+  };
+  assert.deepEqual(resultOf("restart-timeout", stalled("freeze", 10, 30)), ["host-stall", false]);
+  assert.deepEqual(resultOf("restart-timeout", stalled("freeze", 2, 6)), ["fault-unverified", true]);
+  assert.deepEqual(resultOf("no-effect", stalled("freeze", 2, 6)), ["host-stall", false]);
+  assert.deepEqual(resultOf("no-effect", stalled("neighbours")), ["fault-unverified", false]);
+});
+
+test("a run that saturates the CPU by itself still fails, and says so", () => {
+  const summaryOf = (reason: string, seconds: number) =>
+    evidenceOf({ put: between(10, 20, reason), cpuSaturation: [{ startNs: 0, endNs: seconds * S }] })[0].summary;
+  assert.match(summaryOf(DEADLINE_REASON, 30), /^Liveness failure: .*saturated the CPU for 75 % of that time/);
+  assert.doesNotMatch(summaryOf(DEADLINE_REASON, 10), /saturated/);
+  assert.doesNotMatch(summaryOf(INTERNAL, 30), /saturated/);
+});
+
+test("waiver planned-errors stops at the plan's threshold, and counts the errors below it", () => {
+  const thresholds = ["put.steady.errors <= 20%"];
+  const [, note] = evidenceOf({ put: between(0, 8, INTERNAL), thresholds });
+  assert.deepEqual(note.waived, { by: "planned-errors", kind: "liveness", count: 240 });
+  assert.equal(kindOf({ put: between(0, 8.1, INTERNAL), thresholds }), "liveness");
+  assert.equal(kindOf({ put: between(0, 8, INTERNAL), hasQuota: true }), "liveness");
+});
+
+test("waiver unsettled-cluster stops at the errors of the load", () => {
+  const end = { unserved: { n1: "reads" }, progressing: true } as const;
+  assert.equal(evidenceOf({ end })[0].waived.by, "unsettled-cluster");
+  assert.equal(kindOf({ end, put: between(0, 8, DEADLINE_REASON) }), "inconclusive,liveness");
+});
+
+test("a failed probe is kept as a detail of the load's failure", () => {
+  const events = [probed([{ shape: "lock", member: "n1", reason: INTERNAL }])];
+  assert.match(evidenceOf({ events, put: between(0, 8, INTERNAL) })[0].details.at(-1), /lock failed on n1/);
 });

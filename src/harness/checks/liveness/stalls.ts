@@ -1,0 +1,80 @@
+/** Decides which symptoms of a liveness failure the measured stalls of the host can explain. */
+import type { Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { isBackpressure, isTimeout } from "../../model/history.ts";
+import type { Starvation } from "../../model/samples.ts";
+import { isContention, isHalt, starvationText } from "../../model/starvation.ts";
+import { WAIVER_LIMITS } from "../../model/waivers.ts";
+import type { Excuse } from "./texts.ts";
+
+/** A reason that starts with the name of a gRPC status. Any other describes silence or a missing connection. */
+const STATUS = /^[a-z ]+:/;
+/** What a correct cluster reports when it has lost its leader or a connection. */
+const LOST_CONTACT =
+  /^unavailable:.*(leader|lessor|connect|stream|transport|GOAWAY)|^cancell?ed:|raft proposal dropped|context canceled/;
+const WRITES: readonly string[] = ["put", "delete", "update", "remove"];
+
+/** Whether the store answered with an error that no delay can cause. */
+export function isRefusal(reason: string): boolean {
+  return STATUS.test(reason) && !isTimeout(reason) && !isBackpressure(reason) && !LOST_CONTACT.test(reason);
+}
+
+/** The stalls of one run. The public sets include each stall's aftermath: the backlog and elections that can follow. */
+export class Stalls {
+  readonly all: SpanSet;
+  /** Freezes and stops. Unlike a slow host, they make a correct cluster lose requests. */
+  readonly halts: SpanSet;
+  /** The stalls that are more than contention, which a store can ride out without a single timeout. */
+  readonly severe: SpanSet;
+  readonly excuse: Excuse;
+  readonly #ofDisk: SpanSet;
+  readonly #measured: SpanSet;
+
+  constructor(starvation: readonly Starvation[], recoveryNs: number) {
+    const withAftermath = (stalls: readonly Starvation[]): SpanSet =>
+      new SpanSet(
+        stalls.map((stall) => {
+          const backlogNs = Math.min(recoveryNs, WAIVER_LIMITS.stallBacklogFactor * (stall.endNs - stall.startNs));
+          return { startNs: stall.startNs, endNs: stall.endNs + (isHalt(stall) ? recoveryNs : backlogNs) };
+        }),
+      );
+    this.all = withAftermath(starvation);
+    this.halts = withAftermath(starvation.filter(isHalt));
+    this.#ofDisk = withAftermath(starvation.filter(({ resource }) => resource === "disk"));
+    this.severe = withAftermath(starvation.filter((stall) => !isContention(stall)));
+    this.excuse = { waiver: "stalled-host", fact: `The host starved the run (${starvationText(starvation)})` };
+    this.#measured = new SpanSet(starvation);
+  }
+
+  /** Whether a stall or its aftermath includes any instant of this period. */
+  touches(startNs: number, endNs: number): boolean {
+    return this.all.touches(startNs, endNs);
+  }
+
+  /** Whether the cluster was halted, or recovering from that, in the second half of a wait that timed out. */
+  interrupts({ startNs, endNs }: Span): boolean {
+    return this.halts.touches((startNs + endNs) / 2, endNs);
+  }
+
+  /** Whether a wait that timed out was interrupted, or stalled for most of its time. */
+  explainsWait(wait: Span): boolean {
+    return this.interrupts(wait) || this.#measured.freeNs(wait) < (wait.endNs - wait.startNs) / 2;
+  }
+
+  /**
+   * Whether a member that serves this shape in `period` shows that the host let it work. A write needs the quorum and
+   * its disks, a linearizable read only the quorum, and other shapes may need neither.
+   */
+  isRefutedBy(shape: string, { startNs, endNs }: Span): boolean {
+    return WRITES.includes(shape) || (shape === "get-linearizable" && !this.#ofDisk.touches(startNs, endNs));
+  }
+
+  /** Whether the host can be why a fault timed out or showed no effect. `events` are all of the run's. */
+  explainsUnverified(unverified: Extract<RunEvent, { kind: "fault-unproven" }>, events: readonly RunEvent[]): boolean {
+    const { fault, cause, atNs: endNs } = unverified;
+    const startNs = events.find((event) => event.kind === "fault-injected" && event.fault === fault)?.atNs ?? endNs;
+    if (cause === "restart-timeout" || cause === "membership-timeout") return this.explainsWait({ startNs, endNs });
+    return cause !== "no-data" && this.halts.touches(startNs, endNs);
+  }
+}

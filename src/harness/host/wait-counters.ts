@@ -1,0 +1,78 @@
+/** Reads from Linux's /proc who uses the host, and what a run's processes wait for. It needs no privileges. */
+import { cpuLimits } from "./cpu-limits.ts";
+import { type CpuTimes, cpuTimes } from "./cpu-times.ts";
+import { type ProcessTimes, procEntries, processTree, procFile, threadState } from "./pid.ts";
+
+/** Counters, of which only differences have a meaning. The CPU times are those of the cpuset. */
+export interface HostCounters extends CpuTimes {
+  readonly throttledSeconds: number;
+  /** The CPU time of faultline and all that it has started, including the members. */
+  readonly runSeconds: number;
+  readonly memberSeconds: number;
+  readonly memberWrittenBytes: number;
+  /** The members and helpers that a signal has stopped. */
+  readonly stoppedPids: readonly number[];
+}
+
+export interface WaitCounters {
+  readonly cpusetCores: number;
+  readonly usableCores: number;
+  /** Reads a few files per process. Null if no member runs on this Linux host. */
+  read(): HostCounters | null;
+  /** How long the threads of each member and helper have waited for a core, by pid. Reads a file per thread. */
+  runQueueSeconds(): ReadonlyMap<number, number>;
+  /** Whether a thread of a member is in uninterruptible sleep, as it is during a sync. Reads a file per thread. */
+  isWaitingForDisk(): boolean;
+}
+
+/** The processes of a cluster that currently run on this host. */
+export interface ClusterPids {
+  readonly members: readonly number[];
+  readonly helpers: readonly number[];
+}
+
+/** The counters of this host. The threads are those of the processes that the last `read` found. */
+export function waitCounters(currentPids: () => ClusterPids): WaitCounters {
+  const limits = cpuLimits();
+  let members: readonly ProcessTimes[] = [];
+  let servers: readonly ProcessTimes[] = [];
+  return {
+    cpusetCores: limits.cpus.length,
+    usableCores: limits.usableCores,
+    read() {
+      const pids = currentPids();
+      members = pids.members.flatMap((pid) => processTree(pid));
+      const times = members.length === 0 ? null : cpuTimes(limits.cpus);
+      if (times === null) return null;
+      servers = [...members, ...pids.helpers.flatMap((pid) => processTree(pid))];
+      // A member in a container is not a descendant of this process, so the servers are read separately.
+      const rest = processTree(process.pid, [...pids.members, ...pids.helpers]);
+      return {
+        ...times,
+        throttledSeconds: limits.throttledSeconds(),
+        runSeconds: sum([...servers, ...rest].map(({ cpuSeconds }) => cpuSeconds)),
+        memberSeconds: sum(members.map(({ cpuSeconds }) => cpuSeconds)),
+        memberWrittenBytes: sum(members.map(({ pid }) => writtenBytes(pid))),
+        stoppedPids: servers.filter(({ isStopped }) => isStopped).map(({ pid }) => pid),
+      };
+    },
+    runQueueSeconds: () => new Map(servers.map(({ pid }) => [pid, runQueueSeconds(pid)])),
+    isWaitingForDisk: () =>
+      members.some(({ pid }) => procEntries(`${pid}/task`).some((thread) => threadState(pid, thread) === "D")),
+  };
+}
+
+/** The second field of schedstat is in nanoseconds. It is 0 in a kernel that does not keep it. */
+function runQueueSeconds(pid: number): number {
+  const waitNs = (thread: string): number => Number(procFile(pid, `task/${thread}/schedstat`).split(" ")[1] ?? 0);
+  return sum(procEntries(`${pid}/task`).map(waitNs)) / 1e9;
+}
+
+/** 0 for a process of another user. */
+function writtenBytes(pid: number): number {
+  return Number(/^write_bytes: (\d+)/m.exec(procFile(pid, "io"))?.[1] ?? 0);
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}

@@ -1,0 +1,33 @@
+/** Classifies and describes the periods in which the host starved a run. */
+import { groupBy } from "../../base/group-by.ts";
+import type { Starvation } from "./samples.ts";
+
+const LABELS: Readonly<Record<NonNullable<Starvation["cause"]> | Starvation["resource"], string>> = {
+  cpu: "short of CPU",
+  disk: "disk stalled",
+  freeze: "frozen",
+  stop: "processes stopped from outside",
+  neighbours: "CPU taken by other programs",
+  steal: "CPU taken by the hypervisor",
+  throttling: "throttled by the host's CPU quota",
+  "slow-disk": "slow syncs",
+};
+
+/** Whether processes did not run at all. Their peers then drop connections, and leases expire. */
+export function isHalt({ cause }: Starvation): boolean {
+  return cause === "freeze" || cause === "stop";
+}
+
+/** Whether the members only ran more slowly, which does not show that their clients were delayed. */
+export function isContention(stall: Starvation): boolean {
+  return stall.cause !== undefined && !isHalt(stall);
+}
+
+/** Such as "frozen for 5.2 s, disk stalled for 0.6 s". */
+export function starvationText(starvation: readonly Starvation[]): string {
+  const parts = [...groupBy(starvation, ({ cause, resource }) => LABELS[cause ?? resource])].map(([label, stalls]) => {
+    const totalNs = stalls.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
+    return `${label} for ${(totalNs / 1e9).toFixed(1)} s`;
+  });
+  return parts.join(", ");
+}

@@ -1,0 +1,65 @@
+/** Measures during a run what the host withholds from it, so that the store is not blamed for that. */
+import { nodeClock } from "../../../env/node/clock.ts";
+import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { StarvationMeter } from "../../host/starvation-meter.ts";
+import { type ClusterPids, waitCounters } from "../../host/wait-counters.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Samples, Starvation } from "../../model/samples.ts";
+import type { Journal } from "../journal.ts";
+import { WaitMeter } from "./wait-meter.ts";
+
+export type HostReadings = Required<Pick<Samples, "starvation" | "cpuSaturation">>;
+
+interface MeteredRun {
+  readonly plan: Plan;
+  readonly cluster: Cluster;
+  readonly journal: Journal;
+  readonly diskFolder?: string | undefined;
+}
+
+/** Measures from construction until `finish` or `stop`. */
+export class HostMeter {
+  readonly #run: MeteredRun;
+  readonly #delays: StarvationMeter;
+  readonly #waits: WaitMeter;
+
+  constructor(run: MeteredRun) {
+    const { nowNs } = run.journal;
+    this.#run = run;
+    this.#delays = new StarvationMeter(nodeClock, nowNs);
+    if (run.diskFolder !== undefined) this.#delays.watchDisk(run.diskFolder);
+    this.#waits = new WaitMeter({
+      clock: nodeClock,
+      nowNs,
+      counters: waitCounters(() => pidsOf(run.cluster)),
+      syncNs: () => this.#delays.syncNs,
+      hasCpuLimit: run.plan.resources.cpus !== null,
+    });
+  }
+
+  /** Stops measuring. `workerDelays` are what the load generator's other threads have measured. */
+  async finish(workerDelays: readonly Starvation[]): Promise<HostReadings> {
+    await this.stop();
+    const { plan, cluster, journal } = this.#run;
+    const members = cluster.members.map(({ name }) => name);
+    const faults = disruptionsOf(journal.events, members, plan.faults, 0).spans;
+    return {
+      starvation: this.#waits.starvation([...this.#delays.found, ...workerDelays], faults),
+      cpuSaturation: this.#waits.saturated,
+    };
+  }
+
+  /** May be called more than once. */
+  async stop(): Promise<void> {
+    this.#waits.stop();
+    await this.#delays.stop();
+  }
+}
+
+/** The processes of every role count as members: a store's database is part of the store. */
+function pidsOf({ launched }: Cluster): ClusterPids {
+  if (launched === null) return { members: [], helpers: [] };
+  const roles = [...(launched.roles?.values() ?? [launched])];
+  return { members: roles.flatMap(({ memberPids = [] }) => memberPids), helpers: launched.helperPids ?? [] };
+}
