@@ -1,0 +1,104 @@
+/** What runs on each bad runner, and how it may end. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { EXIT } from "../../../src/harness/model/exit.ts";
+import { writeBrokenPackage } from "../liveness/broken-store.ts";
+import { RUNNERS } from "./runners.ts";
+
+type RunnerName = keyof typeof RUNNERS;
+
+export interface Case {
+  /** Such as "run locks ts freeze-5s". */
+  readonly name: string;
+  readonly runner: RunnerName;
+  /** Writes the files that the command needs into its folder, and returns its arguments. */
+  readonly prepare: (folder: string) => readonly string[];
+  readonly exitCodes: readonly number[];
+}
+
+const PASS = [EXIT.pass];
+const FAIL = [EXIT.gate, EXIT.safety];
+const NO_FAIL = [...PASS, EXIT.inconclusive];
+const NO_PASS = [...FAIL, EXIT.inconclusive];
+
+const steady = (duration: string) => ({
+  keys: { count: 12 },
+  clients: { deadline: "2s" },
+  phases: [{ name: "steady", open: { ratePerSecond: 60 }, duration, mix: { put: 1, "get-linearizable": 1 } }],
+});
+
+/** A healthy period and then a new leader, which is what the thresholds of `suite release` need. */
+const FAILOVER = {
+  name: "failover",
+  ...steady("12s"),
+  faults: [{ kill: { member: "leader" }, phase: "steady", at: "7s", duration: "2s" }],
+};
+
+/** Without their faults, which would excuse the errors that a bad runner causes. */
+const shipped = (plan: string) => () => [plan, "--duration", "7s", "--rate", "100", "--set", "faults=[]"];
+
+const PLANS: Record<string, Case["prepare"]> = {
+  // It outlasts the short halts, so that it sends the proposals that Go etcd loses after one.
+  kv: (folder) => [writeYaml(folder, "plan", { name: "kv", ...steady("11s") })],
+  failover: (folder) => [writeYaml(folder, "plan", FAILOVER)],
+  "lease-churn": shipped("lease-churn"),
+  locks: shipped("locks"),
+  api: () => [...shipped("api")(), "--set", "api.ratePerSecond=60"],
+};
+
+/** `other` is a correct store besides etcd-ts. */
+export function allCases(other: string): readonly Case[] {
+  const runners = Object.keys(RUNNERS) as RunnerName[];
+  return [
+    ...runners.flatMap((runner, row) =>
+      Object.keys(PLANS).map((plan, column) => {
+        // Another user cannot read the cache of builds, and `api` finds real bugs in old releases of Go etcd.
+        const needsTs = runner === "not-root" || plan === "api";
+        return correctRun(plan, needsTs || (row + column) % 3 === 0 ? "ts" : other, runner);
+      }),
+    ),
+    correctSuite(other, "freeze-5s", PASS),
+    correctSuite("ts", "freeze-20s", PASS),
+    correctSuite(other, "slow-disk", PASS),
+    correctSuite("ts", "neighbours", NO_FAIL),
+    brokenSuite("mutant:failing-puts", "freeze-5s", FAIL),
+    brokenSuite("mutant:hanging-puts", "neighbours", FAIL),
+    brokenSuite("mutant:apply-twice", "neighbours", FAIL),
+    brokenSuite("stuck-keys", "neighbours", FAIL),
+    brokenSuite("slow", "slow-disk", NO_PASS),
+    brokenSuite("elects", "neighbours", NO_PASS),
+  ];
+}
+
+function correctRun(plan: string, target: string, runner: RunnerName): Case {
+  const prepare = (folder: string) => ["run", ...PLANS[plan](folder), "--target", target];
+  return { name: `run ${plan} ${target} ${runner}`, runner, prepare, exitCodes: NO_FAIL };
+}
+
+function correctSuite(target: string, runner: RunnerName, exitCodes: readonly number[]): Case {
+  return { name: `suite ${target} ${runner}`, runner, prepare: (folder) => shortSuite(folder, target), exitCodes };
+}
+
+/** `store` is a mutant, or one of the `AILMENTS`. */
+function brokenSuite(store: string, runner: RunnerName, exitCodes: readonly number[]): Case {
+  const prepare = (folder: string): readonly string[] => {
+    if (store.startsWith("mutant:")) return shortSuite(folder, store);
+    writeBrokenPackage(join(folder, store), store);
+    return shortSuite(folder, `ts=${join(folder, store)}`);
+  };
+  return { name: `broken ${store} ${runner}`, runner, prepare, exitCodes };
+}
+
+function shortSuite(folder: string, target: string): readonly string[] {
+  const { thresholds } = parse(readFileSync("workloads/release.yaml", "utf8"));
+  const plans = [writeYaml(folder, "plan", FAILOVER)];
+  const suite = { name: "short", budget: "5m", mustFail: null, targets: [target], plans, thresholds };
+  return ["suite", writeYaml(folder, "suite", suite)];
+}
+
+function writeYaml(folder: string, name: string, content: object): string {
+  const path = join(folder, `${name}.yaml`);
+  writeFileSync(path, JSON.stringify(content));
+  return path;
+}
