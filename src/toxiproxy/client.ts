@@ -116,8 +116,17 @@ export class ToxiproxyClient {
 
   /** Embedded server only: the number of packets that a `tcp_loss` toxic has lost. */
   async lostPackets(proxy: string, toxic: string): Promise<number> {
+    return await this.#toxicCount(proxy, toxic, "lost");
+  }
+
+  /** Embedded server only: the most that one connection has sent through a `tcp_loss` toxic in a second. */
+  async peakBytesPerSecond(proxy: string, toxic: string): Promise<number> {
+    return await this.#toxicCount(proxy, toxic, "peakBytesPerSecond");
+  }
+
+  async #toxicCount(proxy: string, toxic: string, field: string): Promise<number> {
     const url = `${this.url}/proxies/${encodeURIComponent(proxy)}/toxics/${encodeURIComponent(toxic)}`;
-    return (await this.#toxiproxy.api.get<{ readonly lost?: number }>(url)).data.lost ?? 0;
+    return (await this.#toxiproxy.api.get<Readonly<Record<string, number>>>(url)).data[field] ?? 0;
   }
 
   /** Removes a toxic. Also succeeds if it does not exist. */

@@ -181,6 +181,9 @@ class Slot implements Receiver {
       countLoss: () => {
         toxic.lost = (toxic.lost ?? 0) + 1;
       },
+      reportRate: (bytesPerSecond) => {
+        toxic.peakBytesPerSecond = Math.max(toxic.peakBytesPerSecond ?? 0, bytesPerSecond);
+      },
       forward: (chunk) => {
         if (this.#outputEnded) return;
         this.next.receive(chunk);

@@ -19,6 +19,8 @@ export interface Toxic {
   attributes: Attributes;
   /** The number of packets that a `tcp_loss` has lost. Absent until the first. */
   lost?: number;
+  /** The most that one connection has sent through a `tcp_loss` in a second. Absent until the first byte. */
+  peakBytesPerSecond?: number;
 }
 
 export interface ToxicJson {
@@ -28,6 +30,7 @@ export interface ToxicJson {
   readonly stream: string;
   readonly toxicity: number;
   readonly lost?: number;
+  readonly peakBytesPerSecond?: number;
 }
 
 /**
@@ -67,8 +70,16 @@ export function updateToxic(toxic: Toxic, body: JsonObject): void {
 }
 
 export function toxicJson(toxic: Toxic): ToxicJson {
-  const { attributes, name, kind, stream, toxicity, lost } = toxic;
-  return { attributes, name, type: kind.type, stream, toxicity, ...(lost === undefined ? {} : { lost }) };
+  const { attributes, name, kind, stream, toxicity, lost, peakBytesPerSecond } = toxic;
+  return {
+    attributes,
+    name,
+    type: kind.type,
+    stream,
+    toxicity,
+    ...(lost === undefined ? {} : { lost }),
+    ...(peakBytesPerSecond === undefined ? {} : { peakBytesPerSecond }),
+  };
 }
 
 function mergeAttributes(

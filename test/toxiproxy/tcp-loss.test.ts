@@ -11,12 +11,14 @@ function lossyLink(losses: readonly boolean[] | Prng, ppm = 500_000) {
   const script = losses instanceof Prng ? [] : [...losses];
   const prng = losses instanceof Prng ? losses : ({ float: () => (script.shift() === true ? 0 : 0.99) } as Prng);
   const seen = { arrivals: [] as [byte: number, atMs: number][], lost: 0, endedMs: null as number | null };
+  const rates: number[] = [];
   const stage = TCP_LOSS.start(
     {
       clock,
       prng,
       memory: { passedBytes: 0 },
       countLoss: () => seen.lost++,
+      reportRate: (bytesPerSecond) => rates.push(bytesPerSecond),
       forward: ({ bytes }) => seen.arrivals.push([bytes[0] as number, clock.nowMs]),
       end: () => {
         seen.endedMs = clock.nowMs;
@@ -28,7 +30,7 @@ function lossyLink(losses: readonly boolean[] | Prng, ppm = 500_000) {
     clock.advanceTo(atMs);
     stage.receive({ bytes: new Uint8Array(length).fill(byte), readAtMs: atMs });
   };
-  return { clock, stage, seen, send };
+  return { clock, stage, seen, send, rates };
 }
 
 test("a lost segment that nothing follows waits for the retransmission timeout, and so does the end", () => {
@@ -37,13 +39,14 @@ test("a lost segment that nothing follows waits for the retransmission timeout, 
   send(2, 10);
   stage.end();
   clock.advance(1000);
+  // The acknowledgement of the first segment restarts the timer at 40 ms.
   assert.deepEqual(seen, {
     arrivals: [
       [1, 0],
-      [2, 250],
+      [2, 280],
     ],
     lost: 1,
-    endedMs: 250,
+    endedMs: 280,
   });
 });
 
@@ -54,8 +57,8 @@ test("a later segment reveals a loss within a round trip and a quarter, and wait
   send(3, 100);
   clock.advance(1000);
   assert.deepEqual(seen.arrivals, [
-    [1, 60],
-    [2, 60],
+    [1, 50],
+    [2, 50],
     [3, 100],
   ]);
 });
@@ -67,11 +70,61 @@ test("a large chunk is several segments, whose later ones reveal the loss of the
   assert.deepEqual(seen.arrivals, [[1, 50]]);
 });
 
-test("the timeout doubles when retransmissions are lost", () => {
-  const { clock, seen, send } = lossyLink([true, true, true]);
+/** When the first chunk arrives, if chunks of one segment are sent at `timesMs`. An "x" is a lost transmission. */
+function firstArrivalMs(fates: string, timesMs: readonly number[]): number | undefined {
+  const { clock, seen, send } = lossyLink([...fates].map((fate) => fate === "x"));
+  for (const atMs of timesMs) send(1, atMs);
+  clock.advance(3_600_000);
+  assert.equal(seen.arrivals.length, timesMs.length);
+  return seen.arrivals[0]?.[1];
+}
+
+test("RACK allows for reordering from the lost segment on, and only until three later ones are acknowledged", () => {
+  assert.equal(firstArrivalMs("x", [0, 30]), 30 + 40);
+  assert.equal(firstArrivalMs("x", [0, 1, 2]), 40 + 10);
+  assert.equal(firstArrivalMs("x", [0, 1, 2, 3]), 3 + 40);
+});
+
+test("RACK also finds a lost retransmission, which costs a timeout only if nothing follows it", () => {
+  assert.equal(firstArrivalMs("x.x", [0, 10, 55]), 55 + 40);
+  assert.equal(firstArrivalMs("x.x", [0, 10]), 50 + 240);
+});
+
+test("a lost tail of several segments is probed after two round trips, and only once", () => {
+  assert.equal(firstArrivalMs("xx", [0, 0]), 82 + 40);
+  assert.equal(firstArrivalMs("xxx", [0, 0]), 82 + 240);
+});
+
+test("after the probe the timeout doubles, up to two minutes, and the 15th retransmission arrives", () => {
+  assert.equal(firstArrivalMs("xxxx", [0]), 240 + 240 + 480 + 960);
+  assert.equal(firstArrivalMs("x".repeat(100), [0]), 240 * 2 ** 9 + 5 * 120_000);
+});
+
+test("an acknowledgement resets the timeout", () => {
+  const { clock, seen, send } = lossyLink([true, true, true, false, true, true]);
   send(1, 0);
+  send(2, 2000);
   clock.advance(10_000);
-  assert.deepEqual(seen.arrivals, [[1, 240 + 480 + 960]]);
+  assert.deepEqual(seen.arrivals[1], [2, 2000 + 240 + 240]);
+});
+
+test("the traffic is reported second by second, without retransmissions", () => {
+  const { send, rates } = lossyLink([true]);
+  for (const atMs of [0, 999, 1000]) send(1, atMs, 100);
+  assert.deepEqual(rates, [100, 200, 100]);
+});
+
+test("under the heaviest loss every chunk arrives, and the stream ends", () => {
+  const { clock, stage, seen, send } = lossyLink(new Prng(1));
+  const sent = Array.from({ length: 250 }, (_, i) => i);
+  for (const byte of sent) send(byte, byte ** 2, 1 + (byte % 7) * 1000);
+  stage.end();
+  clock.advance(3_600_000);
+  assert.deepEqual(
+    seen.arrivals.map(([byte]) => byte),
+    sent,
+  );
+  assert.notEqual(seen.endedMs, null);
 });
 
 test("the share of lost segments is the given one, and every chunk arrives in order", () => {

@@ -10,6 +10,8 @@ export interface FaultMetric {
   readonly name: string;
   readonly value: number;
   readonly unit: "bytes" | "count" | "ns";
+  /** Why this value makes the run's results misleading. It becomes a warning in the outcome. */
+  readonly warning?: string;
 }
 
 /**

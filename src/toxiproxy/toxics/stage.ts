@@ -42,6 +42,8 @@ export interface StagePort {
   readonly memory: { passedBytes: number };
   /** Counts a lost packet for the toxic, over all its links. */
   countLoss(): void;
+  /** Reports this link's traffic. The toxic keeps the highest rate of any of its links. */
+  reportRate(bytesPerSecond: number): void;
   forward(chunk: Chunk): void;
   /** Sends EOF onwards, and drops any later input. Further calls do nothing. */
   end(): void;

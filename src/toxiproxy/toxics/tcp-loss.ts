@@ -9,21 +9,13 @@ import {
   type StagePort,
   type ToxicKind,
 } from "./stage.ts";
+import { TcpSender } from "./tcp-sender.ts";
 
-/** The payload of a TCP segment with timestamps on Ethernet. */
-const SEGMENT_BYTES = 1448;
-/** Linux's retransmission timeout is the round-trip time plus at least 200 ms, and at most two minutes. */
-const RTO = { minMs: 200, maxMs: 120_000 } as const;
-/** Linux gives up after this many retransmissions. Here the last one arrives. */
-const RETRIES_MAX = 15;
-/** RACK (RFC 8985) waits a quarter of a round trip for reordering, after a later segment has been acknowledged. */
-const DETECTION_ROUND_TRIPS = 1.25;
 const QUEUE_MAX_CHUNKS = 1024;
 
 /**
  * Loses `ppm` of a million segments on a link whose round trip takes `rtt` ms, and holds up the stream as TCP would: no
- * byte is lost or reordered. A lost segment is sent again a round trip after a later one got through, or else after the
- * retransmission timeout, which doubles whenever it is lost again. The congestion window is not modelled.
+ * byte is lost or reordered. `TcpSender` decides when a lost segment is sent again.
  */
 export const TCP_LOSS: ToxicKind = {
   type: "tcp_loss",
@@ -31,27 +23,24 @@ export const TCP_LOSS: ToxicKind = {
   start: (port, attributes) => new LossStage(port, attributes),
 };
 
-interface Loss {
-  /** When the segment is first sent again. */
-  resentMs: number;
-  /** The time that its further losses cost. */
-  readonly backoffMs: number;
-}
-
 class LossStage implements Stage {
   readonly #port: StagePort;
-  readonly #probability: number;
-  readonly #rttMs: number;
-  readonly #queue: { readonly chunk: Chunk; readonly losses: readonly Loss[] }[] = [];
-  /** The losses after which no segment has got through. */
-  #undetected: Loss[] = [];
+  readonly #sender: TcpSender;
+  /** Each chunk waits until `segments` of the stream are delivered. */
+  readonly #queue: { readonly chunk: Chunk; readonly segments: number }[] = [];
+  /** The traffic of the current second. */
+  #second = { endMs: Number.NEGATIVE_INFINITY, bytes: 0 };
   #ended = false;
   #timer: Timer | null = null;
 
   constructor(port: StagePort, attributes: Attributes) {
+    const probability = (attributes["ppm"] ?? 0) / 1e6;
     this.#port = port;
-    this.#probability = (attributes["ppm"] ?? 0) / 1e6;
-    this.#rttMs = Math.max(1, attributes["rtt"] ?? 0);
+    this.#sender = new TcpSender(attributes["rtt"] ?? 0, () => {
+      const isLost = port.prng.float() < probability;
+      if (isLost) port.countLoss();
+      return isLost;
+    });
   }
 
   get full(): boolean {
@@ -59,25 +48,17 @@ class LossStage implements Stage {
   }
 
   receive(chunk: Chunk): void {
-    const losses: Loss[] = [];
-    for (let at = 0; at < chunk.bytes.length; at += SEGMENT_BYTES) {
-      if (this.#isLost()) {
-        const loss = this.#lose(chunk.readAtMs);
-        losses.push(loss);
-        this.#undetected.push(loss);
-        continue;
-      }
-      const detectedMs = chunk.readAtMs + DETECTION_ROUND_TRIPS * this.#rttMs;
-      for (const loss of this.#undetected) loss.resentMs = Math.min(loss.resentMs, detectedMs);
-      this.#undetected = [];
-    }
-    this.#queue.push({ chunk, losses });
-    this.#release();
+    const sentMs = Math.min(chunk.readAtMs, this.#port.clock.monotonicMs());
+    this.#measure(chunk.bytes.length, sentMs);
+    this.#advanceTo(sentMs);
+    this.#queue.push({ chunk, segments: this.#sender.send(chunk.bytes.length, sentMs) });
+    this.#forwardDelivered(sentMs);
+    this.#schedule();
   }
 
   end(): void {
     this.#ended = true;
-    this.#release();
+    this.#schedule();
   }
 
   stop(): Held {
@@ -86,36 +67,38 @@ class LossStage implements Stage {
     return interrupted === undefined ? NOTHING_HELD : { interrupted, waiting };
   }
 
-  #isLost(): boolean {
-    const isLost = this.#port.prng.float() < this.#probability;
-    if (isLost) this.#port.countLoss();
-    return isLost;
+  #measure(bytes: number, atMs: number): void {
+    if (atMs >= this.#second.endMs) this.#second = { endMs: atMs + 1000, bytes: 0 };
+    this.#second.bytes += bytes;
+    this.#port.reportRate(this.#second.bytes);
   }
 
-  #lose(sentMs: number): Loss {
-    const timeoutMs = this.#rttMs + RTO.minMs;
-    let backoffMs = 0;
-    for (let retries = 1; retries < RETRIES_MAX && this.#isLost(); retries++)
-      backoffMs += Math.min(RTO.maxMs, timeoutMs * 2 ** retries);
-    return { resentMs: sentMs + timeoutMs, backoffMs };
+  /** Takes each of the sender's steps at its own time, so that the delays of late timers do not add up. */
+  #advanceTo(untilMs: number): void {
+    for (let atMs = this.#sender.nextStepMs; atMs <= untilMs; atMs = this.#sender.nextStepMs) {
+      this.#sender.step();
+      this.#forwardDelivered(atMs);
+    }
   }
 
-  /** Forwards the chunks that have arrived whole, and sets one timer for the next. */
-  #release(): void {
-    this.#timer?.cancel();
-    const nowMs = this.#port.clock.monotonicMs();
-    let arrivedMs = Number.NEGATIVE_INFINITY;
+  #forwardDelivered(atMs: number): void {
     for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
-      const { chunk, losses } = next;
-      arrivedMs = Math.max(arrivedMs, chunk.readAtMs, ...losses.map((loss) => loss.resentMs + loss.backoffMs));
-      if (arrivedMs > nowMs) {
-        this.#timer = this.#port.clock.after(Math.ceil(arrivedMs - nowMs), () => this.#release());
-        return;
-      }
+      if (next.segments > this.#sender.delivered) return;
       this.#queue.shift();
       // A latency toxic that follows counts from the arrival.
-      this.#port.forward({ bytes: chunk.bytes, readAtMs: arrivedMs });
+      this.#port.forward({ bytes: next.chunk.bytes, readAtMs: Math.max(next.chunk.readAtMs, atMs) });
     }
-    if (this.#ended) this.#port.end();
+  }
+
+  /** Only a held chunk needs a timer. Otherwise the sender catches up when the next chunk comes. */
+  #schedule(): void {
+    const { clock } = this.#port;
+    this.#timer?.cancel();
+    if (this.#queue.length > 0) {
+      this.#timer = clock.after(Math.max(0, Math.ceil(this.#sender.nextStepMs - clock.monotonicMs())), () => {
+        this.#advanceTo(clock.monotonicMs());
+        this.#schedule();
+      });
+    } else if (this.#ended) this.#port.end();
   }
 }

@@ -4,6 +4,7 @@ import { z } from "zod";
 import { sum } from "../../../base/sum.ts";
 import { rttMsBetween } from "../../model/topology.ts";
 import type { FaultKind } from "../fault.ts";
+import { congestionWarning } from "../network/cubic.ts";
 import {
   type LinkSelection,
   membersNeeded,
@@ -12,7 +13,7 @@ import {
   selectionErrors,
   selectLinks,
 } from "../network/selection.ts";
-import { addToxics, type PlacedToxic } from "../network/toxics.ts";
+import { addToxics } from "../network/toxics.ts";
 
 /** Beyond this, the expected time to deliver a segment is infinite, because each retransmission waits twice as long. */
 const PERCENT_MAX = 50;
@@ -55,10 +56,11 @@ export const PACKET_LOSS: FaultKind<PacketLoss> = {
     const { name, toxiproxy, topology, metric } = context;
     if ((await toxiproxy.traffic()) === null) throw new Error("it needs --proxy embedded");
     const { links, members, text } = await selectLinks(selectionOf(loss), context);
-    const toxics = links.map(({ proxy, stream, from, to }): PlacedToxic => {
-      const rtt = topology === undefined ? 0 : rttMsBetween(topology, from, to);
-      const attributes = { ppm: Math.round(loss.percent * 10_000), rtt };
-      return { proxy, toxic: { type: "tcp_loss", name: `${name}-loss-${stream}`, attributes, stream, toxicity: 1 } };
+    const toxics = links.map(({ proxy, stream, from, to }) => {
+      const rttMs = topology === undefined ? 0 : rttMsBetween(topology, from, to);
+      const attributes = { ppm: Math.round(loss.percent * 10_000), rtt: rttMs };
+      const toxic = { type: "tcp_loss", name: `${name}-loss-${stream}`, attributes, stream, toxicity: 1 } as const;
+      return { proxy, toxic, link: { from, to, rttMs } };
     });
     await addToxics(context, toxics);
     return {
@@ -69,6 +71,19 @@ export const PACKET_LOSS: FaultKind<PacketLoss> = {
           await Promise.all(toxics.map(({ proxy, toxic }) => toxiproxy.lostPackets(proxy, toxic.name))),
         );
         metric({ name: "packets lost", value, unit: "count" });
+        const traffic = await Promise.all(
+          toxics.map(async ({ proxy, toxic, link }) => ({
+            ...link,
+            peakBytesPerSecond: await toxiproxy.peakBytesPerSecond(proxy, toxic.name),
+          })),
+        );
+        const warning = congestionWarning(loss.percent, traffic);
+        metric({
+          name: "busiest second of a connection",
+          value: Math.max(0, ...traffic.map(({ peakBytesPerSecond }) => peakBytesPerSecond)),
+          unit: "bytes",
+          ...(warning === null ? {} : { warning }),
+        });
         return value > 0 ? null : "the links carried too few packets to lose one";
       },
     };

@@ -33,7 +33,7 @@ export const EVENT: Format<StoredEvent> = format(
     ofFault.extend({ kind: z.literal("fault-healed") }),
     ofFault.extend({
       kind: z.literal("fault-measured"),
-      figures: z.array(z.object({ name: text, value: anyValue as z.ZodType<number>, unit })),
+      figures: z.array(z.object({ name: text, value: anyValue as z.ZodType<number>, unit, warning: text.optional() })),
     }),
     ofFault.extend({ kind: z.literal("lock-sites"), sites: texts }),
     ofFault.extend({ kind: z.literal("round-trips"), when: WINDOW, membersNs: z.record(text, number.nullable()) }),

@@ -35,6 +35,7 @@ import { memberFlags } from "../launch/extra-targets.ts";
 import { sharesStore } from "../observe/load.ts";
 import { electionTimeoutMsOf, hasQuota } from "../observe/recovery.ts";
 import { toWriteError } from "../write-error.ts";
+import { faultWarnings } from "./fault-warnings.ts";
 import { afterInterrupt, gate } from "./gate.ts";
 import { checkKilledRun, isFullyRecorded, KILLED } from "./killed-run.ts";
 import { type ReadTables, readTables } from "./read-tables.ts";
@@ -161,7 +162,8 @@ function checkTables(
   const results = evaluateRunThresholds(thresholds, measured, checked);
   // A crashed load worker cuts the phases short, as an interrupt does.
   const mayBeCutShort = interrupted !== undefined || events.some(({ kind }) => kind === "harness-broke");
-  return gate(checked, mayBeCutShort ? afterInterrupt(results, plan.phases, intervals) : results);
+  const warned = amendVerdict(checked, faultWarnings(events));
+  return gate(warned, mayBeCutShort ? afterInterrupt(results, plan.phases, intervals) : results);
 }
 
 /**

@@ -4,8 +4,10 @@ import { type TestContext, test } from "node:test";
 import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
 import { Injection } from "../../../../src/harness/faults/injection.ts";
 import { applyTopology } from "../../../../src/harness/faults/network/topology.ts";
+import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type { Fault } from "../../../../src/harness/model/plan.ts";
 import type { Topology } from "../../../../src/harness/model/topology.ts";
+import { faultWarnings } from "../../../../src/harness/run/evaluate/fault-warnings.ts";
 import { dial, startServer } from "../../../toxiproxy/support.ts";
 import { fakeCluster, killable } from "../support.ts";
 
@@ -23,10 +25,16 @@ async function sites(t: TestContext) {
   const cluster = killable({ ...fake, cluster: { ...fake.cluster, members } });
   await applyTopology(cluster, topology, NEVER);
   const options = { cluster, topology, toxiproxy, kinds: FAULT_KINDS, seed: 1, putLarge: () => false, nowNs: () => 0 };
+  const events: RunEvent[] = [];
   return {
     cluster,
+    events,
     inject: (fault: Fault) =>
-      Injection.begin({ name: "f", fault, durationMs: 1 }, { ...options, record: () => undefined }, NEVER),
+      Injection.begin(
+        { name: "f", fault, durationMs: 1 },
+        { ...options, record: (event) => events.push(event) },
+        NEVER,
+      ),
     /** The proxies that have a toxic of the fault. */
     async affected(): Promise<readonly string[]> {
       const all = await Promise.all(
@@ -102,6 +110,19 @@ test("a fault on a site without members is not injected", async (t) => {
   const { inject } = await sites(t);
   const injection = await inject({ kind: "kill", member: { site: "north" } });
   assert.equal((await injection.end(AbortSignal.abort())).unverified?.cause, "not-injected");
+});
+
+test("packet loss warns of a connection that sends more than CUBIC carries, but not of several that share it", async (t) => {
+  const { inject, roundTripMs, events } = await sites(t);
+  const loss = { kind: "packet-loss", between: "n1/n2", member: null, direction: null, percent: 5 };
+  const shared = await inject(loss);
+  await Promise.all([1, 2, 3].map(() => roundTripMs("peer-n1-n2", "x".repeat(150_000))));
+  await shared.end(AbortSignal.abort());
+  assert.deepEqual(faultWarnings(events), []);
+  const exceeded = await inject(loss);
+  await roundTripMs("peer-n1-n2", "x".repeat(2_000_000));
+  await exceeded.end(AbortSignal.abort());
+  assert.match(faultWarnings(events)[0]?.summary ?? "", /^Fault f: a connection from n\d to n\d .* about 193 KB\/s/);
 });
 
 test("packet loss is verified only if it lost a packet", async (t) => {
