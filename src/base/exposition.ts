@@ -1,11 +1,13 @@
 /** Parses Prometheus's text format. */
 
-interface Series {
+export interface Series {
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
+  /** When the value was sampled, in milliseconds since the epoch. Most exporters leave it out. */
+  readonly timestampMs: number | null;
 }
 
-const LINE = /^([a-zA-Z_:][\w:]*)(?:\{(.*)\})?[ \t]+(\S+)(?:[ \t]+\S+)?\s*$/;
+const LINE = /^([a-zA-Z_:][\w:]*)(?:\{(.*)\})?[ \t]+(\S+)(?:[ \t]+(\S+))?\s*$/;
 const LABEL = /(\w{1,100})="([^"\\]*(?:\\.[^"\\]*)*)"/g;
 /** No line of etcd's comes near this. Longer ones are skipped, which bounds the time of the patterns above. */
 const LINE_MAX = 2000;
@@ -17,11 +19,15 @@ export class Exposition {
   /** Takes only the metrics whose names start with one of `prefixes`. One pass skips all others cheaply. */
   constructor(text: string, prefixes: readonly string[] = [""]) {
     for (const [, line = ""] of `\n${text}`.matchAll(new RegExp(`\\n((?:${prefixes.join("|")}).*)`, "g"))) {
-      const [, name, labels = "", written] = (line.length <= LINE_MAX && LINE.exec(line)) || [];
+      const [, name, labels = "", written, timestamp = ""] = (line.length <= LINE_MAX && LINE.exec(line)) || [];
       const value = Number(written);
       if (name === undefined || !(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) continue;
       const all = this.#series.get(name) ?? [];
-      all.push({ labels: Object.fromEntries([...labels.matchAll(LABEL)].map(([, key, one]) => [key, one])), value });
+      all.push({
+        labels: Object.fromEntries([...labels.matchAll(LABEL)].map(([, key, one]) => [key, one])),
+        value,
+        timestampMs: /^\d{12,14}$/.test(timestamp) ? Number(timestamp) : null,
+      });
       this.#series.set(name, all);
     }
   }
@@ -37,8 +43,25 @@ export class Exposition {
 
   /** The sum of the series that have these labels; 0 if there is none. */
   sum(name: string, labels: Series["labels"] = {}): number {
-    const fits = (one: Series): boolean => Object.entries(labels).every(([key, text]) => one.labels[key] === text);
-    return (this.#series.get(name) ?? []).reduce((total, one) => total + (fits(one) ? one.value : 0), 0);
+    return this.series(name, labels).reduce((total, { value }) => total + value, 0);
+  }
+
+  /** The series of a metric that have these labels. */
+  series(name: string, labels: Series["labels"] = {}): readonly Series[] {
+    const wanted = Object.entries(labels);
+    return (this.#series.get(name) ?? []).filter((series) =>
+      wanted.every(([key, text]) => series.labels[key] === text),
+    );
+  }
+
+  /** The part of this reading that has these labels. */
+  where(labels: Series["labels"]): Exposition {
+    const part = new Exposition("");
+    for (const name of this.#series.keys()) {
+      const series = this.series(name, labels);
+      if (series.length > 0) part.#series.set(name, [...series]);
+    }
+    return part;
   }
 
   /** The distinct values of a label. */

@@ -4,6 +4,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { parse } from "node:path";
 import { formatDuration } from "../harness/model/format.ts";
 import { tlsOf } from "../harness/run/launch/access.ts";
+import { SOURCES_MAX } from "../harness/starter/federation.ts";
 import { MemberRates, type Readings } from "../harness/starter/member-rates.ts";
 import { observedLoad } from "../harness/starter/observed-load.ts";
 import { starterPlan } from "../harness/starter/plan-text.ts";
@@ -16,7 +17,6 @@ import { printable } from "./shared/printable.ts";
 import { commandText } from "./shared/program-text.ts";
 
 const INTERVAL_MS = 30_000;
-const SOURCES_MAX = 32;
 /** The share of the interval by which it may be off without a warning. */
 const TIMING_ERROR_MAX = 0.05;
 
@@ -26,7 +26,7 @@ const OPTIONS = {
   file: argument("[file]", "the plan to create, or - for standard output (default: plan.yaml)"),
   ...section("Take the load from a cluster's metrics:", {
     from: repeatable("<urls>", "the members whose /metrics to read twice, comma-separated or repeated"),
-    scrapes: repeatable("<before,after>", "two saved scrapes of one member; repeat it for each member"),
+    scrapes: repeatable("<before,after>", "two saved scrapes of /federate, or of one member (repeat it for each)"),
     interval: option(
       "<time>",
       "the time between the scrapes (default: 30s, or that between the files)",
@@ -57,7 +57,9 @@ export const INIT: Command = defineCommand({
         console.error(printable(`warning: ${source} responded slowly, so its rates are rough; raise --interval`));
     for (const { source } of rates.filter(({ hasRestarted }) => hasRestarted))
       console.error(printable(`warning: ${source}: the member restarted between the scrapes, so its rates are rough`));
-    const text = starterPlan(planName(file), rates.length === 0 ? null : observedLoad(rates));
+    const load = rates.length === 0 ? null : observedLoad(rates);
+    for (const warning of load?.warnings ?? []) console.error(`warning: ${warning}`);
+    const text = starterPlan(planName(file), load);
     if (file === "-") return { text: text.trimEnd() };
     try {
       writeFileSync(file, text, { flag: "wx" });
@@ -78,7 +80,7 @@ async function readingsOf(options: Values<typeof OPTIONS>): Promise<readonly Rea
     if (tlsOption !== undefined) throw new CommandError(`${tlsOption} requires --from`);
     if (interval !== undefined && scrapes.length === 0)
       throw new CommandError("--interval requires --from or --scrapes");
-    return await Promise.all(scrapes.map((pair) => readScrapes(pair, interval)));
+    return (await Promise.all(scrapes.map((pair) => readScrapes(pair, interval)))).flat();
   }
   const [origins, tls] = [urls.map((url) => originOf(url, tlsOption !== undefined)), tlsOf(options)];
   const intervalMs = interval ?? INTERVAL_MS;

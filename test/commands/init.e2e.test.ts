@@ -7,6 +7,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { EtcdClient } from "../../src/client/node.ts";
+import { op } from "../../src/client/txn.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { freePorts, ServerProcess } from "../support/etcd-server.ts";
@@ -37,12 +38,18 @@ for (const { title, options, skip } of SERVERS)
     await Promise.all(keys.map((key) => client.kv.put({ key, value: "v".repeat(1000) })));
     await Promise.all([...keys, ...keys].map((key) => client.kv.range({ key })));
     await Promise.all(keys.slice(90).map((key) => client.kv.deleteRange({ key })));
+    for (const key of keys.slice(0, 30)) {
+      await client.kv.txn({ success: [op.range({ key })] });
+      // Without comparisons the failure branch never runs, but it makes the transaction take a log entry.
+      await client.kv.txn({ failure: [op.put({ key, value: "v".repeat(1000) })] });
+    }
     const scrapes = `${before},${await scrape("after")}`;
 
     const { code, stdout, stderr } = await faultline("init", "-", "--scrapes", scrapes, "--interval", "10s");
     assert.equal(code, 0, stderr);
     const plan = parsePlan(stdout, "p", () => 1, BUILT_IN);
-    assert.deepEqual(plan.phases[1]?.mix, { "get-linearizable": 20, put: 10, delete: 1 });
+    assert.deepEqual(plan.phases[1]?.mix, { "get-linearizable": 23, put: 10, delete: 1, update: 3 });
+    assert.match(stdout, title === "etcd-ts" ? /^target: ts /m : /^target: etcd@3\./m);
     assert.deepEqual([plan.members, plan.keys.count], [1, 90]);
     assert.ok(Math.abs(Number(plan.keys.valueBytes) - 1000) < 50, stdout);
   });

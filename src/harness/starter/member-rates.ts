@@ -3,7 +3,16 @@
 import type { Exposition } from "../../base/exposition.ts";
 import { PlanError } from "../plan/error.ts";
 
-export const CALLS = "grpc_server_started_total";
+/** Either counts the gRPC requests. A filter in Prometheus may have kept only the second. */
+export const CALL_COUNTERS = ["grpc_server_started_total", "grpc_server_handled_total"] as const;
+export const PUTS = "etcd_mvcc_put_total";
+export const DELETES = "etcd_mvcc_delete_total";
+export const RANGES = "etcd_mvcc_range_total";
+export const PEER_BYTES = "etcd_network_peer_sent_bytes_total";
+/** Despite its name this is the commit index, which a restart does not reset. */
+export const COMMITTED = "etcd_server_proposals_committed_total";
+/** Every member exports exactly one series of this, without labels. */
+export const HAS_LEADER = "etcd_server_has_leader";
 const STARTED = "process_start_time_seconds";
 /** Go derives its start time from the boot time, which moves when the clock is adjusted. */
 const START_JITTER_SECONDS = 2;
@@ -37,8 +46,16 @@ export class MemberRates {
     requireEtcd(after, source);
     if (idOf(before) !== idOf(after))
       throw new PlanError(`${source}: the two scrapes are of different members; name each member, not a load balancer`);
+    // A counter that only the second scrape has would seem to have grown by its whole value.
+    const unpaired = [CALL_COUNTERS[0], PUTS, DELETES, RANGES, COMMITTED, STARTED].find(
+      (name) => before.has(name) !== after.has(name),
+    );
+    if (unpaired !== undefined)
+      throw new PlanError(`${source}: only one of the two scrapes has ${unpaired}; take both again in the same way`);
     const laterSeconds = after.sum(STARTED) - before.sum(STARTED);
-    const hasFallen = [CALLS, "process_cpu_seconds_total"].some((name) => after.sum(name) < before.sum(name));
+    const hasFallen = [...CALL_COUNTERS, PUTS, RANGES, "process_cpu_seconds_total"].some(
+      (name) => after.sum(name) < before.sum(name),
+    );
     const isSameProcess = after.has(STARTED) && laterSeconds === 0;
     if (laterSeconds < -START_JITTER_SECONDS || (hasFallen && isSameProcess))
       throw new PlanError(`${source}: the second scrape is older than the first`);
@@ -63,6 +80,5 @@ export function idOf(reading: Exposition): string {
 
 /** Throws `PlanError` unless the reading has etcd's metrics. */
 export function requireEtcd(reading: Exposition, source: string): void {
-  if (!reading.has("etcd_server_has_leader"))
-    throw new PlanError(`${source}: these are not the metrics of an etcd member`);
+  if (!reading.has(HAS_LEADER)) throw new PlanError(`${source}: these are not the metrics of an etcd member`);
 }

@@ -1,24 +1,30 @@
 /** Estimates a cluster's load from the rates of some or all of its members. */
-import { PlanError } from "../plan/error.ts";
-import { CALLS, idOf, type MemberRates } from "./member-rates.ts";
+import { formatRate } from "../model/format.ts";
+import { ACTIVE_PEERS, ClusterRates } from "./cluster-rates.ts";
+import { DELETES, type MemberRates, PEER_BYTES, PUTS, RANGES } from "./member-rates.ts";
+import { exceeds, LEASES_GRANTED, LEASES_REVOKED, type Requests, requestsOf } from "./requests.ts";
 
-const PUTS = "etcd_mvcc_put_total";
 const PUT_BYTES = "etcd_debugging_mvcc_total_put_size_in_bytes";
-const PEER_BYTES = "etcd_network_peer_sent_bytes_total";
+const RECEIVED_BYTES = "etcd_network_client_grpc_received_bytes_total";
+const KEYS = "etcd_debugging_mvcc_keys_total";
+/** etcd-ts exports none of these. There are several, because a scrape may be filtered. */
+const GO_METRICS = ["etcd_server_go_version", "go_goroutines", ACTIVE_PEERS, RANGES, PUT_BYTES];
 /** Roughly what a request without a value takes: a key and the protobuf framing. */
 const SMALL_REQUEST_BYTES = 24;
 
 /** Rates are per second, for the whole cluster. Null means that the members do not export it. */
 export interface ObservedLoad {
+  readonly isGo: boolean;
+  /** The oldest release that a member reports. */
   readonly version: string | null;
   readonly members: number;
   /** The number of members whose metrics were read. The others are assumed to have as many clients. */
   readonly scraped: number;
   readonly restarts: number;
   readonly seconds: number;
-  readonly mix: Readonly<Record<"get-linearizable" | "put" | "delete" | "update" | "remove", number>>;
+  readonly mix: Requests["mix"];
   readonly keys: number;
-  /** The mean size of a written key and its value. Null if nothing was written. */
+  /** The mean size of a written key and its value. Null if no written bytes were counted. */
   readonly putBytes: number | null;
   /** Whether the members count those bytes. Otherwise they are estimated from the sizes of all requests. */
   readonly countsPutBytes: boolean;
@@ -36,93 +42,86 @@ export interface ObservedLoad {
   };
   readonly compactions: number;
   readonly peerRttMs: number | null;
+  /** Where the metrics are incomplete or disagree. They quote no free text, so they are safe in a plan's comments. */
+  readonly warnings: readonly string[];
 }
 
-/** Throws `PlanError` if a member is there twice. */
+/** Throws `PlanError` unless these are different members of one cluster, whose metrics count requests. */
 export function observedLoad(all: readonly MemberRates[]): ObservedLoad {
-  const ids = all.map(({ last }) => idOf(last));
-  const twice = all.find((_, i) => ids[i] !== "" && ids.indexOf(ids[i] as string) < i);
-  if (twice !== undefined) throw new PlanError(`${twice.source}: this member is named twice`);
-  // Go etcd, which alone has this gauge, keeps a removed peer's series, but they no longer grow. etcd-ts drops them,
-  // and counts no bytes between two followers.
-  const isCurrent = (one: MemberRates, To: string): boolean =>
-    !one.last.has("etcd_network_active_peers") || one.rate(PEER_BYTES, { To }) > 0;
-  const peers = (one: MemberRates): number =>
-    one.last.values(PEER_BYTES, "To").filter((To) => isCurrent(one, To)).length;
-  /** For what every member sees in full. */
-  const most = (read: (one: MemberRates) => number): number => Math.max(...all.map(read));
-  const members = Math.max(all.length, 1 + most(peers));
-  /** For what each member sees of its own clients. */
-  const total = (read: (one: MemberRates) => number): number =>
-    (all.reduce((sum, one) => sum + read(one), 0) * members) / all.length;
-  const rate = (name: string, grpc_method?: string): number =>
-    total((one) => one.rate(name, grpc_method === undefined ? {} : { grpc_method }));
+  const cluster = new ClusterRates(all);
   const mean = (histogram: string): number | null =>
     ratio(
-      total(({ last }) => last.sum(`${histogram}_sum`)),
-      total(({ last }) => last.sum(`${histogram}_count`)),
+      cluster.total(({ last }) => last.sum(`${histogram}_sum`)),
+      cluster.total(({ last }) => last.sum(`${histogram}_count`)),
     );
-  const [puts, deletes] = [most((one) => one.rate(PUTS)), most((one) => one.rate("etcd_mvcc_delete_total"))];
-  const mix = mixOf((method) => rate(CALLS, method), { puts, deletes }, all.length < members);
-  const keepalives = rate("grpc_server_msg_received_total", "LeaseKeepAlive");
-  const sent = rate(CALLS, "Put") + mix.update;
-  // etcd-ts and early releases do not count the bytes that are put, so those come from the requests' sizes.
-  const otherBytes = SMALL_REQUEST_BYTES * (rate(CALLS, "Range") + mix.delete + mix.remove + keepalives / 2);
+  const requests = requestsOf(cluster);
+  const puts = cluster.replicated(PUTS);
   const countsPutBytes = all.some(({ last }) => last.has(PUT_BYTES));
-  const putBytes = countsPutBytes
-    ? ratio(
-        most((one) => one.rate(PUT_BYTES)),
-        puts,
-      )
-    : ratio(Math.max(0, rate("etcd_network_client_grpc_received_bytes_total") - otherBytes), sent);
-  const events = rate("etcd_debugging_mvcc_events_total") || rate("grpc_server_msg_sent_total", "Watch");
-  const readBytes = rate("etcd_network_client_grpc_sent_bytes_total") - events * (putBytes ?? 0);
+  const putBytes = countsPutBytes ? ratio(cluster.replicated(PUT_BYTES), puts) : estimatedPutBytes(cluster, requests);
+  const events =
+    cluster.served("etcd_debugging_mvcc_events_total") || cluster.served("grpc_server_msg_sent_total", "Watch");
+  const readBytes = cluster.served("etcd_network_client_grpc_sent_bytes_total") - events * (putBytes ?? 0);
   const rttSeconds = mean("etcd_network_peer_round_trip_time_seconds");
   return {
-    version: /^\d+\.\d+\.\d+$/.exec(all[0]?.last.values("etcd_server_version", "server_version")[0] ?? "")?.[0] ?? null,
-    members,
+    isGo: GO_METRICS.some((name) => cluster.has(name)),
+    version: versionsOf(cluster)[0] ?? null,
+    members: cluster.members,
     scraped: all.length,
     restarts: all.filter(({ hasRestarted }) => hasRestarted).length,
-    seconds: most(({ seconds }) => seconds),
-    mix,
-    keys: most(({ last }) => last.sum("etcd_debugging_mvcc_keys_total")),
+    seconds: cluster.most(({ seconds }) => seconds),
+    mix: requests.mix,
+    keys: cluster.most(({ last }) => last.sum(KEYS)),
     putBytes,
     countsPutBytes,
-    bytesPerRead: ratio(Math.max(0, readBytes), mix["get-linearizable"]),
-    watchers: total(({ last }) => last.sum("etcd_debugging_mvcc_watcher_total")),
-    fanOut: ratio(events, puts + deletes),
+    bytesPerRead: ratio(Math.max(0, readBytes), requests.mix["get-linearizable"]),
+    watchers: cluster.total(({ last }) => last.sum("etcd_debugging_mvcc_watcher_total")),
+    fanOut: ratio(events, puts + cluster.replicated(DELETES)),
     leases: {
-      keepalives,
-      grants: rate(CALLS, "LeaseGrant"),
-      live: most(
-        ({ last }) => last.sum("etcd_debugging_lease_granted_total") - last.sum("etcd_debugging_lease_revoked_total"),
-      ),
+      keepalives: requests.keepalives,
+      grants: requests.grants,
+      live: cluster.most(({ last }) => last.sum(LEASES_GRANTED) - last.sum(LEASES_REVOKED)),
       ttlSeconds: mean("etcd_debugging_lease_ttl_total"),
     },
-    compactions: rate(CALLS, "Compact"),
+    compactions: requests.compactions,
     peerRttMs: rttSeconds === null ? null : rttSeconds * 1000,
+    warnings: [...memberWarnings(cluster), ...requests.warnings],
   };
 }
 
-/** `applied` are the changes per second that every member applies, whichever member received them. */
-function mixOf(
-  calls: (method: string) => number,
-  applied: { readonly puts: number; readonly deletes: number },
-  isPartial: boolean,
-): ObservedLoad["mix"] {
-  const [put, txn, deleted] = [calls("Put"), calls("Txn"), calls("DeleteRange")];
-  // Transactions are divided like the changes that the other calls do not explain.
-  const [txnPuts, txnDeletes] = [Math.max(0, applied.puts - put), Math.max(0, applied.deletes - deleted)];
-  const remove = Math.min(txnDeletes, txn * (ratio(txnDeletes, txnPuts + txnDeletes) ?? 0));
-  // What the members that were not scraped received shows only in what was applied.
-  const allPuts = txn === 0 ? applied.puts : Math.min(put, applied.puts);
-  return {
-    "get-linearizable": calls("Range") + calls("RangeStream"),
-    put: isPartial ? allPuts : put,
-    delete: deleted,
-    update: txn - remove,
-    remove,
-  };
+/** etcd-ts and early releases do not count the bytes that are put, so those come from the requests' sizes. */
+function estimatedPutBytes(cluster: ClusterRates, { mix, keepalives, writesReceived }: Requests): number | null {
+  const otherBytes = SMALL_REQUEST_BYTES * (mix["get-linearizable"] + mix.delete + mix.remove + keepalives / 2);
+  const receivedBytes = cluster.served(RECEIVED_BYTES);
+  return receivedBytes === 0 ? null : ratio(Math.max(0, receivedBytes - otherBytes), writesReceived);
+}
+
+/** The releases that the members report, oldest first. */
+function versionsOf({ scraped }: ClusterRates): readonly string[] {
+  const versions = new Set(scraped.flatMap(({ last }) => last.values("etcd_server_version", "server_version")));
+  return [...versions]
+    .filter((version) => /^\d{1,3}\.\d{1,3}\.\d{1,3}$/.test(version))
+    .sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
+}
+
+function memberWarnings(cluster: ClusterRates): readonly string[] {
+  const warnings: string[] = [];
+  const versions = versionsOf(cluster);
+  if (versions.length > 1) warnings.push(`the members run ${versions.join(" and ")}; the plan names the oldest`);
+  const applied = cluster.scraped
+    .filter(({ last, hasRestarted }) => last.has(PUTS) && !hasRestarted)
+    .map((member) => member.rate(PUTS));
+  const fastest = Math.max(...applied);
+  const slowest = Math.min(...applied);
+  if (applied.length > 1 && exceeds(fastest, slowest))
+    warnings.push(
+      `the members applied between ${formatRate(slowest)} and ${formatRate(fastest)} puts: one lags, or the scrapes are of different times or clusters`,
+    );
+  const hasFollower = cluster.scraped.some(({ last }) => last.get("etcd_server_is_leader") === 0);
+  if ((hasFollower || cluster.members > 1) && !cluster.scraped.some(({ last }) => last.has(PEER_BYTES)))
+    warnings.push(`the metrics lack ${PEER_BYTES}, so the plan has as many members as were scraped`);
+  if (!cluster.scraped.some(({ last }) => last.has(KEYS)))
+    warnings.push(`the metrics lack ${KEYS}, so the number of keys is a guess`);
+  return warnings;
 }
 
 function ratio(part: number, whole: number): number | null {

@@ -14,6 +14,8 @@ const LEASES = { countMax: 10_000, keepalivesMax: 5000, grantsMax: 1000, ttlSeco
 /** A read that returns this many times a key and its value, or more, is taken for a list. */
 const LIST_FACTOR = 3;
 const RESPONSE_OVERHEAD_BYTES = 100;
+/** faultline builds Go etcd from 3.4 on. */
+const BUILDABLE_RELEASE = /^3\.([4-9]|\d\d+)\./;
 
 const EXAMPLE = `keys: { count: 1000, valueBytes: 256, distribution: uniform } # or zipfian, hot, sequential
 clients: { connectionsPerMember: 1, watchersPerMember: 1, deadline: 2s }
@@ -29,7 +31,7 @@ export function starterPlan(name: string, load: ObservedLoad | null): string {
     rttMs > 0 ? ` The members' probes of each other took ${rttMs} ms, which includes their own delays.` : "";
   return `${["# Run this plan with `faultline run FILE`. `faultline validate FILE` lists its metrics.", ...(load ? sourceLines(load) : [])].join("\n")}
 name: ${name}
-target: ts # or ${load?.version ? `etcd@${load.version}, the version that the cluster reports` : `etcd from the PATH, or a release such as etcd@${NEWEST_ETCD}`}
+target: ${targetText(load)}
 members: ${clamp(load?.members ?? 3, 1, MEMBERS_MAX)}
 # flags: { heartbeat-interval: 100, election-timeout: 1000 }
 
@@ -49,7 +51,14 @@ thresholds:
 `;
 }
 
-function sourceLines({ members, scraped, restarts, seconds }: ObservedLoad): readonly string[] {
+function targetText(load: ObservedLoad | null): string {
+  if (!load?.isGo) return `ts # or etcd from the PATH, or a release such as etcd@${NEWEST_ETCD}`;
+  if (load.version !== null && BUILDABLE_RELEASE.test(load.version))
+    return `etcd@${load.version} # the cluster's release, which is built with Go on first use; or etcd from the PATH, or ts`;
+  return `etcd # from the PATH. The cluster runs ${load.version ?? "an unknown release"} of Go etcd.`;
+}
+
+function sourceLines({ members, scraped, restarts, seconds, warnings }: ObservedLoad): readonly string[] {
   return [
     `# Derived from ${Math.round(seconds)} s of the metrics of ${scraped} of ${plural(members, "member")}: an average, without bursts.`,
     '# "Unknown" marks what metrics cannot show. The members\' flags are unknown too.',
@@ -61,6 +70,7 @@ function sourceLines({ members, scraped, restarts, seconds }: ObservedLoad): rea
           `# ${plural(restarts, "member")} restarted between the scrapes, so the rates are rough. Measure again if you can.`,
         ]
       : []),
+    ...warnings.map((warning) => `# Warning: ${warning}.`),
   ];
 }
 
@@ -77,8 +87,8 @@ function loadText(load: ObservedLoad): string {
   const hasLists = (bytesPerRead ?? 0) > LIST_FACTOR * (keyBytes + valueBytes + RESPONSE_OVERHEAD_BYTES);
   return [
     "keys:",
-    `  count: ${keys} # the store has ${formatCount(load.keys)}`,
-    `  valueBytes: ${valueBytes} # ${load.putBytes === null ? "Unknown: nothing was written." : `${sizeSource}. Unknown: how the sizes vary.`}`,
+    `  count: ${keys} # the metrics show ${formatCount(load.keys)}`,
+    `  valueBytes: ${valueBytes} # ${load.putBytes === null ? "Unknown: no written bytes were counted." : `${sizeSource}. Unknown: how the sizes vary.`}`,
     "  distribution: uniform # Unknown: which keys are hot.",
     ...clientLines(load, keys),
     ...leaseLines(load.leases),

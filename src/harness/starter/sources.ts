@@ -7,6 +7,7 @@ import { readTextFile } from "../../env/node/text-files.ts";
 import { BODY_MAX_BYTES, MemberHttp } from "../cluster/member-http.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import { PlanError } from "../plan/error.ts";
+import { readingsByMember } from "./federation.ts";
 import { type Readings, requireEtcd } from "./member-rates.ts";
 
 const TIMEOUT_MS = 10_000;
@@ -34,13 +35,14 @@ export async function scrapeTwice(
   const firsts = await Promise.all(origins.map((origin) => scrape(origin, tls)));
   waiting();
   await delay(intervalMs);
-  return await Promise.all(
+  const scrapes = await Promise.all(
     firsts.map(async ({ origin, source, reading: before, atMs, errorMs }) => {
       const last = await scrape(origin, tls);
       const [seconds, errorSeconds] = [(last.atMs - atMs) / 1000, (errorMs + last.errorMs) / 1000];
       return { source, before, after: last.reading, seconds, errorSeconds, endSeconds: Date.now() / 1000 };
     }),
   );
+  return scrapes.flatMap(readingsByMember);
 }
 
 async function scrape(origin: string, tls: TlsOptions) {
@@ -61,8 +63,11 @@ async function scrape(origin: string, tls: TlsOptions) {
   return { origin, source, reading, atMs: sentMs + errorMs, errorMs };
 }
 
-/** Reads "BEFORE,AFTER". A scrape holds no time, so by default the files' own are used. Rejects with `PlanError`. */
-export async function readScrapes(source: string, intervalMs?: number): Promise<Readings> {
+/**
+ * Reads the members in "BEFORE,AFTER". The time between the two is that of their timestamps, or else `intervalMs`, or
+ * else that of the files. Rejects with `PlanError`.
+ */
+export async function readScrapes(source: string, intervalMs?: number): Promise<readonly Readings[]> {
   const [first, second, ...more] = source.split(",");
   if (!first || !second || more.length > 0)
     throw new PlanError(`--scrapes ${source}: expected two files, BEFORE,AFTER`);
@@ -75,7 +80,8 @@ export async function readScrapes(source: string, intervalMs?: number): Promise<
   };
   const [[before, startMs], [after, endMs]] = [await read(first), await read(second)];
   const seconds = (intervalMs ?? endMs - startMs) / 1000;
-  if (seconds < 1)
+  const members = readingsByMember({ source, before, after, seconds, endSeconds: endMs / 1000 });
+  if (seconds < 1 && members.some((member) => member.seconds < 1))
     throw new PlanError(`${second} was not written a second or more after ${first}; give their distance as --interval`);
-  return { source, before, after, seconds, endSeconds: endMs / 1000 };
+  return members;
 }

@@ -104,6 +104,77 @@ test("readings that would give wrong rates are refused", () => {
   assert.throws(() => planOf(ratesOf(reading("1", 1000), reading("1", 1000))), /no key-value request/);
 });
 
+const COMMITTED = "etcd_server_proposals_committed_total";
+const KEYS: Series = { etcd_debugging_mvcc_keys_total: 100 };
+/** The mix of a cluster of one member. */
+const mixOf = (rates: Series) => planOf(member("1", rates, KEYS)).phases[1]?.mix;
+const warningsOf = (...members: readonly MemberRates[]): string =>
+  (starterPlan("p", observedLoad(members)).match(/^# Warning: .*/gm) ?? []).join("\n");
+
+test("a transaction is a write if it took a log entry, however many keys it changed", () => {
+  const rates = { [call("Txn")]: 100, [call("Put")]: 10, etcd_debugging_lease_granted_total: 5 };
+  assert.deepEqual(mixOf({ ...rates, [COMMITTED]: 15, etcd_mvcc_put_total: 10 }), { "get-linearizable": 100, put: 10 });
+  for (const puts of [10, 40, 310]) {
+    const mix = mixOf({ ...rates, [COMMITTED]: 45, etcd_mvcc_put_total: puts });
+    assert.deepEqual(mix, { "get-linearizable": 70, put: 10, update: 30 });
+  }
+});
+
+test("without the log, or after a restart, the store's changes tell which transactions wrote", () => {
+  const rates = { [call("Txn")]: 100, etcd_mvcc_put_total: 30 };
+  const mix = { "get-linearizable": 70, update: 30 };
+  assert.deepEqual(mixOf(rates), mix);
+  const log = { [COMMITTED]: 1e6 };
+  const restarted = ratesOf(reading("1", 1000, 0, rates, log), reading("1", 1100, 1060, rates, log));
+  assert.deepEqual(planOf(restarted).phases[1]?.mix, mix);
+});
+
+test("a busy cluster without gRPC counts is not idle", () => {
+  const store = { etcd_mvcc_put_total: 60, etcd_mvcc_range_total: 40 };
+  assert.deepEqual(mixOf(store), { "get-linearizable": 40, put: 60 });
+  assert.deepEqual(mixOf({ ...store, [call("Put")]: 0 }), { "get-linearizable": 40, put: 60 });
+  assert.deepEqual(mixOf({ ...store, etcd_server_range_duration_seconds_count: 7 }), {
+    "get-linearizable": 7,
+    put: 60,
+  });
+  assert.deepEqual(mixOf({ 'grpc_server_handled_total{grpc_method="Put"}': 5 }), { put: 5 });
+  assert.throws(() => mixOf({ etcd_mvcc_put_total: 60 }), /count no requests/);
+  assert.throws(
+    () => ratesOf(reading("1", 1000, 0, store), reading("1", 1100)),
+    /only one of the two scrapes has grpc/,
+  );
+});
+
+test("sources that disagree or are missing get a warning, and those that nearly agree get none", () => {
+  const cases: readonly (readonly [Series, RegExp])[] = [
+    [{ [call("Put")]: 110 }, /^$/],
+    [{ [call("Put")]: 90 }, /^$/],
+    [{ [call("Put")]: 120 }, /the rest failed/],
+    [{ [call("Put")]: 80 }, /explain 80\S* of the 100/],
+    [{ [call("Txn")]: 20 }, /transactions write several keys/],
+    [{ [call("Txn")]: 300 }, /200\S* of 300\S* transactions wrote nothing/],
+    [{ etcd_mvcc_range_total: 1 }, /lack gRPC counts/],
+    [{ [call("Put")]: 100, etcd_server_is_leader: 0 }, /as many members as were scraped/],
+  ];
+  for (const [rates, warning] of cases)
+    assert.match(warningsOf(member("1", { ...rates, etcd_mvcc_put_total: 100 }, KEYS)), warning);
+  assert.equal(warningsOf(member("1"), member("2"), member("3")), "");
+  assert.match(warningsOf(member("1"), member("2", { ...RATES, etcd_mvcc_put_total: 50 })), /one lags/);
+  assert.match(warningsOf(member("1", RATES, {})), /number of keys is a guess/);
+});
+
+test("the target is what the cluster runs", () => {
+  const running = (version: string, gauges: Series = { go_goroutines: 9 }): MemberRates =>
+    member(version, { [call("Put")]: 1 }, { ...gauges, [`etcd_server_version{server_version="${version}"}`]: 1 });
+  const targetOf = (...members: readonly MemberRates[]) =>
+    /^target: (\S+)/m.exec(starterPlan("p", observedLoad(members)))?.[1];
+  assert.equal(targetOf(running("3.6.4")), "etcd@3.6.4");
+  assert.equal(targetOf(running("3.6.4", {})), "ts");
+  assert.equal(targetOf(running("3.3.27")), "etcd");
+  assert.equal(targetOf(running("3.5.10"), running("3.5.9")), "etcd@3.5.9");
+  assert.match(warningsOf(running("3.5.10"), running("3.5.9")), /run 3.5.9 and 3.5.10/);
+});
+
 test("whatever a cluster reports, the plan is valid", () => {
   const prng = new Prng(1);
   const random = (series: Series): Series =>
