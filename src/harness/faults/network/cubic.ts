@@ -2,7 +2,7 @@
 import { RTT_MIN_MS, SEGMENT_BYTES } from "../../../toxiproxy/toxics/tcp-sender.ts";
 import { formatBytes } from "../../model/format.ts";
 
-export interface LinkTraffic {
+interface LinkTraffic {
   readonly from: string;
   readonly to: string;
   readonly rttMs: number;
