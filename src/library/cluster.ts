@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
+import { COMPACT } from "../harness/faults/kinds/compact.ts";
 import { waitForLeader } from "../harness/faults/members/leaders.ts";
 import { instanceNames } from "../harness/model/apps.ts";
 import type { PlanFlags, PlannedFault } from "../harness/model/plan.ts";
@@ -224,7 +225,7 @@ function testCluster(
           return { unverified: unverified?.reason ?? null };
         },
       };
-      if (planned.fault.kind === "compact") compactions.add(handle);
+      if (planned.fault.kind === COMPACT.name) compactions.add(handle);
       return handle;
     },
     partition: (member) => self.inject({ partition: { isolate: member } }),

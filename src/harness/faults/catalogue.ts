@@ -39,8 +39,9 @@ import { SHRINK } from "./kinds/shrink.ts";
 import { STOP } from "./kinds/stop.ts";
 import { UPGRADE } from "./kinds/upgrade.ts";
 
-/** Marks a fault that sends requests which kube-apiserver does not send. */
-function needsEtcdApi(kind: FaultKind): FaultKind {
+/** Makes a fault that needs the profile `etcd` refuse the builds of any other. */
+export function withProfileCheck(kind: FaultKind): FaultKind {
+  if (kind.clusterNeeds?.includes("etcd-profile") !== true) return kind;
   return {
     ...kind,
     refuse(settings, builds) {
@@ -61,31 +62,39 @@ const KINDS: readonly FaultKind[] = [
   POWER_LOSS,
   alsoOnApps(STOP, "process"),
   ROLLING_RESTART,
-  needsEtcdApi(FALL_BEHIND),
+  FALL_BEHIND,
   alsoOnApps(LATENCY, "links"),
   DISK,
   CORRUPT,
-  ...[COMPACT, DEFRAGMENT, SAVE_SNAPSHOTS, QUOTA, CHANGE_USERS, MOVE_LEADER].map(needsEtcdApi),
-  ...[REPLACE_MEMBER, SHRINK, GROW].map(needsEtcdApi),
+  COMPACT,
+  DEFRAGMENT,
+  SAVE_SNAPSHOTS,
+  QUOTA,
+  CHANGE_USERS,
+  MOVE_LEADER,
+  REPLACE_MEMBER,
+  SHRINK,
+  GROW,
   UPGRADE,
   FAILPOINT,
-];
+].map(withProfileCheck);
 
 /**
  * The kinds that release e8000bac lacks. A nemesis injects one only if its `kinds` names it, so that released seeds
  * keep their faults.
  */
 const LATER_KINDS: readonly FaultKind[] = [
-  ...[REVOKE_LEASE, COMPACT_WATCH].map(needsEtcdApi),
+  REVOKE_LEASE,
+  COMPACT_WATCH,
   RESET_CONNECTIONS,
   LOSE_RESPONSE,
   CUT_LINK,
   PACKET_LOSS,
-  needsEtcdApi(ADMIN),
+  ADMIN,
   CLOCK,
   DELAY_LOCKS,
   KILL_AT_LOCK,
-];
+].map(withProfileCheck);
 
 /** Every built-in fault, including a nemesis that chooses among the others. */
 export const FAULT_KINDS: readonly FaultKind[] = withNemesis([...KINDS, ...LATER_KINDS]);

@@ -11,13 +11,12 @@ import { Triggers } from "./triggers.ts";
 /** Injects and heals a plan's faults on one cluster, and records each step as an event. */
 export class FaultController {
   readonly #options: InjectionOptions;
-  /** The faults so far, and the events about them and about leaders. */
-  readonly #begun: PlannedFault[] = [];
+  /** The events about faults and leaders so far. */
   readonly #events: RunEvent[] = [];
   readonly #triggers = new Triggers();
 
   constructor(options: InjectionOptions) {
-    this.#options = { ...options, newLeaderAfterNs: (fault) => newLeaderAfterNs(fault, this.#events, this.#begun) };
+    this.#options = { ...options, newLeaderAfterNs: (fault) => newLeaderAfterNs(fault, this.#events) };
   }
 
   /** Must receive every event of the run: events trigger `after:` faults and time leader changes. */
@@ -95,7 +94,6 @@ export class FaultController {
 
   /** Injects a fault now, whatever its schedule. */
   begin(planned: PlannedFault, signal: AbortSignal): Promise<Injection> {
-    this.#begun.push(planned);
     return Injection.begin(planned, this.#options, signal);
   }
 }

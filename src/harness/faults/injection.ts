@@ -182,7 +182,8 @@ export class Injection {
       return;
     }
     const { members, description } = this.#effect;
-    record({ atNs: atNs ?? nowNs(), kind: "fault-injected", fault: name, members, description });
+    const onlyDelays = kind.onlyDelays === true;
+    record({ atNs: atNs ?? nowNs(), kind: "fault-injected", fault: name, members, description, onlyDelays });
     const { signal } = this.#ended;
     this.#sustained =
       this.#effect.sustain?.(signal).then(

@@ -14,6 +14,7 @@ import {
   kindOfExitCode,
   mapEvidence,
 } from "../model/outcome.ts";
+import type { PlannedFault } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { SuiteRun } from "../model/suite-run.ts";
 import type { CheckResult, Verdict } from "../model/verdict.ts";
@@ -130,6 +131,17 @@ export function typedEvent(event: StoredEvent): RunEvent {
   if (event.kind !== "fault-unproven") return event;
   const cause = event.cause ?? UNVERIFIED_CAUSES.find(([pattern]) => pattern.test(event.reason))?.[1] ?? "no-effect";
   return { ...event, cause };
+}
+
+/** The faults of those releases that only delayed messages. Later runs record this, so the list never grows. */
+const DELAYING_KINDS: readonly string[] = ["latency", "packet-loss"];
+
+/** Adds `onlyDelays` to the injections that lack it. */
+export function withFaultEffects(events: readonly RunEvent[], planned: readonly PlannedFault[]): readonly RunEvent[] {
+  const delaying = planned.filter(({ fault }) => DELAYING_KINDS.includes(fault.kind)).map(({ name }) => name);
+  return events.map((event) =>
+    event.kind === "fault-injected" ? { onlyDelays: delaying.includes(event.fault), ...event } : event,
+  );
 }
 
 function textOf(value: unknown): string {

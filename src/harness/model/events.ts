@@ -60,6 +60,8 @@ export type RunEvent = { readonly atNs: number } & (
       readonly fault: string;
       readonly members: readonly string[];
       readonly description: string;
+      /** Whether its kind declares `onlyDelays`. Absent in the runs of releases up to 4da1c54c. */
+      readonly onlyDelays?: boolean;
     }
   /** The fault had no observable effect, so surviving it proves nothing. */
   | ({ readonly kind: "fault-unproven"; readonly fault: string } & Unverified)

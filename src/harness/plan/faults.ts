@@ -13,11 +13,27 @@ import {
   roleOf,
   SNAPSHOT,
 } from "../model/plan.ts";
-import type { Role } from "../model/roles.ts";
+import type { Action, Role } from "../model/roles.ts";
 import { suggestion } from "./advice.ts";
 import { duration, durationOrZero } from "./duration.ts";
 import type { FaultRanges } from "./ranges.ts";
 import type { ValidationError } from "./text.ts";
+
+/** What a fault can need of the members that it affects, beyond processes behind proxies. */
+export const CLUSTER_NEEDS = [
+  // They have etcd's flags and files, which a target file does not describe.
+  "etcd-server",
+  // They serve etcd's API, as a database behind the store does not.
+  "api",
+  // The store accepts the requests that kube-apiserver does not send.
+  "etcd-profile",
+  "leader",
+  // They connect to each other.
+  "peers",
+] as const;
+
+/** The fault whose target `--upgrade-to` sets. */
+export const UPGRADE_KIND = "upgrade";
 
 /** What the plan parser needs to know about a kind of fault. */
 export interface FaultSpec<Settings = unknown> {
@@ -32,8 +48,17 @@ export interface FaultSpec<Settings = unknown> {
   readonly settings: z.ZodType<Settings>;
   /** How `faultline hunt` uses the fault. Default: with any settings that the schema allows. */
   readonly ranges?: FaultRanges<Settings>;
-  /** Set when a plugin is loaded: what is known about a built-in fault of the same name does not apply. */
-  readonly isFromPlugin?: true;
+  /** A plan is refused on a target that lacks one of these, and no nemesis or hunt draws the fault. Default: none. */
+  readonly clusterNeeds?: readonly (typeof CLUSTER_NEEDS)[number][];
+  /**
+   * The commands of a target file that the fault uses on a cluster that is already running; empty if it only sends
+   * requests. Default: it needs a cluster that faultline launches.
+   */
+  readonly targetCommands?: readonly Action[];
+  /** The fault slows links down, but stops no member and cuts none off. */
+  readonly onlyDelays?: true;
+  /** For needs that depend on the settings: returns why they are impossible on a target file's role, or null. */
+  refuseRole?(settings: Settings, role: Role): string | null;
   /** The smallest cluster that the fault can be injected into. Default: 1. */
   minMembers?(settings: Settings): number;
   /** Checks the settings against the rest of the plan. Error paths start at the fault's settings. */

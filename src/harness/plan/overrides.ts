@@ -14,6 +14,7 @@ import {
 import { traitsOf } from "../model/store-traits.ts";
 import { defaultChecks } from "./checks.ts";
 import { PlanError } from "./error.ts";
+import { UPGRADE_KIND } from "./faults.ts";
 import { validatePlan } from "./plan.ts";
 import { type PlanScale, scaled } from "./scale.ts";
 import type { PlanKinds } from "./schema.ts";
@@ -81,7 +82,7 @@ export function withThresholds(plan: Plan, thresholds: readonly string[], source
 }
 
 function upgradingTo(to: string, { faults }: Plan, file: string): Plan["faults"] {
-  const isUpgrade = ({ fault }: Plan["faults"][number]): boolean => fault.kind === "upgrade";
+  const isUpgrade = ({ fault }: Plan["faults"][number]): boolean => fault.kind === UPGRADE_KIND;
   if (!faults.some(isUpgrade)) throw new PlanError(`${file}: --upgrade-to requires a plan with an upgrade fault`);
   return faults.map((one) => (isUpgrade(one) ? { ...one, fault: { ...one.fault, to } } : one));
 }

@@ -1,5 +1,6 @@
 /** Decides which faults and settings of a plan are possible on the roles of a target file. */
 
+import { assert } from "../../base/assert.ts";
 import {
   type Fault,
   isFileTarget,
@@ -11,69 +12,64 @@ import {
   roleOf,
   SNAPSHOT,
 } from "../model/plan.ts";
-import type { Action, Role } from "../model/roles.ts";
+import type { Role } from "../model/roles.ts";
 import { suggestion } from "./advice.ts";
 import type { FaultSpec } from "./faults.ts";
-
-/** Faults that set etcd's flags or know its files, which a target file does not describe. */
-const ETCD_ONLY = ["corrupt", "fall-behind", "quota", "replace-member", "shrink", "grow", "upgrade", "failpoint"];
-const NEED_API = ["compact", "defragment", "save-snapshots", "change-users", "admin"];
-const NEED_LEADER = ["move-leader", "bridge"];
-const NEED_PEERS = ["bridge", "ring", "cut-link"];
-/** The faults of a cluster that its users run themselves, and the commands that each needs. */
-const COMMANDED: ReadonlyMap<string, readonly Action[]> = new Map([
-  ["kill", ["kill"]],
-  ["stop", ["stop"]],
-  ["rolling-restart", ["stop"]],
-  ["pause", ["pause"]],
-  ["partition", ["isolate"]],
-  ["compact", []],
-  ["defragment", []],
-  ["save-snapshots", []],
-  ["move-leader", []],
-  ["nemesis", []],
-]);
 
 /** Whether a fault's setting selects a member as the leader or as a follower. */
 export function isRaftRole(setting: unknown): boolean {
   return MEMBER_ROLES.some((word) => word === setting);
 }
 
-/** Returns why the fault is impossible on this role, or null if it is possible. `spec` is its kind. */
-export function whyNotOnRole(fault: Fault, role: Role, spec?: FaultSpec): string | null {
-  return whyNoCommands(fault, role) ?? whyNotByDesign(spec?.isFromPlugin ? { ...fault, kind: "" } : fault, role);
+/** Returns why the fault is impossible on this role, or null if it is possible. `kinds` must include its own. */
+export function whyNotOnRole(fault: Fault, role: Role, kinds: readonly FaultSpec[]): string | null {
+  const kind = kinds.find(({ name }) => name === fault.kind);
+  assert(kind !== undefined, "a validated plan names only registered faults", { fault });
+  return (
+    whyNoCommands(kind, role, kinds) ??
+    whyNeedsUnmet(kind, role) ??
+    whyNoRaftRoles(fault, role) ??
+    kind.refuseRole?.(fault, role) ??
+    (fault["between"] === "members" ? whyNoLinks(role) : null)
+  );
 }
 
-function whyNoCommands(fault: Fault, { actions, count }: Role): string | null {
+function whyNoCommands(
+  { name, targetCommands }: FaultSpec,
+  { actions }: Role,
+  kinds: readonly FaultSpec[],
+): string | null {
   if (actions === undefined) return null;
-  const { kind, isolate, as = "silence", way, everyMs } = fault;
-  const needed = COMMANDED.get(kind);
-  if (needed === undefined)
-    return `${kind} needs a cluster that faultline launches; this one can have ${[...COMMANDED.keys()].join(", ")}`;
-  const missing = needed.find((action) => !actions.includes(action));
-  if (missing !== undefined) return `the target file has no \`${missing}\` command`;
-  if (kind !== "partition") return null;
-  if (as !== "silence" || way !== undefined || everyMs !== undefined)
-    return "the `isolate` command decides how a member is cut off; remove `as`, `direction` and `every`";
-  const isGroup = Array.isArray(isolate) ? isolate.length > 1 : isolate === "minority" && (count ?? 0) > 4;
-  return isGroup ? "the `isolate` command cuts off one member alone, and cannot keep a group connected" : null;
+  if (targetCommands === undefined) {
+    const possible = kinds.filter((kind) => kind.targetCommands !== undefined).map((kind) => kind.name);
+    return `${name} needs a cluster that faultline launches; this one can have ${possible.join(", ")}`;
+  }
+  const missing = targetCommands.find((action) => !actions.includes(action));
+  return missing === undefined ? null : `the target file has no \`${missing}\` command`;
 }
 
-function whyNotByDesign(fault: Fault, { name, hasApi, hasLeader, hasPeers, links, actions }: Role): string | null {
-  const { kind, between } = fault;
-  if (ETCD_ONLY.includes(kind)) return `${kind} needs etcd's own flags and files, so it does not work on a target file`;
-  if (!hasApi && NEED_API.includes(kind)) return `${name} does not serve etcd's API`;
-  if (!hasLeader && NEED_LEADER.includes(kind)) return `${name} has no leader`;
-  if (!hasLeader && Object.values(fault).some(isRaftRole))
-    return `${name} has no leader and no followers; select a member by its name, such as n1`;
-  const isOneLink = ["latency", "packet-loss"].includes(kind) && typeof between === "string" && between.includes("/");
-  if (!hasPeers && (NEED_PEERS.includes(kind) || isOneLink))
-    return `the members of ${name} do not connect to each other`;
-  if (kind === "latency" && !hasApi)
-    return `a delay is verified through etcd's API, which ${name} does not serve; use \`between: members\` on the role that connects to it`;
-  if (!hasPeers && links.length === 0 && actions === undefined && (kind === "partition" || between === "members"))
-    return `${name} connects to no other process; cut-clients and \`between: clients\` affect the connections to it`;
-  return null;
+function whyNeedsUnmet({ name, clusterNeeds = [] }: FaultSpec, role: Role): string | null {
+  if (clusterNeeds.includes("etcd-server"))
+    return `${name} needs etcd's own flags and files, so it does not work on a target file`;
+  if (clusterNeeds.includes("api") && !role.hasApi) return `${role.name} does not serve etcd's API`;
+  if (clusterNeeds.includes("leader") && !role.hasLeader) return `${role.name} has no leader`;
+  return clusterNeeds.includes("peers") ? whyNoPeers(role) : null;
+}
+
+function whyNoRaftRoles(fault: Fault, { name, hasLeader }: Role): string | null {
+  if (hasLeader || !Object.values(fault).some(isRaftRole)) return null;
+  return `${name} has no leader and no followers; select a member by its name, such as n1`;
+}
+
+/** The reason to refuse a fault on the links among the role's members; null if it has such links. */
+export function whyNoPeers({ name, hasPeers }: Role): string | null {
+  return hasPeers ? null : `the members of ${name} do not connect to each other`;
+}
+
+/** The reason to refuse a fault on the connections that the role's members open; null if they open any. */
+export function whyNoLinks({ name, hasPeers, links }: Role): string | null {
+  if (hasPeers || links.length > 0) return null;
+  return `${name} connects to no other process; cut-clients and \`between: clients\` affect the connections to it`;
 }
 
 /** Returns why the plan cannot run on its target's roles, in one line, or null if it can. */
@@ -115,9 +111,5 @@ function whyNotPlanned(
     return `\`until: ${until}\` needs etcd's own flags, so it does not work on a target file`;
   if (until !== undefined && roleOf(target)?.hasLeader !== true)
     return `${names.at(-1)} has no leader, so \`until: ${until}\` never happens`;
-  return whyNotOnRole(
-    fault,
-    role,
-    kinds.find((kind) => kind.name === fault.kind),
-  );
+  return whyNotOnRole(fault, role, kinds);
 }

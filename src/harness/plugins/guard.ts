@@ -72,10 +72,10 @@ export function guardFault(kind: FaultKind): FaultKind {
     "usesFailpoints",
     "usesInstruments",
     "refuse",
+    "refuseRole",
   ] as const;
   return {
     ...withHooks(kind, `fault ${kind.name}`, hooks),
-    isFromPlugin: true,
     ...(kind.ranges && { ranges: withHooks(kind.ranges, `fault ${kind.name}`, ["settings", "until"]) }),
     async inject(settings, context) {
       const undo = (step: () => Promise<void>): void => context.undo(() => settle("undo", step));
@@ -154,7 +154,7 @@ export function guardCheck(kind: CheckKind): CheckKind {
   return guarded;
 }
 
-const REFUSAL_HOOKS = new Set(["whyNotApplicable", "whyInvalid", "refuse"]);
+const REFUSAL_HOOKS = new Set(["whyNotApplicable", "whyInvalid", "refuse", "refuseRole"]);
 
 /** A copy of `kind` in which the synchronous `hooks`, which run while a plan is validated, throw `PluginError`. */
 function withHooks<Kind extends object>(kind: Kind, what: string, hooks: readonly (keyof Kind & string)[]): Kind {

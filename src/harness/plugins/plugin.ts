@@ -2,10 +2,11 @@
 
 import { z } from "zod";
 import type { CheckKind } from "../checks/kind.ts";
-import { withNemesis } from "../faults/catalogue.ts";
+import { withNemesis, withProfileCheck } from "../faults/catalogue.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import type { WorkloadKind } from "../load/kind.ts";
-import { KIND_IS_RESERVED } from "../plan/faults.ts";
+import { ACTIONS } from "../model/roles.ts";
+import { CLUSTER_NEEDS, KIND_IS_RESERVED } from "../plan/faults.ts";
 import { jsonSchemaOf, propertyOf } from "../plan/json-schema.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 import type { TargetKind } from "../targets/target.ts";
@@ -39,7 +40,17 @@ const faultSettings = settings.refine(
 );
 const pluginSchema = z.strictObject({
   targets: z.array(z.object({ ...named, resolve: method })).optional(),
-  faults: z.array(z.object({ ...named, settings: faultSettings, inject: method })).optional(),
+  faults: z
+    .array(
+      z.object({
+        ...named,
+        settings: faultSettings,
+        clusterNeeds: z.array(z.enum(CLUSTER_NEEDS)).optional(),
+        targetCommands: z.array(z.enum(ACTIONS)).optional(),
+        inject: method,
+      }),
+    )
+    .optional(),
   workloads: z.array(z.object({ ...named, settings, open: method })).optional(),
   checks: z
     .array(
@@ -54,7 +65,7 @@ export function withPlugin(registry: Registry, exported: unknown, source: string
   return {
     ...registry,
     targets: withKinds("target", registry.targets, targets.map(guardTarget), source),
-    faults: withNemesis(withKinds("fault", registry.faults, faults.map(guardFault), source)),
+    faults: withNemesis(withKinds("fault", registry.faults, faults.map(guardFault).map(withProfileCheck), source)),
     workloads: withKinds("workload", registry.workloads, workloads.map(guardWorkload), source),
     checks: withKinds("check", registry.checks, checks.map(guardCheck), source),
   };

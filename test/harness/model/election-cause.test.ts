@@ -1,6 +1,8 @@
 /** Which of several faults gets the credit for a new leader. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { withFaultEffects } from "../../../src/harness/history/stored-causes.ts";
 import { newLeaderAfterNs } from "../../../src/harness/model/election-cause.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 
@@ -18,7 +20,7 @@ function credited(faults: readonly Fault[], ...electionsS: number[]): string {
     ]),
   ];
   const planned = faults.map(([kind]) => ({ name: kind, fault: { kind } }));
-  const times = planned.map(({ name }) => [name, newLeaderAfterNs(name, events, planned)] as const);
+  const times = planned.map(({ name }) => [name, newLeaderAfterNs(name, withFaultEffects(events, planned))] as const);
   return times.flatMap(([name, ns]) => (ns === null ? [] : `${name} ${ns / 1e9}`)).join(", ");
 }
 
@@ -84,4 +86,16 @@ test("latency gets the credit if nothing else touched the leader, also for a lat
 test("an election long after a fault, or the first leader, is credited to none", () => {
   assert.equal(credited([["kill", "n1", 1, 2]], 30), "");
   assert.equal(credited([["kill", "n1", -1, 2]]), "");
+});
+
+test("the effect that a run recorded counts, whatever the fault's name", () => {
+  const injected = { kind: "fault-injected", members: ["n1"], description: "" } as const;
+  const recorded: RunEvent[] = [
+    { atNs: 0, kind: "leader", member: "n1", term: 2 },
+    { ...injected, atNs: 1, fault: "packet-loss", onlyDelays: false },
+    { ...injected, atNs: 2, fault: "mine", onlyDelays: true },
+    { atNs: 5, kind: "leader", member: "n2", term: 3 },
+  ];
+  const events = withFaultEffects(recorded, [{ name: "packet-loss", fault: { kind: "packet-loss" } }]);
+  assert.deepEqual([newLeaderAfterNs("packet-loss", events), newLeaderAfterNs("mine", events)], [4, null]);
 });

@@ -257,6 +257,22 @@ test("a plugin's fault does not need of a role what the built-in one of its name
   }
 });
 
+test("a plugin's fault declares what it needs, as a built-in one does", () => {
+  const reasonOf = (declared: object): string | null => {
+    const registry = add({ faults: [{ ...FAULT, name: "mine", settings: z.strictObject({}), ...declared }] });
+    const plan = { ...PLAN, target: "kine-postgres", faults: [{ mine: {}, role: "database", phase: "a" }] };
+    return whyNotOnRoles(
+      parsePlan(JSON.stringify(plan), "p", () => 1, registry),
+      registry.faults,
+    );
+  };
+  assert.equal(reasonOf({}), null);
+  assert.match(reasonOf({ clusterNeeds: ["leader"] }) ?? "", /database has no leader$/);
+  assert.match(reasonOf({ refuseRole: () => "not here" }) ?? "", /not here$/);
+  assert.throws(() => reasonOf({ clusterNeeds: ["leaders"] }), /faults\.0\.clusterNeeds\.0: /);
+  assert.throws(() => reasonOf({ refuseRole: () => false }), /expected a reason or null/);
+});
+
 test("a plugin's fault may be named `until`, beside faults that have a condition", () => {
   const settings = z.strictObject({ revision: z.int().default(7), wait: duration.optional() });
   const plugin = { faults: [{ ...FAULT, name: "until", settings }] };

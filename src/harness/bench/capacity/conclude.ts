@@ -7,7 +7,6 @@ import type { DoubtCause } from "../../model/doubts.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { formatRate } from "../../model/format.ts";
 import { decideOutcome, type Evidence, headlineOf, interruptEvidence } from "../../model/outcome.ts";
-import type { Plan } from "../../model/plan.ts";
 import { isExternal } from "../../model/plan.ts";
 import { evidenceKey, mergeEvidence } from "../../model/series.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -59,7 +58,7 @@ function capacityOf({ target, cell, design, steps, environment }: Searched): Cap
     cores: environment?.cores ?? Infinity,
     sharesHost: !isExternal(plan.target),
     memberCpus: plan.resources.cpus,
-    hasSlowLinks: hasSlowLinks(design.planAt(design.range.min, 0)),
+    hasSlowLinks: design.hasSlowLinks,
   };
   // A run is worth its disk space if it failed, or shows the store at or just beyond the limit of a single search.
   const shown = isGridded({ cell }) ? [] : [atLimit({ steps, rate: bracket.rate }), beyond ?? examined];
@@ -195,8 +194,4 @@ function hadSteal({ steps, missedAt }: Capacity): boolean {
   const sum = (field: "stolenCores" | "hostCores"): number =>
     steps.reduce((total, { rate, resources }) => total + (rate === missedAt ? (resources[field] ?? 0) : 0), 0);
   return sum("stolenCores") > STEAL_SHARE_MAX * sum("hostCores");
-}
-
-function hasSlowLinks({ topology, faults }: Plan): boolean {
-  return topology !== undefined || faults.some(({ fault }) => ["latency", "packet-loss"].includes(fault.kind));
 }

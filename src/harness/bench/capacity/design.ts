@@ -129,6 +129,13 @@ export class Design {
       throw new PlanError(`plan ${plan.name}, as a step: ${error.path.join(".")}: ${error.message}`);
   }
 
+  /** Whether a topology or a fault delays messages during every step. */
+  get hasSlowLinks(): boolean {
+    const { topology, faults } = this.planAt(this.range.min, 0);
+    const delaying = this.#kinds.faults.filter(({ onlyDelays }) => onlyDelays).map(({ name }) => name);
+    return topology !== undefined || faults.some(({ fault }) => delaying.includes(fault.kind));
+  }
+
   /** The rate of the first step: `guess`, or else the plan's own. */
   startRate(guess: number | null): number {
     const [{ valueBytes }, { loop }] = [this.#load.plan.keys, this.#load.phase];

@@ -13,7 +13,6 @@ import {
   instanceSettings,
   isInstanceChoice,
 } from "./instances.ts";
-import { APP_RANGES } from "./ranges.ts";
 
 type AppContext = FaultContext & { readonly cluster: AppCluster };
 type Settings = Readonly<Record<string, unknown>> & { readonly app?: string | undefined };
@@ -40,7 +39,6 @@ export function alsoOnApps(kind: FaultKind, affects: "process" | "links", key = 
   return {
     ...(kind as FaultKind<Settings>),
     minMembers: (settings) => (settings.app === undefined ? (kind.minMembers?.(settings) ?? 1) : 1),
-    appRanges: APP_RANGES[kind.name],
     validate: errorsOf,
     async inject(settings, outer) {
       if (settings.app === undefined) return await kind.inject(settings, outer);
@@ -78,7 +76,7 @@ export async function onUsedLinks(cluster: AppCluster, inject: () => Promise<Act
   };
 }
 
-interface InstanceFault extends Pick<FaultKind, "name" | "description" | "compacts"> {
+interface InstanceFault extends Pick<FaultKind, "name" | "description" | "compacts" | "clusterNeeds" | "appRanges"> {
   /** `store` is the context in which the members are the cluster. */
   inject(instance: string, context: AppContext, store: FaultContext): Promise<Omit<ActiveFault, "members">>;
 }
@@ -89,7 +87,6 @@ export function instanceFault({ inject, ...kind }: InstanceFault): FaultKind<Ins
     ...kind,
     needsApp: true,
     ranges: { weight: 0 },
-    appRanges: APP_RANGES[kind.name],
     settings: instanceSettings,
     validate: ({ app, member }, plan) => instanceErrors(app, "member", [member], plan),
     async inject({ app, member }, store) {

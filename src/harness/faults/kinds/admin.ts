@@ -98,6 +98,7 @@ export const ADMIN: FaultKind<Admin> = {
   description:
     "Sends every member the requests of monitors and administrators. A temporary user and role are deleted when the fault ends.",
   settings,
+  clusterNeeds: ["api", "etcd-profile"],
   ranges: {
     weight: 5,
     durationMs: "phase",

@@ -19,6 +19,7 @@ export const BRIDGE: FaultKind<PartitionSettings> = {
   name: "bridge",
   description: "Partitions the members into two halves that are connected only through one follower, the bridge.",
   settings,
+  clusterNeeds: ["leader", "peers"],
   ranges: { weight: 0.5, settings: drawCut },
   minMembers: () => 3,
   async inject(how, context) {

@@ -15,6 +15,7 @@ export const CHANGE_USERS: FaultKind<RepeatSettings> = {
   description:
     "Repeatedly adds and deletes a user, through each member in turn, which forces all clients to authenticate again.",
   settings: repeatSettings,
+  clusterNeeds: ["api", "etcd-profile"],
   ranges: repeatRanges(0.5, 50, 2000),
   minMembers: () => 1,
   async inject({ everyMs }, context) {

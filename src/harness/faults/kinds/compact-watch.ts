@@ -1,8 +1,10 @@
 /** The fault `compact-watch`: compacts the history past an instance's watch, which then cannot resume. */
+
 import { once } from "node:events";
 import { memberOf } from "../../cluster/cluster.ts";
 import { waitFor } from "../apps/instances.ts";
 import { instanceFault, onUsedLinks } from "../apps/on-app.ts";
+import { drawInstance, hasView, leads, ONCE } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { Operator } from "../members/operator.ts";
 import { Cut } from "../network/cut.ts";
@@ -15,6 +17,13 @@ export const COMPACT_WATCH: FaultKind = instanceFault({
   description:
     "Cuts off an application's instance that has a watch, and compacts the whole history just before it reconnects.",
   compacts: true,
+  clusterNeeds: ["etcd-profile"],
+  appRanges: {
+    weight: 25,
+    durationMs: ONCE,
+    // An application that only leads may have no watch, and a fault without effect makes a run inconclusive.
+    settings: (draw) => drawInstance(draw, (app) => hasView(app) || !leads(app)),
+  },
   async inject(instance, context, store) {
     const { cluster, interrupted } = context;
     await waitFor(() => cluster.trafficOf(instance).watches > 0, `${instance} has no watch`, interrupted);

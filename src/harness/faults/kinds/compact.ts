@@ -30,6 +30,8 @@ export const COMPACT: FaultKind<Compact> = {
   name: "compact",
   description: "Compacts the store repeatedly, and compares the members' hashes after each compaction.",
   settings,
+  clusterNeeds: ["api", "etcd-profile"],
+  targetCommands: [],
   ranges: {
     weight: 2,
     durationMs: "phase",

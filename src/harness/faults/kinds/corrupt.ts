@@ -42,6 +42,7 @@ export const CORRUPT: FaultKind<Corrupt> = {
   description:
     "Stops a member, damages one of its files, and restarts it when the fault ends. The member may refuse to start.",
   settings,
+  clusterNeeds: ["etcd-server"],
   ranges: {
     weight: 0.5,
     repeats: 1,

@@ -30,6 +30,7 @@ export const CUT_LINK: FaultKind<CutLink> = {
   name: "cut-link",
   description: "Cuts one link. Both ends still reach all other members.",
   settings,
+  clusterNeeds: ["peers"],
   ranges: {
     weight: 1.5,
     settings: (draw) =>

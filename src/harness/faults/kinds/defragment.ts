@@ -33,6 +33,8 @@ export const DEFRAGMENT: FaultKind<Defragment> = {
   name: "defragment",
   description: "Defragments each member in turn, and compares the members' hashes after each defragmentation.",
   settings,
+  clusterNeeds: ["api", "etcd-profile"],
+  targetCommands: [],
   ranges: {
     weight: 2.5,
     durationMs: "phase",

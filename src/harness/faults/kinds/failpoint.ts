@@ -49,6 +49,7 @@ export const FAILPOINT: FaultKind<Settings> = {
   description:
     "Arms a [failpoint](#failpoints) and triggers it. A member that panics there is restarted on its data directory when the fault ends. This can outlast the fault's duration.",
   settings,
+  clusterNeeds: ["etcd-server"],
   ranges: {
     weight: 8,
     durationMs: [1000, 3000],

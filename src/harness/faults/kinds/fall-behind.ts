@@ -44,6 +44,7 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
   description:
     "Stops a member until the others have compacted the log entries it lacks, then restarts it, so that it needs a snapshot. This can outlast the fault's duration.",
   settings,
+  clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
     repeats: 1,
     fires: "snapshot",

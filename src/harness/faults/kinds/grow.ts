@@ -32,6 +32,7 @@ export const GROW: FaultKind<Grow> = {
   name: "grow",
   description: "Adds members with empty disks one by one, and removes them, still running, when the fault ends.",
   settings,
+  clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
     weight: 4,
     durationMs: [100, 2000],

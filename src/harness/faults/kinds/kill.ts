@@ -3,6 +3,7 @@
 import { z } from "zod";
 import { MEMBER_ROLES } from "../../model/plan.ts";
 import { optionalApp } from "../apps/instances.ts";
+import { drawInstance } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { someMembers, validateMember, wordMemberOrSite } from "../members/choose.ts";
 import { type TakeDownSettings, takeDown } from "../members/down.ts";
@@ -16,6 +17,13 @@ export const KILL: FaultKind<TakeDownSettings> = {
     app: optionalApp,
     member: wordMemberOrSite([...MEMBER_ROLES, "all"], true).describe(someMembers.description ?? ""),
   }),
+  targetCommands: ["kill"],
+  appRanges: {
+    weight: 15,
+    durationMs: [500, 10_000],
+    // One in three takes down the whole store instead.
+    settings: (draw) => (draw.chance(1 / 3) ? { member: "all" } : drawInstance(draw)),
+  },
   ranges: { weight: 5, durationMs: [10, 3000] },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,

@@ -10,6 +10,7 @@ import { withKeyAliases } from "../../plan/aliases.ts";
 import { durationOrZero } from "../../plan/duration.ts";
 import { bytesPerSecond } from "../../plan/ranges.ts";
 import { optionalApp } from "../apps/instances.ts";
+import { drawInstance, withSettings } from "../apps/ranges.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { wordMemberOrSite } from "../members/choose.ts";
 import { every, flap, flapText } from "../network/flap.ts";
@@ -24,6 +25,7 @@ import {
   SELECTION_FIELDS,
   selectionErrors,
   selectLinks,
+  whyNoSuchLink,
 } from "../network/selection.ts";
 import { addToxics, type PlacedToxic, putToxics, removeToxics } from "../network/toxics.ts";
 
@@ -96,6 +98,16 @@ export const LATENCY: FaultKind<Latency> = {
   name: "latency",
   description: "Adds delay, jitter or a bandwidth limit to the links between members, or between clients and members.",
   settings,
+  onlyDelays: true,
+  refuseRole(latency, role) {
+    const unverifiable = `a delay is verified through etcd's API, which ${role.name} does not serve; use \`between: members\` on the role that connects to it`;
+    return whyNoSuchLink(latency, role) ?? (role.hasApi ? null : unverifiable);
+  },
+  appRanges: {
+    weight: 5,
+    durationMs: [4000, 9000],
+    settings: (draw) => withSettings(drawInstance(draw), { delay: draw.duration(20, 600) }),
+  },
   ranges: {
     weight: 5,
     // Verifying a delay takes several delayed responses.

@@ -7,6 +7,8 @@ export const MOVE_LEADER: FaultKind<RepeatSettings> = {
   name: "move-leader",
   description: "Repeatedly transfers leadership to a random other member.",
   settings: repeatSettings,
+  clusterNeeds: ["leader", "etcd-profile"],
+  targetCommands: [],
   ranges: { ...repeatRanges(4, 100, 3000), fires: "leader-change" },
   minMembers: () => 2,
   async inject({ everyMs }, context) {

@@ -56,6 +56,7 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
     description:
       "Injects random faults with random settings, one at a time, among the kinds that the cluster is large enough for. The seed determines the sequence.",
     settings,
+    targetCommands: [],
     // A hunt repeats and overlaps faults itself.
     ranges: { weight: 0 },
     compacts: true,
@@ -110,7 +111,7 @@ function randomFault(
       role?.hasLeader === false ? byName(written, members, prng) : written,
     ) as object;
     const fault = { kind: kind.name, ...settings };
-    reason = (role === undefined ? null : whyNotOnRole(fault, role, kind)) ?? kind.refuse?.(settings, builds) ?? null;
+    reason = (role === undefined ? null : whyNotOnRole(fault, role, all)) ?? kind.refuse?.(settings, builds) ?? null;
     // A single member has no minority to isolate.
     const isEmpty = members < 3 && Object.values(settings).includes("minority");
     if (reason === null && !isEmpty && fewestMembers(kind, settings, role) <= members) return fault;

@@ -12,6 +12,7 @@ import {
   SELECTION_FIELDS,
   selectionErrors,
   selectLinks,
+  whyNoSuchLink,
 } from "../network/selection.ts";
 import { addToxics } from "../network/toxics.ts";
 
@@ -46,6 +47,8 @@ export const PACKET_LOSS: FaultKind<PacketLoss> = {
   description:
     "Imitates [packet loss](#latency-and-loss): a connection stalls until TCP would have sent the data again.",
   settings,
+  onlyDelays: true,
+  refuseRole: whyNoSuchLink,
   ranges: {
     durationMs: [2000, 9000],
     settings: (draw) => ({ between: draw.pick(["members", "clients"]), percent: draw.integer(2, 30) }),

@@ -2,9 +2,12 @@
 
 import { z } from "zod";
 import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
+import type { Role } from "../../model/roles.ts";
 import { isSiteChoice, membersAt } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
+import { whyNoLinks } from "../../plan/roles.ts";
 import { optionalApp } from "../apps/instances.ts";
+import { drawInstance, hasProcess, PAST_A_LEASE, withSettings } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { conditionsWithout, membersText, unknownMember, wordMemberOrSite } from "../members/choose.ts";
 import { cutMode } from "../network/cut.ts";
@@ -52,6 +55,14 @@ export const PARTITION: FaultKind<Partition> = {
   name: "partition",
   description: "Partitions members from their peers. Clients still reach all members.",
   settings,
+  targetCommands: ["isolate"],
+  refuseRole,
+  appRanges: {
+    weight: 40,
+    durationMs: PAST_A_LEASE,
+    settings: (draw) =>
+      withSettings(drawInstance(draw, hasProcess, "isolate"), { as: draw.pick(["drop", "drop", "reject"]) }),
+  },
   ranges: {
     weight: 4,
     settings: (draw) => ({
@@ -85,3 +96,11 @@ export const PARTITION: FaultKind<Partition> = {
     return await injectPartition(isolation, how, `${who} ${apart} from ${others}, ${direction}`, context);
   },
 };
+
+function refuseRole({ isolate: choice, as = "silence", way, everyMs }: Partition, role: Role): string | null {
+  if (role.actions === undefined) return whyNoLinks(role);
+  if (as !== "silence" || way !== undefined || everyMs !== undefined)
+    return "the `isolate` command decides how a member is cut off; remove `as`, `direction` and `every`";
+  const isGroup = Array.isArray(choice) ? choice.length > 1 : choice === "minority" && (role.count ?? 0) > 4;
+  return isGroup ? "the `isolate` command cuts off one member alone, and cannot keep a group connected" : null;
+}

@@ -4,6 +4,7 @@ import { z } from "zod";
 import { type Cluster, memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { optionalApp } from "../apps/instances.ts";
+import { drawInstance, PAST_A_LEASE } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { hold } from "../holds.ts";
 import { chooseMember, conditionsWithout, memberText, oneMemberOrInstance, validateMember } from "../members/choose.ts";
@@ -16,6 +17,8 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
   name: "pause",
   description: "Freezes a member's process (SIGSTOP). Its connections stay open and its clock keeps running.",
   settings: z.strictObject({ app: optionalApp, member: oneMemberOrInstance }),
+  targetCommands: ["pause"],
+  appRanges: { weight: 20, durationMs: PAST_A_LEASE, settings: (draw) => drawInstance(draw) },
   ranges: { weight: 7, durationMs: [500, 6000], until: ({ member }) => conditionsWithout(member) },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,

@@ -40,6 +40,7 @@ export const QUOTA: FaultKind<Quota> = {
   description:
     "Fills the store up to its quota, so that writes fail with NOSPACE. When the fault ends, it compacts, defragments and disarms the alarm.",
   settings,
+  clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
     weight: 0.5,
     repeats: 1,

@@ -26,6 +26,7 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
   name: "replace-member",
   description: "Removes a member from the cluster and adds another in its place, with an empty disk.",
   settings,
+  clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
     repeats: 1,
     settings: (draw) => ({ member: draw.pick(["leader", "follower"]), learner: draw.chance(0.5) }),

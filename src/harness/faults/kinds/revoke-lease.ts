@@ -1,8 +1,10 @@
 /** The fault `revoke-lease`: ends an instance's session behind its back, as an operator or a restore can. */
+
 import { messageOf } from "../../../client/errors.ts";
 import { plural } from "../../model/format.ts";
 import { waitFor } from "../apps/instances.ts";
 import { instanceFault } from "../apps/on-app.ts";
+import { drawInstance, hasView, leads, PAST_A_LEASE } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { Operator } from "../members/operator.ts";
 
@@ -10,6 +12,13 @@ export const REVOKE_LEASE: FaultKind = instanceFault({
   name: "revoke-lease",
   description:
     "Revokes the leases that an application's instance has granted or renewed. It notices at its next keepalive.",
+  clusterNeeds: ["etcd-profile"],
+  appRanges: {
+    weight: 25,
+    durationMs: PAST_A_LEASE,
+    // An application that only keeps a view may have no lease, and a fault without effect makes a run inconclusive.
+    settings: (draw) => drawInstance(draw, (app) => leads(app) || !hasView(app)),
+  },
   async inject(instance, { cluster, metric, interrupted }, store) {
     const operator = new Operator(store);
     const revokeAll = async (): Promise<number | null> => {

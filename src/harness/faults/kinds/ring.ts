@@ -13,6 +13,7 @@ export const RING: FaultKind<PartitionSettings> = {
   name: "ring",
   description: "Each member reaches only its neighbours in a ring, so that every member sees a different majority.",
   settings,
+  clusterNeeds: ["peers"],
   ranges: { settings: drawCut },
   // In a ring of three, all members are neighbours and nothing would be cut.
   minMembers: () => 4,

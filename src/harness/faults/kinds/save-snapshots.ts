@@ -10,6 +10,8 @@ export const SAVE_SNAPSHOTS: FaultKind<RepeatSettings> = {
   name: "save-snapshots",
   description: "Repeatedly streams a snapshot of the store, as a backup job does, from each member in turn.",
   settings: repeatSettings,
+  clusterNeeds: ["api", "etcd-profile"],
+  targetCommands: [],
   ranges: repeatRanges(0.5, 20, 2000),
   minMembers: () => 1,
   async inject({ everyMs }, context) {

@@ -1,7 +1,9 @@
 /** The fault `stop`: shuts a member down gracefully. */
+
 import { z } from "zod";
 import type { MemberChoice } from "../../model/plan.ts";
 import { optionalApp } from "../apps/instances.ts";
+import { drawInstance, ONCE } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { chooseMember, memberText, oneMemberOrInstance, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
@@ -12,6 +14,8 @@ export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
   description:
     "Stops a member gracefully (SIGTERM), as for host maintenance, and restarts it on its data directory when the fault ends.",
   settings: z.strictObject({ app: optionalApp, member: oneMemberOrInstance }),
+  targetCommands: ["stop"],
+  appRanges: { weight: 5, durationMs: ONCE, repeats: 2, settings: (draw) => drawInstance(draw) },
   ranges: { weight: 0.5, durationMs: [10, 2000], repeats: 2 },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,

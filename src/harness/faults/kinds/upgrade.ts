@@ -5,6 +5,7 @@ import { initialMemberNames, memberOf } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
+import { UPGRADE_KIND } from "../../plan/faults.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
@@ -35,10 +36,11 @@ const settings: z.ZodType<Upgrade> = withKeyAliases(
 
 /** The cluster runs mixed versions from the first restart to the last, and an older member may lead newer ones. */
 export const UPGRADE: FaultKind<Upgrade> = {
-  name: "upgrade",
+  name: UPGRADE_KIND,
   description:
     "Rolling upgrade: restarts the members one by one with another build, spread evenly over the fault's duration.",
   settings,
+  clusterNeeds: ["etcd-server"],
   minMembers: () => 1,
   programs: ({ to }) => [to],
   refuse: ({ to, back }, { initial, others }) => whyNoUpgrade(initial, others.get(to) as ServerBuild, back),

@@ -1,9 +1,12 @@
 /** The settings with which `latency` and `packet-loss` select links: `between`, `member` and `direction`. */
+
 import { z } from "zod";
 import { isAppCluster } from "../../cluster/applications.ts";
 import { allMemberNames } from "../../cluster/cluster.ts";
 import { MEMBER_ROLES, type MemberChoice, type Plan } from "../../model/plan.ts";
+import type { Role } from "../../model/roles.ts";
 import { endsOf, membersAt, type SiteChoice } from "../../model/topology.ts";
+import { whyNoPeers } from "../../plan/roles.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { linkName, whyNoLink } from "../../plan/topology.ts";
 import type { FaultContext } from "../fault.ts";
@@ -127,4 +130,9 @@ function selectionText(between: string, way: LinkSelection["way"], who: string |
   if (who === null) return "between members, each direction";
   if (way === null) return `between ${who} and ${peers}, each direction`;
   return way === "in" ? `from ${peers} to ${who}` : `from ${who} to ${peers}`;
+}
+
+/** Returns why the role lacks the one link that `between` names, as "n1/n2" does. Null for any other selection. */
+export function whyNoSuchLink({ between }: Pick<LinkSelection, "between">, role: Role): string | null {
+  return between.includes("/") ? whyNoPeers(role) : null;
 }

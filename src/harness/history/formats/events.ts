@@ -24,7 +24,12 @@ export const EVENT: Format<StoredEvent> = format(
     ofMember.extend({ kind: z.literal("member-refused"), fault: text.optional(), reason: text.optional() }),
     ofMember.extend({ kind: z.literal("leader"), term: number }),
     ofMember.extend({ kind: z.literal("snapshot-sent") }),
-    ofFault.extend({ kind: z.literal("fault-injected"), members: texts, description: text }),
+    ofFault.extend({
+      kind: z.literal("fault-injected"),
+      members: texts,
+      description: text,
+      onlyDelays: z.boolean().optional(),
+    }),
     ofFault.extend({
       kind: z.literal("fault-unproven"),
       cause: z.enum(["not-injected", "no-effect", "no-data", "restart-timeout", "membership-timeout"]).optional(),

@@ -1,4 +1,5 @@
 /** The report's table of faults and their measured effects. */
+import { withFaultEffects } from "../../history/stored-causes.ts";
 import { NEW_LEADER_METRIC, newLeaderAfterNs } from "../../model/election-cause.ts";
 import type { FaultMetric, RunEvent } from "../../model/events.ts";
 import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
@@ -43,7 +44,7 @@ function outageDuring({ name, fromNs, toNs }: FaultSpan, { overview, outage }: S
 function effect(fault: string, { plan, events }: Omit<FaultedRun, "samples">, outage: Outage | null): Html {
   const own = events.filter((event) => "fault" in event && event.fault === fault);
   // Earlier releases credited a new leader to every fault that was active.
-  const elected = (): boolean => newLeaderAfterNs(fault, events, plan.faults) !== null;
+  const elected = (): boolean => newLeaderAfterNs(fault, withFaultEffects(events, plan.faults)) !== null;
   // The outage that was polled during the run is less exact, and would be a second value for the same quantity.
   const metrics = own
     .flatMap((event) => (event.kind === "fault-measured" ? event.figures : []))

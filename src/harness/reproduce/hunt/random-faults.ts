@@ -174,7 +174,7 @@ class Schedule {
     const isRejected =
       fewestMembers(kind, settings, role) > members ||
       (members < 3 && Object.values(written).includes("minority")) ||
-      (role !== undefined && whyNotOnRole({ kind: kind.name, ...(settings as object) }, role, kind) !== null) ||
+      (role !== undefined && whyNotOnRole({ kind: kind.name, ...(settings as object) }, role, [kind]) !== null) ||
       (kind.validate?.(settings, { ...plan, members }) ?? []).length > 0 ||
       (kind.refuse?.(settings, builds) ?? null) !== null;
     const named = role === undefined || role === roleOf(plan.target) ? {} : { role: role?.name };

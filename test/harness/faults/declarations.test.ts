@@ -1,0 +1,47 @@
+/** Faults declare their needs and effects, and no other code keeps a list of their names. */
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
+
+const NAME = `(?:${FAULT_KINDS.map(({ name }) => name).join("|")})`;
+const BY_NAME: readonly RegExp[] = [
+  // A list, or the entries of a map.
+  new RegExp(`"${NAME}",\\s*"${NAME}"|\\["${NAME}",.*\\],\\s*\\["${NAME}",`),
+  // A table with names as keys.
+  new RegExp(`[{,]\\s*"?${NAME}"?: [^\\n]*,\\s*"?${NAME}"?: `),
+  // A branch.
+  new RegExp(`(?:\\bkind(?:\\.name)? [!=]==|\\bcase) "${NAME}"`),
+];
+
+/** The files that match, and why they may. */
+const EXCEPTIONS: Readonly<Record<string, string>> = {
+  "src/harness/history/stored-causes.ts": "describes the runs of past releases",
+  "src/harness/model/roles.ts": "lists the commands of target files",
+  "src/harness/targets/file/schema.ts": "describes those commands",
+  "src/harness/faults/kinds/nemesis.ts": "has an example of its weights",
+  "src/harness/history/import/robustness-operation.ts": "lists the requests of an imported history",
+  "src/harness/runtimes/kubernetes/agent/operations.ts": "implements operations on a process",
+};
+
+function namesFaults(code: string): boolean {
+  return BY_NAME.some((pattern) => pattern.test(code));
+}
+
+test("lists, tables and branches of fault names are recognized", () => {
+  for (const code of [
+    '["bridge",\n  "ring"]',
+    '[["kill", []], ["stop", []]]',
+    '{ pause: 1, "cut-link": 2 }',
+    'fault.kind !== "latency"',
+  ])
+    assert.ok(namesFaults(code), code);
+});
+
+test("no code treats faults by their names: add a declaration to FaultKind instead", () => {
+  const matching = ["src/harness", "src/commands", "src/library"]
+    .flatMap((folder) => readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => join(folder, name)))
+    .filter((path) => path.endsWith(".ts") && namesFaults(readFileSync(path, "utf8")));
+  assert.deepEqual(matching.sort(), Object.keys(EXCEPTIONS).sort());
+});
