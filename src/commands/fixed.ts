@@ -2,28 +2,23 @@
 
 import { InvalidArgumentError } from "commander";
 import { addQuotedSecrets } from "../harness/history/quoted-secrets.ts";
-import { EXIT } from "../harness/model/exit.ts";
 import { isExternal, memberCount } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
-import { changedTest, type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
+import type { ResultDocument } from "../harness/report/document/result.ts";
+import { verifyFix } from "../harness/reproduce/trials/fixed.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
+import { changedTest } from "../harness/reproduce/trials/same-test.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series/series.ts";
-import { redact } from "../harness/secrets/known.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
-import { type Command, type CommandLine, defineCommand, type Printout } from "./shared/command.ts";
+import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option, repeatable, type Values } from "./shared/option.ts";
-import { jsonOption, outOption, SET } from "./shared/options.ts";
+import { outOption, SET } from "./shared/options.ts";
+import { outputOptions } from "./shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
-
-const EXITS: Readonly<Record<FixedResult["kind"], number>> = {
-  fixed: EXIT.pass,
-  broken: EXIT.safety,
-  unknown: EXIT.inconclusive,
-};
 
 const OPTIONS = {
   plan: argument("<plan>", "a plan that fails on the old build, or the folder of such a run"),
@@ -40,7 +35,7 @@ const OPTIONS = {
   ).with({ formerly: "was" }),
   set: SET,
   out: outOption("directory for the folders of failed runs"),
-  json: jsonOption("print the result as JSON"),
+  ...outputOptions("print the result as JSON"),
   ...PLUGIN_OPTIONS,
 };
 type Options = Values<typeof OPTIONS>;
@@ -48,7 +43,7 @@ type Options = Values<typeof OPTIONS>;
 /** `faultline fixed <plan> --old A --new B`: tests whether B fixes a failure that A shows. */
 export const FIXED: Command = defineCommand({ name: "fixed", options: OPTIONS, run: fixed });
 
-async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promise<Printout> {
+async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
   const { set = [], newSet = [] } = options;
   if (newSet.length === 0 && (options.old === undefined || options.new === undefined))
     throw new CommandError("faultline: name both builds with --old and --new, or the fix with --new-set");
@@ -63,7 +58,7 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
     loadPlanFile(options.plan, { ...plugins, text, set: [...set, ...more], target: oldTarget, seed: null });
   const { plan, registry } = await load([]);
   const { plan: changed } = await load(newSet);
-  const lost = changedTest(plan, changed, registry);
+  const lost = changedTest(plan, changed);
   if (lost !== null)
     throw new CommandError(`faultline: --new-set must keep the plan's ${lost}, or clean runs would prove no fix`);
   const target = newTarget ?? changed.target;
@@ -77,7 +72,7 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
     // One run at a time: a failure rate depends on the load of the host, which must be the same for both builds.
     const series = new Series(context, { firstSeed: plan.seed });
     const result = await verifyFix(plans, known, new TrialRunner(series, trials));
-    return redact({ text: result.text, json: result, exitCode: EXITS[result.kind] });
+    return { name: "fixed", outcome: result.outcome, headline: result.text, json: result, sections: [] };
   });
 }
 

@@ -21,13 +21,14 @@ import { formatTable } from "../../src/commands/shared/table.ts";
 import type { LaunchedTarget } from "../../src/harness/model/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { TrialRunner } from "../../src/harness/reproduce/trials/runner.ts";
-import { INCONCLUSIVE_MAX } from "../../src/harness/reproduce/trials/trial.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
 import { Series } from "../../src/harness/run/series/series.ts";
 import { MUTANTS, SIMULATED } from "../../src/mutants/catalogue.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
 
 const MAIN = fileURLToPath(new URL("../../src/main.js", import.meta.url));
+/** This many inconclusive runs in a row end a measurement, because more would probably be inconclusive too. */
+const INCONCLUSIVE_MAX = 5;
 /** The mutants of a smoke run: the simulator detects each within a seed or two. */
 const SMOKE: readonly string[] = ["skip-sync", "vote-twice", "read-locally", "answer-early", "apply-twice"];
 const SMOKE_RUN = "drift";

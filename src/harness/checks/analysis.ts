@@ -97,6 +97,7 @@ export class Analysis {
     const own = this.#anomalies.get(kind.name);
     const findings = new Findings(this.replay.history.recorded.events);
     for (const finding of [...(own?.findings ?? []), ...others]) findings.addFinding(finding);
+    for (const found of own?.kinds ?? []) findings.addKind(found);
     const total = (own?.total ?? 0) + others.length;
     const doubt = this.#doubt(kind.name, presentation.doubt ?? null, own?.undecided ?? 0);
     const causes =

@@ -6,7 +6,7 @@ import type { DoubtCause } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, formatTimestamp, plural } from "../model/format.ts";
 import type { OperationRecord } from "../model/history.ts";
-import type { CheckResult, CounterexampleStep, Finding } from "../model/verdict.ts";
+import type { CheckResult, CounterexampleStep, Finding, FindingKind } from "../model/verdict.ts";
 
 export const FINDINGS_SHOWN_MAX = 20;
 
@@ -21,7 +21,7 @@ export interface CheckLabels {
 export class Findings {
   #kept: Finding[] = [];
   #total = 0;
-  readonly #rules = new Set<string | undefined>();
+  readonly #kinds: FindingKind[] = [];
   readonly #byClass = new Map<string, { first: Finding; readonly tally: AnomalyCounts }>();
   readonly #faultAt: (ns: number) => string;
 
@@ -41,7 +41,7 @@ export class Findings {
 
   addFinding(finding: Finding): void {
     this.#total++;
-    this.#rules.add(finding.rule);
+    this.addKind(finding);
     if (finding.class !== undefined && finding.count === undefined) {
       const group = this.#byClass.get(finding.class) ?? { first: finding, tally: new AnomalyCounts() };
       this.#byClass.set(finding.class, group);
@@ -53,6 +53,12 @@ export class Findings {
     }
     this.#kept.push(finding);
     if (this.#kept.length >= 50 * FINDINGS_SHOWN_MAX) this.#kept = earliestOf(this.#kept);
+  }
+
+  /** Records that a violation of this rule and class occurred, even if another finding stands for it. */
+  addKind({ rule, class: name }: FindingKind): void {
+    if (this.#kinds.some((kind) => kind.rule === rule && kind.class === name)) return;
+    this.#kinds.push({ ...(rule === undefined ? {} : { rule }), ...(name === undefined ? {} : { class: name }) });
   }
 
   /** The earliest `FINDINGS_SHOWN_MAX` findings. Those without a time come last. */
@@ -68,13 +74,19 @@ export class Findings {
    */
   result(check: CheckLabels, checked: number, otherwise: "valid" | DoubtCause, summary: string): CheckResult {
     const hasNothing = checked === 0 && this.#total === 0;
-    const rules = (check.rules ?? []).filter((rule) => this.#rules.has(rule));
+    const rules = (check.rules ?? []).filter((rule) => this.#kinds.some((kind) => kind.rule === rule));
+    const findings = this.earliest();
+    const unlisted = this.#kinds.filter(
+      (kind) =>
+        !findings.some((listed) => listed.class === kind.class && (rules.length === 0 || listed.rule === kind.rule)),
+    );
     return {
       check: check.name,
       ...verdictOf(this.#total > 0 ? "invalid" : hasNothing ? "nothing-to-check" : otherwise),
       summary: hasNothing ? `${check.whenEmpty ?? "No matching entry was recorded"}: nothing to check.` : summary,
-      findings: this.earliest(),
+      findings,
       findingsTotal: [...this.#byClass.values()].reduce((total, { tally }) => total - tally.count + 1, this.#total),
+      ...(unlisted.length === 0 ? {} : { unlisted }),
       judged: checked,
       tookMs: 0,
       ...(rules.length === 0 ? {} : { rules }),

@@ -1,4 +1,5 @@
 /** The one rule for how many inconclusive runs a series may contain, and of which causes. */
+import { groupBy } from "../../base/group-by.ts";
 import { type Evidence, statusOf } from "./outcome.ts";
 import { WAIVER_LIMITS, waive } from "./waivers.ts";
 
@@ -19,6 +20,7 @@ export interface JudgedSeries {
   readonly total: number;
   /** The number of runs with a doubt or an error, whether or not they also failed. */
   readonly inconclusive: number;
+  readonly isWithinLimit: boolean;
   /** Whether no doubt or error is left. Failures are never waived here, and do not affect it. */
   readonly isConclusive: boolean;
 }
@@ -28,13 +30,13 @@ export function judgeSeries(waiver: SeriesWaiver, given: readonly SeriesRun[]): 
   const total = countRuns(given);
   const inconclusive = countRuns(given.filter(isInconclusive));
   const limit = WAIVER_LIMITS.inconclusiveRuns[waiver];
-  const allowed = "oneIn" in limit ? total / limit.oneIn : limit.count;
+  const isWithinLimit = inconclusive <= ("oneIn" in limit ? total / limit.oneIn : limit.count);
   const waived = (run: SeriesRun): SeriesRun => ({
     ...run,
     evidence: run.evidence.map((evidence) => waive(waiver, evidence, run.times)),
   });
-  const runs = inconclusive <= allowed ? given.map(waived) : given;
-  return { runs, total, inconclusive, isConclusive: !runs.some(isInconclusive) };
+  const runs = isWithinLimit ? given.map(waived) : given;
+  return { runs, total, inconclusive, isWithinLimit, isConclusive: !runs.some(isInconclusive) };
 }
 
 function isInconclusive({ evidence }: SeriesRun): boolean {
@@ -50,9 +52,12 @@ export function evidenceKey({ subject, kind, cause, waived }: Evidence): string 
   return JSON.stringify([subject, kind, cause, waived?.by]);
 }
 
-/** `evidence`, counting also what was waived in `other`, which has the same key. */
-export function mergeEvidence(evidence: Evidence, other: Evidence): Evidence {
-  const { waived } = evidence;
-  if (waived === undefined) return evidence;
-  return { ...evidence, waived: { ...waived, count: (waived.count ?? 1) + (other.waived?.count ?? 1) } };
+/** The first piece of evidence with each key, which also counts what was waived in the others. */
+export function mergeEvidence(all: readonly Evidence[]): readonly Evidence[] {
+  return [...groupBy(all, evidenceKey).values()].map((alike) => {
+    const first = alike[0] as Evidence;
+    if (first.waived === undefined || alike.length === 1) return first;
+    const count = alike.reduce((sum, { waived }) => sum + (waived?.count ?? 1), 0);
+    return { ...first, waived: { ...first.waived, count } };
+  });
 }

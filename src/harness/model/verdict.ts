@@ -81,6 +81,9 @@ export interface ToleratedDefect {
   readonly summary: string;
 }
 
+/** What tells one check's violations apart. */
+export type FindingKind = Pick<Finding, "rule" | "class">;
+
 export interface CheckResult {
   readonly check: CheckName;
   /** The heading of a plugin's check, stored so that the report can be written without the plugin. */
@@ -95,6 +98,8 @@ export interface CheckResult {
   /** The first findings, at most 20. `findingsTotal` counts all. */
   readonly findings: readonly Finding[];
   readonly findingsTotal: number;
+  /** The kinds of violation that occurred, but of which `findings` lists none. Absent if there are none. */
+  readonly unlisted?: readonly FindingKind[];
   /**
    * Every violated rule of a check that has several ("Ordered", "Reliable"), including those whose findings are not
    * listed. Absent where none was violated, where the check is a single rule, and in verdicts of earlier releases.

@@ -28,6 +28,10 @@ export const WAIVER_LIMITS = {
   stallBacklogFactor: 5,
   /** The share of failed requests from which a shape counts as hanging. */
   hangingShare: 0.9,
+  /** The share of a random plan's faults that may be unverified, and of a check's runs that may not exercise it. */
+  partialShare: 0.5,
+  /** The runs of a suite's plan that has missed a threshold. The majority decides. */
+  measurements: 3,
   /** The inconclusive runs that a series may contain: a share of all its runs, or a number. */
   inconclusiveRuns: {
     "unlucky-seeds": { oneIn: 3 },
@@ -117,6 +121,24 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs:
       "`hunt` or `shrink` generated the plan. Such plans run side by side and are not tuned, so they may overload the host or leave the store no time to serve.",
     limit: `At most 1 run in ${WAIVER_LIMITS.inconclusiveRuns["generated-plans"].oneIn} is inconclusive.`,
+  },
+  "partial-run": {
+    covers: ["fault-unverified", "nothing-to-check"],
+    becomes: "warning",
+    needs: "The store served a hunt's random plan, whose faults overlap and whose load may not exercise every check.",
+    limit: `At most ${WAIVER_LIMITS.partialShare * 100} % of the run's faults are unverified, and no check is idle in more than that share of its runs.`,
+  },
+  "ended-early": {
+    covers: [...TOO_LITTLE_PROVEN, "unsettled", "no-result"],
+    becomes: "warning",
+    needs: "`hunt`, `shrink` or `fixed` ended the run at a crash or a signal, before the final reads and probes.",
+    limit: "The crash or the signal still counts, and so does every failure before it.",
+  },
+  "measured-again": {
+    covers: ["threshold"],
+    becomes: "warning",
+    needs: `A suite ran the plan ${WAIVER_LIMITS.measurements} times with the same seed.`,
+    limit: "Most of those runs did not miss the threshold.",
   },
   "replaced-runs": {
     covers: [...TOO_LITTLE_PROVEN, "host-stall", "generator-behind"],

@@ -1,10 +1,13 @@
 /** Turns a suite run's attempts into the entries that its history records, each with its evidence. */
 
+import { groupBy } from "../../base/group-by.ts";
 import { shellLine } from "../../base/shell-word.ts";
 import { hashedBuildText } from "../model/build.ts";
 import { EXIT } from "../model/exit.ts";
 import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../model/outcome.ts";
+import { evidenceKey, mergeEvidence } from "../model/series.ts";
 import type { Shard, SuiteEntry, SupersededRun } from "../model/suite-run.ts";
+import { covers, waive } from "../model/waivers.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { knownOf, knownText } from "./known.ts";
 import { medianMetrics } from "./metrics.ts";
@@ -54,7 +57,7 @@ export function mergeSimilarEntries(lines: readonly SuiteEntry[]): readonly Suit
   for (const line of lines) {
     const { plan, target, outcome, exitCode, broken, isTolerable, evidence = [] } = line;
     // A crash's summary is its signature. Other summaries differ only in their numbers.
-    const kinds = evidence.map(({ subject, kind, summary }) => [subject, kind, kind === "crash" ? summary : ""]);
+    const kinds = evidence.map((piece) => [evidenceKey(piece), piece.kind === "crash" ? piece.summary : ""]);
     const key = JSON.stringify([plan, target, outcome, exitCode, broken, isTolerable, kinds]);
     // An entry with retries stays apart, so that each of its attempts is reported.
     const group = line.superseded === undefined ? key : line;
@@ -67,16 +70,27 @@ export function mergeSimilarEntries(lines: readonly SuiteEntry[]): readonly Suit
     if (same.length === 1 || shown.outcome === "skipped") return shown;
     const sum = (of: (line: SuiteEntry) => number): number => same.reduce((total, line) => total + of(line), 0);
     const [times, tookMs] = [sum(({ times = 1 }) => times), sum(({ tookMs = 0 }) => tookMs)];
-    return { ...shown, figures: medianMetrics(same), times, tookMs };
+    const ofRuns = [shown, ...same.filter((line) => line !== shown)].map(({ evidence = [] }) => evidence);
+    const evidence = shown.evidence === undefined ? {} : { evidence: mergeRuns(ofRuns) };
+    return { ...shown, ...evidence, figures: medianMetrics(same), times, tookMs };
   });
+}
+
+/** The evidence of several runs. What a later run repeats is left out, but still counted if it was waived. */
+function mergeRuns(runs: readonly (readonly Evidence[])[]): readonly Evidence[] {
+  // One run can have several pieces with the same key, such as two unverified faults, and they all stay.
+  const ranked = runs.flatMap((evidence) =>
+    [...groupBy(evidence, evidenceKey).values()].flatMap((alike) => alike.map((piece, rank) => ({ piece, rank }))),
+  );
+  return [...groupBy(ranked, ({ rank }) => rank).values()].flatMap((same) =>
+    mergeEvidence(same.map(({ piece }) => piece)),
+  );
 }
 
 /** The entry for one run. `ended` holds that run and the reruns that measured its missed thresholds again. */
 function measuredEntry(job: Job, ended: readonly Attempt[], facts: SuiteRunFacts): SuiteEntry {
-  const lasting = ended.flatMap((one) => [...lastingEvidence(one), ...replacedBuild(one, facts.attempts)]);
-  const isNew = (one: Evidence, i: number): boolean =>
-    lasting.findIndex(({ subject, kind }) => subject === one.subject && kind === one.kind) === i;
-  const evidence = [...lasting.filter(isNew), ...thresholdEvidence(ended)];
+  const lasting = ended.map((one) => [...lastingEvidence(one), ...replacedBuild(one, facts.attempts)]);
+  const evidence = [...mergeRuns(lasting), ...thresholdEvidence(ended)];
   const [reason] = outcomeOfEntry(evidence).reasons;
   const shown = ended.findLast((one) =>
     reason === undefined
@@ -84,7 +98,7 @@ function measuredEntry(job: Job, ended: readonly Attempt[], facts: SuiteRunFacts
       : one.evidence.some(({ subject, kind }) => subject === reason.subject && kind === reason.kind),
   );
   const line = entryOf(job, shown ?? (ended.at(-1) as Attempt), ended, evidence, facts);
-  return job.part === "search" && isTolerable(ended, evidence) ? { ...line, isTolerable: true } : line;
+  return job.part === "search" && isTolerable(evidence) ? { ...line, isTolerable: true } : line;
 }
 
 /** A threshold fails if most measurements miss it. Baseline thresholds are decided later, against the history. */
@@ -97,7 +111,8 @@ function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
     );
     const summary = `${text}: missed in ${misses.length} of ${ended.length} runs`;
     if (misses.length >= MAJORITY) return details.length > 0 ? [{ ...topic, kind: "threshold", summary, details }] : [];
-    if (ended.length >= MEASUREMENTS_MAX) return [{ ...topic, kind: "warning", summary, details }];
+    if (ended.length >= MEASUREMENTS_MAX)
+      return [waive("measured-again", { ...topic, kind: "threshold", summary, details })];
     return [
       { ...topic, kind: "inconclusive", cause: "too-few-runs", summary: `${summary}, and not measured again`, details },
     ];
@@ -112,12 +127,10 @@ function replacedBuild(attempt: Attempt, attempts: readonly Attempt[]): readonly
   return [{ subject: "build", kind: "inconclusive", cause: "not-comparable", summary }];
 }
 
-/** Whether a run is inconclusive for a harmless reason: a fault had no effect, or a check or threshold lacked data. */
-function isTolerable(ended: readonly Attempt[], evidence: readonly Evidence[]): boolean {
+/** Whether a run is inconclusive only for causes that a search may waive. */
+function isTolerable(evidence: readonly Evidence[]): boolean {
   const { reasons } = outcomeOfEntry(evidence);
-  const isHarmless = ({ kind, source }: Evidence): boolean =>
-    kind === "inconclusive" && (source?.type === "run" || source?.type === "check" || source?.type === "threshold");
-  return reasons.length > 0 && reasons.every(isHarmless) && ended.every(({ missed }) => missed.length === 0);
+  return reasons.length > 0 && reasons.every((reason) => covers("unlucky-seeds", reason));
 }
 
 function entryOf(

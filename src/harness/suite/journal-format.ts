@@ -33,7 +33,7 @@ export type JournalLine =
   | { readonly type: "host"; readonly machine: JournalHeader["machine"] }
   | { readonly type: "probe"; readonly times: ProbeTimes };
 
-const cause = z.union([
+const failure = z.union([
   z.object({
     kind: z.literal("violation"),
     check: text,
@@ -42,8 +42,12 @@ const cause = z.union([
     shape: text.optional(),
   }),
   z.object({ kind: z.literal("crash"), site: text.nullable() }),
+]);
+
+const cause = z.union([
+  failure,
   z.object({ kind: z.literal("liveness"), cause: z.enum(["restart-timeout", "membership-timeout", "unavailable"]) }),
-  z.object({ kind: z.literal("inconclusive"), cause: z.enum(["unresponsive", "no-verdict"]) }),
+  z.object({ kind: z.literal("inconclusive"), cause: z.enum(["unresponsive", "no-verdict", "harness-failed"]) }),
   z.object({ kind: z.literal("inconclusive"), cause: z.literal("undecided"), check: text }),
 ]);
 
@@ -62,6 +66,7 @@ const attempt = z.object({
   evidence: z.array(EVIDENCE).optional(),
   broken: texts,
   rules: z.record(text, texts).optional(),
+  failures: z.array(failure).optional(),
   crashes: z.array(text.nullable()).optional(),
   causes: z.record(text, cause).optional(),
   missed: texts,

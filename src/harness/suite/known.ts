@@ -1,23 +1,12 @@
 /** Matches a run's violations and crashes against the suite's `known` list. */
 
+import { watchRulesOf } from "../model/known-issues.ts";
 import { about, type Evidence, sourceName } from "../model/outcome.ts";
+import { waive } from "../model/waivers.ts";
 import type { Registry } from "../registry.ts";
-import { type Anomaly, type Failure, siteOf } from "../reproduce/trials/failure.ts";
+import { type Anomaly, type Failure, siteOf, type Violation } from "../reproduce/trials/failure.ts";
 import type { Attempt } from "./attempt.ts";
 import type { KnownFailure } from "./suite.ts";
-
-/**
- * The watch guarantees that known etcd issues violate, by issue number. Used for `known` entries that name an issue but
- * no rule.
- */
-const RULES_OF_ISSUE: ReadonlyMap<string, readonly string[]> = new Map([
-  ["15220", ["Bookmarkable"]],
-  ["15271", ["Ordered", "Unique"]],
-  ["17529", ["Reliable"]],
-  ["18089", ["Resumable", "Reliable"]],
-  ["19179", ["Resumable", "Reliable"]],
-  ["20221", ["Resumable"]],
-]);
 
 /**
  * The watch rules whose violation means lost events. A `known` entry must name them explicitly, because it may have
@@ -49,42 +38,44 @@ export function knownText({ check, crash, issue }: KnownFailure): string {
   return `${check ?? `crash "${crash}"`}${issue === null ? "" : `, issue ${issue}`}`;
 }
 
-/** The run's evidence, with each violation and crash that the entries cover in full turned into a known failure. */
+/** The run's evidence, with each failure that the entries cover in full turned into a known one. */
 export function withKnown(attempt: Attempt, known: readonly KnownFailure[], registry: Registry): readonly Evidence[] {
   const entries = knownOf(known, attempt);
   const { causes } = attempt;
-  if (causes !== undefined)
-    return attempt.evidence.map((one) => {
-      const matches = entries.filter((entry) => coversFinding(entry, causes[one.subject], registry));
-      return matches.length > 0 ? asKnown(one, matches) : one;
-    });
-  const crash = knownCrashes(attempt, entries);
-  return attempt.evidence.flatMap((one): readonly Evidence[] => {
-    if (one.kind === "violation") return matchViolation(one, attempt, entries, registry);
-    if (crash === null) return [one];
-    if (one.kind === "crash") return [asKnown(one, crash)];
-    // After a known crash, the member can be neither faulted nor checked. Unless the resulting inconclusive evidence is
-    // excused, no such run could pass.
-    const followsFromCrash = one.source?.type === "run" || one.source?.type === "check";
-    return [one.kind === "inconclusive" && followsFromCrash ? { ...one, kind: "warning" } : one];
+  if (causes !== undefined) {
+    const findings = attempt.evidence.map((evidence) =>
+      asKnown(
+        evidence,
+        entries.filter((entry) => coversFailure(entry, causes[evidence.subject], registry)),
+      ),
+    );
+    return [...findings, ...classWarnings(entries, Object.values(causes), registry)];
+  }
+  const ofCrashes = knownCrashes(attempt, entries);
+  return attempt.evidence.flatMap((evidence) => {
+    if (evidence.kind === "violation") return matchViolation(evidence, attempt, entries, registry);
+    if (evidence.kind === "crash") return asKnown(evidence, ofCrashes);
+    return ofCrashes.length > 0 ? waive("after-known-crash", evidence) : evidence;
   });
 }
 
-/** Whether the entry names a hunt's finding. A hunt has no plan to correct, so a stuck cluster can be named too. */
-function coversFinding(entry: KnownFailure, found: Failure | Anomaly | undefined, registry: Registry): boolean {
+/** Whether the entry names the failure. A hunt has no plan to correct, so its entries can name a stuck cluster too. */
+function coversFailure(entry: KnownFailure, found: Failure | Anomaly | undefined, registry: Registry): boolean {
   if (found?.kind === "crash") return entry.crash !== null && found.site?.includes(siteOf(entry.crash)) === true;
   if (found?.kind === "liveness") return entry.check === LIVENESS;
   if (found?.kind !== "violation" || entry.check !== found.check) return false;
-  const rules = rulesCovered(entry, rulesOfCheck(found.check, registry));
-  return (found.rule === undefined || rules.includes(found.rule)) && entry.class?.includes(found.class ?? "") !== false;
+  const rules = rulesOfCheck(found.check, registry);
+  const hasRule = rules.length === 0 || found.rule === undefined || rulesCovered(entry, rules).includes(found.rule);
+  return hasRule && entry.class?.includes(found.class ?? "") !== false;
 }
 
-/** The entries that match the run's crashes. Returns null unless there was a crash and every crash is listed. */
-function knownCrashes({ crashes }: Attempt, entries: readonly KnownFailure[]): readonly KnownFailure[] | null {
-  const matches = crashes.flatMap(
-    (signature) => entries.find(({ crash }) => crash !== null && signature?.includes(crash)) ?? [],
-  );
-  return crashes.length > 0 && matches.length === crashes.length ? matches : null;
+/** The entries that match the run's crashes, as logged or as a hunt prints them. Empty unless every crash is listed. */
+function knownCrashes({ crashes }: Attempt, entries: readonly KnownFailure[]): readonly KnownFailure[] {
+  const matches = crashes.flatMap((signature) => {
+    const spellings = signature === null ? [] : [signature, siteOf(signature)];
+    return entries.find(({ crash }) => crash !== null && spellings.some((text) => text.includes(crash))) ?? [];
+  });
+  return matches.length === crashes.length ? matches : [];
 }
 
 function matchViolation(
@@ -94,35 +85,74 @@ function matchViolation(
   registry: Registry,
 ): readonly Evidence[] {
   const check = sourceName(violation, "check");
-  const entries = all.filter((one) => one.check === check);
+  const entries = all.filter((entry) => entry.check === check);
   if (check === null || entries.length === 0) return [violation];
-  const rules = rulesOfCheck(check, registry);
-  if (rules.length === 0) return [asKnown(violation, entries)];
-  const violated = attempt.rules[check] ?? rules;
-  const unlisted = violated.filter((rule) => !entries.some((one) => rulesCovered(one, rules).includes(rule)));
+  const found = violationsOf(check, attempt, registry);
+  const unlisted = found.filter((failure) => !entries.some((entry) => coversFailure(entry, failure, registry)));
   if (unlisted.length > 0) {
-    const summary = `Consistency violation (${check}: ${unlisted.join(", ")}), which is not listed as known`;
+    const isByClass = entries.some((entry) => entry.class !== undefined);
+    const names = unlisted.map(({ rule, class: name = "no class" }) =>
+      [rule ?? [], isByClass ? name : []].flat().join(", "),
+    );
+    const summary = `Consistency violation (${check}: ${[...new Set(names)].join("; ")}), which is not listed as known`;
     return [{ ...violation, summary, details: [violation.summary, ...(violation.details ?? [])] }];
   }
-  const matches = entries.filter((one) => rulesCovered(one, rules).some((rule) => violated.includes(rule)));
-  const advice = `The known failure of ${check} names no rule and may hide other bugs: add \`rule: [${violated.join(", ")}]\``;
-  const isVague = !RULE_IS_OPTIONAL.includes(check) && matches.some((one) => rulesNamed(one) === undefined);
-  const warnings = isVague ? [{ ...about("check", check), kind: "warning", summary: advice } as const] : [];
-  return [asKnown(violation, matches), ...warnings];
+  const matches = entries.filter((entry) => found.some((failure) => coversFailure(entry, failure, registry)));
+  const needsRule = rulesOfCheck(check, registry).length > 0 && !RULE_IS_OPTIONAL.includes(check);
+  const lacksRule = needsRule && matches.some((entry) => rulesNamed(entry) === undefined);
+  return [
+    asKnown(violation, matches),
+    ...(lacksRule ? [vagueEntryWarning(check, "rule", new Set(found.flatMap(({ rule }) => rule ?? [])))] : []),
+    ...classWarnings(matches, found, registry),
+  ];
+}
+
+/** The violations that a failed check found. One that names no rule may be of any rule that the check violated. */
+function violationsOf(check: string, { failures = [], rules }: Attempt, registry: Registry): readonly Violation[] {
+  const recorded = failures
+    .filter((failure) => failure.kind === "violation")
+    .filter((failure) => failure.check === check);
+  const found: readonly Violation[] = recorded.length > 0 ? recorded : [{ kind: "violation", check }];
+  const violated = rules[check] ?? rulesOfCheck(check, registry);
+  return found.flatMap((failure) =>
+    failure.rule === undefined && violated.length > 0 ? violated.map((rule) => ({ ...failure, rule })) : failure,
+  );
+}
+
+/** Warns of each entry without `class` that covers several classes, which are probably several bugs. */
+function classWarnings(
+  entries: readonly KnownFailure[],
+  found: readonly (Failure | Anomaly)[],
+  registry: Registry,
+): readonly Evidence[] {
+  const violations = found.filter((failure) => failure.kind === "violation");
+  return entries.flatMap((entry) => {
+    if (entry.check === null || entry.class !== undefined) return [];
+    const covered = violations.filter((failure) => coversFailure(entry, failure, registry));
+    const classes = new Set(covered.flatMap((failure) => failure.class ?? []));
+    return classes.size > 1 ? vagueEntryWarning(entry.check, "class", classes) : [];
+  });
+}
+
+function vagueEntryWarning(check: string, key: "rule" | "class", seen: ReadonlySet<string>): Evidence {
+  const summary = `The known failure of ${check} names no ${key} and may hide other bugs: add \`${key}: [${[...seen].join(", ")}]\`, without those that its bug does not cause`;
+  return { ...about("check", check), kind: "warning", summary };
 }
 
 /** The rules that an entry names, directly or through its issue ("15220", "#15220" or a URL). */
 function rulesNamed({ check, rules, issue }: KnownFailure): readonly string[] | undefined {
   if (rules.length > 0) return rules;
-  return check === "watch" ? RULES_OF_ISSUE.get(/\d+$/.exec(issue ?? "")?.[0] ?? "") : undefined;
+  return check === "watch" ? watchRulesOf(/\d+$/.exec(issue ?? "")?.[0] ?? "") : undefined;
 }
 
 function rulesCovered(entry: KnownFailure, all: readonly string[]): readonly string[] {
   return rulesNamed(entry) ?? all.filter((rule) => !LOSS_RULES.includes(rule));
 }
 
+/** The failure, waived for the entries that match it. It is unchanged if there are none. */
 function asKnown(failure: Evidence, entries: readonly KnownFailure[]): Evidence {
+  if (entries.length === 0) return failure;
   const issues = [...new Set(entries.flatMap(({ issue }) => issue ?? []))];
   const note = issues.length === 0 ? "known" : `known, issue ${issues.join(", ")}`;
-  return { ...failure, kind: "known", summary: `${failure.summary} (${note})` };
+  return waive("known-failure", { ...failure, summary: `${failure.summary} (${note})` });
 }

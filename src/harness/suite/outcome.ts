@@ -10,17 +10,13 @@ import {
   kindOfExitCode,
   type Outcome,
 } from "../model/outcome.ts";
+import { judgeSeries } from "../model/series.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
+import { waive } from "../model/waivers.ts";
 
 /** A suite run before it has an outcome. */
 export type UndecidedSuiteRun = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
 export type DecidedSuiteRun = SuiteRun & { readonly outcome: Outcome };
-
-/**
- * A random seed sometimes gives an inconclusive run. A plan in the `search` list may have one for every this many
- * conclusive runs.
- */
-const CONCLUSIVE_PER_TOLERATED = 2;
 
 /**
  * Decides a suite run's outcome. `expected` and `evidence` concern the suite run as a whole; each of its entries needs
@@ -66,7 +62,7 @@ function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly
     details: [`repeat: ${command}`],
     ...(tookMs === undefined ? {} : { durationMs: tookMs }),
   };
-  const evidence = run.isTolerable === true ? [toleratedEvidence(run, runs)] : (run.evidence ?? impliedEvidence(run));
+  const evidence = run.isTolerable === true ? searchEvidence(run, runs) : recordedEvidence(run);
   const all = evidenceOfPart(part, outcomeOfEntry(evidence));
   if (run.outcome === "passed") return all;
   // Only an entry that passed is shown as a pass. Otherwise its duration moves to its first remaining evidence.
@@ -74,33 +70,26 @@ function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly
   return first === undefined ? [] : [{ ...first, durationMs: tookMs ?? 0 }, ...rest];
 }
 
-/** The evidence for an entry that records none: it was skipped, or written by an earlier release. */
-function impliedEvidence({ outcome, exitCode, headline }: SuiteEntry): readonly Evidence[] {
-  if (outcome === "passed") return [];
-  return [
-    {
-      ...ABOUT_RUN,
-      ...classified(
-        outcome === "known" ? "known" : kindOfExitCode(exitCode),
-        outcome === "skipped" ? "no-result" : "unrecorded",
-      ),
-      summary: headline,
-    },
-  ];
+/** An entry's evidence. That of a skipped entry, or of one from an earlier release, follows from its exit code. */
+function recordedEvidence({ evidence, outcome, exitCode, headline }: SuiteEntry): readonly Evidence[] {
+  if (evidence !== undefined || outcome === "passed") return evidence ?? [];
+  const base = { ...ABOUT_RUN, summary: headline };
+  // Those releases could list only violations as known.
+  if (outcome === "known") return [waive("known-failure", { ...base, kind: "violation" })];
+  return [{ ...base, ...classified(kindOfExitCode(exitCode), outcome === "skipped" ? "no-result" : "unrecorded") }];
 }
 
-function toleratedEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): Evidence {
-  const count = (isCounted: (entry: SuiteEntry) => boolean): number =>
-    runs
-      .filter((entry) => runSubject(entry) === runSubject(run) && isCounted(entry))
-      .reduce((sum, { times = 1 }) => sum + times, 0);
-  const inconclusive = count(({ outcome }) => outcome === "inconclusive");
-  const conclusive = count(({ outcome }) => outcome !== "inconclusive" && outcome !== "skipped");
-  return {
-    ...ABOUT_RUN,
-    ...classified(conclusive >= CONCLUSIVE_PER_TOLERATED * inconclusive ? "warning" : "inconclusive", "too-few-runs"),
-    summary: `${inconclusive} of ${inconclusive + conclusive} search runs were inconclusive: ${run.headline}`,
-  };
+/** The evidence of an inconclusive entry of a search, given all runs of its plan on its target. */
+function searchEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly Evidence[] {
+  const entries = runs.filter((entry) => runSubject(entry) === runSubject(run) && entry.outcome !== "skipped");
+  const series = judgeSeries(
+    "unlucky-seeds",
+    entries.map((entry) => ({ ...entry, evidence: recordedEvidence(entry) })),
+  );
+  const count = `${series.inconclusive} of ${series.total} search runs were inconclusive`;
+  return (series.runs[entries.indexOf(run)]?.evidence ?? []).map((evidence) =>
+    evidence.cause === undefined ? evidence : { ...evidence, summary: `${count}: ${evidence.summary}` },
+  );
 }
 
 /** For example "19 of 21 passed, 2 known, 1 warning". */

@@ -9,6 +9,7 @@ import { RUN_FILES } from "../history/run-files.ts";
 import { leftAlone } from "../host/owner.ts";
 import { EXIT } from "../model/exit.ts";
 import { formatBytes } from "../model/format.ts";
+import { failureKey } from "../reproduce/trials/failure.ts";
 import type { Attempt } from "./attempt.ts";
 import { readJournals, type SuiteJournal } from "./journal.ts";
 import type { Retention, Suite } from "./suite.ts";
@@ -135,8 +136,10 @@ function bulkPartOf(file: string): string {
   return names.slice(0, names.findIndex((name) => BULK.includes(name)) + 1).join("/");
 }
 
-function kindOf({ plan, target, broken, exitCode }: Attempt): string | null {
-  return exitCode === EXIT.pass ? null : [plan, target, exitCode, ...broken].join(" ");
+function kindOf({ plan, target, broken, failures = [], exitCode }: Attempt): string | null {
+  return exitCode === EXIT.pass
+    ? null
+    : [plan, target, exitCode, ...broken, ...failures.map(failureKey).sort()].join(" ");
 }
 
 /** Counts blocks rather than lengths, because a member's files are sparse. */

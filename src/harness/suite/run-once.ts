@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { requireConfined } from "../history/confined-path.ts";
 import { readEvents } from "../history/run-files.ts";
+import { typedVerdict } from "../history/stored-causes.ts";
 import { SIGNAL_EXITS } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
 import {
@@ -17,7 +18,7 @@ import {
   statusOf,
 } from "../model/outcome.ts";
 import { detailedOutcome } from "../report/ci/run-result.ts";
-import { failureText } from "../reproduce/trials/failure.ts";
+import { failuresOf, failureText } from "../reproduce/trials/failure.ts";
 import type { Interruption } from "../run/hooks.ts";
 import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type HuntReport, type RunReport, runChild } from "./child.ts";
@@ -135,6 +136,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunR
     folder: verdict.run,
     broken: violated.map(({ check }) => check),
     rules: Object.fromEntries(violated.flatMap(({ check, rules }) => (rules === undefined ? [] : [[check, rules]]))),
+    failures: failuresOf(typedVerdict(verdict)),
     crashes: (verdict.crashed ?? []).length === 0 ? [] : crashesIn(join(folder, verdict.run)),
     missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
     ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),

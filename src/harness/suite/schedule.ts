@@ -3,6 +3,7 @@
 import { parseDurationMs } from "../../base/duration.ts";
 import { EXIT } from "../model/exit.ts";
 import { statusOf } from "../model/outcome.ts";
+import { WAIVER_LIMITS } from "../model/waivers.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { applyRetries, type JobRuns, pendingRetry } from "./retries.ts";
 import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";
@@ -10,7 +11,7 @@ import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";
 /** The estimated time for launching, healing, final reads, checks and the report, until a plan has run once. */
 const OVERHEAD_MS = 15_000;
 /** After a missed threshold a plan runs this many times in total, and fails if two of the runs miss it. */
-export const MEASUREMENTS_MAX = 3;
+export const MEASUREMENTS_MAX: number = WAIVER_LIMITS.measurements;
 /** The maximum number of runs in which the self-check's deliberate bug has to be detected. */
 const SELF_CHECK_RUNS_MAX = 3;
 /** A search on a target is abandoned after this many runs without a verdict. */

@@ -197,7 +197,7 @@ const known = z.strictObject({
     .default([]),
   class: z
     .union([z.string().transform((name) => [name]), z.array(z.string()).min(1).max(RULES_MAX)])
-    .describe("For a hunt: the classes of anomaly, such as `stale read`. Default: all.")
+    .describe("The classes of anomaly, such as `stale read`. Default: all.")
     .optional(),
   crash: z
     .string()

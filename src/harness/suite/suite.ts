@@ -88,7 +88,7 @@ export interface KnownFailure {
   readonly check: string | null;
   /** The violated rules, for a check that has several. If empty, `issue` may imply them. */
   readonly rules: readonly string[];
-  /** For a hunt: the classes of anomaly that the entry covers. Absent: all. */
+  /** The classes of anomaly that the entry covers. Absent: all. */
   readonly class?: readonly string[] | undefined;
   /** A substring of the crash signature. */
   readonly crash: string | null;
@@ -99,7 +99,7 @@ export interface KnownFailure {
 export interface Retention {
   /** The number of suite runs whose folders are kept. Older ones remain in the history. */
   readonly suiteRuns: number;
-  /** The number of folders kept for failed runs with the same plan, target, exit code and failed checks. */
+  /** The number of folders kept for failed runs with the same plan, target, exit code and failures. */
   readonly failuresPerKind: number;
   /** The limit on the space that is allocated to the run folders of all suite runs together. */
   readonly totalBytes: number;

@@ -100,8 +100,8 @@ function knownErrors(all: readonly SuitePlan[], { known }: Suite, otherTargets: 
     if ((check === null) === (crash === null))
       return [{ path: ["known", i], message: "specify either the `check` that fails or a `crash` signature" }];
     const isHunt = entry.part === "hunts";
-    if (classes !== undefined && (!isHunt || check === null))
-      return [{ path: ["known", i, "class"], message: "applies only to a `check` of a hunt" }];
+    if (classes !== undefined && check === null)
+      return [{ path: ["known", i, "class"], message: "applies only to the violations of a `check`" }];
     const checks = isHunt ? [...entry.registry.checks.map(({ name }) => name), LIVENESS] : entry.plan.checks;
     const what = check === null ? "rule of a crash" : `rule of the check ${check}`;
     return [

@@ -87,6 +87,7 @@ function hunt(failures: readonly Failure[]): ResultDocument {
     failed: 2 * kinds.length,
     kinds,
     idle: [],
+    runs: [{ evidence: [], times: 12 }],
     states: ["leader changed"],
   };
   const detailsOf = (): readonly string[] => ["repeat   faultline run reports/run-3"];

@@ -96,6 +96,16 @@ test("a finding counts its class by member and fault, and proves the earliest an
   deepEqual(conflict, { wrong: 1, against: 0, reason: "revision 3 was known 7.0 ms before the request" });
 });
 
+test("a check whose anomaly is listed under another check's finding still has its class", () => {
+  const history = new HistoryBuilder()
+    .put("a", "1", 2, { at: [0, 1] })
+    .put("b", "2", 3, { at: [2, 3] })
+    .get("a", kv("1", 2, 0), 3, { at: [4, 5] })
+    .get("b", kv("2", 3, 0), 3, { at: [6, 7], serializable: true });
+  const serializable = checkSome(CHECKS, history).checks.find(({ check }) => check === "serializable")!;
+  deepEqual([serializable.findings, serializable.unlisted?.map((kind) => kind.class)], [[], ["wrong metadata"]]);
+});
+
 test("two causes are two findings", () => {
   const history = doubledPuts(true).get("k0", null, 1, { at: [900, 901] });
   deepEqual(

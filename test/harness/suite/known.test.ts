@@ -2,8 +2,12 @@
 
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { ABOUT_RUN, about } from "../../../src/harness/model/outcome.ts";
+import { FINDINGS_SHOWN_MAX, Findings } from "../../../src/harness/checks/findings.ts";
+import { ABOUT_RUN, about, evidenceOf } from "../../../src/harness/model/outcome.ts";
+import type { Verdict } from "../../../src/harness/model/verdict.ts";
+import { failuresOf } from "../../../src/harness/reproduce/trials/failure.ts";
 import type { DecidedSuiteRun } from "../../../src/harness/suite/outcome.ts";
+import { THREW, VALID, verdictOf } from "../reproduce/failures.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
 
 async function runWithKnown(
@@ -62,6 +66,7 @@ test("a crash is known when every crash of the run has a listed signature", asyn
   assert.equal(await exitCodeOf(panic, panic), 0);
   assert.equal(await exitCodeOf(panic, "tocommit(9) is out of range"), 1);
   assert.equal(await exitCodeOf(panic, null), 1);
+  assert.equal((await runWithKnown(t, "crash: 'out of range [N]'", { exitCode: 1, crashes: [panic] })).exitCode, 0);
   assert.equal(
     (await runWithKnown(t, "crash: out of range", { ...violating("Ordered"), crashes: [panic] })).exitCode,
     2,
@@ -121,5 +126,50 @@ test("each finding of a hunt fails the suite until an entry names it", async (t)
     assert.equal(outcome.exitCode, exitCode, entry);
     assert.match(runs[0]?.command ?? "", /^faultline hunt --target ts --budget 5m --seed \d+$/);
   }
-  await assert.rejects(runWithKnown(t, "check: linearizable, class: stale read", {}), /known\.0\.class/);
+  await assert.rejects(runWithKnown(t, "crash: panic, class: stale read", {}), /known\.0\.class/);
+});
+
+function resultOf(verdict: Verdict): ScriptedResult {
+  const evidence = evidenceOf(verdict.outcome).filter(({ kind }) => kind !== "pass");
+  return { exitCode: verdict.exitCode, evidence, failures: failuresOf(verdict), crashes: verdict.crashReasons ?? [] };
+}
+
+/** A run whose check `linearizable` has findings of these classes, in this order. */
+function finding(...classes: readonly (string | undefined)[]): ScriptedResult {
+  const findings = new Findings();
+  for (const [atNs, name] of classes.entries())
+    findings.addFinding({ text: "", operations: [], atNs, class: name, count: 1 });
+  return resultOf(verdictOf({ checks: [findings.result({ name: "linearizable" }, 1, "valid", "")] }));
+}
+
+test("waiver known-failure stops at another class, even beyond the listed findings", async (t) => {
+  const entry = "check: linearizable, class: stale read";
+  const stale = Array(FINDINGS_SHOWN_MAX).fill("stale read");
+  const { exitCode, outcome } = await runWithKnown(t, entry, finding(...stale, "stale read"));
+  assert.deepEqual([exitCode, outcome.notes[0]?.waived], [0, { by: "known-failure", kind: "violation" }]);
+  const lost = await runWithKnown(t, entry, finding(...stale, "lost write"));
+  assert.equal(lost.exitCode, 2);
+  assert.match(lost.headline, /\(linearizable: lost write\), which is not listed as known/);
+  assert.equal((await runWithKnown(t, entry, finding(...stale, undefined))).exitCode, 2);
+});
+
+test("an entry without a class covers all, with a warning if there are several", async (t) => {
+  const warningsOf = async (...classes: readonly string[]): Promise<string> => {
+    const { outcome } = await runWithKnown(t, "check: linearizable", finding(...classes));
+    assert.equal(outcome.status, "PASS");
+    return outcome.notes.flatMap(({ kind, summary }) => (kind === "warning" ? summary : [])).join();
+  };
+  assert.equal(await warningsOf("stale read", "stale read"), "");
+  assert.match(await warningsOf("stale read", "lost write"), /`class: \[stale read, lost write\]`/);
+});
+
+test("waiver after-known-crash stops at an application's violation, and at a check that threw", async (t) => {
+  for (const [check, exitCode] of [
+    [{ ...VALID, verdict: "unknown", cause: "missing-data" }, 0],
+    [{ ...VALID, subject: "application", verdict: "invalid" }, 3],
+    [THREW, 3],
+  ] as const) {
+    const verdict = verdictOf({ checks: [check], crashed: ["n1"], crashReasons: ["panic"] });
+    assert.equal((await runWithKnown(t, "crash: panic", resultOf(verdict))).exitCode, exitCode);
+  }
 });

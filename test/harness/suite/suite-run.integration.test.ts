@@ -9,6 +9,7 @@ import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts"
 import { ABOUT_RUN } from "../../../src/harness/model/outcome.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import fc from "../../support/fast-check.ts";
+import { doubt } from "../reproduce/failures.ts";
 import { fakeSuiteRunner, type Script, type ScriptedResult, suiteOf } from "./fake-runner.ts";
 
 const TWO_BY_TWO = "name: two\nbudget: 10m\nmustFail: null\ntargets: [ts, etcd]\nplans: [steady, short]\n";
@@ -194,7 +195,11 @@ test("a suite run is inconclusive if the self-check misses its deliberate bug th
 const ONE_PLAN = "name: one\nbudget: 10m\nmustFail: null\nplans: [steady]\n";
 const ONE_SEARCH = "name: one\nbudget: 10m\nmustFail: null\nsearch: [short]\n";
 const MISSED: ScriptedResult = { exitCode: 1, headline: "Too slow", missed: ["put.steady.p99 < 50ms"] };
-const UNDECIDED: ScriptedResult = { exitCode: 3, headline: "The partition had no effect" };
+const UNDECIDED: ScriptedResult = {
+  exitCode: 3,
+  headline: "The partition had no effect",
+  evidence: [{ ...doubt("fault-unverified"), summary: "The partition had no effect" }],
+};
 /** A run that takes longer than any budget here, so that no further run fits. */
 const LAST: ScriptedResult = { tookMs: 10_000_000 };
 
@@ -292,7 +297,14 @@ test("a search tolerates one inconclusive run in three, with a warning, and no m
   );
 });
 
-test("a threshold that a search misses is measured again with the same seed, and fails in two of three runs", async (t) => {
+test("a search tolerates no check that threw, even behind a doubt that it does tolerate", async (t) => {
+  const threw = { exitCode: 3, evidence: [doubt("fault-unverified"), doubt("check-threw")] };
+  const results: readonly ScriptedResult[] = [UNDECIDED, threw, ...Array(9).fill({}), LAST];
+  const { outcome } = await fakeSuiteRunner(t).run(await suiteOf(ONE_SEARCH), (_, count) => results[count - 1]);
+  assert.deepEqual([outcome.exitCode, outcome.reasons.at(-1)?.cause], [3, "check-threw"]);
+});
+
+test("waiver measured-again stops at two misses in three runs, which a search makes with the same seed", async (t) => {
   const suite = await suiteOf(`${ONE_SEARCH}thresholds: [put.steady.p99 < 50ms]\n`);
   const scenario = async (...results: readonly ScriptedResult[]): Promise<readonly [number, number]> => {
     const fake = fakeSuiteRunner(t);

@@ -43,7 +43,16 @@ describe("a hunt", () => {
   function runOf(seed: number, isBroken: boolean) {
     const [failures, folder] = [isBroken ? [UNORDERED] : [], `/pod/run-${seed}`];
     const named = { ...plan, name: `drawn-${seed}`, seed };
-    return { plan: named, failures, anomalies: [], unproven: [], idle: [], status: isBroken ? "FAIL" : "PASS", folder };
+    return {
+      plan: named,
+      failures,
+      anomalies: [],
+      evidence: [],
+      unproven: [],
+      idle: [],
+      status: isBroken ? "FAIL" : "PASS",
+      folder,
+    };
   }
 
   /** Pods run a plan every 5 s. `afterRun` is called when a plan's result is in the pod's log. */

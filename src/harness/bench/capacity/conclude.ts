@@ -1,6 +1,5 @@
 /** Concludes from the steps of the searches: each one's capacity and bottleneck, and the outcome of them all. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import { meetsThreshold } from "../../metrics/thresholds.ts";
 import type { Capacity, CapacityResult, RateStep } from "../../model/capacity.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
@@ -8,7 +7,7 @@ import type { StopSignal } from "../../model/events.ts";
 import { formatRate } from "../../model/format.ts";
 import { decideOutcome, type Evidence, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import { isExternal } from "../../model/plan.ts";
-import { evidenceKey, mergeEvidence } from "../../model/series.ts";
+import { mergeEvidence } from "../../model/series.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { waive } from "../../model/waivers.ts";
 import { measuredText } from "../../report/text/threshold.ts";
@@ -83,8 +82,7 @@ function atLimit({ steps, rate }: Pick<Capacity, "steps" | "rate">): RateStep | 
 
 /** The steps' doubts and waivers. The first of each sort stands for the others. */
 function evidenceOfSteps({ remarks }: Searched): readonly Evidence[] {
-  const all = remarks.map(({ evidence }) => waive("rate-probe", evidence));
-  return [...groupBy(all, evidenceKey).values()].map((alike) => alike.reduce(mergeEvidence));
+  return mergeEvidence(remarks.map(({ evidence }) => waive("rate-probe", evidence)));
 }
 
 /** A search passes if it has found a rate, and consistency was checked both at that rate and just beyond it. */

@@ -1,6 +1,6 @@
 /** Collects the anomalies of a history, and reduces them to one finding per root cause. */
 
-import type { Finding } from "../../model/verdict.ts";
+import type { Finding, FindingKind } from "../../model/verdict.ts";
 import { AnomalyCounts, faultsOver, increase } from "../findings.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
@@ -26,6 +26,8 @@ export interface CheckAnomalies {
   /** The proven anomalies, and the rules that they violate. */
   total: number;
   readonly rules: Set<string>;
+  /** Those rules with the classes of their root causes, except where they merely follow from another check's. */
+  readonly kinds: FindingKind[];
   /** The classes of the findings of other checks that explain anomalies of this one. */
   readonly explainedBy: Set<string>;
   /** The anomalies that are not proven: the number of required ones, and that of optional ones by rule. */
@@ -85,6 +87,7 @@ export class Anomalies {
         findings: [],
         total: 0,
         rules: new Set<string>(),
+        kinds: [],
         explainedBy: new Set<string>(),
         undecided: 0,
         unchecked: new Map(),
@@ -103,6 +106,8 @@ export class Anomalies {
       const tally = new AnomalyCounts();
       for (const group of merged) tally.merge(group.tally);
       resultOf(root).findings.push({ ...this.#findingOf(root, merged), ...tally.counts() });
+      for (const group of [...merged, ...followers.filter(({ first }) => first.check === root.first.check)])
+        resultOf(group).kinds.push({ rule: group.first.rule, class: root.explanation.class });
       for (const group of [...merged, ...followers]) {
         const result = resultOf(group);
         result.total += group.total;

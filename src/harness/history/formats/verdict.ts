@@ -49,6 +49,7 @@ const check = z.object({
   summary: text,
   findings: z.array(finding),
   findingsTotal: number,
+  unlisted: z.array(finding.pick({ rule: true, class: true })).optional(),
   rules: texts.optional(),
   judged: number.optional(),
   notExercised: texts.optional(),

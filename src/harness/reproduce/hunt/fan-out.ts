@@ -66,9 +66,9 @@ export const HUNT_TASK: Task<HuntInput, HuntReport> = {
         upgrade: upgradeTo === undefined ? undefined : { text: upgradeTo, target: read(upgradeTo) },
         observer: {
           ran(run, states) {
-            // The replacement pod repeats a run that was cut short before it found anything.
-            if (context.interruption.by !== null && run.failures.length === 0) return;
             const hasFailed = run.failures.length + run.anomalies.length > 0;
+            // The replacement pod repeats a run that was cut short before it found anything.
+            if (context.interruption.by !== null && !hasFailed) return;
             context.report({ run: located(run), text: hasFailed ? planText(run.plan, registry) : null, states });
           },
           shrank: (run, failure, shrunk, text) => context.report({ run: located(run), failure, shrunk, text }),

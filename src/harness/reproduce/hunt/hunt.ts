@@ -1,7 +1,11 @@
 /** The strategy of `faultline hunt`: how the budget is split between running random plans and shrinking failures. */
+import type { Evidence } from "../../model/outcome.ts";
+import type { SeriesRun } from "../../model/series.ts";
+import { WAIVER_LIMITS, waive } from "../../model/waivers.ts";
 import type { Series } from "../../run/series/series.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { type Anomaly, type Failure, failureKey, failureText, includesFailure } from "../trials/failure.ts";
+import { RunTally } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { Findings } from "./findings.ts";
 
@@ -20,7 +24,7 @@ interface HuntOptions {
   readonly isQuiet?: boolean;
 }
 
-/** The runs that had one failure. A run is in the group of each of its violations and crashes, or else anomalies. */
+/** The runs that had one failure. A run is in the group of each of its violations, crashes and anomalies. */
 export interface FailureGroup {
   readonly failure: Failure | Anomaly;
   readonly count: number;
@@ -46,6 +50,8 @@ export interface HuntResult {
    * The checks that had nothing to check in most of their runs, so that the hunt says little about their guarantees.
    */
   readonly idle: readonly string[];
+  /** The evidence of all runs. */
+  readonly runs: readonly SeriesRun[];
 }
 
 /** The time that is reserved for shrinking each failure, and the share of the budget for all of them together. */
@@ -59,11 +65,10 @@ export class HuntTally {
   readonly #counts = { plans: 0, passed: 0, partial: 0, failed: 0 };
   /** By `failureKey`. */
   readonly #groups = new Map<string, FailureGroup>();
+  readonly #runs = new RunTally();
   readonly #findings: Findings;
   readonly #log: (text: string) => void;
-  /**
-   * For each check: the number of runs in which it had nothing to check, minus the number in which it had something.
-   */
+  /** For each check: the number of runs in which it had nothing to check, minus the number that is allowed. */
   readonly #idleness = new Map<string, number>();
 
   /** Each run is added to `findings` too. */
@@ -74,7 +79,8 @@ export class HuntTally {
 
   get result(): HuntResult {
     const kinds = [...this.#groups.values()].sort((a, b) => Number(b.isNew) - Number(a.isNew));
-    return { ...this.#counts, kinds, idle: [...this.#idleness].flatMap(([check, more]) => (more > 0 ? [check] : [])) };
+    const idle = [...this.#idleness].flatMap(([check, excess]) => (excess > 0 ? [check] : []));
+    return { ...this.#counts, kinds, idle, runs: this.#runs.runs };
   }
 
   /** Whether `one` failed in a way of which too few folders have been kept. */
@@ -84,16 +90,19 @@ export class HuntTally {
 
   /** Counts a run that ended `elapsedMs` into the hunt, and returns whether its folder is to be kept. */
   add(one: TrialRecord, elapsedMs: number): boolean {
-    const { name, checks, faults } = one.plan;
+    const { name, checks } = one.plan;
     const [found, isKept] = [foundIn(one), this.keepsFolderOf(one)];
     this.#counts.plans++;
     if (one.status === "PASS") this.#counts.passed++;
     else if (found.length > 0) this.#counts.failed += Number(!found.every(isExpected));
-    else if (one.unproven.length > 0 && one.unproven.length * 2 <= faults.length) this.#counts.partial++;
+    else if (one.unproven.length > 0 && isMostlyExercised(one)) this.#counts.partial++;
+    this.#runs.add(evidenceIn(one));
     for (const text of one.unproven) this.#log(`${name}: ${text}`);
     if (one.idle.length > 0) this.#log(`${name}: nothing to check for ${one.idle.join(", ")}`);
-    for (const check of checks)
-      this.#idleness.set(check, (this.#idleness.get(check) ?? 0) + (one.idle.includes(check) ? 1 : -1));
+    for (const check of checks) {
+      const excess = Number(one.idle.includes(check)) - WAIVER_LIMITS.partialShare;
+      this.#idleness.set(check, (this.#idleness.get(check) ?? 0) + excess);
+    }
     this.#findings.add(one.plan, found);
     const texts = found.map((failure) => {
       const [isNew, foundAfterMs] = [this.#findings.isNew(failure), Math.round(elapsedMs)];
@@ -115,13 +124,23 @@ export class HuntTally {
 }
 
 /** Overlapping faults can leave no time to serve requests. The recovery probe still finds a store that hangs. */
-export function isExpected(one: Failure | Anomaly): boolean {
+function isExpected(one: Failure | Anomaly): boolean {
   return one.kind === "inconclusive" && one.cause === "unresponsive";
 }
 
-/** A violation or a crash explains the anomalies of its run. */
+function isMostlyExercised({ plan, unproven, anomalies }: TrialRecord): boolean {
+  return unproven.length <= plan.faults.length * WAIVER_LIMITS.partialShare && !anomalies.some(isExpected);
+}
+
+function evidenceIn(run: TrialRecord): readonly Evidence[] {
+  return run.evidence.map((evidence) => ({
+    ...(isMostlyExercised(run) ? waive("partial-run", evidence) : evidence),
+    details: [`first    ${run.plan.name}`, ...(evidence.details ?? [])],
+  }));
+}
+
 function foundIn({ failures, anomalies }: TrialRecord): readonly (Failure | Anomaly)[] {
-  return failures.length > 0 ? failures : anomalies;
+  return [...failures, ...anomalies];
 }
 
 /** Runs random plans, groups the failed runs, and shrinks those with a new failure. Rejects as `options.run` does. */

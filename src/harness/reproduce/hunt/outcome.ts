@@ -1,9 +1,18 @@
 /** The outcome of a hunt, and its JSON. Each group of failures is evidence, and a pass needs enough conclusive runs. */
 import type { StopSignal } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
-import { classified, decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
+import {
+  classified,
+  decideOutcome,
+  type Evidence,
+  interruptEvidence,
+  isFailure,
+  type Outcome,
+} from "../../model/outcome.ts";
+import { judgeSeries } from "../../model/series.ts";
 import { failureName, failureText } from "../trials/failure.ts";
-import { type FailureGroup, type HuntResult, isExpected } from "./hunt.ts";
+import { summarizeSeries } from "../trials/tally.ts";
+import type { FailureGroup, HuntResult } from "./hunt.ts";
 
 const SUBJECT = "hunt";
 
@@ -14,11 +23,12 @@ interface HuntFacts {
   readonly detailsOf: (kind: FailureGroup) => readonly string[];
 }
 
-export function outcomeOfHunt({ plans, passed, partial, failed, kinds, idle }: HuntResult, facts: HuntFacts): Outcome {
+export function outcomeOfHunt({ plans, passed, kinds, idle, runs }: HuntResult, facts: HuntFacts): Outcome {
   const failures = kinds.map(
     (kind, i): Evidence => ({
       subject: failureText(kind.failure),
-      ...classified(isExpected(kind.failure) ? "warning" : kind.failure.kind, "no-result"),
+      // The runs' own doubts decide the outcome. Their group only says how to repeat such a run.
+      kind: kind.failure.kind === "inconclusive" ? "warning" : kind.failure.kind,
       summary: `${failureText(kind.failure)}: in ${kind.count} of ${plans} runs${kind.isNew ? "" : " (found by an earlier hunt too)"}`,
       // One bug often causes several failures in a run, and how to repeat that run is said once.
       details:
@@ -35,27 +45,28 @@ export function outcomeOfHunt({ plans, passed, partial, failed, kinds, idle }: H
       summary: `The check ${check} had nothing to check in most of its runs`,
     }),
   );
-  // Random faults can interfere with each other, so some inconclusive runs are normal; a majority of them is not.
-  const undecided = plans - passed - partial - failed;
-  const isCovered = passed + failed > 0 && undecided * 2 <= plans;
+  const series = judgeSeries("generated-plans", runs);
+  const grouped = new Set(failures.map(({ kind }) => kind).filter(isFailure));
+  const others = summarizeSeries(series).filter(({ kind }) => !(isFailure(kind) && grouped.has(kind)));
+  const isCovered = series.isWithinLimit && (passed > 0 || grouped.size > 0);
   const coverage: Evidence = {
     subject: SUBJECT,
     ...classified(isCovered ? "pass" : "inconclusive", "too-few-runs"),
     summary: isCovered
       ? `${passed} of ${plans} runs passed`
-      : `${plans - passed - failed} of ${plans} runs were inconclusive`,
+      : `${series.isWithinLimit ? plans : series.inconclusive} of ${plans} runs were inconclusive`,
     durationMs: facts.durationMs,
   };
   const outcome = decideOutcome(
     [SUBJECT],
-    [...failures, ...interruptEvidence(SUBJECT, facts.interruptedBy), coverage, ...unexercised],
+    [...failures, ...interruptEvidence(SUBJECT, facts.interruptedBy), coverage, ...unexercised, ...others],
   );
   const old = new Set(failures.filter((_, i) => kinds[i]?.isNew === false));
   return { ...outcome, reasons: outcome.reasons.toSorted((a, b) => Number(old.has(a)) - Number(old.has(b))) };
 }
 
 /** What `hunt --json` prints of a result. Its released fields hold names; `cause` is the group's failure as a value. */
-export function huntJson(result: HuntResult): object {
+export function huntJson({ runs: _runs, ...result }: HuntResult): object {
   const kinds = result.kinds.map((group) => {
     const { plan, folder, status, failures, anomalies, unproven, idle } = group.first;
     const [broken, odd] = [failures.map(failureName), anomalies.map(failureName)];

@@ -5,7 +5,9 @@ import { basename, join, resolve } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { addQuotedSecrets } from "../../history/quoted-secrets.ts";
 import { plural } from "../../model/format.ts";
+import { statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import { judgeSeries, type SeriesRun } from "../../model/series.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
 import { defaultChecks } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
@@ -15,6 +17,7 @@ import { RunError } from "../../run/error.ts";
 import { makeFolder } from "../../run/folder.ts";
 import { type Failure, failureName, failureText, includesFailure } from "../trials/failure.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../trials/runner.ts";
+import { RunTally, summarizeSeries } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { rateText, type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "./shrink.ts";
 import { readSighting } from "./sighting.ts";
@@ -80,9 +83,12 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
   const folder = join(out, makeFolder(out, `${basename(resolve(source))}-shrink`));
   const trials = new TrialRunner(series, { ...options, reportsDir: folder, endsAt: endingAt(failure), noPage: true });
   const kept = new KeptRuns(failure);
+  const tally = new RunTally();
   const run = async (candidate: Plan, label: string): Promise<TrialRecord & { sighting: Sighting | null }> => {
     const record = await trials.run(candidate, label);
     const hasFailed = includesFailure(record.failures, failure);
+    // A run with the failure has answered the question, whatever else it left open.
+    if (!series.isInterrupted) tally.add(hasFailed ? [] : record.evidence);
     const sighting = hasFailed ? readSighting(record.folder, candidate, failure, registry) : null;
     for (const other of kept.add(record)) series.context.progress.log(`another failure: ${other}: ${record.folder}`);
     return { ...record, sighting };
@@ -97,15 +103,23 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
       seen,
       run: async (candidate, label) => (await run(candidate, label)).sighting,
     });
+    const doubt = doubtOfSearch(tally.runs);
+    if (doubt !== null) series.context.progress.log(doubt);
     const onStock = shrunk && stockPlan(shrunk.plan, registry);
     const stock = onStock && (await tryOnStock(onStock, failure, { series, registry, run }));
     const { writeReport } = await import("../../report/run/write.ts");
     for (const one of kept.folders) await writeReport(one);
     if (kept.folders.size > 0) series.context.progress.log(`the last run with the failure is in ${folder}`);
-    return shrunk && stock ? { ...shrunk, stock } : shrunk;
+    return shrunk && { ...shrunk, ...(stock === null ? {} : { stock }), ...(doubt === null ? {} : { doubt }) };
   } finally {
     if (readdirSync(folder).length === 0) rmdirSync(folder);
   }
+}
+
+/** An inconclusive run rejects a candidate as a pass does. Returns why that cannot be trusted, or null if it can. */
+export function doubtOfSearch(runs: readonly SeriesRun[]): string | null {
+  const evidence = summarizeSeries(judgeSeries("generated-plans", runs));
+  return evidence.find(({ kind }) => statusOf(kind) === "INCONCLUSIVE")?.summary ?? null;
 }
 
 /** Keeps the latest run with the wanted failure and the first with each other one, and deletes the rest. */
@@ -204,13 +218,14 @@ function validateWanted(wanted: string, { checks }: Registry): void {
 
 /** The shrunk plan as YAML, with its failure rates in a leading comment. */
 export function shrunkText(shrunk: ShrunkPlan, failure: Failure, registry: Registry): string {
-  const { plan, runs, after, without, stock, stoppedBy } = shrunk;
+  const { plan, runs, after, without, stock, doubt, stoppedBy } = shrunk;
   const lines = [
     `${failure.kind === "crash" ? "A member crashes" : "Consistency violation"}: ${failureName(failure)}.`,
     after === null ? "This plan failed, but its failure rate was not measured." : `This plan ${rateText(after)}.`,
     ...without.map(({ fault, rate }) => `Without ${fault}: ${rateText(rate)}.`),
     ...(stock === undefined ? [] : [stockText(stock)]),
     ...(stoppedBy === null ? [] : [`It may not be minimal: ${stoppedBy}.`]),
+    ...(doubt === undefined ? [] : ["Inconclusive runs may have hidden the failure in smaller plans."]),
     `Found with ${plural(runs, "run")}.`,
   ];
   return planText(plan, registry, { comment: lines.join("\n"), seeded: false });

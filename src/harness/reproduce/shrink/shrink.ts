@@ -41,6 +41,8 @@ export interface ShrunkPlan {
   readonly without: readonly { readonly fault: string; readonly rate: Rate }[];
   /** For an instrumented target, what the result showed on the unmodified build. */
   readonly stock?: StockResult;
+  /** Why the runs without the failure do not show that their plans are free of it. Absent if they do. */
+  readonly doubt?: string;
   /** Why the search stopped early. Null if it ran to completion. */
   readonly stoppedBy: string | null;
 }

@@ -1,6 +1,6 @@
-/** The ways in which a run failed, as values by which `hunt`, `shrink` and `fixed` recognize the same failure again. */
+/** The ways in which a run failed, as values by which suites, `hunt`, `shrink` and `fixed` recognize a failure. */
 import type { Unverified } from "../../model/events.ts";
-import type { CheckResult, Verdict } from "../../model/verdict.ts";
+import type { CheckResult, Finding, Verdict } from "../../model/verdict.ts";
 
 /** A failure that can be reproduced and shrunk. `kind` is that of its evidence. */
 export type Failure =
@@ -17,11 +17,13 @@ export type Failure =
   /** `site` is the crash signature without what differs from run to run; null if the member logged none. */
   | { readonly kind: "crash"; readonly site: string | null };
 
+export type Violation = Extract<Failure, { kind: "violation" }>;
+
 /** Anything else that needs attention: a stuck cluster, or a run that proves too little. */
 export type Anomaly =
   | { readonly kind: "liveness"; readonly cause: "restart-timeout" | "membership-timeout" | "unavailable" }
   /** `unresponsive`: too few requests succeeded to check anything, because the store hung or the host is overloaded. */
-  | { readonly kind: "inconclusive"; readonly cause: "unresponsive" | "no-verdict" }
+  | { readonly kind: "inconclusive"; readonly cause: "unresponsive" | "no-verdict" | "harness-failed" }
   | { readonly kind: "inconclusive"; readonly cause: "undecided"; readonly check: string };
 
 const SITE_MAX_CHARACTERS = 160;
@@ -39,9 +41,12 @@ export function failuresOf(verdict: Pick<Verdict, "checks" | "crashed" | "crashR
   return [...new Map(all.map((one) => [failureKey(one), one])).values()];
 }
 
-function violationsOf({ check, rules, findings }: CheckResult): readonly Failure[] {
-  if (findings.length === 0) return [{ kind: "violation", check }];
-  return findings.map(({ rule, class: name, shape }) => {
+function violationsOf({ check, rules, findings, unlisted = [] }: CheckResult): readonly Failure[] {
+  const kinds: Pick<Finding, "rule" | "class" | "shape">[] = [...findings, ...unlisted];
+  // A rule has no class if another check's finding explains it, or if a plugin lists no finding for it.
+  for (const rule of rules ?? []) if (!kinds.some((kind) => kind.rule === rule)) kinds.push({ rule });
+  if (kinds.length === 0) return [{ kind: "violation", check }];
+  return kinds.map(({ rule, class: name, shape }) => {
     // A single-rule check names the step of its reasoning in `rule`, which differs between runs with the same bug.
     const listed = rules === undefined ? undefined : rule;
     return { kind: "violation", check, rule: listed, class: name, shape };
@@ -87,6 +92,8 @@ export function anomaliesOf(
       anomalies.push({ kind: "liveness", cause });
   if (outcome?.reasons.some(({ kind }) => kind === "liveness"))
     anomalies.push({ kind: "liveness", cause: "unavailable" });
+  if (outcome?.reasons.some(({ cause }) => cause === "harness-failed"))
+    anomalies.push({ kind: "inconclusive", cause: "harness-failed" });
   for (const { check, verdict, judged } of checks)
     if (verdict === "unknown" && judged !== 0) anomalies.push({ kind: "inconclusive", cause: "undecided", check });
   const idle = idleChecksOf({ checks }).length;
@@ -107,6 +114,7 @@ const ANOMALY_NAMES = {
   unavailable: "liveness failure",
   unresponsive: "too little was answered",
   "no-verdict": "no verdict",
+  "harness-failed": "faultline or a plugin failed",
 } as const;
 
 /** The name in JSON and for `--check`: "linearizable", "watch (Ordered)", "crash (index out of range)". */

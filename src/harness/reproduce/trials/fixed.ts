@@ -1,14 +1,16 @@
 /** The statistical test behind `faultline fixed`: whether a new build no longer shows a failure of an old one. */
 
-import { isDeepStrictEqual } from "node:util";
+import type { DoubtCause } from "../../model/doubts.ts";
+import { plural } from "../../model/format.ts";
+import { type Classification, decideOutcome, type Evidence, type Outcome } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import { workloadKey } from "../../model/workload-keys.ts";
-import type { Registry } from "../../registry.ts";
+import { judgeSeries } from "../../model/series.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
 import { type Failure, failureName, includesFailure } from "./failure.ts";
 import type { TrialRunner } from "./runner.ts";
-import { INCONCLUSIVE_MAX, type Trial } from "./trial.ts";
+import { RunTally, summarizeSeries } from "./tally.ts";
+import type { Trial } from "./trial.ts";
 
 interface FixedOptions {
   /** Runs the plan once on the old build, with a new seed. `new` does the same on the new build. */
@@ -23,8 +25,8 @@ interface FixedOptions {
 
 export interface FixedResult {
   /**
-   * The conclusion. `unknown` means inconclusive: for example, the old build failed too rarely for a clean new build to
-   * prove anything.
+   * The conclusion. `unknown` means that neither was shown: for example, the old build failed too rarely for a clean
+   * new build to prove anything.
    */
   readonly kind: "fixed" | "broken" | "unknown";
   /** The result in one sentence. */
@@ -35,30 +37,30 @@ export interface FixedResult {
   readonly new: Rate;
   /** The 95 % upper confidence bound on the new build's failure rate, from 0 to 1. Null unless `kind` is "fixed". */
   readonly hidden: number | null;
+  readonly outcome: Outcome;
+}
+
+/** What the runs of the old build have shown. */
+interface Reproduction {
+  readonly failure: Failure | null;
+  readonly rate: Rate;
+  /** The checks that threw in the last run, which ends the test. */
+  readonly thrown: readonly Evidence[];
+}
+
+/** The answer to whether the failure is fixed, with the new build's runs. */
+interface Conclusion {
+  readonly answer: Classification;
+  readonly text: string;
+  readonly rate: Rate;
+  readonly evidence: readonly Evidence[];
 }
 
 /** The probability that each conclusion is wrong. */
 const ERROR_PROBABILITY = 0.01;
 const OLD_RUNS = 15;
-const TESTED_OF_APP = ["count", "leads", "view", "exits", "finishWithin", "verify"] as const;
-
-/**
- * What the new side no longer tests as the old one does, such as "faults". Null if there is nothing. A plan that has
- * lost its faults, its load or a check passes whether or not the bug is fixed.
- */
-export function changedTest(old: Plan, changed: Plan, { workloads }: Registry): string | null {
-  const lost = old.checks.find((check) => !changed.checks.includes(check));
-  if (lost !== undefined) return `check ${lost}`;
-  if (changed.members < old.members) return "members";
-  for (const key of ["faults", "phases", "keys", "clients", ...workloads.map(({ name }) => workloadKey(name))])
-    if (!isDeepStrictEqual(old[key], changed[key])) return key;
-  for (const app of old.apps ?? []) {
-    const other = changed.apps?.find(({ name }) => name === app.name);
-    const key = TESTED_OF_APP.find((one) => !isDeepStrictEqual(app[one], other?.[one]));
-    if (key !== undefined) return `apps.${app.name}.${key}`;
-  }
-  return null;
-}
+const SUBJECT = "fix";
+const NO_RUNS: Rate = { failed: 0, runs: 0 };
 
 /** Runs `testFix` on real clusters. Rejects with `RunError` if no run can start, or if it is interrupted. */
 export function verifyFix(
@@ -82,69 +84,96 @@ export function verifyFix(
 
 /**
  * Tests whether the new build fixes the failure. The old build must reproduce it first, and its failure rate sets how
- * many clean runs the new build needs. A violation, crash or liveness failure of the new build ends the test. Rejects
- * as the runs do.
+ * many clean runs the new build needs. Any failure of the new build ends the test. Rejects as the runs do.
  */
 export async function testFix(options: FixedOptions): Promise<FixedResult> {
-  const { oldRate, log } = options;
-  const none: Rate = { failed: 0, runs: 0 };
-  const { failure, rate: old } = await runOld(options);
-  const name = failure && failureName(failure);
-  const result = (
-    kind: FixedResult["kind"],
-    text: string,
-    clean: Rate = none,
-    hidden: number | null = null,
-  ): FixedResult => ({
-    kind,
+  const old = await runOld(options);
+  const { answer, text, rate, evidence } = await conclude(old, options);
+  const outcome = decideOutcome([SUBJECT], [{ subject: SUBJECT, ...answer, summary: text }, ...evidence]);
+  const isFixed = outcome.status === "PASS";
+  return {
+    kind: isFixed ? "fixed" : rate.failed > 0 ? "broken" : "unknown",
     text,
-    failure: name,
-    old,
-    new: clean,
-    hidden,
+    failure: old.failure && failureName(old.failure),
+    old: old.rate,
+    new: rate,
+    hidden: isFixed ? failureRateBound(rate.runs) : null,
+    outcome,
+  };
+}
+
+/** An inconclusive run counts as one without the failure. That needs no waiver, since it only asks more of the fix. */
+async function runOld(options: FixedOptions): Promise<Reproduction> {
+  const { oldRate, log } = options;
+  const runsMax = oldRate === null ? OLD_RUNS : runsToReproduce(oldRate, ERROR_PROBABILITY);
+  let { failure } = options;
+  let rate = NO_RUNS;
+  while (rate.runs < runsMax && (oldRate === null || rate.failed === 0)) {
+    const { status, failures, evidence } = await options.old();
+    failure ??= failures[0] ?? null;
+    const hasFailure = failure !== null && includesFailure(failures, failure);
+    rate = { failed: rate.failed + Number(hasFailure), runs: rate.runs + 1 };
+    const thrown = evidence.filter(({ cause }) => cause === "check-threw");
+    if (thrown.length > 0) return { failure, rate, thrown };
+    if (status === "INCONCLUSIVE") log(`run ${rate.runs} of the old build: ${evidence[0]?.summary}`);
+    log(`the old build: ${rate.failed} of ${rate.runs} runs failed (at most ${runsMax} runs)`);
+  }
+  return { failure, rate, thrown: [] };
+}
+
+async function conclude({ failure, rate, thrown }: Reproduction, options: FixedOptions): Promise<Conclusion> {
+  const untested = (cause: DoubtCause, text: string): Conclusion => ({
+    answer: { kind: "inconclusive", cause },
+    text,
+    rate: NO_RUNS,
+    evidence: thrown,
   });
-  if (failure === null || old.failed === 0)
-    return result("unknown", `the old build did not fail in ${old.runs} runs, so a fix cannot be verified`);
-  const needed = cleanRunsNeeded(oldRate ?? old, ERROR_PROBABILITY);
+  if (thrown.length > 0) return untested("check-threw", `a check threw an error in run ${rate.runs} of the old build`);
+  if (failure === null || rate.failed === 0)
+    return untested("bug-undetected", `the old build did not fail in ${rate.runs} runs, so a fix cannot be verified`);
+  const needed = cleanRunsNeeded(options.oldRate ?? rate, ERROR_PROBABILITY);
   if (needed === null)
-    return result("unknown", `the old build fails too rarely: even ${CLEAN_RUNS_MAX} clean runs would not prove a fix`);
-  log(`${old.failed} of ${old.runs} runs of the old build failed (${name}): the new build needs ${needed} clean runs`);
+    return untested(
+      "bug-undetected",
+      `the old build fails too rarely: even ${CLEAN_RUNS_MAX} clean runs would not prove a fix`,
+    );
+  options.log(
+    `${rate.failed} of ${rate.runs} runs of the old build failed (${failureName(failure)}): the new build needs ${needed} clean runs`,
+  );
+  return await runNew(failure, needed, options);
+}
+
+/** Runs the new build until it has `needed` clean runs, or can no longer pass. */
+async function runNew(failure: Failure, needed: number, options: FixedOptions): Promise<Conclusion> {
+  const name = failureName(failure);
+  const tally = new RunTally();
   let clean = 0;
-  for (let inconclusive = 0; clean < needed; ) {
-    const { status, failures, anomalies } = await options.new();
+  const conclusion = (answer: Classification, text: string, failed = 0): Conclusion => ({
+    answer,
+    text,
+    rate: { failed, runs: clean + failed },
+    evidence: summarizeSeries(judgeSeries("unlucky-seeds", tally.runs)),
+  });
+  for (let number = 1; clean < needed; number++) {
+    const { status, failures, anomalies, evidence } = await options.new();
+    tally.add(evidence);
     const first = failures[0] ?? anomalies.find(({ kind }) => kind === "liveness");
     if (first !== undefined) {
       const what = includesFailure(failures, failure)
         ? `still fails (${name})`
         : `fails in another way (${failureName(first)})`;
-      return result("broken", `the new build ${what}, in run ${clean + 1}`, { failed: 1, runs: clean + 1 });
+      // Scripts rely on exit code 2 for a broken build, also if it crashes or hangs.
+      return conclusion({ kind: "violation" }, `the new build ${what}, in run ${number}`, 1);
     }
-    inconclusive = status === "PASS" ? 0 : inconclusive + 1;
-    if (status === "PASS") log(`run ${++clean} of ${needed} of the new build is clean`);
-    if (inconclusive === INCONCLUSIVE_MAX)
-      return result("unknown", `${inconclusive} consecutive runs of the new build were inconclusive`, {
-        failed: 0,
-        runs: clean,
-      });
+    if (status === "FAIL")
+      return conclusion({ kind: "threshold" }, `the new build missed a threshold, in run ${number}`);
+    if (status === "PASS") options.log(`run ${++clean} of ${needed} of the new build is clean`);
+    const atBest = judgeSeries("unlucky-seeds", [...tally.runs, { evidence: [], times: needed - clean }]);
+    if (!atBest.isConclusive) {
+      const text = `the new build was inconclusive in ${atBest.inconclusive} of ${plural(number, "run")}`;
+      return conclusion({ kind: "inconclusive", cause: "too-few-runs" }, text);
+    }
   }
-  const hidden = failureRateBound(clean);
-  const text = `fixed: 0 of ${clean} runs of the new build failed (${name}); its failure rate is below ${Math.ceil(hidden * 100)} % with 95 % confidence`;
-  return result("fixed", text, { failed: 0, runs: clean }, hidden);
-}
-
-async function runOld(options: FixedOptions): Promise<{ readonly failure: Failure | null; readonly rate: Rate }> {
-  const { oldRate, log } = options;
-  const runsMax = oldRate === null ? OLD_RUNS : runsToReproduce(oldRate, ERROR_PROBABILITY);
-  let { failure } = options;
-  let [failed, runs, inconclusive] = [0, 0, 0];
-  while (runs < runsMax && inconclusive < INCONCLUSIVE_MAX && (oldRate === null || failed === 0)) {
-    const { status, failures } = await options.old();
-    failure ??= failures[0] ?? null;
-    const fails = failure !== null && includesFailure(failures, failure);
-    if (fails) failed++;
-    inconclusive = fails || status === "PASS" ? 0 : inconclusive + 1;
-    if (inconclusive === 0) runs++;
-    log(`the old build: ${failed} of ${runs} runs failed (at most ${runsMax} runs)`);
-  }
-  return { failure, rate: { failed, runs } };
+  const bound = `its failure rate is below ${Math.ceil(failureRateBound(clean) * 100)} % with 95 % confidence`;
+  return conclusion({ kind: "pass" }, `fixed: 0 of ${clean} runs of the new build failed (${name}); ${bound}`);
 }

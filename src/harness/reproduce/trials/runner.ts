@@ -5,13 +5,14 @@ import { shellLine } from "../../../base/shell-word.ts";
 import { RUN_FILES, readEvents, readVerdict } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { EnvironmentError } from "../../model/exit.ts";
+import { ABOUT_RUN } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import type { Series } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
-import { anomaliesOf, type Failure, failuresOf, idleChecksOf, includesFailure } from "./failure.ts";
-import type { TrialRecord } from "./trial.ts";
+import { type Failure, failuresOf, includesFailure } from "./failure.ts";
+import { type TrialRecord, trialOf } from "./trial.ts";
 
 export interface TrialOptions {
   /** The registry that the plans were parsed with. */
@@ -66,20 +67,18 @@ export class TrialRunner {
       // An interrupted run is not a finding, and the results of the earlier runs must still be reported.
       const anomalies = series.isInterrupted ? [] : [{ kind: "inconclusive", cause: "no-verdict" } as const];
       series.context.progress.log(`the run ended without a verdict: ${error.text}`);
-      return { plan, folder: "", status: "INCONCLUSIVE", failures: [], anomalies, unproven: [], idle: [] };
+      const summary = `The run ended without a verdict: ${error.text.split("\n")[0]}`;
+      const evidence = [{ ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary } as const];
+      return { plan, folder: "", status: "INCONCLUSIVE", failures: [], anomalies, evidence, unproven: [], idle: [] };
     }
     const folder = dirname(result.reportPath);
     // Read as `recordedFailures` reads it, so that a new run and a recorded one name a failure alike.
     const verdict = readVerdict(folder);
     const events = readEvents(folder);
     observe?.(events);
-    const unverified = events.filter((event) => event.kind === "fault-unproven");
-    const unproven = unverified.map(({ fault, reason }) => `fault ${fault} could not be verified: ${reason}`);
-    const failures = failuresOf(verdict);
-    const isCutShort = series.isInterrupted || events.some(trial.endsAt);
-    const anomalies = isCutShort ? [] : anomaliesOf(verdict, unverified);
-    if (failures.length + anomalies.length === 0) rmSync(folder, { recursive: true, force: true });
-    return { plan, folder, status: verdict.outcome.status, failures, anomalies, unproven, idle: idleChecksOf(verdict) };
+    const record = { plan, folder, ...trialOf(verdict, events, series.isInterrupted || events.some(trial.endsAt)) };
+    if (record.status !== "FAIL" && record.anomalies.length === 0) rmSync(folder, { recursive: true, force: true });
+    return record;
   }
 }
 

@@ -1,13 +1,19 @@
 /** A trial is one run of a plan, reduced to how it failed. */
-import type { Status } from "../../model/outcome.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { SIGNAL_EXITS } from "../../model/exit.ts";
+import { type Evidence, evidenceOf, type Status } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import type { Anomaly, Failure } from "./failure.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { waive } from "../../model/waivers.ts";
+import { type Anomaly, anomaliesOf, type Failure, failuresOf, idleChecksOf } from "./failure.ts";
 
-/** The result of one run. One that neither passed nor has a violation or a crash says nothing about a failure rate. */
+/** The result of one run. */
 export interface Trial {
   readonly status: Status;
   readonly failures: readonly Failure[];
   readonly anomalies: readonly Anomaly[];
+  /** The run's evidence other than passes, and other than a signal that the series reports itself. */
+  readonly evidence: readonly Evidence[];
 }
 
 /** A trial with the details that `hunt` reports. */
@@ -21,5 +27,23 @@ export interface TrialRecord extends Trial {
   readonly folder: string;
 }
 
-/** This many inconclusive runs in a row end a measurement, because more would probably be inconclusive too. */
-export const INCONCLUSIVE_MAX = 5;
+/** Reduces a run to a trial. `hasEndedEarly` says that the series ended it at a crash or a signal. */
+export function trialOf(
+  verdict: Verdict,
+  events: readonly RunEvent[],
+  hasEndedEarly = false,
+): Omit<TrialRecord, "plan" | "folder"> {
+  const unverified = events.filter((event) => event.kind === "fault-unproven");
+  const anomalies = anomaliesOf(verdict, unverified);
+  const evidence = evidenceOf(verdict.outcome).filter(
+    ({ kind }) => kind !== "pass" && !(hasEndedEarly && kind in SIGNAL_EXITS),
+  );
+  return {
+    status: verdict.outcome.status,
+    failures: failuresOf(verdict),
+    anomalies: hasEndedEarly ? anomalies.filter(({ kind }) => kind === "liveness") : anomalies,
+    evidence: hasEndedEarly ? evidence.map((piece) => waive("ended-early", piece)) : evidence,
+    unproven: unverified.map(({ fault, reason }) => `fault ${fault} could not be verified: ${reason}`),
+    idle: idleChecksOf(verdict),
+  };
+}

@@ -2,17 +2,29 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decideOutcome } from "../../../../src/harness/model/outcome.ts";
+import { decideOutcome, type Outcome } from "../../../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { Findings } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { type HuntResult, hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { huntJson, outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/outcome.ts";
 import { anomaliesOf } from "../../../../src/harness/reproduce/trials/failure.ts";
-import type { TrialRecord } from "../../../../src/harness/reproduce/trials/trial.ts";
+import { type TrialRecord, trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
 import { Series } from "../../../../src/harness/run/series/series.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
-import { CRASH, EXPIRY, UNDECIDED, UNORDERED, UNRESPONSIVE, WRONG_TTL } from "../failures.ts";
+import {
+  CRASH,
+  doubt,
+  EXPIRY,
+  OUTAGE,
+  THREW,
+  UNDECIDED,
+  UNORDERED,
+  UNRESPONSIVE,
+  VALID,
+  verdictOf,
+  WRONG_TTL,
+} from "../failures.ts";
 
 const plan = parsePlan(
   "{ name: p, phases: [{ name: p, closed: { concurrency: 1 }, duration: 1s, mix: { put: 1 } }], checks: [watch] }",
@@ -50,6 +62,7 @@ async function runHunt(
         plan,
         failures: [],
         anomalies: [],
+        evidence: [],
         unproven: [],
         idle: [],
         status: number in ends ? "INCONCLUSIVE" : "PASS",
@@ -83,13 +96,13 @@ test("equal failures form one group, and the remaining budget goes to shrinking 
 
 test("a hunt with nothing to shrink spends its whole budget on plans", async () => {
   assert.equal((await runHunt(20_000, { 4: { anomalies: [UNRESPONSIVE] } })).plans, 20);
-  assert.deepEqual(await runHunt(3000), { plans: 3, passed: 3, partial: 0, failed: 0, kinds: [], idle: [] });
+  assert.deepEqual(huntJson(await runHunt(3000)), { plans: 3, passed: 3, partial: 0, failed: 0, kinds: [], idle: [] });
 });
 
 test("a run whose fault had no effect is reported, and does not count as passed", async () => {
   const log: string[] = [];
   const ends = { 1: { unproven: ["fault kill could not be verified: n1 runs"] } };
-  assert.deepEqual(await runHunt(3000, ends, [], log), {
+  assert.deepEqual(huntJson(await runHunt(3000, ends, [], log)), {
     plans: 3,
     passed: 2,
     partial: 0,
@@ -103,14 +116,17 @@ test("a run whose fault had no effect is reported, and does not count as passed"
 test("runs that verified only some of their faults do not make a hunt pass", () => {
   const facts = { interruptedBy: null, durationMs: 1, detailsOf: () => [] };
   const statusOf = (passed: number, partial: number) =>
-    outcomeOfHunt({ plans: 3, passed, partial, failed: 0, kinds: [], idle: [] }, facts).status;
+    outcomeOfHunt(
+      { plans: 3, passed, partial, failed: 0, kinds: [], idle: [], runs: [{ evidence: [], times: 3 }] },
+      facts,
+    ).status;
   assert.deepEqual([statusOf(1, 2), statusOf(0, 3)], ["PASS", "INCONCLUSIVE"]);
 });
 
 test("a check with nothing to check is reported, and counts as idle if that happens in most of its runs", async () => {
   const log: string[] = [];
   const idle = { idle: ["watch"] };
-  assert.deepEqual(await runHunt(3000, { 1: idle }, [], log), {
+  assert.deepEqual(huntJson(await runHunt(3000, { 1: idle }, [], log)), {
     plans: 3,
     passed: 2,
     partial: 0,
@@ -148,14 +164,16 @@ test("a new violation gets a group of its own, even behind a frequent one", asyn
 test("a hunt passes only if no run failed and at least half were conclusive", async () => {
   const exitCodeOf = async (ends: Ends, interruptedBy: "SIGINT" | null = null) =>
     outcomeOfHunt(await runHunt(10_000, ends), { interruptedBy, durationMs: 0, detailsOf: () => [] }).exitCode;
-  const undecided = (count: number): Ends => Object.fromEntries(Array.from({ length: count }, (_, i) => [i, {}]));
+  const undecided = (count: number): Ends =>
+    Object.fromEntries(Array.from({ length: count }, (_, i) => [i, { evidence: [doubt("missing-data")] }]));
   const outcome = decideOutcome(["run"], [{ subject: "liveness", kind: "liveness", summary: "every put failed" }]);
   const stuck = { anomalies: anomaliesOf({ checks: [], outcome }) };
   assert.equal(await exitCodeOf({}), 0);
   assert.equal(await exitCodeOf(undecided(5)), 0);
   assert.equal(await exitCodeOf(undecided(6)), 3);
-  assert.equal(await exitCodeOf({ 1: { anomalies: [UNDECIDED] } }), 3);
-  const unresponsive = (length: number): Ends => Array.from({ length }, () => ({ anomalies: [UNRESPONSIVE] }));
+  assert.equal(await exitCodeOf({ 1: trialOf(verdictOf({ checks: [THREW] }), []) }), 3);
+  const unresponsive = (length: number): Ends =>
+    Array.from({ length }, () => ({ anomalies: [UNRESPONSIVE], evidence: [doubt("nothing-to-check")] }));
   assert.deepEqual([await exitCodeOf(unresponsive(5)), await exitCodeOf(unresponsive(6))], [0, 3]);
   assert.equal(await exitCodeOf({ 1: stuck }), 1);
   assert.equal(await exitCodeOf({ 1: { failures: [CRASH] } }), 1);
@@ -173,6 +191,15 @@ test("two rules of one check form two groups, and the JSON keeps its released fi
     {
       failure: "lease (Expiry)",
       cause: EXPIRY,
+      isNew: true,
+      foundAfterMs: 1000,
+      count: 1,
+      first: { ...first, folder: "run 0", broken: ["lease (Expiry)"], odd: ["too little was answered"] },
+      shrunk: null,
+    },
+    {
+      failure: "too little was answered",
+      cause: UNRESPONSIVE,
       isNew: true,
       foundAfterMs: 1000,
       count: 1,
@@ -221,5 +248,67 @@ test("a later hunt lists its new findings first, shrinks only those, and still f
   assert.deepEqual(
     shrunk.map(([failure]) => failure),
     [CRASH],
+  );
+});
+
+/** The outcome of a hunt of about ten runs. */
+async function outcomeOf(ends: Ends): Promise<Outcome> {
+  return outcomeOfHunt(await runHunt(10_000, ends), { interruptedBy: null, durationMs: 0, detailsOf: () => [] });
+}
+
+function reasonsOf({ reasons }: Outcome): readonly string[] {
+  return reasons.map(({ kind, cause }) => cause ?? kind);
+}
+
+test("a violation hides neither the outage nor the check that threw in its run", async () => {
+  const verdict = verdictOf({ checks: [{ ...VALID, verdict: "invalid" }, THREW], liveness: [OUTAGE] });
+  const outcome = await outcomeOf([trialOf(verdict, [])]);
+  assert.deepEqual(reasonsOf(outcome), ["violation", "liveness", "check-threw"]);
+  // A suite matches its known failures by the group's name.
+  assert.equal(outcome.reasons[1]?.subject, "liveness failure");
+});
+
+test("waiver ended-early stops at an outage, a check that threw and an application's violation", async () => {
+  const lacking = { ...VALID, verdict: "unknown", cause: "missing-data" } as const;
+  const app = { ...VALID, check: "app-view", subject: "application", verdict: "invalid" } as const;
+  const reasonsWith = async (facts: object) =>
+    reasonsOf(await outcomeOf(Array(10).fill(trialOf(verdictOf({ crashed: ["n1"], ...facts }), [], true))));
+  assert.deepEqual(await reasonsWith({ checks: [lacking], liveness: [doubt("no-result")] }), ["crash"]);
+  assert.deepEqual(await reasonsWith({ liveness: [OUTAGE] }), ["crash", "liveness"]);
+  assert.deepEqual(await reasonsWith({ checks: [THREW, app] }), [
+    "crash",
+    "too-few-runs",
+    "check-threw",
+    "store-failed",
+  ]);
+});
+
+test("waiver partial-run stops above half of a run's faults, and above half of a check's runs", async () => {
+  const faults = Array(4).fill({ fault: { kind: "kill" } });
+  const unverified = (count: number) =>
+    outcomeOf(
+      Array(9).fill({
+        plan: { ...plan, faults },
+        unproven: Array(count).fill(""),
+        evidence: [doubt("fault-unverified")],
+      }),
+    );
+  assert.deepEqual(reasonsOf(await unverified(2)), []);
+  assert.deepEqual(reasonsOf(await unverified(3)), ["too-few-runs", "fault-unverified"]);
+  const idle = (runs: number) =>
+    outcomeOf(Array(runs).fill({ idle: ["watch"], evidence: [doubt("nothing-to-check")] }));
+  assert.deepEqual(reasonsOf(await idle(5)), []);
+  assert.deepEqual(reasonsOf(await idle(6)), ["nothing-to-check"]);
+});
+
+test("a hunt counts what was waived in all of its runs", async () => {
+  const checks = [{ ...VALID, tolerated: [{ deviation: "some", count: 7, summary: "" }] }];
+  const passed = trialOf(verdictOf({ checks }), []);
+  const undecided = trialOf(verdictOf({ checks, liveness: [doubt("unsettled")] }), []);
+  const { status, notes } = await outcomeOf([passed, undecided, undecided]);
+  assert.equal(status, "PASS");
+  assert.deepEqual(
+    notes.flatMap(({ waived }) => (waived ? `${waived.by} ${waived.count}` : [])),
+    ["deviation 21", "generated-plans 2"],
   );
 });

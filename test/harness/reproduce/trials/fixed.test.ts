@@ -5,10 +5,11 @@ import { test } from "node:test";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import type { Failure } from "../../../../src/harness/reproduce/trials/failure.ts";
-import { changedTest, type FixedResult, testFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
-import type { Trial } from "../../../../src/harness/reproduce/trials/trial.ts";
+import { type FixedResult, testFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
+import { changedTest } from "../../../../src/harness/reproduce/trials/same-test.ts";
+import { type Trial, trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
 import type { Rate } from "../../../../src/harness/stats/binomial.ts";
-import { EXPIRY, WRONG_TTL } from "../failures.ts";
+import { CRASH, doubt, EXPIRY, OUTAGE, THREW, verdictOf, WRONG_TTL } from "../failures.ts";
 
 /** Runs that cycle through these results. */
 function runs(...results: readonly (Failure | "PASS" | "INCONCLUSIVE")[]): () => Promise<Trial> {
@@ -16,8 +17,8 @@ function runs(...results: readonly (Failure | "PASS" | "INCONCLUSIVE")[]): () =>
   return async () => {
     const result = results[made++ % results.length]!;
     return typeof result === "string"
-      ? { status: result, failures: [], anomalies: [] }
-      : { status: "FAIL", failures: [result], anomalies: [] };
+      ? { status: result, failures: [], anomalies: [], evidence: result === "PASS" ? [] : [doubt("fault-unverified")] }
+      : { status: "FAIL", failures: [result], anomalies: [], evidence: [] };
   };
 }
 
@@ -30,7 +31,7 @@ function verify(
 }
 
 test("the old build's failure rate determines how many clean runs prove a fix", async () => {
-  const result = await verify(runs(EXPIRY, "PASS"), runs("PASS", "INCONCLUSIVE"));
+  const result = await verify(runs(EXPIRY, "PASS"), runs("PASS", "PASS", "INCONCLUSIVE"));
   assert.deepEqual([result.kind, result.old, result.new], ["fixed", { failed: 8, runs: 15 }, { failed: 0, runs: 9 }]);
   assert.deepEqual([result.failure, result.hidden?.toFixed(3)], ["lease (Expiry)", "0.283"]);
 });
@@ -48,7 +49,7 @@ test("any failure of the new build ends the test", async () => {
 });
 
 test("a new build that hangs now and then is not a fix", async () => {
-  const hung = { status: "FAIL", failures: [], anomalies: [{ kind: "liveness", cause: "unavailable" }] };
+  const hung = trialOf(verdictOf({ liveness: [OUTAGE] }), []);
   const results = [await runs("PASS")(), hung];
   const { kind, text } = await verify(runs(EXPIRY), async () => results.shift() ?? (await runs("PASS")()));
   assert.deepEqual([kind, text], ["broken", "the new build fails in another way (liveness failure), in run 2"]);
@@ -58,6 +59,35 @@ test("the result is unknown if the old build does not fail, or if runs are incon
   assert.equal((await verify(runs("PASS"), runs("PASS"))).kind, "unknown");
   assert.equal((await verify(runs("INCONCLUSIVE"), runs("PASS"))).kind, "unknown");
   assert.equal((await verify(runs(EXPIRY), runs("INCONCLUSIVE"))).kind, "unknown");
+});
+
+test("the outcome counts the inconclusive runs, and more than a third of them prove no fix", async () => {
+  const few = await verify(runs(EXPIRY, "PASS"), runs("PASS", "PASS", "INCONCLUSIVE"));
+  assert.deepEqual([few.outcome.exitCode, few.outcome.notes[0]?.waived?.count], [0, 4]);
+  const many = await verify(runs(EXPIRY, "PASS"), runs("PASS", "INCONCLUSIVE"));
+  assert.deepEqual([many.kind, many.outcome.exitCode, many.hidden], ["unknown", 3, null]);
+});
+
+test("inconclusive runs do not raise the old build's failure rate", async () => {
+  assert.deepEqual((await verify(runs(EXPIRY, "INCONCLUSIVE"), runs("PASS"))).old, { failed: 8, runs: 15 });
+});
+
+test("one check that throws or one missed threshold prevents a pass, and a crash keeps exit code 2", async () => {
+  const firstWith = (facts: object, later: () => Promise<Trial>) => {
+    const first = [trialOf(verdictOf(facts), [])];
+    return async () => first.pop() ?? (await later());
+  };
+  const missed = { subject: "threshold", kind: "threshold", summary: "" };
+  const results = [
+    await verify(runs(EXPIRY, "PASS"), firstWith({ checks: [THREW] }, runs("PASS"))),
+    await verify(firstWith({ checks: [THREW] }, runs(EXPIRY)), runs("PASS")),
+    await verify(runs(EXPIRY, "PASS"), firstWith({ liveness: [missed] }, runs("PASS"))),
+    await verify(runs(CRASH), runs(CRASH)),
+  ];
+  assert.deepEqual(
+    results.map(({ kind, outcome }) => `${kind} ${outcome.exitCode}`),
+    ["unknown 3", "unknown 3", "unknown 1", "broken 2"],
+  );
 });
 
 test("the new side may change settings and commands, but not what is tested", () => {
@@ -71,9 +101,16 @@ test("the new side may change settings and commands, but not what is tested", ()
     faults: [{ pause: { member: "leader" }, phase: "p" }],
   };
   const planWith = (more) => parsePlan(JSON.stringify({ ...written, ...more }), "fix", () => 1, BUILT_IN);
-  const changed = (more) => changedTest(planWith({}), planWith(more), BUILT_IN);
+  const changed = (more) => changedTest(planWith({}), planWith(more));
   assert.equal(changed({ flags: { "election-timeout": 2000 }, apps: [{ ...app, command: ["new"] }] }), null);
   assert.deepEqual([changed({ members: 5 }), changed({ members: 1 })], [null, "members"]);
+  assert.equal(changed({ thresholds: ["request.run.errors <= 100%"] }), "thresholds");
+  assert.equal(changed({ apps: [app, { ...app, name: "repair" }] }), "apps");
+  const plan = planWith({});
+  assert.equal(changedTest({ ...plan, topology: { sites: {} } }, plan), "topology");
+  assert.equal(changedTest(plan, { ...plan, laterKey: 1 }), "laterKey");
+  const lenient = { kind: "ts", traits: { profile: "etcd", deviations: ["revision-gaps"] } };
+  assert.equal(changedTest(plan, { ...plan, target: lenient }), "rule against revision-gaps");
   assert.equal(changed({ faults: [] }), "faults");
   assert.equal(changed({ phases: [{ ...phase, open: { ratePerSecond: 1 } }] }), "phases");
   assert.equal(changed({ checks: ["linearizable"] }), `check ${planWith({}).checks[1]}`);

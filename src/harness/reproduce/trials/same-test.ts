@@ -1,0 +1,62 @@
+/**
+ * What `fixed --new-set` may change. A plan that has lost its faults, its load or a check passes whether or not the bug
+ * is fixed, so everything that is not listed here must stay, including the keys of plugins and of later releases.
+ */
+import { isDeepStrictEqual } from "node:util";
+import type { App } from "../../model/apps.ts";
+import type { Plan } from "../../model/plan.ts";
+import { traitsOf } from "../../model/store-traits.ts";
+
+/** The store and its settings, and what has no effect on the test. Every run has another seed anyway. */
+const FREE_IN_PLAN = ["target", "flags", "env", "resources", "peerTls", "logLevel", "name", "description", "seed"];
+/** An application's program and its settings. */
+const FREE_IN_APP: readonly (keyof App)[] = [
+  "command",
+  "prepare",
+  "dir",
+  "env",
+  "passEnv",
+  "path",
+  "user",
+  "image",
+  "tls",
+];
+
+/** What the resolved plan `changed` no longer tests as `old` does, such as "faults". Null if there is nothing. */
+export function changedTest(old: Plan, changed: Plan): string | null {
+  const lost = old.checks.find((check) => !changed.checks.includes(check));
+  if (lost !== undefined) return `check ${lost}`;
+  if (changed.members < old.members) return "members";
+  return (
+    changedKey(old, changed, [...FREE_IN_PLAN, "checks", "members", "apps"]) ??
+    changedApps(old.apps ?? [], changed.apps ?? []) ??
+    changedTraits(old, changed)
+  );
+}
+
+function changedApps(old: readonly App[], changed: readonly App[]): string | null {
+  if (old.length !== changed.length) return "apps";
+  for (const app of old) {
+    const other = changed.find(({ name }) => name === app.name);
+    if (other === undefined) return `apps.${app.name}`;
+    // An application without a command does not run.
+    const key =
+      app.command !== undefined && other.command === undefined ? "command" : changedKey(app, other, FREE_IN_APP);
+    if (key !== null) return `apps.${app.name}.${key}`;
+  }
+  return null;
+}
+
+/** A target's profile limits the load, and each deviation that it declares switches off a rule of the checks. */
+function changedTraits(old: Plan, changed: Plan): string | null {
+  const before = traitsOf(old.target);
+  const after = traitsOf(changed.target);
+  if (before.profile !== after.profile) return `profile ${before.profile}`;
+  const added = after.deviations.find((deviation) => !before.deviations.includes(deviation));
+  return added === undefined ? null : `rule against ${added}`;
+}
+
+function changedKey<Settings extends object>(old: Settings, changed: Settings, free: readonly string[]): string | null {
+  const keys = Object.keys({ ...old, ...changed }) as (keyof Settings & string)[];
+  return keys.find((key) => !free.includes(key) && !isDeepStrictEqual(old[key] ?? null, changed[key] ?? null)) ?? null;
+}

@@ -1,0 +1,29 @@
+/** Keeps the evidence of a series that may last for days, in space that does not grow with each run. */
+import { plural } from "../../model/format.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import { evidenceKey, type JudgedSeries, mergeEvidence, type SeriesRun } from "../../model/series.ts";
+
+/** Counts the runs that ended alike, and keeps the texts of the first. */
+export class RunTally {
+  readonly #runs = new Map<string, Required<SeriesRun>>();
+
+  get runs(): readonly SeriesRun[] {
+    return [...this.#runs.values()];
+  }
+
+  add(evidence: readonly Evidence[]): void {
+    const key = [...new Set(evidence.map(evidenceKey))].sort().join();
+    const earlier = this.#runs.get(key) ?? { evidence: [], times: 0 };
+    this.#runs.set(key, { evidence: mergeEvidence([...earlier.evidence, ...evidence]), times: earlier.times + 1 });
+  }
+}
+
+/** Each distinct piece of the runs' evidence once, with the number of runs that had it. */
+export function summarizeSeries({ runs, total }: JudgedSeries): readonly Evidence[] {
+  return mergeEvidence(runs.flatMap(({ evidence }) => evidence)).map((merged) => {
+    const count = runs
+      .filter(({ evidence }) => evidence.map(evidenceKey).includes(evidenceKey(merged)))
+      .reduce((sum, { times = 1 }) => sum + times, 0);
+    return { ...merged, summary: `In ${count} of ${plural(total, "run")}: ${merged.summary}` };
+  });
+}
