@@ -30,6 +30,7 @@ export type WaiverName =
   | "deviation"
   | "failed-store"
   | "stalled-host"
+  | "stalled-metric"
   | "unsettled-cluster"
   | "planned-errors"
   | "damaged-member"

@@ -86,6 +86,12 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs: "A member refused to start after a fault had damaged its data.",
     limit: "The other members must go on serving if they are a quorum.",
   },
+  "stalled-metric": {
+    covers: ["threshold", "too-few-samples"],
+    becomes: "host-stall",
+    needs: "A stall of the host was measured, and the threshold is on `degradation` or `elections-without-fault`.",
+    limit: "Elections outside the stall and its recovery time still count, and so does degradation that outlasts them.",
+  },
   "unsettled-cluster": {
     covers: ["liveness"],
     becomes: "unsettled",

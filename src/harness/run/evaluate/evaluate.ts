@@ -2,7 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import type { LivenessOptions } from "../../checks/liveness/liveness.ts";
+import { type LivenessOptions, RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
 import { runChecks } from "../../checks/run-checks.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
 import { clockRatesOf } from "../../faults/kinds/clock.ts";
@@ -40,6 +40,7 @@ import { afterInterrupt, gate } from "./gate.ts";
 import { checkKilledRun, isFullyRecorded, KILLED } from "./killed-run.ts";
 import { type ReadTables, readTables } from "./read-tables.ts";
 import { currentSamples, starvationOf } from "./released-samples.ts";
+import { isExplainedByStall, stabilityWarnings } from "./stability.ts";
 
 /** The inputs of a run's verdict other than its history. */
 interface RunFacts {
@@ -162,8 +163,13 @@ function checkTables(
   const results = evaluateRunThresholds(thresholds, measured, checked);
   // A crashed load worker cuts the phases short, as an interrupt does.
   const mayBeCutShort = interrupted !== undefined || events.some(({ kind }) => kind === "harness-broke");
-  const warned = amendVerdict(checked, faultWarnings(events));
-  return gate(warned, mayBeCutShort ? afterInterrupt(results, plan.phases, intervals) : results);
+  const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry) * 1e6;
+  const stability = { plan, members: tables.header.members, events, samples, recoveryNs };
+  return gate(
+    amendVerdict(checked, [...faultWarnings(events), ...stabilityWarnings(stability)]),
+    mayBeCutShort ? afterInterrupt(results, plan.phases, intervals) : results,
+    (result) => isExplainedByStall(result, stability),
+  );
 }
 
 /**

@@ -6,6 +6,7 @@ import { about, classified, type Evidence } from "../../model/outcome.ts";
 import type { Phase } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { waive } from "../../model/waivers.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
@@ -20,10 +21,27 @@ const MAXIMA: readonly string[] = [
   "elections-without-fault",
 ];
 
-/** Returns the verdict with the threshold results added and its outcome updated. */
-export function gate(verdict: Verdict, results: readonly ThresholdResult[]): Verdict {
+/**
+ * Returns the verdict with the threshold results added and its outcome updated. A result that `isStalled` attributes to
+ * the host is inconclusive.
+ */
+export function gate(
+  verdict: Verdict,
+  results: readonly ThresholdResult[],
+  isStalled: (result: ThresholdResult) => boolean = () => false,
+): Verdict {
   if (results.length === 0) return verdict;
-  return { ...amendVerdict(verdict, results.map(thresholdEvidence)), thresholds: results };
+  const judged = results.map((result) => {
+    const evidence = thresholdEvidence(result);
+    if (!isStalled(result)) return { result, evidence };
+    const reason = "the host stalled";
+    return {
+      result: { ...result, verdict: "inconclusive", reason } as const,
+      evidence: waive("stalled-metric", { ...evidence, summary: `${evidence.summary}, but ${reason}` }),
+    };
+  });
+  const evidence = judged.map((threshold) => threshold.evidence);
+  return { ...amendVerdict(verdict, evidence), thresholds: judged.map(({ result }) => result) };
 }
 
 /** Converts one threshold's result into evidence for an outcome. */

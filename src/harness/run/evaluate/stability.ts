@@ -1,0 +1,74 @@
+/**
+ * Judges two ways in which a store can serve every request and still be unfit: it stays slow after a fault, or keeps
+ * electing leaders without one. Both are warnings, unless a threshold makes them fail the run.
+ */
+import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
+import { Stalls } from "../../checks/liveness/stalls.ts";
+import { seconds } from "../../checks/liveness/texts.ts";
+import { countElections, electionsOf } from "../../metrics/elections.ts";
+import { timedPhases } from "../../metrics/intervals.ts";
+import { meetsThreshold } from "../../metrics/thresholds.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { formatDuration, plural } from "../../model/format.ts";
+import { DEGRADATION_METRIC, UNPROVOKED_METRIC } from "../../model/metric.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Samples } from "../../model/samples.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
+import { starvationOf } from "./released-samples.ts";
+
+/** One lost heartbeat and a split vote can begin two terms in a correct cluster. */
+const REPEATED_ELECTIONS_MIN = 3;
+
+interface StabilityFacts {
+  readonly plan: Pick<Plan, "phases" | "faults">;
+  readonly members: readonly string[];
+  readonly events: readonly RunEvent[];
+  readonly samples: Samples;
+  /** The time that a cluster gets to recover from a fault or a stall. */
+  readonly recoveryNs: number;
+}
+
+/** The warnings about lasting degradation and repeated elections. */
+export function stabilityWarnings({ events, samples }: StabilityFacts): readonly Evidence[] {
+  const warnings: Evidence[] = [];
+  const { slowdowns = [], continuedNs = 0 } = events.find((event) => event.kind === "recovery-probed")?.latency ?? {};
+  const [worst, ...details] = slowdowns
+    .toSorted((a, b) => b.afterNs - b.beforeNs - (a.afterNs - a.beforeNs))
+    .map(
+      ({ subject, beforeNs, afterNs }) =>
+        `the median latency of ${subject} rose from ${formatDuration(beforeNs)} to ${formatDuration(afterNs)}`,
+    );
+  if (worst !== undefined) {
+    const summary = `Lasting degradation: after the faults ${worst}, and did not fall in ${seconds(continuedNs)} of further load`;
+    warnings.push({ subject: "degradation", kind: "warning", summary, details });
+  }
+  const { electionsWithoutFault = 0 } = samples;
+  if (electionsWithoutFault >= REPEATED_ELECTIONS_MIN) {
+    const summary = `Unstable leadership: ${plural(electionsWithoutFault, "election")} without a fault`;
+    warnings.push({ subject: "elections", kind: "warning", summary });
+  }
+  return warnings;
+}
+
+/** Whether a measured stall of the host explains why a threshold on degradation or elections was not met. */
+export function isExplainedByStall(result: ThresholdResult, facts: StabilityFacts): boolean {
+  if (result.verdict === "met") return false;
+  const { plan, members, events, samples, recoveryNs } = facts;
+  const stalls = new Stalls(starvationOf(samples), recoveryNs);
+  if (result.figure === DEGRADATION_METRIC) {
+    const probe = events.find((event) => event.kind === "recovery-probed");
+    // A stall can prevent the measurement: it may cover the healthy period, or fail the probe.
+    if (probe?.latency === undefined) return stalls.touches(0, samples.durationNs);
+    const continued = { startNs: probe.atNs - probe.latency.continuedNs, endNs: probe.atNs };
+    return meetsThreshold(result, 0) && stalls.explainsWait(continued);
+  }
+  if (result.figure !== UNPROVOKED_METRIC || result.verdict !== "missed") return false;
+  const elections = electionsOf(events, timedPhases(plan.phases, events, samples.durationNs)) ?? [];
+  const disrupted = disruptionsOf(events, members, plan.faults, recoveryNs).spans;
+  const unexplained = countElections(
+    elections,
+    (atNs) => !disrupted.touches(atNs, atNs) && !stalls.touches(atNs, atNs),
+  );
+  return meetsThreshold(result, unexplained);
+}
