@@ -1,10 +1,12 @@
 /** A suite's folder: what a job must carry over, what a damaged or older one gives, and a disk that fills up. */
+
 import assert from "node:assert/strict";
 import fs, { appendFileSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 import { uncaughtFailure } from "../../../src/commands/bug-text.ts";
+import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts";
 import { EXIT } from "../../../src/harness/model/exit.ts";
 import { writeFindings } from "../../../src/harness/reproduce/hunt/findings.ts";
 import { exitCodeOfError } from "../../../src/harness/run/error.ts";
@@ -143,4 +145,34 @@ test("a journal of release 2d1094b, whose runs have no evidence, keeps its failu
   appendFileSync(join(fake.reports, night, "night.jsonl"), `\n${JSON.stringify(line)}`);
   const attempt = readJournals(fake.reports, "own")[0]?.attempts.at(-1);
   assert.deepEqual([attempt?.folder, attempt?.evidence[0]?.kind], ["run-9", "violation"]);
+});
+
+test("a stored suite run keeps its build's hash and its superseded attempts", (t) => {
+  const { reports } = fakeSuiteRunner(t);
+  const result = { seed: 7, tookMs: 1, exitCode: 0, headline: "ok" };
+  const entry = {
+    ...result,
+    plan: "steady",
+    target: "ts",
+    version: "1",
+    outcome: "passed",
+    command: "",
+    report: null,
+    broken: [],
+    figures: [],
+    build: { version: "1", commit: null, dirty: false, hash: "files:9f2c41d07be3a516" },
+    superseded: [{ seed: 7, tookMs: 1, headline: "The host stalled", report: "first/run-1/report.html" }],
+  };
+  const stored = {
+    ...result,
+    format: 1,
+    night: "first",
+    suite: "own",
+    startedAt: "2026-01-01T02:00:00.000Z",
+    faultlineVersion: "1",
+    machine: { cpu: "", cores: 2, node: "", filesystem: "", probes: [] },
+    runs: [entry],
+  };
+  writeFileSync(join(reports, "history.jsonl"), `${JSON.stringify(stored)}\n`);
+  assert.deepEqual(readSuiteHistory(reports).suiteRuns, [stored]);
 });
