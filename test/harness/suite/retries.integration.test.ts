@@ -1,4 +1,5 @@
 /** A suite repeats the runs that the host made inconclusive, and no others. */
+
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,6 +7,7 @@ import { type TestContext, test } from "node:test";
 import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts";
 import { DOUBT_CAUSES, type DoubtCause } from "../../../src/harness/model/doubts.ts";
 import { about, type Evidence } from "../../../src/harness/model/outcome.ts";
+import { junitOf } from "../../../src/harness/report/ci/junit.ts";
 import { mergeShards } from "../../../src/harness/suite/merge.ts";
 import type { DecidedSuiteRun } from "../../../src/harness/suite/outcome.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
@@ -50,6 +52,7 @@ test("stalled attempts are retried with their seed, are all reported, and enter 
     waivedIn(suiteRun),
     [1, 2].map((number) => `steady on ts: Attempt ${number} with seed ${seed} was retried: host-stall`),
   );
+  assert.match(junitOf("retries", suiteRun.outcome), /<system-out>.*Attempt 1 .*\n.*Attempt 2 /);
   const dashboard = readFileSync(join(fake.reports, "index.html"), "utf8");
   assert.equal(superseded.length, 2);
   for (const { report } of superseded) assert.ok(existsSync(join(fake.reports, report)) && dashboard.includes(report));

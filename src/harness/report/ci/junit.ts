@@ -13,6 +13,8 @@ interface JunitCase {
   readonly result: "" | "failure" | "error" | "skipped";
   readonly message: string;
   readonly details: readonly string[];
+  /** The summaries of waived evidence. A pass has no message, so it shows them as its output. */
+  readonly waived: readonly string[];
 }
 
 /**
@@ -41,6 +43,7 @@ function caseOf(evidence: readonly Evidence[]): JunitCase {
     result: resultOf(evidence),
     message: summary,
     details: [...new Set(lines)],
+    waived: evidence.filter(({ waived }) => waived !== undefined).map((note) => note.summary),
   };
 }
 
@@ -64,10 +67,11 @@ ${properties}${cases.map(testCase)}</testsuite>
 `;
 }
 
-function testCase({ className, name, seconds, result, message, details }: JunitCase): Html {
+function testCase({ className, name, seconds, result, message, details, waived }: JunitCase): Html {
+  const output = waived.length === 0 ? null : html`<system-out>${legal(waived.join("\n"))}</system-out>`;
   const body =
     result === ""
-      ? null
+      ? output
       : html`<${raw(result)} message="${legal(message)}">${legal(details.join("\n"))}</${raw(result)}>`;
   return html`<testcase classname="${legal(className)}" name="${legal(name)}" time="${seconds.toFixed(3)}">${body}</testcase>
 `;
