@@ -63,7 +63,7 @@ export function healthyPeriodOf(
 }
 
 /**
- * Judges the latest operations that started after `sinceNs` and went to `members`, by class and by member. Each class
+ * Checks the latest operations that started after `sinceNs` and went to `members`, by class and by member. Each class
  * or member with enough of them maps to its slowdown, or to null if it has none. A timeout counts with the time that it
  * took; other errors, and operations in flight, do not count.
  */

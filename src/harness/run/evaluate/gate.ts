@@ -31,7 +31,7 @@ export function gate(
   isStalled: (result: ThresholdResult) => boolean = () => false,
 ): Verdict {
   if (results.length === 0) return verdict;
-  const judged = results.map((result) => {
+  const checked = results.map((result) => {
     const evidence = thresholdEvidence(result);
     if (!isStalled(result)) return { result, evidence };
     const reason = "the host stalled";
@@ -40,8 +40,8 @@ export function gate(
       evidence: waive("stalled-metric", { ...evidence, summary: `${evidence.summary}, but ${reason}` }),
     };
   });
-  const evidence = judged.map((threshold) => threshold.evidence);
-  return { ...amendVerdict(verdict, evidence), thresholds: judged.map(({ result }) => result) };
+  const evidence = checked.map((threshold) => threshold.evidence);
+  return { ...amendVerdict(verdict, evidence), thresholds: checked.map(({ result }) => result) };
 }
 
 /** Converts one threshold's result into evidence for an outcome. */

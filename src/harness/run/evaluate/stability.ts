@@ -1,5 +1,5 @@
 /**
- * Judges two ways in which a store can serve every request and still be unfit: it stays slow after a fault, or keeps
+ * Checks two ways in which a store can serve every request and still be unfit: it stays slow after a fault, or keeps
  * electing leaders without one. Both are warnings, unless a threshold makes them fail the run.
  */
 import { disruptionsOf } from "../../checks/liveness/disruptions.ts";

@@ -10,7 +10,7 @@ import type { Plan } from "../../model/plan.ts";
 import type { Journal } from "../journal.ts";
 
 /** Long enough for a queue to build up in a cluster that no longer keeps up with the load. */
-const JUDGE_EVERY_MS = 1000;
+const CHECK_EVERY_MS = 1000;
 
 interface DegradationContext {
   readonly plan: Plan;
@@ -42,20 +42,21 @@ export async function measureDegradation(
   const healthy = healthyPeriodOf(driver.recorder.operations, faultNs, plan);
   if (healthy === null) return null;
 
-  let judged = recentSlowdowns(driver.recorder.operations, healedNs, members, healthy);
-  const slowdowns = (): LatencyAfterFaults["slowdowns"] => [...judged.values()].filter((slowdown) => slowdown !== null);
-  const unjudged = isRequired ? [...healthy.mediansNs.keys()].filter((name) => !judged.has(name)) : [];
-  const doubted = [...slowdowns().map(({ subject }) => subject), ...unjudged];
-  const isComplete = (): boolean => judged.size > 0 && doubted.every((subject) => judged.has(subject));
+  let checked = recentSlowdowns(driver.recorder.operations, healedNs, members, healthy);
+  const slowdowns = (): LatencyAfterFaults["slowdowns"] =>
+    [...checked.values()].filter((slowdown) => slowdown !== null);
+  const unchecked = isRequired ? [...healthy.mediansNs.keys()].filter((name) => !checked.has(name)) : [];
+  const doubted = [...slowdowns().map(({ subject }) => subject), ...unchecked];
+  const isComplete = (): boolean => checked.size > 0 && doubted.every((subject) => checked.has(subject));
   const startNs = journal.nowNs();
   if (doubted.length > 0) {
     journal.note(`continuing the load, unmeasured, for up to ${recoveryMs / 1000} s until its latency is as before`);
     await driver.continueLoad({ ...healthy.phase, durationMs: recoveryMs }, async (operations) => {
       const hasRecovered = (): boolean => {
-        judged = recentSlowdowns(operations, startNs, members, healthy);
+        checked = recentSlowdowns(operations, startNs, members, healthy);
         return slowdowns().length === 0 && isComplete();
       };
-      await pollUntil(hasRecovered, { clock, intervalMs: JUDGE_EVERY_MS, timeoutMs: recoveryMs, signal });
+      await pollUntil(hasRecovered, { clock, intervalMs: CHECK_EVERY_MS, timeoutMs: recoveryMs, signal });
     });
   }
   if (slowdowns().length === 0 && !isComplete()) return null;

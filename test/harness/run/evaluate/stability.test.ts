@@ -19,7 +19,7 @@ const SLOW = { continuedNs: 20 * S, slowdowns: [{ subject: "put", beforeNs: 5e6,
 const EIGHT = [5, 10, 15, 20, 25, 30, 35, 40];
 
 /** A run with elections at these seconds, one more in its fault at 50 s, and a probe that ends at 80 s. */
-function judge({ elections = [], latency = { continuedNs: 0, slowdowns: [] }, stall = null }) {
+function evaluate({ elections = [], latency = { continuedNs: 0, slowdowns: [] }, stall = null }) {
   const events = [
     { atNs: 0, kind: "phase-started", phase: "p" },
     ...[0, ...elections, 51].map((second, term) => ({ atNs: second * S, kind: "leader", member: "n1", term })),
@@ -48,21 +48,21 @@ function judge({ elections = [], latency = { continuedNs: 0, slowdowns: [] }, st
 }
 
 test("a store that stays slow, or keeps electing, gets a warning and misses the release's thresholds", () => {
-  assert.deepEqual(judge({ elections: [5, 6] }), { result: "PASS", warnings: [] });
-  assert.deepEqual(judge({ elections: [5, 6, 7] }), { result: "PASS", warnings: ["elections"] });
-  assert.deepEqual(judge({ elections: EIGHT }), { result: "FAIL", warnings: ["elections"] });
-  assert.deepEqual(judge({ latency: SLOW }), { result: "FAIL", warnings: ["degradation"] });
+  assert.deepEqual(evaluate({ elections: [5, 6] }), { result: "PASS", warnings: [] });
+  assert.deepEqual(evaluate({ elections: [5, 6, 7] }), { result: "PASS", warnings: ["elections"] });
+  assert.deepEqual(evaluate({ elections: EIGHT }), { result: "FAIL", warnings: ["elections"] });
+  assert.deepEqual(evaluate({ latency: SLOW }), { result: "FAIL", warnings: ["degradation"] });
 });
 
 test("a miss that a stall explains is inconclusive, with the host as its cause", () => {
-  assert.equal(judge({ elections: EIGHT, stall: [4, 16] }).result, "INCONCLUSIVE host-stall");
-  assert.equal(judge({ latency: SLOW, stall: [61, 80] }).result, "INCONCLUSIVE host-stall");
-  assert.equal(judge({ latency: null, stall: [61, 80] }).result, "INCONCLUSIVE host-stall");
-  assert.equal(judge({ stall: [0, 80] }).result, "PASS");
+  assert.equal(evaluate({ elections: EIGHT, stall: [4, 16] }).result, "INCONCLUSIVE host-stall");
+  assert.equal(evaluate({ latency: SLOW, stall: [61, 80] }).result, "INCONCLUSIVE host-stall");
+  assert.equal(evaluate({ latency: null, stall: [61, 80] }).result, "INCONCLUSIVE host-stall");
+  assert.equal(evaluate({ stall: [0, 80] }).result, "PASS");
 });
 
 test("waiver stalled-metric stops at what happened outside the stall and its recovery time", () => {
-  assert.equal(judge({ elections: EIGHT, stall: [4, 14] }).result, "FAIL");
-  assert.equal(judge({ latency: SLOW, stall: [30, 50] }).result, "FAIL");
-  assert.equal(judge({ latency: null }).result, "INCONCLUSIVE too-few-samples");
+  assert.equal(evaluate({ elections: EIGHT, stall: [4, 14] }).result, "FAIL");
+  assert.equal(evaluate({ latency: SLOW, stall: [30, 50] }).result, "FAIL");
+  assert.equal(evaluate({ latency: null }).result, "INCONCLUSIVE too-few-samples");
 });
