@@ -267,6 +267,7 @@ class Simulation {
           initialRevision: 1,
           watchers: this.#watchers.length,
           watchEventsLost: 0,
+          implementation: "other",
           exclusive: load.mix.multi === 0 && (scenario.leases ?? scenario.history ?? scenario.slices) === null,
         },
         operations: this.#load.operations,

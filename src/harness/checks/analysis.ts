@@ -119,6 +119,7 @@ export class Analysis {
       ...(total > 0 && rules !== undefined ? { rules } : {}),
       ...(notExercised.length > 0 ? { notExercised } : {}),
       ...(unchecked.length > 0 ? { unchecked } : {}),
+      ...this.replay.toleratedBy(kind.name).field(),
     };
   }
 
@@ -179,7 +180,7 @@ function compare(replay: Replay, compactions: Compactions): Replay {
   checkLeaseKeyLists(replay);
   checkErrors(replay, compactions);
   const doubt = checkWatches(replay, compactions);
-  if (doubt !== null) replay.doubts.set("watch", { cause: "missing-data", text: doubt });
+  if (doubt !== null) replay.doubts.set("watch", doubt);
   checkCompactionPace(replay, compactions);
   return replay;
 }

@@ -7,7 +7,8 @@ import { groupBy } from "../../base/group-by.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, formatRoughDuration, formatTimestamp, plural } from "../model/format.ts";
 import type { LeaseRecord } from "../model/history.ts";
-import { traitsOf } from "../model/store-traits.ts";
+import type { EtcdDeviation } from "../model/known-issues.ts";
+import { type Implementation, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
 import { Findings } from "./findings.ts";
@@ -16,15 +17,21 @@ import { type Lifetime, lifetimesOf } from "./lease-lifetimes.ts";
 import { MemberClocks } from "./member-clocks.ts";
 import { anomaly } from "./record-finding.ts";
 import type { Terms } from "./terms.ts";
+import { mayBeGoEtcd, Tolerated } from "./tolerated.ts";
 
 /** A new leader extends every lease by its election timeout, which etcd limits to 50 s. */
 const EXTENSION_MAX_SECONDS = 50;
 /** A new leader also delays expiries, so that no more than this many fall into one second. */
 export const EXPIRIES_PER_SECOND = 750;
-/** The remaining TTL that etcd 3.4 reports from a member that is not the primary lessor: Go's longest duration. */
+/** The remaining TTL that Go etcd reports from a member that is not the primary lessor: Go's longest duration. */
 const NO_EXPIRY_SECONDS = 9_223_372_036;
 
-const premature = anomaly("Expiry", "premature expiry");
+/** The deviations that a rule is to overlook. */
+type Excused = readonly EtcdDeviation[];
+const LEASE_DEVIATIONS: Excused = ["stale-lease-view", "keepalive-after-end", "endless-ttl"];
+
+const PREMATURE_EXPIRY = "premature expiry";
+const premature = anomaly("Expiry", PREMATURE_EXPIRY);
 const regranted = anomaly("Expiry", "duplicate grant");
 const revived = anomaly("Revocation", "revived lease");
 const wrongTtl = anomaly("TTL", "wrong TTL");
@@ -50,7 +57,14 @@ export const LEASE: CheckKind = {
   whyNotApplicable: (plan) => lacksWorkload(plan, "leases"),
   check(run, { leases: planned }) {
     const sharesIds = traitsOf(run.header).profile === "kubernetes";
-    return checkLease(run.leases, { planned, clocks: new MemberClocks(run), events: run.events, sharesIds });
+    const { implementation } = run.header;
+    return checkLease(run.leases, {
+      planned,
+      clocks: new MemberClocks(run),
+      events: run.events,
+      sharesIds,
+      implementation,
+    });
   },
 };
 
@@ -60,6 +74,7 @@ interface LeaseCheckOptions {
   readonly events?: readonly RunEvent[];
   /** Whether grants may return the same id. kube-apiserver never renews or revokes a lease, so it does not mind. */
   readonly sharesIds?: boolean;
+  readonly implementation?: Implementation | undefined;
 }
 
 /**
@@ -68,24 +83,23 @@ interface LeaseCheckOptions {
  */
 export function checkLease(
   records: readonly LeaseRecord[],
-  { planned, clocks = new MemberClocks(), events, sharesIds = false }: LeaseCheckOptions,
+  { planned, clocks = new MemberClocks(), events, sharesIds = false, implementation }: LeaseCheckOptions,
 ): CheckResult {
-  const { terms } = clocks;
   const findings = new Findings(events);
+  const tolerated = new Tolerated(implementation);
+  const excused = excusedIn(implementation);
   const lifetimes = allLifetimes(records);
-  let [expired, early] = [0, 0];
+  const context = { clocks, sharesIds, leases: lifetimes.length };
+  let expired = 0;
+  let early = 0;
   for (const lifetime of lifetimes) {
-    const { records: own, mayRestart } = lifetime;
-    const gone = endOf(own, terms);
-    if (gone !== undefined && !mayBeRevoked(own, gone)) expired++;
-    const broken = earlyExpiry(lifetime, clocks);
-    if (broken !== null) early++;
-    const found = [
-      broken !== null ? prematureFinding(broken) : !mayRestart && revival(own, gone, terms),
-      broken === null && !sharesIds && duplicateGrant(lifetime, clocks),
-      !mayRestart && ttlAnomaly(own, clocks, lifetimes.length),
-    ];
-    for (const finding of found) if (finding) findings.addFinding(finding);
+    const gone = endOf(lifetime.records, clocks.terms, excused);
+    if (gone !== undefined && !mayBeRevoked(lifetime.records, gone)) expired++;
+    for (const finding of violationsOf(lifetime, context, excused)) {
+      if (finding.class === PREMATURE_EXPIRY) early++;
+      findings.addFinding(finding);
+    }
+    if (tolerated.applies) countDeviations(lifetime, context, tolerated);
   }
   const renewals = records.filter(isRenewal);
   const granted = renewals.filter(({ action }) => action === "grant").length;
@@ -93,16 +107,57 @@ export function checkLease(
   const summary =
     `${plural(granted, "lease")} granted, ${plural(renewals.length - granted, "keepalive")} acknowledged; ` +
     `${plural(expired, "lease")} expired, ${early === 0 ? "none" : formatCount(early)} of them early${others}.`;
-  return findings.result(LEASE, renewals.length - granted, granted < planned ? "missing-data" : "valid", summary);
+  const result = findings.result(
+    LEASE,
+    renewals.length - granted,
+    granted < planned ? "missing-data" : "valid",
+    summary,
+  );
+  return { ...result, ...tolerated.field() };
+}
+
+function excusedIn(implementation: Implementation | undefined): Excused {
+  return mayBeGoEtcd(implementation) ? LEASE_DEVIATIONS : [];
+}
+
+interface LifetimeContext {
+  readonly clocks: MemberClocks;
+  readonly sharesIds: boolean;
+  /** The number of lifetimes in the history. */
+  readonly leases: number;
+}
+
+/** The first violation of each rule in one lifetime. */
+function violationsOf(lifetime: Lifetime, context: LifetimeContext, excused: Excused): readonly Finding[] {
+  const { clocks, sharesIds, leases } = context;
+  const { records: own, mayRestart } = lifetime;
+  const broken = earlyExpiry(lifetime, clocks, excused);
+  return [
+    broken !== null ? prematureFinding(broken) : !mayRestart && revival(own, clocks.terms, excused),
+    broken === null && !sharesIds && duplicateGrant(lifetime, clocks),
+    !mayRestart && ttlAnomaly(own, clocks, leases, excused),
+  ].flatMap((finding) => finding || []);
+}
+
+/** Excuses one more deviation at a time, and charges each with the violations that disappear. */
+function countDeviations(lifetime: Lifetime, context: LifetimeContext, tolerated: Tolerated): void {
+  let before = violationsOf(lifetime, context, []);
+  for (const [i, deviation] of LEASE_DEVIATIONS.entries()) {
+    if (before.length === 0) return;
+    const after = violationsOf(lifetime, context, LEASE_DEVIATIONS.slice(0, i + 1));
+    for (const { text } of before) if (!after.some((finding) => finding.text === text)) tolerated.add(deviation, text);
+    before = after;
+  }
 }
 
 /** The leases that expired early, in order of expiry. */
 export function earlyExpiries(
   records: readonly LeaseRecord[],
   clocks: MemberClocks = new MemberClocks(),
+  implementation?: Implementation,
 ): readonly EarlyExpiry[] {
   return allLifetimes(records)
-    .flatMap((lifetime) => earlyExpiry(lifetime, clocks) ?? [])
+    .flatMap((lifetime) => earlyExpiry(lifetime, clocks, excusedIn(implementation)) ?? [])
     .sort((a, b) => a.gone.endNs - b.gone.endNs);
 }
 
@@ -129,7 +184,7 @@ export function ttlOf({ outcome }: LeaseRecord): number {
  * deposed one does not find the leases that its successor granted. A new one answers time-to-live requests even before
  * it has applied its predecessor's last grants.
  */
-function endOf(own: readonly LeaseRecord[], terms: Terms): LeaseRecord | undefined {
+function endOf(own: readonly LeaseRecord[], terms: Terms, excused: Excused): LeaseRecord | undefined {
   // A grant of unknown outcome may take effect at any time, so the lease must first have been seen alive.
   const seenNs = best(own.filter(isAlive), ({ endNs }) => -endNs)?.endNs ?? Number.POSITIVE_INFINITY;
   const grantedNs = own.some(({ action }) => action === "grant") ? seenNs : 0;
@@ -138,6 +193,7 @@ function endOf(own: readonly LeaseRecord[], terms: Terms): LeaseRecord | undefin
     if (action === "revoke" && outcome.kind === "ok") return true;
     if (startNs < grantedNs || isAlive(record)) return false;
     if (outcome.kind !== "ok") return action === "revoke" && outcome.reason.endsWith("requested lease not found");
+    if (!excused.includes("stale-lease-view")) return true;
     return !terms.mayBeStale(record, action === "keepalive" ? grantedNs : undefined);
   };
   return best(own.filter(isGone), ({ endNs }) => -endNs);
@@ -154,8 +210,12 @@ function mayBeRevoked(own: readonly LeaseRecord[], { endNs }: LeaseRecord): bool
  * response must come later than the start of every acknowledged grant or keepalive plus its TTL, however the requests
  * overlapped. If the id may have been granted again unnoticed, only the renewals before that request count.
  */
-function earlyExpiry({ records: own, mayRestart }: Lifetime, { terms, untilNs }: MemberClocks): EarlyExpiry | null {
-  const gone = endOf(own, terms);
+function earlyExpiry(
+  { records: own, mayRestart }: Lifetime,
+  { terms, untilNs }: MemberClocks,
+  excused: Excused,
+): EarlyExpiry | null {
+  const gone = endOf(own, terms, excused);
   if (gone === undefined || mayBeRevoked(own, gone)) return null;
   const renewals = own.filter((record) => isRenewal(record) && (!mayRestart || record.endNs < gone.startNs));
   const broken = renewals.filter((record) => gone.endNs < untilNs(record));
@@ -182,19 +242,14 @@ function duplicateGrant({ records, next }: Lifetime, { untilNs }: MemberClocks):
   return regranted(text, next, held);
 }
 
-/**
- * A lease that is reported alive after its end. Go etcd allows two exceptions: a deposed leader, and a keepalive that
- * 3.7's leader serves before it has applied a revocation that another member has acknowledged (FastLeaseKeepAlive).
- */
-function revival(own: readonly LeaseRecord[], gone: LeaseRecord | undefined, terms: Terms): Finding | undefined {
+/** A lease that is reported alive after its end. */
+function revival(own: readonly LeaseRecord[], terms: Terms, excused: Excused): Finding | undefined {
+  const gone = endOf(own, terms, excused);
   if (gone === undefined) return undefined;
-  const alive = own.find(
-    (one) =>
-      one.startNs > gone.endNs &&
-      isAlive(one) &&
-      (one.action === "time-to-live" || one.member === gone.member) &&
-      !terms.mayBeStale(one),
-  );
+  const isExcused = (record: LeaseRecord): boolean =>
+    (excused.includes("stale-lease-view") && terms.mayBeStale(record)) ||
+    (excused.includes("keepalive-after-end") && isRenewal(record) && record.member !== gone.member);
+  const alive = own.find((record) => record.startNs > gone.endNs && isAlive(record) && !isExcused(record));
   if (alive === undefined) return undefined;
   const how = gone.action === "revoke" && gone.outcome.kind === "ok" ? "revoked it" : "reported it as not found";
   const text = `lease ${gone.lease} was alive for a ${alive.action} request called at ${formatTimestamp(alive.startNs)} (${alive.member}), after ${gone.member} had ${how} at ${formatTimestamp(gone.endNs)}`;
@@ -209,6 +264,7 @@ function ttlAnomaly(
   own: readonly LeaseRecord[],
   { terms, untilNs }: MemberClocks,
   leases: number,
+  excused: Excused,
 ): Finding | undefined {
   const grant = own.find((record) => record.action === "grant" && isAlive(record));
   if (grant === undefined) return undefined;
@@ -221,7 +277,8 @@ function ttlAnomaly(
     };
     const isStable = terms.isStable(grant.startNs, record.endNs);
     const extension = isStable ? 0 : EXTENSION_MAX_SECONDS + leases / EXPIRIES_PER_SECOND;
-    const isAbove = ttl > granted + extension && (isStable || ttl !== NO_EXPIRY_SECONDS);
+    const isExcused = excused.includes("endless-ttl") && !isStable && ttl === NO_EXPIRY_SECONDS;
+    const isAbove = ttl > granted + extension && !isExcused;
     if (isRenewal(record) ? ttl !== granted : isAbove) return report(`was granted for ${granted} s`, grant);
     if (isRenewal(record) || !isStable) continue;
     // The 1 % allows for the store's clock running faster than the client's.

@@ -5,6 +5,7 @@ import { partitionPoint } from "../../base/partition-point.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatTimestamp, plural } from "../model/format.ts";
 import { type LeaseRecord, type LockRecord, NOT_CONNECTED_REASON, type QueueHead } from "../model/history.ts";
+import type { Implementation } from "../model/store-traits.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
 import { Findings } from "./findings.ts";
@@ -12,6 +13,7 @@ import type { CheckKind } from "./kind.ts";
 import { isRenewal } from "./lease.ts";
 import { MemberClocks } from "./member-clocks.ts";
 import { anomaly } from "./record-finding.ts";
+import { Tolerated } from "./tolerated.ts";
 
 export const LOCK: CheckKind = {
   name: "lock",
@@ -22,7 +24,15 @@ export const LOCK: CheckKind = {
   whenEmpty: "No granted lock's wait queue could be read",
   whyNotApplicable: (plan) =>
     lacksWorkload(plan, "locks") && lacksWorkload(plan, "campaigns") && "requires the locks or the campaigns workload",
-  check: (run) => checkLocks(run.locks ?? [], run.leases, run.events, new MemberClocks(run), run.isTruncated),
+  check: (run) =>
+    checkLocks(
+      run.locks ?? [],
+      run.leases,
+      run.events,
+      new MemberClocks(run),
+      run.isTruncated,
+      run.header.implementation,
+    ),
 };
 
 /** The requests of one lease, which makes one attempt to take a lock or to lead. */
@@ -45,11 +55,13 @@ export function checkLocks(
   events: readonly RunEvent[] = [],
   clocks: MemberClocks = new MemberClocks(),
   isTruncated = false,
+  implementation?: Implementation,
 ): CheckResult {
   const aliveNs = new Map<string, number>();
   for (const one of leases.filter(isRenewal))
     aliveNs.set(one.lease, Math.max(aliveNs.get(one.lease) ?? 0, clocks.untilNs(one)));
   const findings = new Findings(events);
+  const tolerated = new Tolerated(implementation);
   for (const queue of groupBy(records, ({ name }) => name).values()) {
     const attempts = new Map<string, Attempt>();
     for (const [lease, own] of groupBy(queue, (record) => record.lease)) {
@@ -62,6 +74,10 @@ export function checkLocks(
     }
     for (const rule of [firstWaiter, oneHolder, holderStatus, proclaimedValues, succession])
       for (const finding of rule(attempts, queue)) findings.addFinding(finding);
+    for (const finding of leadersWithoutLease(attempts, queue)) {
+      if (tolerated.applies) tolerated.add("leader-without-lease", finding.text);
+      else findings.addFinding(finding);
+    }
   }
   const done = (action: string): number => records.filter((one) => one.action === action && isOk(one)).length;
   const [locks, elections] = [
@@ -70,7 +86,7 @@ export function checkLocks(
   ];
   const what = done("campaign") === 0 ? locks : done("lock") === 0 ? elections : `${locks}, ${elections}`;
   const result = findings.total === 0 ? "each to the first waiter" : plural(findings.total, "anomaly", "anomalies");
-  return findings.result(LOCK, done("line"), "valid", `${what}: ${result}.`);
+  return { ...findings.result(LOCK, done("line"), "valid", `${what}: ${result}.`), ...tolerated.field() };
 }
 
 export function isAcquire({ action }: LockRecord): boolean {
@@ -86,7 +102,7 @@ type Attempts = ReadonlyMap<string, Attempt>;
 
 /**
  * At the revision of a Lock or Proclaim response, the requester's key is first in the wait queue. If it is missing, its
- * lease had expired. Campaign is exempt: in every Go etcd it succeeds for a candidate whose lease expired as it waited.
+ * lease had expired.
  */
 function* firstWaiter(attempts: Attempts): Iterable<Finding> {
   for (const [lease, { records }] of attempts) {
@@ -99,6 +115,27 @@ function* firstWaiter(attempts: Attempts): Iterable<Finding> {
       ? ["holder out of turn", `lease ${line[0]} was ahead of it in the wait queue`]
       : ["holder without a lease", "it was no longer in the wait queue: its lease had expired"];
     yield anomaly("FirstWaiter", name)(`${told(granted)} at rev ${revision}, where ${problem}`, granted, read);
+  }
+}
+
+/**
+ * A Campaign response does not name the revision at which the candidate was first. But a candidate never was if its key
+ * was already gone while an older one was in the wait queue, which that one's read of the queue shows.
+ */
+function* leadersWithoutLease(attempts: Attempts, queue: readonly LockRecord[]): Iterable<Finding> {
+  const elected = queue
+    .filter(isOk)
+    .filter(({ action }) => action === "campaign")
+    .sort((a, b) => a.outcome.revision - b.outcome.revision);
+  let proof: { readonly read: LockRecord; readonly nextWaiter: number } | undefined;
+  for (const campaign of elected) {
+    if (proof !== undefined && campaign.outcome.revision < proof.nextWaiter) {
+      const { read } = proof;
+      const text = `${told(campaign)}, although it had left the wait queue by rev ${revisionOf(read)}, with lease ${read.lease} still ahead of it`;
+      yield anomaly("FirstWaiter", "leader without a lease")(text, campaign, read);
+    }
+    const read = attempts.get(campaign.lease)?.records.find(({ action }) => action === "line");
+    if (isOk(read) && read.outcome.nextWaiter !== undefined) proof = { read, nextWaiter: read.outcome.nextWaiter };
   }
 }
 

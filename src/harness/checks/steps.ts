@@ -109,6 +109,8 @@ function watchStep(record: WatchEventRecord | WatcherRecord): CounterexampleStep
     opened: `the confirmation of its start at revision ${revision}`,
     "progress-requested": `nothing after revision ${revision}`,
     progress: `a progress notification for revision ${revision}`,
+    refused: compacted === undefined ? short(record.reason) : `"compacted" at revision ${compacted}`,
+    "cancel-requested": `nothing after revision ${revision}`,
     unexpected: short(record.reason),
     closed: compacted === undefined ? `nothing after revision ${revision}` : `"compacted" at revision ${compacted}`,
   }[record.what];

@@ -1,7 +1,12 @@
 /** The check of etcd's watch guarantees. */
+
+import { isStaleToken } from "../../client/login.ts";
 import { plural } from "../model/format.ts";
+import { CANCELED_PREFIX, type WatcherRecord } from "../model/history.ts";
+import type { CheckResult } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { Findings } from "./findings.ts";
+import { isRefusal, refusalText } from "./index/watch-sessions.ts";
 import type { ModelCheckKind } from "./kind.ts";
 
 /** The guarantees, named as in etcd's robustness tests. */
@@ -15,7 +20,7 @@ export const WATCH: ModelCheckKind = {
   rules: RULES,
   whyNotApplicable: (plan) =>
     plan.clients.watchersPerMember === 0 ? "requires watchers (clients.watchersPerMember)" : lacksWrites(plan),
-  check({ header: { watchEventsLost }, watchEvents, events }, options) {
+  check({ header: { watchEventsLost }, watchEvents, watchers: records, events }, options) {
     if (watchEventsLost > 0) {
       const summary = `${plural(watchEventsLost, "event")} could not be recorded: the history was full.`;
       return new Findings().result(WATCH, watchEvents.length, "missing-data", summary);
@@ -25,10 +30,25 @@ export const WATCH: ModelCheckKind = {
     const watchers = new Set(sessions.map(({ watcher }) => watcher)).size;
     const idle = watchers - new Set(sessions.flatMap(({ watcher, events }) => (events.length > 0 ? watcher : []))).size;
     const until = events.some(({ kind }) => kind === "watchers-waited") ? "" : " up to each watcher's last event";
-    return analysis.result(WATCH, {
+    const result = analysis.result(WATCH, {
       scope: `${plural(watchers, "watcher")}, ${plural(watchEvents.length, "event")}`,
       success: `in order, no duplicates, none missing${until}${idle > 0 ? ` (${plural(idle, "watcher")} received none)` : ""}`,
       features: RULES,
     });
+    const doubt = analysis.replay.doubts.get("watch");
+    // If refusals left nothing to check, they are the cause to report.
+    if (result.cause === "nothing-to-check" && doubt?.cause === "watch-refused")
+      return { ...result, cause: doubt.cause, summary: `${doubt.text}.` };
+    return { ...result, ...refusalWarning(records) };
   },
 };
+
+/** Warns of the cancellations that members sent on their own. Broken streams and expired tokens are routine. */
+function refusalWarning(records: readonly WatcherRecord[]): Pick<CheckResult, "warnings"> {
+  const refusals = records.filter(
+    (record) => isRefusal(record) && record.reason.startsWith(CANCELED_PREFIX) && !isStaleToken(record.reason),
+  );
+  const [first] = refusals;
+  if (first === undefined) return {};
+  return { warnings: [`Watches were refused ${plural(refusals.length, "time")}: ${refusalText(first)}.`] };
+}

@@ -20,6 +20,7 @@ import {
   type QueueHead,
   type ResponseDetails,
   type UnexpectedField,
+  WATCHER_EVENTS,
   type WatchEventRecord,
   type WatcherRecord,
   type WatchSelection,
@@ -28,6 +29,7 @@ import { GET_FORMS, PUT_FORMS } from "../model/operations.ts";
 import {
   DEFAULT_TRAITS,
   DEVIATIONS,
+  IMPLEMENTATIONS,
   PROFILES,
   type Profile,
   type StoreTraits,
@@ -77,7 +79,12 @@ export function readHeader(input: unknown): HistoryHeader {
   const run = text(fields, "run", "");
   if (typeof exclusive !== "boolean") throw invalidField(fields, "exclusive", "true or false");
   const header = { type: "history", version: 1, run, members, initialRevision, watchers, watchEventsLost } as const;
-  return { ...header, ...(exclusive ? {} : { exclusive }), ...traitsField(readTraits(fields["traits"] ?? {})) };
+  return {
+    ...header,
+    ...(exclusive ? {} : { exclusive }),
+    ...optional(fields, "implementation", () => oneOf(fields, "implementation", IMPLEMENTATIONS)),
+    ...traitsField(readTraits(fields["traits"] ?? {})),
+  };
 }
 
 /** An unknown name is an error: ignoring it would turn a declared deviation into a violation. */
@@ -262,7 +269,7 @@ function readPrevious(input: unknown): ObservedKeyValue | null {
 }
 
 function readWatcher(fields: Fields): WatcherRecord {
-  const what = oneOf(fields, "what", ["opened", "progress-requested", "progress", "unexpected", "closed"]);
+  const what = oneOf(fields, "what", WATCHER_EVENTS);
   return {
     type: "watcher",
     watcher: nonNegative(fields, "watcher"),
@@ -375,7 +382,7 @@ function readLockOutcome(fields: Fields, action: LockRecord["action"]): LockReco
       const line = fields["line"];
       if (!Array.isArray(line) || !line.every((lease) => typeof lease === "string"))
         throw invalidField(fields, "line", "a list of leases");
-      return { kind: "ok", revision, line };
+      return { kind: "ok", revision, line, ...optional(fields, "nextWaiter", integer) };
     }
     default:
       return readUnsuccessful(fields);

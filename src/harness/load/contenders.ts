@@ -176,7 +176,9 @@ export abstract class Contenders {
       action: "line",
       show({ kvs }) {
         const own = kvs.findIndex(({ lease }) => lease === attempt.lease);
-        return { revision, line: kvs.slice(0, own < 0 ? kvs.length : own + 1).map(({ lease }) => leaseName(lease)) };
+        const line = kvs.slice(0, own < 0 ? kvs.length : own + 1).map(({ lease }) => leaseName(lease));
+        if (own < 0) return { revision, line };
+        return { revision, line, nextWaiter: kvs[own + 1]?.createRevision ?? revision + 1 };
       },
     });
   }

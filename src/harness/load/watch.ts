@@ -9,7 +9,7 @@ import { type Event, EventType, type KeyValue } from "../../proto/gen/mvccpb.ts"
 import { Watch } from "../../proto/gen/rpc.ts";
 import type { Recorder, WatcherDetail } from "../history/recorder.ts";
 import type { DeliveredEvent } from "../history/watch-events.ts";
-import type { WatchSelection } from "../model/history.ts";
+import { CANCELED_PREFIX, type WatchSelection } from "../model/history.ts";
 import type { WatchStart } from "../model/plan.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { Keys } from "./keys.ts";
@@ -83,6 +83,8 @@ export class Watcher {
    * because of `watchFrom`).
    */
   #isRestarting = false;
+  /** Whether a refusal has been recorded since the last confirmed watch. */
+  #wasRefused = false;
   #keepsWatch = false;
   /** The start revision of the current watch. */
   #watchedFrom = 0;
@@ -173,7 +175,8 @@ export class Watcher {
         this.#received(stream, startRevision, response);
       },
       closed: (error: GrpcError | null) => {
-        if (this.#stream === stream) this.#broken(error === null ? "ended by the member" : reasonOf(error));
+        if (this.#stream === stream)
+          this.#broken(startRevision, error === null ? "ended by the member" : reasonOf(error));
       },
     });
     this.#stream = stream;
@@ -243,6 +246,7 @@ export class Watcher {
     if (response.created && !response.canceled && this.#watchId === null) {
       this.#watchId = response.watchId;
       this.#open = true;
+      this.#wasRefused = false;
       this.#nextRevision = startRevision;
       this.#watchedFrom = startRevision;
       this.#isRestarting = false;
@@ -259,7 +263,8 @@ export class Watcher {
     }
     if (response.canceled) {
       const { compactRevision, cancelReason } = response;
-      this.#broken(`canceled: ${cancelReason}`, compactRevision === 0 ? place : { ...place, compactRevision });
+      const detail = compactRevision === 0 ? place : { ...place, compactRevision };
+      this.#broken(startRevision, CANCELED_PREFIX + cancelReason, detail);
       // Compacted revisions cannot be watched. The next watch starts after them, so the gap shows in the history.
       this.#isRestarting = true;
       this.#nextRevision = Math.max(this.#nextRevision, compactRevision);
@@ -304,15 +309,27 @@ export class Watcher {
   }
 
   /** Records the end of the watch and schedules a new one. If the connection broke too, the link redials. */
-  #broken(reason: string, detail: WatcherDetail = {}): void {
+  #broken(startRevision: number, reason: string, detail: WatcherDetail = {}): void {
     this.#stream = null;
-    this.#ended(reason, detail);
     if (this.#closed) return;
+    if (this.#open) this.#ended(reason, detail);
+    else this.#refused(startRevision, reason, detail);
     this.#reopen?.cancel();
     this.#reopen = this.#options.clock.after(REOPEN_MS, () => {
       const { connection } = this.#link;
       if (connection !== null && this.#stream === null) this.#watch(connection);
     });
+  }
+
+  /**
+   * Records only the first of consecutive refusals, since the retries would fill the history and the account has them
+   * all. One that claims a compaction makes the next watch skip revisions, so it is always recorded.
+   */
+  #refused(startRevision: number, reason: string, detail: WatcherDetail): void {
+    const { recorder, watcher, nowNs } = this.#options;
+    const isCompacted = detail.compactRevision !== undefined;
+    if (isCompacted || !this.#wasRefused) recorder.watcher(watcher, nowNs(), "refused", startRevision, reason, detail);
+    this.#wasRefused = !isCompacted;
   }
 
   #ended(reason: string, detail: WatcherDetail = {}): void {

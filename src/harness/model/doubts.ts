@@ -4,6 +4,7 @@ export type DoubtCause =
   | "check-threw"
   | "nothing-to-check"
   | "missing-data"
+  | "watch-refused"
   | "checker-budget"
   | "other-clients"
   | "store-failed"
@@ -39,6 +40,10 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "missing-data": {
     meaning: "A check lacked part of its input, such as a member's hash or the final read of a key.",
     advice: "The summary names what is missing. If a member did not respond, read its log.",
+  },
+  "watch-refused": {
+    meaning: "A member refused or cancelled a watch until the end, so the last events could not be checked.",
+    advice: "The summary quotes the member's reason. Look at the user's permissions and the store's limits on watches.",
   },
   "checker-budget": {
     meaning: "The search for a valid order of the operations ended with neither an order nor a counterexample.",

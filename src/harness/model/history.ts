@@ -4,7 +4,7 @@
 
 import type { Call, CallResult } from "./calls.ts";
 import type { GetForm, PutForm } from "./operations.ts";
-import type { HasTraits } from "./store-traits.ts";
+import type { HasTraits, Implementation } from "./store-traits.ts";
 
 export interface HistoryHeader extends HasTraits {
   readonly type: "history";
@@ -19,6 +19,8 @@ export interface HistoryHeader extends HasTraits {
   readonly watchEventsLost: number;
   /** False if other clients may write other keys, which advances the revision outside the history. Default: true. */
   readonly exclusive?: boolean;
+  /** Absent if the store was not identified, as in imported histories and those of earlier releases. */
+  readonly implementation?: Implementation | undefined;
 }
 
 /** A client's request. Keys and values are text; a value is recorded as its unique prefix, without the padding. */
@@ -212,19 +214,37 @@ export interface WatchSelection {
   readonly kinds: "all" | "puts" | "deletes";
 }
 
-/** A lifecycle event of one watcher: opened, progress request or notification, unexpected response, or closed. */
+export const WATCHER_EVENTS = [
+  "opened",
+  "refused",
+  "progress-requested",
+  "progress",
+  "unexpected",
+  "cancel-requested",
+  "closed",
+] as const;
+
+/** How the `reason` of a watcher's record starts if the member sent a cancellation. Its own reason follows. */
+export const CANCELED_PREFIX = "canceled: ";
+
+/** A lifecycle event of one watcher. */
 export interface WatcherRecord {
   readonly type: "watcher";
   readonly watcher: number;
   readonly member: string;
   readonly atNs: number;
   /**
-   * Determines the meaning of `revision`. `opened`: the first revision to deliver. `progress`: all events up to it have
-   * been delivered. `progress-requested` and `closed`: the last revision delivered. `unexpected`: the header revision
-   * of a response that no correct store sends, which `reason` describes: a wrong watch id, a header revision below its
-   * events', an event without a key, a `prev_kv` that was not requested, events after the cancellation.
+   * Determines the meaning of `revision`.
+   *
+   * - `opened`: the first revision to deliver.
+   * - `refused`: the requested start of a watch that ended without having been confirmed.
+   * - `progress`: all events up to it have been delivered.
+   * - `progress-requested`, `cancel-requested` and `closed`: the last revision delivered.
+   * - `unexpected`: the header revision of a response that no correct store sends, which `reason` describes: a wrong
+   *   watch id, a header revision below its events', an event without a key, a `prev_kv` that was not requested, events
+   *   after the cancellation.
    */
-  readonly what: "opened" | "progress-requested" | "progress" | "unexpected" | "closed";
+  readonly what: (typeof WATCHER_EVENTS)[number];
   readonly revision: number;
   readonly reason: string;
   /** Sequence number of the watch response behind this record; absent if it does not come from a response. */
@@ -236,7 +256,7 @@ export interface WatcherRecord {
   readonly stream?: number;
   /** Set on `opened` records if the watch named no start revision; `revision` is then the header revision plus one. */
   readonly fromNow?: true;
-  /** Set on `closed` records if the member cancelled the watch as compacted. */
+  /** Set on `closed` and `refused` records if the member cancelled the watch as compacted. */
   readonly compactRevision?: number;
 }
 
@@ -347,6 +367,11 @@ export interface LockRecord {
          * acquisition's.
          */
         readonly line?: readonly string[];
+        /**
+         * For a `line` that has this acquisition's key: the create revision of the key behind it, or `revision` plus
+         * one if there is none. Absent in older histories.
+         */
+        readonly nextWaiter?: number;
         /** For `leader` and `observe`. Absent if the wait queue was empty. */
         readonly leader?: QueueHead;
       }

@@ -20,6 +20,10 @@ export type Deviation = keyof typeof DEVIATION_MEANINGS;
 export const PROFILES = Object.keys(PROFILE_MEANINGS) as readonly Profile[];
 export const DEVIATIONS = Object.keys(DEVIATION_MEANINGS) as readonly Deviation[];
 
+/** Whether a store is Go etcd. Only one that is known to be another is denied Go etcd's deviations. */
+export const IMPLEMENTATIONS = ["go-etcd", "other"] as const;
+export type Implementation = (typeof IMPLEMENTATIONS)[number];
+
 export interface StoreTraits {
   readonly profile: Profile;
   readonly deviations: readonly Deviation[];

@@ -59,8 +59,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   deviation: {
     covers: ["violation"],
     becomes: "warning",
-    needs: "The store is known to have this named deviation from etcd's guarantees.",
-    limit: "The same behaviour fails any other store.",
+    needs: "The violation is one of Go etcd's named deviations, and the store is Go etcd or could not be identified.",
+    limit: "The same behaviour fails any other store, and each deviation has a limit of its own.",
   },
   "failed-store": {
     covers: ["violation"],

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
+import { identifyStore } from "../cluster/implementation.ts";
 import { type MemberProfile, writeProfiles } from "../history/profiles/files.ts";
 import { QuotedSecrets } from "../history/quoted-secrets.ts";
 import {
@@ -138,6 +139,7 @@ class Run {
       this.#quotedSecrets.addOutput(this.#folder, event.bytes.toString());
       onAppOutput?.(event.bytes);
     });
+    const implementation = await identifyStore(plan.target, subject.cluster);
     let profiler: Profiler | null = null;
     try {
       const note = (text: string): void => journal.note(text);
@@ -163,7 +165,7 @@ class Run {
         opened: (driver, meter) => {
           this.#options.onLoad?.({ run, plan, meter });
           this.#startStoringEvents(run, subject);
-          const header = headerOf(run, plan, registry, driver, subject);
+          const header = { ...headerOf(run, plan, registry, driver, subject), implementation };
           this.#history = new HistoryLog(this.#folder, header, driver.recorder, ({ message }) =>
             journal.note(`cannot write the history (${message}); the run continues and will be checked from memory`),
           );

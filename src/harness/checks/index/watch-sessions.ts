@@ -1,6 +1,7 @@
 /** Splits each watcher's events and lifecycle records into sessions. */
 import type { WatchEvents } from "../../history/watch-events.ts";
-import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
+import { clip } from "../../model/format.ts";
+import { CANCELED_PREFIX, type WatcherRecord, type WatchSelection } from "../../model/history.ts";
 import { precedes } from "../model/store.ts";
 import { groupedBy, type Rows, rowsFrom, sortedBy } from "../rows.ts";
 
@@ -20,11 +21,21 @@ export interface Session {
   readonly last: number;
 }
 
+const REASON_SHOWN_MAX = 200;
 const EVERYTHING: WatchSelection = { from: "", to: null, kinds: "all" };
 
 /** Whether a change matches a watch's key range and event filter. */
 export function isSelected({ from, to, kinds }: WatchSelection, isDelete: boolean, key: string): boolean {
   return !precedes(key, from) && (to === null || precedes(key, to)) && kinds !== (isDelete ? "puts" : "deletes");
+}
+
+/** Whether a watch was not created, or was cancelled by its member, for another reason than a compaction. */
+export function isRefusal({ what, reason, compactRevision }: WatcherRecord): boolean {
+  return !compactRevision && (what === "refused" || (what === "closed" && reason.startsWith(CANCELED_PREFIX)));
+}
+
+export function refusalText({ member, watcher, reason }: WatcherRecord): string {
+  return `${member} refused watcher ${watcher} (${clip(reason, REASON_SHOWN_MAX)})`;
 }
 
 /** The sessions of all watchers. Each `opened` record begins a new one. */

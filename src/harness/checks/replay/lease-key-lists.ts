@@ -1,6 +1,7 @@
 /** Compares the keys that time-to-live requests return with those that the log attaches to the lease. */
 import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
+import { formatTimestamp } from "../../model/format.ts";
 import { declares } from "../../model/store-traits.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
@@ -9,43 +10,79 @@ import { stateText } from "../steps.ts";
 import type { Explanation } from "./anomaly.ts";
 import type { Replay } from "./replay.ts";
 
+/** One response: the keys that it lists, and the revisions that it may reflect. */
+interface KeyList {
+  readonly lease: string;
+  readonly keys: readonly string[];
+  readonly first: number;
+  readonly last: number;
+}
+
+interface Mismatch {
+  readonly isProven: boolean;
+  readonly reason: string;
+  readonly against?: number | undefined;
+}
+
 /**
- * etcd's leader lists a lease's keys from memory, without a quorum, and even in the middle of a transaction. So the
- * list need not match one revision. Each key in it must have had the lease at some revision that the leader can have
- * been at, and a key that had the lease unchanged through all of those must be in it.
+ * A list must be as recent as its request. Go etcd's leader answers from memory, without a quorum, so its list may be
+ * as old as the state of the member that lags most.
  */
 export function checkLeaseKeyLists(replay: Replay): void {
-  const { history, gaps, sharedKeys } = replay;
+  const { history, gaps } = replay;
+  const tolerated = replay.toleratedBy("linearizable");
+  const staleLeases = new Set<string>();
   let appliedEverywhere: ReturnType<typeof lowestApplied> | undefined;
   for (const [at, { record }] of history.entries.entries()) {
     if (record.type !== "lease" || record.outcome.kind !== "ok" || record.outcome.keys === undefined) continue;
+    const { lease, member, startNs, endNs } = record;
     const source = history.operations.length + at;
-    appliedEverywhere ??= lowestApplied(history);
-    const [first, last] = [appliedEverywhere(source), gaps.clock.revisionAfter(record.endNs)];
-    const add = (isProven: boolean, reason: string, against?: number): void => {
+    const list = { lease, keys: record.outcome.keys, last: gaps.clock.revisionAfter(endNs) };
+    let first = gaps.clock.revisionBefore(startNs);
+    let mismatches = [...mismatchesOf(replay, { ...list, first })];
+    if (mismatches.length > 0 && tolerated.applies) {
+      const proven = mismatches.find(({ isProven }) => isProven);
+      appliedEverywhere ??= lowestApplied(history);
+      first = appliedEverywhere(source);
+      mismatches = [...mismatchesOf(replay, { ...list, first })];
+      if (proven !== undefined && mismatches.length === 0 && !staleLeases.has(lease)) {
+        staleLeases.add(lease);
+        const example = `${member} listed the keys of lease ${lease} at ${formatTimestamp(endNs)}, but ${proven.reason}`;
+        tolerated.add("stale-lease-view", example);
+      }
+    }
+    for (const { isProven, reason, against } of mismatches) {
       const explain = (): Explanation => ({ class: "wrong lease keys", reason, against });
       const anomaly = { check: "linearizable", rule: "Lease", source, revision: first, isOptional: true } as const;
       replay.anomalies.add({ ...anomaly, isProven, explain });
-    };
-    const listed = new Set(record.outcome.keys);
-    const attachable = gaps.leases.get(record.lease)?.keys ?? new Set<Key>();
-    const names = new Set(Array.from(attachable, ({ name }) => name));
-    const stranger = record.outcome.keys.find((name) => !names.has(name));
-    if (listed.size < record.outcome.keys.length) add(true, "it lists a key twice");
-    if (stranger !== undefined) add(true, `no request attached ${stranger} to the lease`);
-    for (const key of last > gaps.clock.lastRevision ? [] : attachable) {
-      const before = key.at(first);
-      const upTo = (revision: number): number => partitionPoint(key.changes, (one) => one.modRevision <= revision);
-      const changes = key.changes.slice(upTo(first), upTo(last));
-      const isWrong = listed.has(key.name)
-        ? before?.lease !== record.lease && changes.every(({ lease }) => lease !== record.lease && lease !== null)
-        : before?.lease === record.lease && changes.length === 0;
-      if (!isWrong || sharedKeys.has(key)) continue;
-      const reason = listed.has(key.name)
-        ? `${key.name} did not have the lease from revision ${first} to ${last}`
-        : `it omits ${stateText(key.name, before)}, which had the lease`;
-      add(isCertainThrough(replay, key, first, last), reason, key.lastChange(first)?.writer);
     }
+  }
+}
+
+/**
+ * The API does not say that a list is a snapshot of one revision. Each key in it must have had the lease at some
+ * revision from `first` to `last`, and a key that had the lease unchanged through all of those must be in it.
+ */
+function* mismatchesOf(replay: Replay, { lease, keys, first, last }: KeyList): Iterable<Mismatch> {
+  const { gaps, sharedKeys } = replay;
+  const listed = new Set(keys);
+  const attachable = gaps.leases.get(lease)?.keys ?? new Set<Key>();
+  const names = new Set(Array.from(attachable, ({ name }) => name));
+  const stranger = keys.find((name) => !names.has(name));
+  if (listed.size < keys.length) yield { isProven: true, reason: "it lists a key twice" };
+  if (stranger !== undefined) yield { isProven: true, reason: `no request attached ${stranger} to the lease` };
+  for (const key of last > gaps.clock.lastRevision ? [] : attachable) {
+    const before = key.at(first);
+    const upTo = (revision: number): number => partitionPoint(key.changes, (change) => change.modRevision <= revision);
+    const changes = key.changes.slice(upTo(first), upTo(last));
+    const isWrong = listed.has(key.name)
+      ? before?.lease !== lease && changes.every((change) => change.lease !== lease && change.lease !== null)
+      : before?.lease === lease && changes.length === 0;
+    if (!isWrong || sharedKeys.has(key)) continue;
+    const reason = listed.has(key.name)
+      ? `${key.name} did not have the lease from revision ${first} to ${last}`
+      : `it omits ${stateText(key.name, before)}, which had the lease`;
+    yield { isProven: isCertainThrough(replay, key, first, last), reason, against: key.lastChange(first)?.writer };
   }
 }
 

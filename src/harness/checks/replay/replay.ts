@@ -8,6 +8,7 @@ import { type Key, type KeyChange, type KeyState, NO_WRITER } from "../model/sto
 import type { Oracle } from "../search/oracle.ts";
 import type { Prover } from "../search/prover.ts";
 import type { Unexplained } from "../search/unexplained.ts";
+import { Tolerated } from "../tolerated.ts";
 import { Anomalies } from "./anomalies.ts";
 import type { AnomalySource, ModelCheck } from "./anomaly.ts";
 import { Classifier } from "./classify.ts";
@@ -36,6 +37,7 @@ export class Replay {
   /** Why a check cannot pass although it has no anomaly. */
   readonly doubts: Map<ModelCheck, Doubt> = new Map();
   readonly losses: Loss[] = [];
+  readonly #tolerated = new Map<ModelCheck, Tolerated>();
 
   constructor(oracle: Oracle, unexplained: ReadonlyMap<number, Unexplained>) {
     this.oracle = oracle;
@@ -46,6 +48,13 @@ export class Replay {
     this.unexplained = unexplained;
     this.classifier = new Classifier(oracle.gaps);
     this.anomalies = new Anomalies(oracle.history);
+  }
+
+  /** The deviations of Go etcd that a check has met. */
+  toleratedBy(check: ModelCheck): Tolerated {
+    const tolerated = this.#tolerated.get(check) ?? new Tolerated(this.history.recorded.header.implementation);
+    this.#tolerated.set(check, tolerated);
+    return tolerated;
   }
 
   /** Counts `times` uses of a rule. */

@@ -1,9 +1,10 @@
 /** Compares what each watch delivered with the log, by the rules that etcd's robustness tests name. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { RunHistory } from "../../history/run-history.ts";
+import type { Doubt } from "../../model/doubts.ts";
 import { exemptMembers } from "../../model/exempt.ts";
 import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
-import { isSelected, type Session } from "../index/watch-sessions.ts";
+import { isRefusal, isSelected, refusalText, type Session } from "../index/watch-sessions.ts";
 import { isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type ModelStore, UNKNOWN } from "../model/store.ts";
 import { mismatchText, stateText } from "../steps.ts";
@@ -12,7 +13,7 @@ import type { Compactions } from "./compactions.ts";
 import { type Replay, SHARED } from "./replay.ts";
 
 /** Checks every session. Returns why the check is inconclusive, or null. */
-export function checkWatches(replay: Replay, compactions: Compactions): string | null {
+export function checkWatches(replay: Replay, compactions: Compactions): Doubt | null {
   const { sessions, store, recorded } = replay.history;
   if (recorded.header.watchEventsLost > 0) return null;
   const selected = new Map<string, readonly KeyChange[]>();
@@ -34,23 +35,44 @@ export function checkWatches(replay: Replay, compactions: Compactions): string |
 }
 
 /** If the run waited for the plan's watchers, each must have delivered every acknowledged write that it selects. */
-function checkCatchUp({ header, events }: RunHistory, latest: ReadonlyMap<number, SessionCheck>): string | null {
+function checkCatchUp({ header, events }: RunHistory, latest: ReadonlyMap<number, SessionCheck>): Doubt | null {
   const waited = events.find((event) => event.kind === "watchers-waited");
   const { revisions = {}, unserved = {} } = events.find((event) => event.kind === "converged") ?? {};
   const exempt = exemptMembers(events, header.members);
-  let doubt: string | null = null;
+  let lacking: string | null = null;
+  let refused: string | null = null;
   for (let watcher = 0; watcher < header.watchers; watcher++) {
     const check = latest.get(watcher);
-    if (check === undefined) return `the history has no record of watcher ${watcher}`;
-    const { member } = check.session;
+    if (check === undefined) {
+      lacking = `the history has no record of watcher ${watcher}`;
+      break;
+    }
+    const { member, opened } = check.session;
     const missing = waited === undefined || exempt.includes(member) ? undefined : check.lastMissing();
-    if (missing === undefined) continue;
-    if (header.members.includes(member) && ((revisions[member] ?? -1) < 0 || unserved[member] === "reads"))
-      doubt = `${member} was unresponsive at the end, so watcher ${watcher} could not catch up`;
-    else if (waited?.progressing) doubt = `watcher ${watcher} on ${member} was still catching up when the wait ended`;
+    const refusal = refusalOf(check.session, waited?.atNs);
+    const isUnresponsive =
+      header.members.includes(member) && ((revisions[member] ?? -1) < 0 || unserved[member] === "reads");
+    if (missing !== undefined && isUnresponsive)
+      lacking = `${member} was unresponsive at the end, so watcher ${watcher} could not catch up`;
+    else if (refusal !== undefined && (missing !== undefined || opened === null))
+      refused = `${refusalText(refusal)}, which therefore could not catch up`;
+    else if (missing === undefined) continue;
+    else if (waited?.progressing) lacking = `watcher ${watcher} on ${member} was still catching up when the wait ended`;
     else check.reportStall(missing);
   }
-  return doubt;
+  if (refused !== null) return { cause: "watch-refused", text: refused };
+  return lacking === null ? null : { cause: "missing-data", text: lacking };
+}
+
+/**
+ * The member's last refusal to continue or to replace a watch. Its client knows that no events will come, so none are
+ * lost. A watch that was still open at the end of the final wait has stalled, whatever happened to it afterwards.
+ */
+function refusalOf({ opened, notices }: Session, waitedNs = Number.POSITIVE_INFINITY): WatcherRecord | undefined {
+  const records = notices.map(({ record }) => record);
+  const closedNs = records.find(({ what }) => what === "closed")?.atNs ?? Number.POSITIVE_INFINITY;
+  const wasOpen = opened !== null && opened.atNs <= waitedNs && waitedNs < closedNs;
+  return wasOpen ? undefined : records.findLast(isRefusal);
 }
 
 function changesIn(store: ModelStore, selects: WatchSelection): readonly KeyChange[] {
@@ -78,6 +100,7 @@ class SessionCheck {
   #position: number;
   #row = -1;
   #progress: WatcherRecord | null = null;
+  #isCancelling = false;
   readonly #uses = { Atomic: 0, Bookmarkable: 0, PrevKV: 0 };
 
   constructor(replay: Replay, compactions: Compactions, session: Session, expected: readonly KeyChange[]) {
@@ -249,6 +272,12 @@ class SessionCheck {
     // etcd reads prev_kv when it sends the event, and omits it for a new key or if it has been compacted by then.
     const atNs = history.events.atNs.get(row);
     if (previous === null && change.version === 1 && !history.events.recreatesKey(row)) return;
+    const tolerated = this.#replay.toleratedBy("watch");
+    if (previous === null && this.#isCancelling && tolerated.applies) {
+      const example = `watcher ${this.session.watcher} received no prev_kv for ${key.name} at revision ${modRevision}`;
+      if (!this.#compactions.mayHaveReached(modRevision, atNs)) tolerated.add("prev-kv-after-cancel", example);
+      return;
+    }
     if (previous === null && this.#compactions.mayHaveReached(modRevision, atNs)) {
       const isLoss = this.#replay.prover.isCertain(key, modRevision - 1) && !this.#replay.sharedKeys.has(key);
       if (isLoss)
@@ -265,15 +294,14 @@ class SessionCheck {
   #notice(record: WatcherRecord): void {
     const { what, revision, atNs, compactRevision } = record;
     const { history } = this.#replay;
+    const start = what === "refused" ? revision : this.session.first;
+    if (what === "cancel-requested") this.#isCancelling = true;
     if (what === "unexpected")
       this.#add("Reliable", record, revision, {
         class: "malformed watch response",
         reason: "no correct store sends that",
       });
-    if (
-      compactRevision &&
-      (compactRevision <= this.session.first || !this.#compactions.mayHaveReached(compactRevision, atNs))
-    )
+    if (compactRevision && (compactRevision <= start || !this.#compactions.mayHaveReached(compactRevision, atNs)))
       this.#add("Resumable", record, revision, {
         class: "wrong cancellation",
         reason: "no compaction had removed the watch's revisions",

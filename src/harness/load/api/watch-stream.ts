@@ -6,7 +6,7 @@ import { Watch } from "../../../proto/gen/rpc.ts";
 import type { WatcherDetail } from "../../history/recorder.ts";
 import type { RecoveryFailure } from "../../model/account.ts";
 import type { KeyRange, RecordedKeyValue } from "../../model/calls.ts";
-import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
+import { CANCELED_PREFIX, type WatcherRecord, type WatchSelection } from "../../model/history.ts";
 import type { Connection } from "../link.ts";
 import { reasonOf } from "../outcomes.ts";
 import { NO_WATCH_ID, watchAnomaly, watchNumber } from "../unexpected.ts";
@@ -76,7 +76,7 @@ export class WatchStream {
           // A member rejects a stale auth token by refusing the watch, and the stream keeps that token.
           if (!response.canceled || login?.isStale(response.cancelReason) !== true) return this.#received(response);
           login.forget(token);
-          this.close(`canceled: ${response.cancelReason}`);
+          this.close(CANCELED_PREFIX + response.cancelReason);
         },
         closed: (error) => this.#ended(error === null ? "ended by the member" : reasonOf(error)),
       },
@@ -113,8 +113,10 @@ export class WatchStream {
   cancel(index: number): boolean {
     const open = this.#open();
     const watch = open[index % open.length];
-    if (watch !== undefined) this.#cancel(watch);
-    return watch !== undefined;
+    if (watch === undefined) return false;
+    this.#record(watch, this.#options.nowNs(), "cancel-requested", watch.revision);
+    this.#cancel(watch);
+    return true;
   }
 
   /** Sends a progress request. Returns false, and sends none, unless some watch is open and none is unconfirmed. */
@@ -160,7 +162,10 @@ export class WatchStream {
     const [atNs, revision, place] = [nowNs(), header?.revision ?? 0, { response: this.#responses++ }];
     if (header !== null) recorder.identity(member, header, this.#startNs, atNs);
     const spec = created ? this.#pending.shift() : undefined;
-    if (spec !== undefined && canceled) return;
+    if (spec !== undefined && canceled) {
+      this.#refused(spec, response, atNs);
+      return;
+    }
     const known = this.#watches.get(watchId);
     const isNew = spec !== undefined && (known === undefined || known.isClosed);
     const watch = isNew ? this.#confirm(spec, response, atNs, place) : known;
@@ -180,6 +185,19 @@ export class WatchStream {
       if (canceled) this.#canceled(watch, response, atNs, place);
       else if (!created && events.length === 0) this.#progress(watch, atNs, revision, place);
     }
+  }
+
+  #refused({ startRevision }: WatchSpec, { cancelReason, compactRevision }: WatchResponse, atNs: number): void {
+    const { recorder, member } = this.#options;
+    const detail = compactRevision === 0 ? {} : { compactRevision };
+    recorder.watcher(
+      recorder.addWatcher(member),
+      atNs,
+      "refused",
+      startRevision,
+      CANCELED_PREFIX + cancelReason,
+      detail,
+    );
   }
 
   #confirm(spec: WatchSpec, { header, watchId }: WatchResponse, atNs: number, place: WatcherDetail): ConfirmedWatch {
@@ -211,8 +229,6 @@ export class WatchStream {
     if (isDelete) space.seeDeletion(key, revision);
     else space.see(kv);
     const before = event.prevKv === null ? null : recordedKeyValue(event.prevKv);
-    // Go etcd stops adding prev_kv when it receives the cancellation, while earlier events may still be queued.
-    const hasPrevious = watch.prevKv && (before !== null || !watch.isCancelling);
     recorder.event(watch.watcher, atNs, {
       ...rest,
       kind: isDelete ? "delete" : "put",
@@ -220,7 +236,7 @@ export class WatchStream {
       value: isDelete ? 0 : recorder.foreign(value),
       revision,
       response,
-      ...(hasPrevious ? { previous: before && { ...before, value: recorder.foreign(before.value) } } : {}),
+      ...(watch.prevKv ? { previous: before && { ...before, value: recorder.foreign(before.value) } } : {}),
     });
     this.#advance(watch, revision);
   }
@@ -241,7 +257,7 @@ export class WatchStream {
       atNs,
       "closed",
       watch.revision,
-      isOwn ? "cancelled by the client" : `canceled: ${cancelReason}`,
+      isOwn ? "cancelled by the client" : CANCELED_PREFIX + cancelReason,
       detail,
     );
     // Until its client cancels it, Go etcd counts a compacted watch as lagging, and answers no progress request.

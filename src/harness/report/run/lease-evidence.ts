@@ -10,6 +10,7 @@ import { untilKilled } from "../../history/unfinished.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import type { CustomRecord, IdentityRecord, LeaseRecord } from "../../model/history.ts";
+import type { Implementation } from "../../model/store-traits.ts";
 import { shapeOf } from "../document/text-shape.ts";
 import { type LogLine, type MemberLog, readMemberLog } from "./member-log.ts";
 
@@ -104,6 +105,7 @@ interface LeaseHistory {
   readonly leases: readonly LeaseRecord[];
   readonly identities: readonly IdentityRecord[];
   readonly custom?: readonly CustomRecord[];
+  readonly implementation?: Implementation | undefined;
 }
 
 /**
@@ -113,9 +115,9 @@ interface LeaseHistory {
 export async function readLeaseEvidence(folder: string, history?: LeaseHistory): Promise<LeaseEvidence | null> {
   const { checks } = readVerdict(folder);
   if (!checks.some(({ check, verdict }) => check === "lease" && verdict === "invalid")) return null;
-  const { members, leases, ...others } = history ?? (await readLeases(folder));
+  const { members, leases, implementation, ...others } = history ?? (await readLeases(folder));
   const events = readEvents(folder);
-  const expiries = earlyExpiries(leases, new MemberClocks({ ...others, events }));
+  const expiries = earlyExpiries(leases, new MemberClocks({ ...others, events }), implementation);
   if (expiries.length === 0) return null;
   const startedMs = Date.parse(readSamples(folder).startedAt);
   const logs = new Map<string, MemberLog>();
@@ -132,7 +134,7 @@ async function readLeases(folder: string): Promise<LeaseHistory> {
     if (record.type === "lease") leases.push(record);
     else if (record.type === "identity") identities.push(record);
     else if (record.type === "custom") custom.push(record);
-  return { members: header.members, leases, identities, custom };
+  return { ...header, leases, identities, custom };
 }
 
 /** Builds the evidence. The keys of `logs` give the members and their order. */

@@ -38,7 +38,7 @@ import { toWriteError } from "../write-error.ts";
 import { faultWarnings } from "./fault-warnings.ts";
 import { afterInterrupt, gate } from "./gate.ts";
 import { checkKilledRun, isFullyRecorded, KILLED } from "./killed-run.ts";
-import { type ReadTables, readTables } from "./read-tables.ts";
+import { type ReadTables, readRunTables, readTables } from "./read-tables.ts";
 import { currentSamples, starvationOf } from "./released-samples.ts";
 import { isExplainedByStall, stabilityWarnings } from "./stability.ts";
 
@@ -67,7 +67,7 @@ export async function checkRunFolder(folder: string, registry: Registry): Promis
     samples: readSamples(folder),
     appRecords: readAppRecords(folder, plan),
   };
-  const tables = await readTables(historyOf(folder), run.events);
+  const tables = await readRunTables(folder, plan, run.events);
   const doubts = [...(tables.doubts ?? []), ...(wasKilled ? [KILLED] : [])];
   const verdict = checkTables(run, { ...tables, doubts }, readAccount(folder, run.samples));
   try {

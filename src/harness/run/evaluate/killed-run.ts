@@ -3,7 +3,6 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { runChecks } from "../../checks/run-checks.ts";
 import {
-  historyOf,
   isUnfinished,
   RUN_FILES,
   readPlan,
@@ -23,7 +22,7 @@ import { settingsOf } from "../../plan/workloads.ts";
 import { BUILT_IN, type Registry } from "../../registry.ts";
 import { RunError } from "../error.ts";
 import { sharesStore } from "../observe/load.ts";
-import { type ReadTables, readTables } from "./read-tables.ts";
+import { type ReadTables, readRunTables } from "./read-tables.ts";
 
 /** Why such a run cannot pass. */
 export const KILLED = "the run was killed or did not finish";
@@ -50,7 +49,7 @@ export async function checkKilledRun(folder: string, registry: Registry): Promis
   // A run that is alive out of sight loses nothing: it replaces these files when it ends.
   if (isRunning(harness)) throw new RunError(`${folder} is still running, in process ${harness.pid}`, "usage");
   const plan = readPlan(folder);
-  const tables = await readTables(historyOf(folder), unfinished.events);
+  const tables = await readRunTables(folder, plan, unfinished.events);
   const isRecorded = isFullyRecorded(folder);
   const samples = isRecorded ? readSamples(folder) : partialSamples(plan, unfinished, tables);
   const events = [...unfinished.events, { atNs: samples.durationNs, kind: "harness-broke", reason: KILLED } as const];

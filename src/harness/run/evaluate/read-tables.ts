@@ -1,12 +1,15 @@
 /** Loads a history file into the in-memory tables that the checks use, within a memory limit. */
 import { getHeapStatistics } from "node:v8";
+import { implementationOf } from "../../cluster/implementation.ts";
 import { Operations, TRUNCATED_REASON } from "../../history/operations.ts";
 import { HistoryError, openHistory } from "../../history/reader.ts";
 import { bytesOf, type ObjectRecord, recordLists } from "../../history/record-lists.ts";
+import { historyOf } from "../../history/run-files.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import { WatchEvents } from "../../history/watch-events.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { WatchEventRecord } from "../../model/history.ts";
+import type { Plan } from "../../model/plan.ts";
 
 const TOO_LONG =
   "too many records for Node's heap; run `faultline check` with NODE_OPTIONS=--max-old-space-size=16384 (16 GB)";
@@ -59,6 +62,12 @@ export async function readTables(
     doubts.push(error.message);
   }
   return { header, operations, watchEvents, events, ...recordLists(others), doubts, isTruncated: doubts.length > 0 };
+}
+
+/** Like `readTables`, for a run's folder. If the history does not identify the store, the plan's target may. */
+export async function readRunTables(folder: string, plan: Plan, events: readonly RunEvent[]): Promise<ReadTables> {
+  const tables = await readTables(historyOf(folder), events);
+  return { ...tables, header: { implementation: implementationOf(plan.target), ...tables.header } };
 }
 
 /**

@@ -1,0 +1,41 @@
+/** Counts the violations that one check tolerates because they are deviations of Go etcd. */
+import { plural } from "../model/format.ts";
+import { ETCD_DEVIATIONS, type EtcdDeviation } from "../model/known-issues.ts";
+import type { Implementation } from "../model/store-traits.ts";
+import type { CheckResult } from "../model/verdict.ts";
+
+/** Whether Go etcd's deviations apply. They do to an unidentified store, since a FAIL needs proof. */
+export function mayBeGoEtcd(implementation: Implementation | undefined): boolean {
+  return implementation !== "other";
+}
+
+export class Tolerated {
+  readonly #implementation: Implementation | undefined;
+  readonly #seen = new Map<EtcdDeviation, { count: number; readonly example: string }>();
+
+  constructor(implementation: Implementation | undefined) {
+    this.#implementation = implementation;
+  }
+
+  /** Whether the store has the deviations. If not, the caller must report a violation instead of calling `add`. */
+  get applies(): boolean {
+    return mayBeGoEtcd(this.#implementation);
+  }
+
+  /** Counts one occurrence, which `example` describes. */
+  add(deviation: EtcdDeviation, example: string): void {
+    const seen = this.#seen.get(deviation) ?? { count: 0, example };
+    seen.count++;
+    this.#seen.set(deviation, seen);
+  }
+
+  /** The field of the check's result, which is absent if nothing was tolerated. */
+  field(): Pick<CheckResult, "tolerated"> {
+    const store = this.#implementation === undefined ? "Go etcd, which this unidentified store may be" : "Go etcd";
+    const tolerated = Array.from(this.#seen, ([deviation, { count, example }]) => {
+      const summary = `a defect of ${store}, seen in ${plural(count, ETCD_DEVIATIONS[deviation].unit)}: ${example}`;
+      return { deviation, count, summary };
+    });
+    return tolerated.length === 0 ? {} : { tolerated };
+  }
+}

@@ -1,0 +1,50 @@
+/** Finds out whether a store is Go etcd, which decides whether the checks tolerate Go etcd's deviations. */
+import { Exposition } from "../../base/exposition.ts";
+import { Prng } from "../../base/prng.ts";
+import type { Target } from "../model/plan.ts";
+import { declares, type Implementation } from "../model/store-traits.ts";
+import { clientOf } from "./client.ts";
+import type { Cluster } from "./cluster.ts";
+
+const TIMEOUT_MS = 2000;
+
+/** What the target alone tells. Undefined if any store may be behind it. */
+export function implementationOf(target: Target): Implementation | undefined {
+  if (target.kind === "etcd") return "go-etcd";
+  // kine reports a version of etcd, but Go etcd never lacks key versions.
+  return target.kind === "ts" || target.kind === "mutant" || declares(target, "no-key-version") ? "other" : undefined;
+}
+
+/**
+ * What a member's /metrics and the version in its Status tell; each is empty if it could not be read. Metrics without
+ * any of etcd's may be those of a gateway in front of Go etcd, so they prove nothing.
+ */
+export function implementationFrom(metrics: string, version: string): Implementation | undefined {
+  const series = new Exposition(metrics, ["etcd_server_"]);
+  if (series.has("etcd_server_go_version")) return "go-etcd";
+  return series.has("etcd_server_version") || (version !== "" && !version.startsWith("3.")) ? "other" : undefined;
+}
+
+/** Identifies the store by its target, or else by asking a member for up to 2 s. Undefined if neither tells. */
+export async function identifyStore(target: Target, cluster: Cluster): Promise<Implementation | undefined> {
+  const known = implementationOf(target);
+  const [member] = cluster.members;
+  if (known !== undefined || member === undefined) return known;
+  const client = clientOf([member.directClientEndpoint], {
+    tls: cluster.tls,
+    user: cluster.logins?.operator,
+    // The run's generator is left alone, so that a seed gives the same load on every target.
+    prng: new Prng(0),
+    timeoutMs: TIMEOUT_MS,
+    pinned: true,
+  });
+  try {
+    const [metrics, status] = await Promise.all([
+      cluster.httpGet(member.name, "/metrics", TIMEOUT_MS),
+      client.maintenance.status().catch(() => null),
+    ]);
+    return implementationFrom(metrics?.body.toString("latin1") ?? "", status?.version ?? "");
+  } finally {
+    client.close();
+  }
+}
