@@ -5,6 +5,7 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { DOUBTS } from "../../src/harness/model/doubts.ts";
+import { ETCD_DEVIATIONS } from "../../src/harness/model/known-issues.ts";
 import { WAIVERS, type Waiver } from "../../src/harness/model/waivers.ts";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
@@ -43,6 +44,11 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
     load: () => sections(BUILT_IN.workloads, plan),
   },
   "docs/reference/checks.md": {
+    deviations: () =>
+      markdownTable(
+        ["deviation", "what Go etcd does", "what still fails it"],
+        Object.entries(ETCD_DEVIATIONS).map(([name, { summary, limit }]) => [`\`${name}\``, summary, limit]),
+      ),
     checks: () =>
       markdownTable(
         ["check", "guarantee"],

@@ -1,4 +1,4 @@
-# etcd issue 14571: in 3.5.5 and 3.4.22, a member that starts from a snapshot lacks the users' permissions.
+# etcd issue 14571: in 3.5.5 and 3.4.21, a member that starts from a snapshot lacks the users' permissions.
 #
 # It rejects their requests and does not apply their writes, so its data diverges. A new member starts from a snapshot
 # once the others have taken one.

@@ -1,6 +1,5 @@
 /** The check of etcd's watch guarantees. */
 
-import { isStaleToken } from "../../client/login.ts";
 import { plural } from "../model/format.ts";
 import { CANCELED_PREFIX, type WatcherRecord } from "../model/history.ts";
 import type { CheckResult } from "../model/verdict.ts";
@@ -45,9 +44,7 @@ export const WATCH: ModelCheckKind = {
 
 /** Warns of the cancellations that members sent on their own. Broken streams and expired tokens are routine. */
 function refusalWarning(records: readonly WatcherRecord[]): Pick<CheckResult, "warnings"> {
-  const refusals = records.filter(
-    (record) => isRefusal(record) && record.reason.startsWith(CANCELED_PREFIX) && !isStaleToken(record.reason),
-  );
+  const refusals = records.filter((record) => isRefusal(record) && record.reason.startsWith(CANCELED_PREFIX));
   const [first] = refusals;
   if (first === undefined) return {};
   return { warnings: [`Watches were refused ${plural(refusals.length, "time")}: ${refusalText(first)}.`] };

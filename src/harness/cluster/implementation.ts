@@ -3,16 +3,19 @@ import { Exposition } from "../../base/exposition.ts";
 import { Prng } from "../../base/prng.ts";
 import type { Target } from "../model/plan.ts";
 import { declares, type Implementation } from "../model/store-traits.ts";
+import type { TargetKind } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
+
+type Kinds = readonly TargetKind<Target>[];
 
 const TIMEOUT_MS = 2000;
 
 /** What the target alone tells. Undefined if any store may be behind it. */
-export function implementationOf(target: Target): Implementation | undefined {
-  if (target.kind === "etcd") return "go-etcd";
+export function implementationOf(target: Target, kinds: Kinds): Implementation | undefined {
   // kine reports a version of etcd, but Go etcd never lacks key versions.
-  return target.kind === "ts" || target.kind === "mutant" || declares(target, "no-key-version") ? "other" : undefined;
+  if (declares(target, "no-key-version")) return "other";
+  return kinds.find(({ name }) => name === target.kind)?.implementation;
 }
 
 /**
@@ -26,8 +29,12 @@ export function implementationFrom(metrics: string, version: string): Implementa
 }
 
 /** Identifies the store by its target, or else by asking a member for up to 2 s. Undefined if neither tells. */
-export async function identifyStore(target: Target, cluster: Cluster): Promise<Implementation | undefined> {
-  const known = implementationOf(target);
+export async function identifyStore(
+  target: Target,
+  kinds: Kinds,
+  cluster: Cluster,
+): Promise<Implementation | undefined> {
+  const known = implementationOf(target, kinds);
   const [member] = cluster.members;
   if (known !== undefined || member === undefined) return known;
   const client = clientOf([member.directClientEndpoint], {

@@ -264,7 +264,8 @@ export class Watcher {
     if (response.canceled) {
       const { compactRevision, cancelReason } = response;
       const detail = compactRevision === 0 ? place : { ...place, compactRevision };
-      this.#broken(startRevision, CANCELED_PREFIX + cancelReason, detail);
+      const reason = this.#options.link.login?.isStale(cancelReason) ? cancelReason : CANCELED_PREFIX + cancelReason;
+      this.#broken(startRevision, reason, detail);
       // Compacted revisions cannot be watched. The next watch starts after them, so the gap shows in the history.
       this.#isRestarting = true;
       this.#nextRevision = Math.max(this.#nextRevision, compactRevision);

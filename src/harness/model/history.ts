@@ -224,7 +224,7 @@ export const WATCHER_EVENTS = [
   "closed",
 ] as const;
 
-/** How the `reason` of a watcher's record starts if the member sent a cancellation. Its own reason follows. */
+/** How the `reason` of a watcher's record starts if the member cancelled the watch, other than for a stale token. */
 export const CANCELED_PREFIX = "canceled: ";
 
 /** A lifecycle event of one watcher. */

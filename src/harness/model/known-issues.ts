@@ -21,7 +21,7 @@ export type KnownIssue =
 /** How a bug shows, in the terms of a `known` entry: as a failed check or "liveness", or in a crash signature. */
 type Symptom = { readonly check: string; readonly rule?: string; readonly class?: string } | { readonly crash: string };
 
-export interface Bug {
+interface Bug {
   /** The number in etcd-io/etcd, or a name if we found no report. */
   readonly id: string;
   readonly summary: string;

@@ -139,7 +139,7 @@ class Run {
       this.#quotedSecrets.addOutput(this.#folder, event.bytes.toString());
       onAppOutput?.(event.bytes);
     });
-    const implementation = await identifyStore(plan.target, subject.cluster);
+    const implementation = await identifyStore(plan.target, registry.targets, subject.cluster);
     let profiler: Profiler | null = null;
     try {
       const note = (text: string): void => journal.note(text);

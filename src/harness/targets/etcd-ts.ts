@@ -46,6 +46,7 @@ const ANY_PACKAGE = {
 
 export const ETCD_TS: TargetKind<EtcdTsTarget> = {
   name: "ts",
+  implementation: "other",
   description: "etcd-ts: this package's, or that of the built checkout or installed package in DIR.",
   forms: ["ts", "ts=DIR"],
   parse(text) {
@@ -64,6 +65,7 @@ export const ETCD_TS: TargetKind<EtcdTsTarget> = {
 
 export const MUTANT: TargetKind<MutantTarget> = {
   name: "mutant",
+  implementation: "other",
   description: "etcd-ts with one seeded bug, to show that a plan detects it.",
   forms: [`${MUTANT_PREFIX}NAME`],
   parse(text) {

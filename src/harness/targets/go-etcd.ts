@@ -48,6 +48,7 @@ export interface GoEtcd {
 
 export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   name: "etcd",
+  implementation: "go-etcd",
   description: "Go etcd: the one on the PATH, a given binary, or a release, which is built on first use.",
   forms: [
     "etcd",

@@ -9,11 +9,13 @@ import { EnvironmentError } from "../model/exit.ts";
 import type { KnownIssue } from "../model/known-issues.ts";
 import type { LaunchedTarget, LogLevel, PlanFlags, PluginTarget, Target } from "../model/plan.ts";
 import type { Role } from "../model/roles.ts";
-import type { HasTraits } from "../model/store-traits.ts";
+import type { HasTraits, Implementation } from "../model/store-traits.ts";
 import type { TargetSpec } from "../plan/target.ts";
 
 /** A kind of target that plans and `--target` can name. `Stored` is the target as plan.json records it. */
 export interface TargetKind<Stored extends Target = PluginTarget> extends TargetSpec<Stored> {
+  /** Whether the store is Go etcd, whose deviations the checks tolerate. Default: a member is asked before the load. */
+  readonly implementation?: Implementation;
   /** Finds or builds the server, to run it as a process. Rejects with `TargetError` if it is not available. */
   resolve(target: Stored, context: ResolveContext): Executable | Promise<Executable>;
   /**

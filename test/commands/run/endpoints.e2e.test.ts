@@ -123,6 +123,7 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     const run = place.runs()[before] as string;
     const { header } = await openHistory(join(run, "history.jsonl.gz"));
     assert.equal(header.exclusive, false);
+    assert.equal(header.implementation, kind === "etcd" ? "go-etcd" : "other");
     assert.deepEqual(header.members, ["a", "b", "c"]);
     assert.deepEqual(await keysLeft(t, servers[0] as ServerProcess), []);
     assert.equal(await leasesLeft(t, servers[0] as ServerProcess), 0);

@@ -38,3 +38,9 @@ export function ruleAnomalyOf(finding: Finding | undefined): RuleAnomaly {
 }
 
 export const CHECK_NAMES = STORE_CHECKS.map(({ name }) => name);
+
+/** A result's verdict, the classes of its findings, and each tolerated deviation with its count. */
+export function toleranceOf({ verdict, findings, tolerated = [] }: CheckResult): readonly (string | undefined)[] {
+  const deviations = tolerated.map(({ deviation, count }) => `${deviation} ${count}`);
+  return [verdict, ...findings.map((finding) => finding.class), ...deviations];
+}

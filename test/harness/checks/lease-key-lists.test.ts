@@ -3,7 +3,7 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { CallRecord, LeaseRecord } from "../../../src/harness/model/history.ts";
-import { checkOne } from "./check-one.ts";
+import { checkOne, toleranceOf } from "./check-one.ts";
 import { leaseRecord } from "./simulated-leases.ts";
 
 function put(key: string, lease: string, revision: number, member: string): CallRecord {
@@ -23,7 +23,13 @@ const calls = [
   put("x", "", 8, "n2"),
 ];
 
-function checked(atS: number, keys: readonly string[], events: readonly RunEvent[] = [], exclusive = true) {
+function checked(
+  atS: number,
+  keys: readonly string[],
+  events: readonly RunEvent[] = [],
+  exclusive = true,
+  implementation: "go-etcd" | "other" = "go-etcd",
+) {
   const asked: LeaseRecord = {
     ...leaseRecord("time-to-live", atS, atS + 0.1, 0),
     outcome: { kind: "ok", ttlSeconds: 50, keys },
@@ -33,7 +39,7 @@ function checked(atS: number, keys: readonly string[], events: readonly RunEvent
     calls,
     leases,
     events,
-    header: { members: ["n1", "n2"], ...(exclusive ? {} : { exclusive }) },
+    header: { implementation, members: ["n1", "n2"], ...(exclusive ? {} : { exclusive }) },
   });
 }
 
@@ -62,4 +68,10 @@ test("the list may be as old as the member that lags most, which may be the lead
 test("beside unrecorded writers, the list is bounded only in a cluster that the run launched", () => {
   const launch = ["n1", "n2"].map((member) => ({ kind: "member-started", member, pid: 1, atNs: 0 }) as const);
   deepEqual([checked(6.5, [], launch, false).verdict, checked(6.5, [], [], false).verdict], ["invalid", "valid"]);
+});
+
+test("an outdated list is counted for Go etcd, and fails any other store", () => {
+  deepEqual(toleranceOf(checked(4.5, ["a", "b"])), ["valid", "stale-lease-view 1"]);
+  deepEqual(toleranceOf(checked(4.5, ["a", "b"], [], true, "other")), ["invalid", "wrong lease keys"]);
+  deepEqual(toleranceOf(checked(4.5, ["a"], [], true, "other")), ["valid"]);
 });

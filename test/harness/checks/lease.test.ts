@@ -5,6 +5,7 @@ import { checkLease, earlyExpiries } from "../../../src/harness/checks/lease.ts"
 import { MemberClocks } from "../../../src/harness/checks/member-clocks.ts";
 import type { LeaseRecord } from "../../../src/harness/model/history.ts";
 import fc from "../../support/fast-check.ts";
+import { toleranceOf } from "./check-one.ts";
 import { leaseRecord as record, leaseScene as scene, simulateLease } from "./simulated-leases.ts";
 
 const S = 1e9;
@@ -196,4 +197,32 @@ test("a TTL lies within exact bounds under one leader, and may be extended by a 
     [0, 0, 1, 0],
   );
   assert.deepEqual(classes(N1_DEPOSED, record("keepalive", 1, 1.1, 5)), ["wrong TTL"]);
+});
+
+test("waiver deviation stops at a store that is not Go etcd", () => {
+  const revoked = viaN2(record("revoke", 2, 2.1, 0));
+  const cases = [
+    ["endless-ttl", "wrong TTL", N1_DEPOSED, [record("time-to-live", 1.5, 1.6, 9_223_372_036)]],
+    ["stale-lease-view", "revived lease", N1_DEPOSED, [revoked, record("time-to-live", 3, 3.1, 1)]],
+    ["stale-lease-view", "revived lease", N1_DEPOSED, [revoked, record("keepalive", 3, 3.1, 4)]],
+    ["stale-lease-view", "premature expiry", N1_DEPOSED, [record("time-to-live", 2, 2.1, -1)]],
+    ["keepalive-after-end", "revived lease", STABLE, [revoked, record("keepalive", 2.2, 2.3, 4)]],
+  ] as const;
+  for (const [deviation, anomaly, clocks, records] of cases) {
+    const history = [granted, record("keepalive", 0.2, 0.3, 4), ...records];
+    const twoLeases = [...history, ...history.map((entry) => ({ ...entry, lease: "b2" }))];
+    for (const implementation of ["go-etcd", undefined] as const) {
+      const result = checkLease(twoLeases, { planned: 2, clocks, implementation });
+      assert.deepEqual(toleranceOf(result), ["valid", `${deviation} 2`]);
+      assert.equal(result.tolerated?.[0]?.summary.includes("unidentified"), implementation === undefined);
+    }
+    const other = checkLease(twoLeases, { planned: 2, clocks, implementation: "other" });
+    assert.deepEqual(toleranceOf(other), ["invalid", anomaly]);
+  }
+});
+
+test("292 years left fail Go etcd too while its leader is stable", () => {
+  const records = [granted, record("time-to-live", 1.5, 1.6, 9_223_372_036)];
+  const result = checkLease(records, { planned: 1, clocks: STABLE, implementation: "go-etcd" });
+  assert.deepEqual(toleranceOf(result), ["invalid", "wrong TTL"]);
 });

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { checkLocks } from "../../../src/harness/checks/lock.ts";
 import type { LeaseRecord, LockRecord, QueueHead } from "../../../src/harness/model/history.ts";
 import fc, { runs } from "../../support/fast-check.ts";
+import { checkOne, toleranceOf } from "./check-one.ts";
 import { leaseRecord } from "./simulated-leases.ts";
 
 function record(
@@ -227,4 +228,16 @@ test("a candidate whose lease expired before its Campaign returned may have been
   for (const reason of whileWaiting) assert.deepEqual(inElection(refused(reason), observed(15, head)), [], reason);
   for (const reason of ["not connected", "not found: etcdserver: requested lease not found"])
     assert.deepEqual(inElection(refused(reason), observed(15, head)), ["wrong leader value"], reason);
+});
+
+test("only Go etcd may elect a candidate whose key had left the wait queue", () => {
+  const checked = (nextWaiter: number, implementation: "go-etcd" | "other") => {
+    const locks = ELECTION.map((entry) =>
+      entry.action === "line" ? { ...entry, outcome: { ...entry.outcome, nextWaiter } } : entry,
+    );
+    return toleranceOf(checkOne("lock", { locks, header: { implementation } }));
+  };
+  assert.deepEqual(checked(3, "other"), ["valid"]);
+  assert.deepEqual(checked(5, "other"), ["invalid", "leader without a lease"]);
+  assert.deepEqual(checked(5, "go-etcd"), ["valid", "leader-without-lease 1"]);
 });

@@ -2,11 +2,11 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
-import type { WatchEventRecord } from "../../../src/harness/model/history.ts";
+import type { WatchEventRecord, WatcherRecord } from "../../../src/harness/model/history.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import fc from "../../support/fast-check.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
-import { checkOne, type RuleAnomaly, ruleAnomalyOf } from "./check-one.ts";
+import { checkOne, type RuleAnomaly, ruleAnomalyOf, toleranceOf } from "./check-one.ts";
 import { type Simulated, simulate } from "./simulated.ts";
 
 /**
@@ -340,4 +340,58 @@ test("a watch from a future revision must receive nothing below it", () => {
     "the watch starts at revision 1000",
   ]);
   expect(written().opened(1, 5, 60), "unknown");
+});
+
+function notice(what: WatcherRecord["what"], atMs: number, reason = ""): WatcherRecord {
+  return { type: "watcher", watcher: 0, member: "n0", atNs: atMs * 1e6, what, revision: 3, reason };
+}
+
+/** Checks a history of one watcher, for which the run waited until 1,000 ms. */
+function afterWait(history: HistoryBuilder, ...notices: readonly WatcherRecord[]): CheckResult {
+  const events = [
+    { atNs: 1e9, kind: "converged", converged: true, revisions: { n0: 4 } },
+    { atNs: 1e9, kind: "watchers-waited", caughtUp: false },
+  ] as const;
+  const watchers = [...history.watchers, ...notices];
+  return checkOne("watch", { ...history, watchers, events, header: { watchers: 1, members: ["n0"] } });
+}
+
+const DENIED = "canceled: permission denied";
+const afterFirstEvent = (): HistoryBuilder => written().opened(0, 2, 0).event(0, "a", "1", 2, 1, 11);
+
+test("a watch that stays refused is inconclusive with the member's reason, and not a loss of events", () => {
+  for (const { verdict, cause, summary } of [
+    afterWait(afterFirstEvent(), notice("closed", 12), notice("refused", 13, DENIED)),
+    afterWait(afterFirstEvent(), notice("closed", 12, DENIED)),
+    afterWait(written(), notice("refused", 13, DENIED)),
+  ]) {
+    deepEqual([verdict, cause], ["unknown", "watch-refused"]);
+    match(summary, /n0 refused watcher 0 \(canceled: permission denied\)/);
+  }
+});
+
+test("a refusal excuses neither a watch that was open and silent, nor a false claim of compaction", () => {
+  const stalled = ["invalid", "stalled watch"];
+  deepEqual(toleranceOf(afterWait(afterFirstEvent(), notice("closed", 1001, DENIED))), stalled);
+  deepEqual(toleranceOf(afterWait(afterFirstEvent().opened(0, 3, 14), notice("closed", 12, DENIED))), stalled);
+  const skipping = afterFirstEvent().opened(0, 4, 60).event(0, "a", null, 4, 0, 61);
+  const compacted = { ...notice("refused", 55, "canceled: "), compactRevision: 4 };
+  deepEqual(toleranceOf(afterWait(skipping, notice("closed", 12), compacted)), ["invalid", "wrong cancellation"]);
+});
+
+test("a watcher that catches up after a refusal passes with a warning", () => {
+  const history = afterFirstEvent().opened(0, 3, 14).event(0, "a", "2", 3, 2, 31).event(0, "a", null, 4, 0, 51);
+  const { verdict, warnings } = afterWait(history, notice("closed", 12, DENIED));
+  deepEqual([verdict, warnings], ["valid", [`Watches were refused 1 time: n0 refused watcher 0 (${DENIED}).`]]);
+});
+
+test("only Go etcd may omit a prev_kv, and only once the cancellation is sent", () => {
+  const history = afterFirstEvent().event(0, "a", "2", 3, 2, 31, { previous: null });
+  const checked = (cancelMs: number, implementation: "go-etcd" | "other") => {
+    const watchers = [...history.watchers, notice("cancel-requested", cancelMs)];
+    return toleranceOf(checkOne("watch", { ...history, watchers, header: { implementation } }));
+  };
+  deepEqual(checked(30, "go-etcd"), ["valid", "prev-kv-after-cancel 1"]);
+  deepEqual(checked(32, "go-etcd"), ["invalid", "wrong prev_kv"]);
+  deepEqual(checked(30, "other"), ["invalid", "wrong prev_kv"]);
 });

@@ -339,6 +339,25 @@ test("after a disconnect, clients and watchers reconnect to their member and mis
   });
 });
 
+test("a watcher records the first of several refusals, and keeps trying", async () => {
+  await withDriver(async ({ driver, server }) => {
+    await until(() => opened(driver).length === MEMBERS);
+    server.refusals = 3;
+    [...server.streams][0]?.end();
+    await until(() => opened(driver).length === MEMBERS + 1);
+    const later = ofType(driver, "watcher").slice(MEMBERS);
+    assert.deepEqual(
+      later.map(({ what, reason }) => [what, reason]),
+      [
+        ["closed", "ended by the member"],
+        ["refused", "canceled: full"],
+        ["opened", ""],
+      ],
+    );
+    assert.deepEqual(JSON.parse(JSON.stringify(later)).map(readRecord), later);
+  });
+});
+
 test("a watcher of half the keys is waited for like the others", async () => {
   const clients = { ...plan.clients, watchersPerMember: 2 };
   await withDriver(

@@ -41,6 +41,8 @@ export class TinyServer {
   late: { readonly from: string; readonly until: Promise<void> } | null = null;
   /** Injected bug: no watch events are sent. */
   dropsEvents = false;
+  /** The number of new watches that are still to be refused. */
+  refusals = 0;
   /** Injected bug: range responses omit this key. */
   omitted: string | null = null;
   /** Every watch stream that is open. */
@@ -187,6 +189,13 @@ export class TinyServer {
       message: ({ requestUnion }) => {
         if (requestUnion?.kind !== "createRequest") return;
         const { key, rangeEnd, startRevision: from, prevKv } = requestUnion.value;
+        if (this.refusals > 0) {
+          this.refusals--;
+          stream.send(
+            WatchResponse.create({ header: this.#header(), created: true, canceled: true, cancelReason: "full" }),
+          );
+          return;
+        }
         stream.send(WatchResponse.create({ header: this.#header(), created: true }));
         if (from < this.compacted) {
           stream.send(

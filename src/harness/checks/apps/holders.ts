@@ -8,7 +8,7 @@ import { formatRoughDuration, formatTimestamp, plural } from "../../model/format
 import type { Finding } from "../../model/verdict.ts";
 import { findingOf, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
-import { appCheck, exceeds, holdCount, holdDoubts, holdStep, starvedText } from "./kind.ts";
+import { appCheck, exceeds, holdCount, holdDoubts, holdStep } from "./kind.ts";
 
 const STEP_DOWN_MS = 2000;
 const FENCING = "Guard what the holder writes with a fencing token";
@@ -69,7 +69,10 @@ export const APP_EXCLUSION: CheckKind = appCheck({
     const leads = app.leads as Leads;
     const holds = holdsOf(records);
     const revocations = recordsOfKind(records, "lease-revoked");
-    const [findings, warnings, doubts]: [Finding[], string[], string[]] = [[], [], holdDoubts(records, holds)];
+    const doubts = holdDoubts(records, holds);
+    const warnings: string[] = [];
+    const findings: Finding[] = [];
+    const starved: Span[] = [];
     for (const overlap of overlapsOf(holds)) {
       const { former, next, startNs, endNs } = overlap;
       if (endNs - startNs <= leads.outputDelayMs * 1e6) continue;
@@ -80,7 +83,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
       const isLate = exceeds(overlap, allowedNs + leads.outputDelayMs * 1e6, starvation);
       if (isLate === "no" && endNs === records.at(-1)?.atNs) doubts.push(`${both} until the end, within ${allowed}`);
       else if (isLate === "no") warnings.push(`${both}, within ${allowed}. ${FENCING}.`);
-      else if (isLate === "starved") doubts.push(starvedText(overlap));
+      else if (isLate === "starved") starved.push(overlap);
       else {
         // Shrinking cuts the plan after `atNs`, so that is when the overlap became a violation.
         const atNs = startNs + allowedNs + leads.outputDelayMs * 1e6;
@@ -88,7 +91,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
         findings.push(findingOf({ class: "two holders", text, atNs }, holdStep(former), holdStep(next)));
       }
     }
-    return { summary: holdCount(holds), checked: holds.length, findings, warnings, doubts };
+    return { summary: holdCount(holds), checked: holds.length, findings, warnings, doubts, starved };
   },
 });
 
@@ -113,10 +116,11 @@ export const APP_FAILOVER: CheckKind = appCheck({
     const run = { startNs: holds[0]?.startNs ?? 0, endNs: (isDeserted ? exits : records).at(-1)?.atNs ?? 0 };
     const covered = new SpanSet([...holds.flatMap(({ acting }) => acting), ...faultTimes(events)]);
     const findings: Finding[] = [];
+    const starved: Span[] = [];
     for (const gap of covered.gapsIn(run)) {
       const limitNs = (withinMs + outputDelayMs) * 1e6;
       const isLate = exceeds(gap, limitNs, starvation);
-      if (isLate === "starved") doubts.push(starvedText(gap));
+      if (isLate === "starved") starved.push(gap);
       else if (isLate === "yes") {
         const text = `no instance led for ${formatRoughDuration(gap.endNs - gap.startNs)} from ${formatTimestamp(gap.startNs)} with no fault active (limit ${formatRoughDuration(withinMs * 1e6)})`;
         const last = holdStep(holds.findLast(({ startNs }) => startNs <= gap.startNs) as Hold);
@@ -125,7 +129,7 @@ export const APP_FAILOVER: CheckKind = appCheck({
       }
     }
     if (!holds.some(({ end }) => end.kind === "ended")) doubts.push("the run ended without a holder");
-    return { ...report, findings, doubts };
+    return { ...report, findings, doubts, starved };
   },
 });
 
@@ -138,7 +142,10 @@ export const APP_FENCING: CheckKind = appCheck({
     const leads = app.leads as Leads;
     const holds = holdsOf(records);
     const revocations = recordsOfKind(records, "lease-revoked");
-    const [findings, warnings, doubts]: [Finding[], string[], string[]] = [[], [], holdDoubts(records, holds)];
+    const doubts = holdDoubts(records, holds);
+    const warnings: string[] = [];
+    const findings: Finding[] = [];
+    const starved: Span[] = [];
     const owners = new Map<bigint, Hold>();
     let highest: bigint | null = null;
     for (const hold of holds) {
@@ -161,9 +168,9 @@ export const APP_FENCING: CheckKind = appCheck({
       );
       const found = { class: isShared ? "reused token" : "token regression", text, atNs };
       if (isShared || lateness.includes("yes")) findings.push(findingOf(found, holdStep(hold), holdStep(other)));
-      else if (lateness.includes("starved")) doubts.push(starvedText(hold));
+      else if (lateness.includes("starved")) starved.push(hold);
       else warnings.push(`${text}, for no longer than the time allowed to step down.`);
     }
-    return { summary: plural(owners.size, "token"), checked: owners.size, findings, warnings, doubts };
+    return { summary: plural(owners.size, "token"), checked: owners.size, findings, warnings, doubts, starved };
   },
 });

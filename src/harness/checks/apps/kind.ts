@@ -29,6 +29,8 @@ interface AppReport {
   readonly warnings?: readonly string[];
   /** Why the check cannot pass. */
   readonly doubts?: readonly string[];
+  /** The spans that would be violations if the host had not been starved in them. */
+  readonly starved?: readonly Span[];
 }
 
 interface AppCheck extends Pick<CheckKind, "name" | "label" | "description"> {
@@ -53,17 +55,19 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
           records.at(-1)?.kind === "ended"
             ? check({ app, records, events, starvation: new SpanSet(starvation) })
             : { summary: "nothing checked", checked: 0, doubts: ["its records are incomplete"] };
-        const { findings: found = [], doubts: [doubt] = [] } = report;
+        const { findings: found = [], doubts = [], starved = [] } = report;
+        const [doubt] = [...starved.map(starvedText), ...doubts];
         for (const finding of found) findings.addFinding(finding);
         const result = found[0] === undefined ? (doubt === undefined ? "" : `, but ${doubt}`) : `; ${found[0].text}`;
         return { ...report, summary: `${app.name}: ${report.summary}${result}.` };
       });
       const checked = reports.reduce((sum, report) => sum + report.checked, 0);
       const isInDoubt = reports.some(({ doubts = [] }) => doubts.length > 0);
+      const wasStarved = reports.some(({ starved = [] }) => starved.length > 0);
       const summary = reports.map((report) => report.summary).join(" ");
       const warnings = reports.flatMap((report) => report.warnings ?? []).slice(0, FINDINGS_SHOWN_MAX);
       return {
-        ...findings.result(labels, checked, isInDoubt ? "missing-data" : "valid", summary),
+        ...findings.result(labels, checked, wasStarved ? "host-stall" : isInDoubt ? "missing-data" : "valid", summary),
         ...(reports.length > 0 ? { summary } : {}),
         ...(warnings.length > 0 ? { warnings } : {}),
       };
@@ -84,7 +88,7 @@ export function exceeds(span: Span, limitNs: number, starvation: SpanSet): "yes"
   return starvation.freeNs(span) > limitNs ? "yes" : "starved";
 }
 
-export function starvedText({ startNs }: Span): string {
+function starvedText({ startNs }: Span): string {
   return `a limit was exceeded from ${formatTimestamp(startNs)} while the host was starved`;
 }
 

@@ -1,11 +1,12 @@
 /** Checks that the copy of the store that each instance prints is right in the end. */
 
+import type { Span } from "../../metrics/intervals.ts";
 import { type AppRecordOf, recordsOfKind, type View, type ViewDifference } from "../../model/app-checks.ts";
 import { formatRoughDuration, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
 import { findingOf, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
-import { appCheck, exceeds, starvedText } from "./kind.ts";
+import { appCheck, exceeds } from "./kind.ts";
 
 export const APP_VIEW: CheckKind = appCheck({
   name: "app-view",
@@ -16,6 +17,7 @@ export const APP_VIEW: CheckKind = appCheck({
     const compared = recordsOfKind(records, "compared");
     const doubts = recordsOfKind(records, "not-compared").map(({ instance, reason }) => `${instance} ${reason}`);
     const findings: Finding[] = [];
+    const starved: Span[] = [];
     for (const one of compared) {
       const span = { startNs: one.startNs, endNs: one.atNs };
       const [first] = one.differences;
@@ -23,13 +25,13 @@ export const APP_VIEW: CheckKind = appCheck({
         if (one.moving > 0) doubts.push(`${one.instance} never caught up on ${plural(one.moving, "changing key")}`);
       } else if (exceeds(span, (app.view as View).withinMs * 0.5e6, starvation) === "starved")
         // The instance had less than half of its time.
-        doubts.push(starvedText(span));
+        starved.push(span);
       else findings.push(staleView(one, first));
     }
     if (compared.length === 0) doubts.push("no instance was compared at the end");
     const keys = Math.max(0, ...compared.map((one) => one.keys));
     const summary = `${plural(compared.length, "view")} compared with ${plural(keys, "key")}`;
-    return { summary, checked: compared.length, findings, doubts };
+    return { summary, checked: compared.length, findings, doubts, starved };
   },
 });
 

@@ -55,7 +55,7 @@ function checkCatchUp({ header, events }: RunHistory, latest: ReadonlyMap<number
     if (missing !== undefined && isUnresponsive)
       lacking = `${member} was unresponsive at the end, so watcher ${watcher} could not catch up`;
     else if (refusal !== undefined && (missing !== undefined || opened === null))
-      refused = `${refusalText(refusal)}, which therefore could not catch up`;
+      refused = `${refusalText(refusal)}, so it could not catch up`;
     else if (missing === undefined) continue;
     else if (waited?.progressing) lacking = `watcher ${watcher} on ${member} was still catching up when the wait ended`;
     else check.reportStall(missing);

@@ -76,7 +76,7 @@ export class WatchStream {
           // A member rejects a stale auth token by refusing the watch, and the stream keeps that token.
           if (!response.canceled || login?.isStale(response.cancelReason) !== true) return this.#received(response);
           login.forget(token);
-          this.close(CANCELED_PREFIX + response.cancelReason);
+          this.close(response.cancelReason);
         },
         closed: (error) => this.#ended(error === null ? "ended by the member" : reasonOf(error)),
       },

@@ -69,9 +69,10 @@ class ProbeWatches {
 
   /** Waits until a watch has delivered the change at `revision`. */
   async event(id: bigint, revision: number): Promise<void> {
-    const isDelivery = ({ watchId, events }: WatchResponse): boolean =>
-      watchId === id && events.some(({ kv }) => (kv?.modRevision ?? 0) >= revision);
-    await this.#next(this.#shape, isDelivery, "the watch received no event for an acknowledged write");
+    const isDecisive = ({ watchId, canceled, events }: WatchResponse): boolean =>
+      watchId === id && (canceled || events.some(({ kv }) => (kv?.modRevision ?? 0) >= revision));
+    const response = await this.#next(this.#shape, isDecisive, "the watch received no event for an acknowledged write");
+    if (response.canceled) throw new ProbeError(this.#shape, `canceled: ${response.cancelReason}`);
   }
 
   async cancel(watchId: bigint): Promise<void> {

@@ -67,7 +67,7 @@ export async function checkRunFolder(folder: string, registry: Registry): Promis
     samples: readSamples(folder),
     appRecords: readAppRecords(folder, plan),
   };
-  const tables = await readRunTables(folder, plan, run.events);
+  const tables = await readRunTables(folder, plan, registry, run.events);
   const doubts = [...(tables.doubts ?? []), ...(wasKilled ? [KILLED] : [])];
   const verdict = checkTables(run, { ...tables, doubts }, readAccount(folder, run.samples));
   try {

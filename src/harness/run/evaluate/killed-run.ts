@@ -49,7 +49,7 @@ export async function checkKilledRun(folder: string, registry: Registry): Promis
   // A run that is alive out of sight loses nothing: it replaces these files when it ends.
   if (isRunning(harness)) throw new RunError(`${folder} is still running, in process ${harness.pid}`, "usage");
   const plan = readPlan(folder);
-  const tables = await readRunTables(folder, plan, unfinished.events);
+  const tables = await readRunTables(folder, plan, registry, unfinished.events);
   const isRecorded = isFullyRecorded(folder);
   const samples = isRecorded ? readSamples(folder) : partialSamples(plan, unfinished, tables);
   const events = [...unfinished.events, { atNs: samples.durationNs, kind: "harness-broke", reason: KILLED } as const];

@@ -10,6 +10,7 @@ import { WatchEvents } from "../../history/watch-events.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { WatchEventRecord } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
+import type { Registry } from "../../registry.ts";
 
 const TOO_LONG =
   "too many records for Node's heap; run `faultline check` with NODE_OPTIONS=--max-old-space-size=16384 (16 GB)";
@@ -65,9 +66,14 @@ export async function readTables(
 }
 
 /** Like `readTables`, for a run's folder. If the history does not identify the store, the plan's target may. */
-export async function readRunTables(folder: string, plan: Plan, events: readonly RunEvent[]): Promise<ReadTables> {
+export async function readRunTables(
+  folder: string,
+  plan: Plan,
+  registry: Registry,
+  events: readonly RunEvent[],
+): Promise<ReadTables> {
   const tables = await readTables(historyOf(folder), events);
-  return { ...tables, header: { implementation: implementationOf(plan.target), ...tables.header } };
+  return { ...tables, header: { implementation: implementationOf(plan.target, registry.targets), ...tables.header } };
 }
 
 /**

@@ -69,17 +69,26 @@ test("progress speaks for the watches that are not being cancelled, and no watch
   stream.cancel(1);
   respond({ watchId: -1n });
   assert.equal(stream.takesWatches, true);
-  assert.deepEqual(later(), ["1 progress-requested 2", "2 progress-requested 9", "1 progress 9"]);
+  assert.deepEqual(later(), [
+    "1 progress-requested 2",
+    "2 progress-requested 9",
+    "2 cancel-requested 9",
+    "1 progress 9",
+  ]);
 });
 
-test("an event may lack its prev_kv once the cancellation is sent, and must not follow its confirmation", () => {
+test("a cancellation is recorded when it is sent, and an event must not follow its confirmation", () => {
   const { recorder, stream, respond, later } = twoWatches();
   stream.cancel(0);
   respond({ watchId: 0n, events });
-  assert.equal(recorder.watchEvents.previous(0), undefined);
+  assert.equal(recorder.watchEvents.previous(0), null);
   respond({ watchId: 0n, canceled: true });
   respond({ watchId: 0n, events });
-  assert.deepEqual(later(), ["1 closed 7 cancelled by the client", "1 unexpected 9 events after the cancellation"]);
+  assert.deepEqual(later(), [
+    "1 cancel-requested 2",
+    "1 closed 7 cancelled by the client",
+    "1 unexpected 9 events after the cancellation",
+  ]);
 });
 
 test("a compacted watch is closed once, and cancelled so that the stream can report progress again", () => {
@@ -99,4 +108,11 @@ test("an unassigned or reused watch id is unexpected", () => {
     "2 unexpected 9 a response for watch id 5, which was never assigned",
     "1 unexpected 9 a second confirmation of the watch",
   ]);
+});
+
+test("a refused watch is recorded with the member's reason", () => {
+  const { stream, respond, later } = twoWatches();
+  stream.create(SPEC);
+  respond({ watchId: -1n, created: true, canceled: true, cancelReason: "too many watches" });
+  assert.deepEqual(later(), ["3 refused 3 canceled: too many watches"]);
 });

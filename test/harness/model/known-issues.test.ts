@@ -1,0 +1,36 @@
+/** The catalogue of Go etcd's bugs agrees with the plans, checks and rows that it names or that name it. */
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { test } from "node:test";
+import { CHECK_KINDS } from "../../../src/harness/checks/catalogue.ts";
+import { ROWS } from "../../../src/harness/conformance/catalogue.ts";
+import { affects, BUGS, findBug } from "../../../src/harness/model/known-issues.ts";
+
+test("every plan of an etcd bug is in the catalogue, and runs a release that it lists as affected", () => {
+  // The stale v2 reads of 741 are by design.
+  const files = readdirSync("workloads/bugs").filter((file) => file.startsWith("etcd-") && file !== "etcd-741.yaml");
+  assert.deepEqual(BUGS.flatMap(({ plans }) => plans.map((plan) => `${plan}.yaml`)).sort(), files.sort());
+  for (const bug of BUGS)
+    for (const plan of bug.plans) {
+      const text = readFileSync(`workloads/bugs/${plan}.yaml`, "utf8");
+      assert.ok(affects(bug, /^target: etcd@([\d.]+)/m.exec(text)?.[1] ?? "3.4.23"), plan);
+    }
+});
+
+test("a bug affects the releases from its first to its fix", () => {
+  const bug = findBug("13766") ?? assert.fail();
+  const releases = ["3.4.23", "3.5.0", "3.5.2", "3.5.3", "3.6.0"];
+  assert.deepEqual(
+    releases.filter((release) => affects(bug, release)),
+    ["3.5.0", "3.5.2"],
+  );
+});
+
+test("symptoms name existing checks and rules, and conformance rows name bugs that a target can declare", () => {
+  for (const symptom of BUGS.flatMap(({ symptoms }) => symptoms)) {
+    if ("crash" in symptom || symptom.check === "liveness") continue;
+    const { rules = [] } = CHECK_KINDS.find(({ name }) => name === symptom.check) ?? assert.fail(symptom.check);
+    assert.ok(symptom.rule === undefined || rules.includes(symptom.rule), symptom.rule);
+  }
+  for (const id of ROWS.flatMap(({ bug }) => bug ?? [])) assert.ok(findBug(id)?.trigger, id);
+});
