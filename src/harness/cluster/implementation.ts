@@ -2,7 +2,7 @@
 import { Exposition } from "../../base/exposition.ts";
 import { Prng } from "../../base/prng.ts";
 import type { Target } from "../model/plan.ts";
-import { declares, type Implementation } from "../model/store-traits.ts";
+import { declares, IMPLEMENTATIONS, type Implementation } from "../model/store-traits.ts";
 import type { TargetKind } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
 import type { Cluster } from "./cluster.ts";
@@ -15,7 +15,9 @@ const TIMEOUT_MS = 2000;
 export function implementationOf(target: Target, kinds: Kinds): Implementation | undefined {
   // kine reports a version of etcd, but Go etcd never lacks key versions.
   if (declares(target, "no-key-version")) return "other";
-  return kinds.find(({ name }) => name === target.kind)?.implementation;
+  const kind = kinds.find(({ name }) => name === target.kind);
+  // A plugin's kind may hold any value under this name, which must not reach the history.
+  return IMPLEMENTATIONS.find((name) => name === kind?.implementation);
 }
 
 /**

@@ -135,6 +135,7 @@ test("an overlap that outlasts the run within the time to step down is waited fo
 
 test("an overlap that only a starved host makes too long is inconclusive", () => {
   equal(exclusion([A, B, down(14)], { starved: [11, 13] }), "unknown");
+  equal(resultOf("app-exclusion", [A, B, down(14)], { starved: [11, 13] }).cause, "host-stall");
   equal(exclusion([A, B, down(20)], { starved: [11, 13] }), "two holders");
 });
 
