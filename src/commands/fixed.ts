@@ -4,7 +4,7 @@ import { InvalidArgumentError } from "commander";
 import { addQuotedSecrets } from "../harness/history/quoted-secrets.ts";
 import { isExternal, memberCount } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
-import type { ResultDocument } from "../harness/report/document/result.ts";
+import { listedEvidence, type ResultDocument } from "../harness/report/document/result.ts";
 import { verifyFix } from "../harness/reproduce/trials/fixed.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { changedTest } from "../harness/reproduce/trials/same-test.ts";
@@ -72,7 +72,9 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
     // One run at a time: a failure rate depends on the load of the host, which must be the same for both builds.
     const series = new Series(context, { firstSeed: plan.seed });
     const result = await verifyFix(plans, known, new TrialRunner(series, trials));
-    return { name: "fixed", outcome: result.outcome, headline: result.text, json: result, sections: [] };
+    const document = { name: "fixed", outcome: result.outcome, headline: result.text, json: result, sections: [] };
+    // The headline already is the conclusion.
+    return { ...document, evidence: listedEvidence(document).filter(({ summary }) => summary !== result.text) };
   });
 }
 

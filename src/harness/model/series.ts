@@ -1,5 +1,4 @@
 /** The one rule for how many inconclusive runs a series may contain, and of which causes. */
-import { groupBy } from "../../base/group-by.ts";
 import { type Evidence, statusOf } from "./outcome.ts";
 import { WAIVER_LIMITS, waive } from "./waivers.ts";
 
@@ -14,7 +13,7 @@ export interface SeriesRun {
   readonly times?: number;
 }
 
-export interface JudgedSeries {
+export interface EvaluatedSeries {
   /** The runs in the given order, with all of their evidence, waived as far as the waiver allows. */
   readonly runs: readonly SeriesRun[];
   readonly total: number;
@@ -26,7 +25,7 @@ export interface JudgedSeries {
 }
 
 /** Waives the doubts that `waiver` covers, unless more runs are inconclusive than its limit allows. */
-export function judgeSeries(waiver: SeriesWaiver, given: readonly SeriesRun[]): JudgedSeries {
+export function evaluateSeries(waiver: SeriesWaiver, given: readonly SeriesRun[]): EvaluatedSeries {
   const total = countRuns(given);
   const inconclusive = countRuns(given.filter(isInconclusive));
   const limit = WAIVER_LIMITS.inconclusiveRuns[waiver];
@@ -54,10 +53,15 @@ export function evidenceKey({ subject, kind, cause, waived }: Evidence): string 
 
 /** The first piece of evidence with each key, which also counts what was waived in the others. */
 export function mergeEvidence(all: readonly Evidence[]): readonly Evidence[] {
-  return [...groupBy(all, evidenceKey).values()].map((alike) => {
-    const first = alike[0] as Evidence;
-    if (first.waived === undefined || alike.length === 1) return first;
-    const count = alike.reduce((sum, { waived }) => sum + (waived?.count ?? 1), 0);
-    return { ...first, waived: { ...first.waived, count } };
-  });
+  const merged = new Map<string, Evidence>();
+  for (const evidence of all) {
+    const key = evidenceKey(evidence);
+    const first = merged.get(key);
+    if (first === undefined) merged.set(key, evidence);
+    else if (first.waived !== undefined) {
+      const count = (first.waived.count ?? 1) + (evidence.waived?.count ?? 1);
+      merged.set(key, { ...first, waived: { ...first.waived, count } });
+    }
+  }
+  return [...merged.values()];
 }

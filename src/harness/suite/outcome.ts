@@ -10,7 +10,7 @@ import {
   kindOfExitCode,
   type Outcome,
 } from "../model/outcome.ts";
-import { judgeSeries } from "../model/series.ts";
+import { evaluateSeries } from "../model/series.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
 import { waive } from "../model/waivers.ts";
 
@@ -82,7 +82,7 @@ function recordedEvidence({ evidence, outcome, exitCode, headline }: SuiteEntry)
 /** The evidence of an inconclusive entry of a search, given all runs of its plan on its target. */
 function searchEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly Evidence[] {
   const entries = runs.filter((entry) => runSubject(entry) === runSubject(run) && entry.outcome !== "skipped");
-  const series = judgeSeries(
+  const series = evaluateSeries(
     "unlucky-seeds",
     entries.map((entry) => ({ ...entry, evidence: recordedEvidence(entry) })),
   );

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DoubtCause } from "../../../src/harness/model/doubts.ts";
 import { ABOUT_RUN, type Evidence } from "../../../src/harness/model/outcome.ts";
-import { judgeSeries, type SeriesWaiver } from "../../../src/harness/model/series.ts";
+import { evaluateSeries, type SeriesWaiver } from "../../../src/harness/model/series.ts";
 import { WAIVER_LIMITS } from "../../../src/harness/model/waivers.ts";
 
 function doubt(cause: DoubtCause): Evidence {
@@ -11,7 +11,7 @@ function doubt(cause: DoubtCause): Evidence {
 }
 
 function allows(waiver: SeriesWaiver, times: number, total: number, evidence = [doubt("fault-unverified")]): boolean {
-  return judgeSeries(waiver, [
+  return evaluateSeries(waiver, [
     { evidence, times },
     { evidence: [], times: total - times },
   ]).isConclusive;
@@ -40,7 +40,7 @@ test("no series may contain a check that threw, an application's violation or an
 
 test("a waived doubt is counted for each run, and the failure beside it stays", () => {
   const crash = { ...ABOUT_RUN, kind: "crash", summary: "" } as const;
-  const { runs } = judgeSeries("replaced-runs", [{ evidence: [crash, doubt("missing-data")], times: 2 }]);
+  const { runs } = evaluateSeries("replaced-runs", [{ evidence: [crash, doubt("missing-data")], times: 2 }]);
   assert.deepEqual(runs[0]?.evidence, [
     crash,
     { ...doubt("missing-data"), kind: "warning", waived: { by: "replaced-runs", kind: "inconclusive", count: 2 } },

@@ -3,7 +3,7 @@
 import { evaluateThresholds } from "../../metrics/thresholds.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
-import { judgeSeries, type SeriesRun } from "../../model/series.ts";
+import { evaluateSeries, type SeriesRun } from "../../model/series.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { waive } from "../../model/waivers.ts";
 import { thresholdEvidence } from "../../run/evaluate/gate.ts";
@@ -46,7 +46,7 @@ const PERFORMANCE_SUBJECT = "performance";
 export function conclude(findings: ComparisonFindings): Conclusion {
   const { names, phase, pairs, units, limits } = findings;
   const safety = names.map(safetySubject);
-  const discarded = judgeSeries("replaced-runs", findings.discarded).runs.flatMap(({ evidence }) => evidence);
+  const discarded = evaluateSeries("replaced-runs", findings.discarded).runs.flatMap(({ evidence }) => evidence);
   const ofRuns = [
     ...findings.evidence,
     ...discarded.map((doubt) => ({ ...doubt, summary: `${doubt.summary} (the pair was discarded)` })),
@@ -145,7 +145,7 @@ function undecidedRuns(runs: readonly ThresholdResult[]): readonly Evidence[] {
   if (first === undefined) return [];
   const doubt = thresholdEvidence(first);
   const summary = `${doubt.summary} (in ${undecided.length} of ${runs.length} runs)`;
-  return judgeSeries("unlucky-seeds", [
+  return evaluateSeries("unlucky-seeds", [
     { evidence: [{ ...doubt, summary }], times: undecided.length },
     { evidence: [], times: runs.length - undecided.length },
   ]).runs.flatMap(({ evidence }) => evidence);

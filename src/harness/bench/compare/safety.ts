@@ -1,7 +1,7 @@
 /** The safety run: a build must pass the consistency and liveness checks under a fault before its speed counts. */
 
 import { type Evidence, evidenceOfPart } from "../../model/outcome.ts";
-import { judgeSeries } from "../../model/series.ts";
+import { evaluateSeries } from "../../model/series.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
 import type { Progress } from "../../run/hooks.ts";
@@ -41,7 +41,7 @@ export async function runSafety(
       durationMs: end.tookMs,
     };
     const evidence = evidenceOfPart(part, detailedOutcome(verdict, samples));
-    const replaced = judgeSeries("replaced-runs", [{ evidence }]);
+    const replaced = evaluateSeries("replaced-runs", [{ evidence }]);
     if (number === ATTEMPTS_MAX || !mayRepeat(verdict) || !replaced.isConclusive)
       return { verdict, evidence: [...earlier, ...evidence] };
     for (const found of replaced.runs.flatMap((run) => run.evidence))

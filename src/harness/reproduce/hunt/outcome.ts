@@ -9,7 +9,7 @@ import {
   isFailure,
   type Outcome,
 } from "../../model/outcome.ts";
-import { judgeSeries } from "../../model/series.ts";
+import { evaluateSeries } from "../../model/series.ts";
 import { failureName, failureText } from "../trials/failure.ts";
 import { summarizeSeries } from "../trials/tally.ts";
 import type { FailureGroup, HuntResult } from "./hunt.ts";
@@ -45,7 +45,7 @@ export function outcomeOfHunt({ plans, passed, kinds, idle, runs }: HuntResult, 
       summary: `The check ${check} had nothing to check in most of its runs`,
     }),
   );
-  const series = judgeSeries("generated-plans", runs);
+  const series = evaluateSeries("generated-plans", runs);
   const grouped = new Set(failures.map(({ kind }) => kind).filter(isFailure));
   const others = summarizeSeries(series).filter(({ kind }) => !(isFailure(kind) && grouped.has(kind)));
   const isCovered = series.isWithinLimit && (passed > 0 || grouped.size > 0);

@@ -7,7 +7,7 @@ import { addQuotedSecrets } from "../../history/quoted-secrets.ts";
 import { plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import { judgeSeries, type SeriesRun } from "../../model/series.ts";
+import { evaluateSeries, type SeriesRun } from "../../model/series.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
 import { defaultChecks } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
@@ -118,7 +118,7 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
 
 /** An inconclusive run rejects a candidate as a pass does. Returns why that cannot be trusted, or null if it can. */
 export function doubtOfSearch(runs: readonly SeriesRun[]): string | null {
-  const evidence = summarizeSeries(judgeSeries("generated-plans", runs));
+  const evidence = summarizeSeries(evaluateSeries("generated-plans", runs));
   return evidence.find(({ kind }) => statusOf(kind) === "INCONCLUSIVE")?.summary ?? null;
 }
 

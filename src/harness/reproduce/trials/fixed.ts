@@ -4,7 +4,7 @@ import type { DoubtCause } from "../../model/doubts.ts";
 import { plural } from "../../model/format.ts";
 import { type Classification, decideOutcome, type Evidence, type Outcome } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import { judgeSeries } from "../../model/series.ts";
+import { evaluateSeries } from "../../model/series.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
 import { type Failure, failureName, includesFailure } from "./failure.ts";
@@ -152,7 +152,7 @@ async function runNew(failure: Failure, needed: number, options: FixedOptions): 
     answer,
     text,
     rate: { failed, runs: clean + failed },
-    evidence: summarizeSeries(judgeSeries("unlucky-seeds", tally.runs)),
+    evidence: summarizeSeries(evaluateSeries("unlucky-seeds", tally.runs)),
   });
   for (let number = 1; clean < needed; number++) {
     const { status, failures, anomalies, evidence } = await options.new();
@@ -168,7 +168,7 @@ async function runNew(failure: Failure, needed: number, options: FixedOptions): 
     if (status === "FAIL")
       return conclusion({ kind: "threshold" }, `the new build missed a threshold, in run ${number}`);
     if (status === "PASS") options.log(`run ${++clean} of ${needed} of the new build is clean`);
-    const atBest = judgeSeries("unlucky-seeds", [...tally.runs, { evidence: [], times: needed - clean }]);
+    const atBest = evaluateSeries("unlucky-seeds", [...tally.runs, { evidence: [], times: needed - clean }]);
     if (!atBest.isConclusive) {
       const text = `the new build was inconclusive in ${atBest.inconclusive} of ${plural(number, "run")}`;
       return conclusion({ kind: "inconclusive", cause: "too-few-runs" }, text);

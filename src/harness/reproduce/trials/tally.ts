@@ -1,7 +1,7 @@
 /** Keeps the evidence of a series that may last for days, in space that does not grow with each run. */
 import { plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { evidenceKey, type JudgedSeries, mergeEvidence, type SeriesRun } from "../../model/series.ts";
+import { type EvaluatedSeries, evidenceKey, mergeEvidence, type SeriesRun } from "../../model/series.ts";
 
 /** Counts the runs that ended alike, and keeps the texts of the first. */
 export class RunTally {
@@ -19,7 +19,7 @@ export class RunTally {
 }
 
 /** Each distinct piece of the runs' evidence once, with the number of runs that had it. */
-export function summarizeSeries({ runs, total }: JudgedSeries): readonly Evidence[] {
+export function summarizeSeries({ runs, total }: EvaluatedSeries): readonly Evidence[] {
   return mergeEvidence(runs.flatMap(({ evidence }) => evidence)).map((merged) => {
     const count = runs
       .filter(({ evidence }) => evidence.map(evidenceKey).includes(evidenceKey(merged)))
