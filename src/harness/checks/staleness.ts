@@ -1,4 +1,4 @@
-/** Measures how stale serializable reads were, in time and in revisions. */
+/** Measures how stale serializable reads were, in time and in revisions, and which returned outdated values. */
 import { partitionPoint } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
@@ -18,6 +18,8 @@ interface Lags {
   readonly reads: Rows;
   readonly behindNs: Float64Array;
   readonly revisions: Float64Array;
+  /** For how long the returned value had been outdated; 0 if it was current. */
+  readonly agesNs: Float64Array;
 }
 
 /**
@@ -35,6 +37,8 @@ export function staleness(records: Operations | readonly OperationRecord[]): Lag
   );
   const behindNs = new Float64Array(reads.length);
   const revisions = new Float64Array(reads.length);
+  const agesNs = new Float64Array(reads.length);
+  const writes = writesByKey(operations, successful);
   let known = 0;
   for (let i = 0; i < reads.length; i++) {
     const [calledNs, returned] = [startNs.get(reads[i] as number), revision.get(reads[i] as number)];
@@ -43,30 +47,69 @@ export function staleness(records: Operations | readonly OperationRecord[]): Lag
     if (newest <= returned) continue;
     revisions[i] = newest - returned;
     behindNs[i] = calledNs - (rises.atNs[partitionPoint(rises.revisions, (each) => each <= returned)] as number);
+    const read = reads[i] as number;
+    agesNs[i] = valueAgeNs(operations, read, writes.get(operations.key.get(read)) ?? []);
   }
-  return { operations, reads, behindNs, revisions };
+  return { operations, reads, behindNs, revisions, agesNs };
+}
+
+/** The writes that raised each key's highest acknowledged revision, so they ascend in both end time and revision. */
+function writesByKey(operations: Operations, successful: Rows): ReadonlyMap<number, readonly number[]> {
+  const { key, endNs, revision } = operations;
+  const writes = successful.filter((row) => operations.changesStore(row));
+  const byKey = new Map<number, number[]>();
+  for (const write of sortedBy(writes, (row) => endNs.get(row))) {
+    const earlier = byKey.get(key.get(write));
+    if (earlier === undefined) byKey.set(key.get(write), [write]);
+    else if (revision.get(write) > revision.get(earlier.at(-1) as number)) earlier.push(write);
+  }
+  return byKey;
+}
+
+/** The time from the acknowledgement of the first of its key's `writes` that a read missed to its start, or 0. */
+function valueAgeNs(operations: Operations, read: number, writes: readonly number[]): number {
+  const { startNs, endNs, revision } = operations;
+  const seen = partitionPoint(writes, (write) => revision.get(write) <= revision.get(read));
+  const acknowledged = partitionPoint(writes, (write) => endNs.get(write) < startNs.get(read));
+  if (acknowledged <= seen) return 0;
+  const isAbsentAgain = !operations.hasValue(read) && operations.isDelete(writes[acknowledged - 1] as number);
+  return isAbsentAgain ? 0 : startNs.get(read) - endNs.get(writes[seen] as number);
 }
 
 /** Summarizes the lags per window (by the read's start) and member, in that order. Windows may overlap. */
 export function stalenessIn<Name extends string>(
-  { operations, reads, behindNs, revisions }: Lags,
+  { operations, reads, behindNs, revisions, agesNs }: Lags,
   windows: readonly StalenessWindow<Name>[],
 ): StalenessSummary<Name>[] {
   const { startNs, member: members, texts } = operations;
   const before = (ns: number): number => partitionPoint(reads, (row) => startNs.get(row) < ns);
   return windows.flatMap((window) => {
-    const rows = new Map<number, { -readonly [Field in keyof StalenessSummary]: StalenessSummary<Name>[Field] }>();
+    const rows = new Map<
+      number,
+      { -readonly [Field in keyof StalenessSummary<Name>]-?: StalenessSummary<Name>[Field] }
+    >();
     const end = before(window.endNs);
     for (let i = before(window.startNs); i < end; i++) {
       const code = members.get(reads[i] as number);
       const member = texts.members.text(code);
-      const row = rows.get(code) ?? { window: window.name, member, reads: 0, stale: 0, worstNs: 0, worstRevisions: 0 };
+      const row = rows.get(code) ?? {
+        window: window.name,
+        member,
+        reads: 0,
+        stale: 0,
+        worstNs: 0,
+        worstRevisions: 0,
+        outdated: 0,
+        worstAgeNs: 0,
+      };
       rows.set(code, row);
       row.reads++;
       if (revisions[i] === 0) continue;
       row.stale++;
       row.worstNs = Math.max(row.worstNs, behindNs[i] as number);
       row.worstRevisions = Math.max(row.worstRevisions, revisions[i] as number);
+      if (agesNs[i] !== 0) row.outdated++;
+      row.worstAgeNs = Math.max(row.worstAgeNs, agesNs[i] as number);
     }
     return [...rows.values()].sort((a, b) => (a.member < b.member ? -1 : 1));
   });

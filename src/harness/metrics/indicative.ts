@@ -1,6 +1,6 @@
 /** Finds the latencies that the load generator's scheduling delay may have changed. */
 import type { OperationClass } from "../model/operations.ts";
-import type { IntervalSummary, LatencySummary, Samples } from "../model/samples.ts";
+import type { IntervalSummary, LatencySummary, RequestMeasurements, Samples } from "../model/samples.ts";
 import { latenciesOf } from "./percentiles.ts";
 
 /** Timers tick once a millisecond, so delays up to this occur on any host. */
@@ -19,12 +19,19 @@ export function withIndicative(summary: IntervalSummary, startLag: LatencySummar
     });
     return indicative.length === 0 ? latency : { ...latency, indicative };
   };
-  const { classes, requests, watchDelivery } = summary;
+  const markRequests = <Summary extends RequestMeasurements>(unmarked: Summary): Summary => {
+    const { classes, requests } = unmarked;
+    return {
+      ...unmarked,
+      classes: classes.map((ofClass) => ({ ...ofClass, latency: mark(ofClass.latency) })),
+      ...(requests === undefined ? {} : { requests: { ...requests, latency: mark(requests.latency) } }),
+    };
+  };
+  const { places, watchDelivery } = summary;
   return {
-    ...summary,
+    ...markRequests(summary),
     startLag,
-    classes: classes.map((one) => ({ ...one, latency: mark(one.latency) })),
-    ...(requests === undefined ? {} : { requests: { ...requests, latency: mark(requests.latency) } }),
+    ...(places === undefined ? {} : { places: places.map(markRequests) }),
     watchDelivery: mark(watchDelivery),
   };
 }

@@ -1,11 +1,16 @@
 /** Lists the metrics that a plan's run can produce, so that thresholds are validated before it starts. */
+
 import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
+import { MEASURES, type MeasureSubject } from "../model/measures.ts";
 import {
   aliasName,
   DEGRADATION_METRIC,
   failoverMetric,
+  joinMetricName,
+  type MetricName,
   type MetricUnit,
+  measureOf,
   percentileOf,
   RECOVERY_METRIC,
   STANDARD_PERCENTILES,
@@ -15,47 +20,68 @@ import {
   WHOLE_RUN,
 } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
-import { isIdle, type Plan } from "../model/plan.ts";
+import { isIdle, memberCount, memberNames, type Phase, type Plan } from "../model/plan.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
+import { placesOf } from "./places.ts";
 
-type Measures = Readonly<Record<string, MetricUnit>>;
+/** The parts of a plan that decide its metrics. Without a target and members, there are none by member or site. */
+export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology"> &
+  Partial<Pick<Plan, "target" | "members">>;
 
-const LATENCIES: Measures = {
-  ...Object.fromEntries(STANDARD_PERCENTILES.map((percentile) => [`p${percentile}`, "ns"])),
-  mean: "ns",
-  max: "ns",
-};
-const REQUEST_MEASURES: Measures = { throughput: "per-second", errors: "share", ...LATENCIES };
-
-/** The standard names of the plan's metrics, with their units: the list to show to users. */
+/** The standard names of the plan's metrics over all members, with their units: the list to show to users. */
 export function planMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): ReadonlyMap<string, MetricUnit> {
   const known = new Map<string, MetricUnit>();
   const intervals = plannedIntervals(plan);
   for (const { name: where, phase } of [...intervals, ...intervals.map((one) => ({ ...one, name: WHOLE_RUN }))]) {
-    const add = (what: string, measures: Measures): void => {
-      for (const [measure, unit] of Object.entries(measures)) known.set(`${what}.${where}.${measure}`, unit);
-    };
-    const isOpen = phase.loop.kind === "open";
-    const requestMeasures: Measures = isOpen ? { ...REQUEST_MEASURES, outage: "ns" } : REQUEST_MEASURES;
-    add("request", { ...requestMeasures, cpu: "ns" });
-    for (const one of OPERATION_CLASSES.filter((each) => (phase.mix[each] ?? 0) > 0)) {
-      add(one, requestMeasures);
-      if (OPERATIONS[one].serializable) add(one, { staleness: "ns" });
-      if (isOpen && OPERATIONS[one].request === "put") for (const what of ["watch", "watch-lag"]) add(what, LATENCIES);
-    }
-    add("member", { memory: "bytes" });
-    add("cluster", { elections: "count" });
+    for (const [what, subject] of subjectsOf(phase))
+      for (const [measure, unit] of measuresOf(subject, phase)) known.set(`${what}.${where}.${measure}`, unit);
   }
-  if (intervals.length > 0) known.set(UNPROVOKED_METRIC, "count");
-  if (plan.faults.length > 0) known.set(RECOVERY_METRIC, "ns");
-  if (hasLoadBeforeFaults(plan)) known.set(DEGRADATION_METRIC, "ns");
-  for (const { name, leads } of plan.apps ?? []) if (leads !== undefined) known.set(failoverMetric(name), "ns");
+  if (intervals.length > 0) known.set(UNPROVOKED_METRIC, MEASURES["elections-without-fault"].unit);
+  if (plan.faults.length > 0) known.set(RECOVERY_METRIC, MEASURES.recovery.unit);
+  if (hasLoadBeforeFaults(plan)) known.set(DEGRADATION_METRIC, MEASURES.degradation.unit);
+  for (const { name, leads } of plan.apps ?? [])
+    if (leads !== undefined) known.set(failoverMetric(name), MEASURES.failover.unit);
   return known;
 }
 
-/** `planMetrics` and their older spellings: every name that `metricsOf` can return for any run of this plan. */
-export function knownMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): ReadonlyMap<string, MetricUnit> {
+/** The first parts of the names of a phase's metrics, each with its subject in the table of measures. */
+function* subjectsOf({ mix, loop }: Phase): Iterable<readonly [string, MeasureSubject]> {
+  yield ["request", "request"];
+  for (const name of OPERATION_CLASSES.filter((each) => (mix[each] ?? 0) > 0)) {
+    yield [name, "class"];
+    if (OPERATIONS[name].serializable) yield [name, "get-serializable"];
+    if (loop.kind === "open" && OPERATIONS[name].request === "put")
+      for (const what of ["watch", "watch-lag"]) yield [what, "watch"];
+  }
+  yield ["member", "member"];
+  yield ["cluster", "cluster"];
+}
+
+/** The measures that a subject has in each interval of a phase, with their units. */
+function measuresOf(subject: MeasureSubject, { loop }: Phase): readonly (readonly [string, MetricUnit])[] {
+  return Object.entries(MEASURES).flatMap(([name, { subjects, only, unit }]) => {
+    if (!subjects.includes(subject) || only === "run" || (only === "open loops" && loop.kind !== "open")) return [];
+    const names = name === "percentile" ? STANDARD_PERCENTILES.map((percentile) => `p${percentile}`) : [name];
+    return names.map((measure) => [measure, unit] as const);
+  });
+}
+
+/** The members and sites that the plan's metrics can name. */
+function planPlaces({ target, members, topology }: MeasuredPlan): ReadonlySet<string> {
+  if (target === undefined || members === undefined) return new Set();
+  const names = memberNames(memberCount(target, members));
+  return new Set(names.flatMap((member) => placesOf({ target, members, topology }, member)));
+}
+
+/** `planMetrics`, their forms for each member and site, and the older spellings: every name that a plan can use. */
+export function knownMetrics(plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {
   const known = new Map(planMetrics(plan));
+  const places = planPlaces(plan);
+  for (const [name, unit] of [...known]) {
+    const parts = splitMetricName(name) as MetricName;
+    if (parts.what.startsWith("watch") || measureOf(name)?.byPlace !== true) continue;
+    for (const place of places) known.set(joinMetricName({ ...parts, place }), unit);
+  }
   for (const [name, unit] of [...known]) known.set(aliasName(name) ?? name, unit);
   return known;
 }
@@ -65,7 +91,7 @@ export function unitOf(name: string, known: ReadonlyMap<string, MetricUnit>): Me
   const standard = standardName(name);
   const parts = splitMetricName(standard);
   const isPercentile = parts !== null && percentileOf(parts.measure) !== null;
-  return known.get(isPercentile ? `${parts.what}.${parts.where}.p50` : standard);
+  return known.get(isPercentile ? joinMetricName({ ...parts, measure: "p50" }) : standard);
 }
 
 /** Whether the plan has faults, and sends its operation mix before the first of them. */

@@ -1,6 +1,7 @@
 /** Computes a run's `Samples` (throughput, latency, outages and time series) from its history. */
 
 import { assert } from "../../base/assert.ts";
+import { partitionPoint } from "../../base/partition-point.ts";
 import { shapeTotals } from "../history/account.ts";
 import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
@@ -37,6 +38,7 @@ import {
 } from "./intervals.ts";
 import { Acknowledgements } from "./outages.ts";
 import { summaryOf } from "./percentiles.ts";
+import { Place } from "./places.ts";
 import { recoveryNsOf } from "./recovery.ts";
 import { classesOf, PeriodTally, quantile } from "./tally.ts";
 import { timelineOf } from "./timeline.ts";
@@ -63,12 +65,15 @@ export interface SamplesInput
   readonly percentiles?: readonly number[];
   /** Whether a fault explains an election at this time. Without it, there is no `electionsWithoutFault`. */
   readonly isDisrupted?: (atNs: number) => boolean;
+  /** The places in which a request to this member counts. Default: none. */
+  readonly placesOf?: (member: string) => readonly string[];
 }
 
 /**
  * Summarizes the measured phases of a run. An operation, or the delivery of a put's event, belongs to the interval of
  * the operation's scheduled start, unless a fault started while it was in flight. The windows `before`, `during` and
- * `after` are split at the first injection and the last heal within the open-loop phases.
+ * `after` are split at the first injection and the last heal within the open-loop phases. Throughput alone counts an
+ * operation in the interval in which it ended, so that a store that falls behind is not credited with its backlog.
  */
 export function samplesOf(input: SamplesInput, operations: Operations, watchEvents: WatchEvents): Samples {
   const builder = new SamplesBuilder(input, operations, watchEvents);
@@ -118,6 +123,8 @@ class SamplesBuilder {
   readonly #otherPuts = new Map<number, number>();
   /** The completion times of successful open-loop operations, from which outages are computed. */
   readonly #acknowledged = new Acknowledgements();
+  readonly #places = new Map<string, Place>();
+  readonly #placesByMember = new Map<string, readonly Place[]>();
 
   constructor(input: SamplesInput, operations: Operations, watchEvents: WatchEvents) {
     this.#watchEvents = watchEvents;
@@ -152,21 +159,56 @@ class SamplesBuilder {
       this.#column(intendedNs)
         .of(name)
         .add(outcome, reason, endNs - intendedNs);
-    const tally = this.#tallyOf(intendedNs, endNs, phaseName);
-    if (tally === null) return;
+    const index = this.#intervalOf(intendedNs, endNs, phaseName);
+    const tally = this.#tallies[index];
+    if (tally === undefined) return;
     tally.of(name).add(outcome, reason, endNs - intendedNs);
+    const places = this.#placesOf(operations.texts.members.text(operations.member.get(row)));
+    const interval = this.#intervals[index] as Interval;
+    for (const place of places)
+      place
+        .during(interval)
+        .of(name)
+        .add(outcome, reason, endNs - intendedNs);
+    if (outcome === "ok") this.#completed(name, endNs, places);
     if (!this.#isOpenLoop(row)) return;
     tally.startLags.record(Math.max(0, operations.startNs.get(row) - intendedNs));
     if (this.#isPut(row) && operations.value.get(row) !== row) this.#otherPuts.set(operations.value.get(row), row);
     this.#acknowledged.add(name, outcome === "ok", endNs);
+    for (const place of places) place.acknowledged.add(name, outcome === "ok", endNs);
+  }
+
+  /** Counts a success towards the throughput of the interval in which it ended, if there is one. */
+  #completed(name: OperationClass, atNs: number, places: readonly Place[]): void {
+    // The end is included, because a slice ends with its last response.
+    const index = partitionPoint(this.#intervals, ({ endNs }) => endNs < atNs);
+    const interval = this.#intervals[index];
+    if (interval === undefined || atNs < interval.startNs) return;
+    (this.#tallies[index] as PeriodTally).of(name).completed++;
+    for (const place of places) place.during(interval).of(name).completed++;
+  }
+
+  #placesOf(member: string): readonly Place[] {
+    const known = this.#placesByMember.get(member);
+    if (known !== undefined) return known;
+    const places = (this.#input.placesOf?.(member) ?? []).map((name) => this.#places.get(name) ?? new Place(name));
+    for (const place of places) {
+      place.members.push(member);
+      this.#places.set(place.name, place);
+    }
+    this.#placesByMember.set(member, places);
+    return places;
   }
 
   /** Adds operations of the mix that were not sent. */
-  dropped({ shape, count, startNs }: AccountEntry): void {
+  dropped({ shape, member, count, startNs }: AccountEntry): void {
     const name = shape as OperationClass;
-    const tally = this.#tallies[this.#intervals.findIndex((interval) => isWithin(startNs, interval))];
-    tally?.of(name).addDropped(count);
-    if (tally !== undefined) this.#column(startNs).of(name).addDropped(count);
+    const index = this.#intervals.findIndex((interval) => isWithin(startNs, interval));
+    const interval = this.#intervals[index];
+    if (interval === undefined) return;
+    const ofPlaces = this.#placesOf(member).map((place) => place.during(interval));
+    for (const tallies of [this.#tallies[index], this.#column(startNs), ...ofPlaces])
+      tallies?.of(name).addDropped(count);
   }
 
   delivery(row: number): void {
@@ -174,7 +216,7 @@ class SamplesBuilder {
     if (put < 0) return;
     const { intendedNs, endNs } = this.#operations;
     const atNs = this.#watchEvents.atNs.get(row);
-    const tally = this.#tallyOf(intendedNs.get(put), atNs, null);
+    const tally = this.#tallies[this.#intervalOf(intendedNs.get(put), atNs, null)];
     // Clamp at zero, because a faulty server may deliver an event before its put. Reporting that is the watch check's
     // job.
     tally?.deliveries.record(Math.max(0, atNs - intendedNs.get(put)));
@@ -221,7 +263,7 @@ class SamplesBuilder {
       durationNs,
       environment,
       stretches: this.#summaries(),
-      total: this.#summarize(this.#intervals),
+      total: this.#summarize(this.#intervals, [...this.#places.values()]),
       ...overview,
       timeline: timelineOf(this.#measured, bucketFor(this.#measured), this.#operations, {
         events: this.#watchEvents,
@@ -248,11 +290,11 @@ class SamplesBuilder {
     };
   }
 
-  /** The tally for a request in flight from `startNs` to `endNs`. Null when `phase`, if given, is not measured. */
-  #tallyOf(startNs: number, endNs: number, phase: string | null): PeriodTally | null {
+  /** The index of the interval of a request in flight from `startNs` to `endNs`; -1 if `phase` is not measured. */
+  #intervalOf(startNs: number, endNs: number, phase: string | null): number {
     let index = this.#intervalAt(startNs, phase);
     while (this.#endsInFault[index] === true && endNs > (this.#intervals[index] as Interval).endNs) index++;
-    return this.#tallies[index] ?? null;
+    return index;
   }
 
   /**
@@ -281,7 +323,14 @@ class SamplesBuilder {
     return [...new Set(this.#intervals.map(({ name }) => name))].map((name) => {
       const spans = this.#intervals.filter((interval) => interval.name === name);
       const [{ phase, faults, startNs }] = spans as [Interval];
-      return { name, phase: phase.name, loop: phase.loop.kind, faults, startNs, ...this.#summarize(spans) };
+      return {
+        name,
+        phase: phase.name,
+        loop: phase.loop.kind,
+        faults,
+        startNs,
+        ...this.#summarize(spans, [...this.#places.values()]),
+      };
     });
   }
 
@@ -306,14 +355,13 @@ class SamplesBuilder {
     };
   }
 
-  #summarize(spans: readonly Interval[]): IntervalSummary {
+  #summarize(spans: readonly Interval[], places: readonly Place[] = []): IntervalSummary {
     const percentiles = this.#percentiles;
     const durationNs = lengthOf(spans);
     const tally = this.#sum((interval) => spans.includes(interval));
-    // A throughput is not diluted by phases that send no such requests.
-    const loadedNs = lengthOf(spans.filter(({ phase }) => !isIdle(phase))) || durationNs;
-    const sentNs = (name: OperationClass): number =>
-      lengthOf(spans.filter(({ phase }) => (phase.mix[name] ?? 0) > 0)) || durationNs;
+    const byPlace = places
+      .flatMap((place) => place.summary(spans, percentiles) ?? [])
+      .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
     const cpu = cpuIn(spans, this.#input.cpu);
     const memory = memoryIn(spans, this.#input.cpu);
     const open = spans.filter(({ phase }) => phase.loop.kind === "open");
@@ -322,8 +370,8 @@ class SamplesBuilder {
       spans.includes(this.#intervals.findLast(({ startNs }) => startNs <= atNs) as Interval);
     const summary = {
       durationNs,
-      classes: tally.summaries(sentNs, percentiles),
-      requests: tally.requests.summary(loadedNs, percentiles),
+      ...tally.summariesIn(spans, percentiles),
+      ...(byPlace.length === 0 ? {} : { places: byPlace }),
       watchDelivery: summaryOf(tally.deliveries, percentiles),
       watchLag: summaryOf(tally.lags, percentiles),
       serverCpuMicrosPerOperation: perOperation(cpu?.serverMicros, tally),
@@ -349,7 +397,7 @@ class SamplesBuilder {
   /** Successful requests per nanosecond in each of the phase's intervals. */
   #ratesOf(phase: Phase): readonly number[] {
     return this.#intervals.flatMap((interval, i) =>
-      interval.phase === phase ? (this.#tallies[i] as PeriodTally).ok / lengthOf([interval]) : [],
+      interval.phase === phase ? (this.#tallies[i] as PeriodTally).requests.completed / lengthOf([interval]) : [],
     );
   }
 

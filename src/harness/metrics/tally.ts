@@ -1,10 +1,13 @@
 /** Counts requests by class and outcome, with the latencies of the successful ones. */
+
 import { assert } from "../../base/assert.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Operations } from "../history/operations.ts";
 import { isBackpressure, isTimeout, type OperationOutcome } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
-import type { ClassSummary, RequestSummary } from "../model/samples.ts";
+import { isIdle } from "../model/plan.ts";
+import type { ClassSummary, RequestMeasurements, RequestSummary } from "../model/samples.ts";
+import { type Interval, lengthOf } from "./intervals.ts";
 import { percentilesOf, summaryOf } from "./percentiles.ts";
 
 /** One class of operations over one interval. */
@@ -15,6 +18,8 @@ export class Tally {
   timeouts = 0;
   dropped = 0;
   backpressure = 0;
+  /** The successes that ended in the interval. The other fields count requests by their scheduled start. */
+  completed = 0;
   /** Latencies of successful requests only: a quick error is not a fast response, and a timeout has no latency. */
   readonly latency: Histogram = new Histogram();
 
@@ -40,6 +45,7 @@ export class Tally {
     this.timeouts += other.timeouts;
     this.dropped += other.dropped;
     this.backpressure += other.backpressure;
+    this.completed += other.completed;
     this.latency.merge(other.latency);
   }
 
@@ -53,21 +59,16 @@ export class Tally {
       timeouts,
       ...(dropped === 0 ? {} : { dropped }),
       ...(backpressure === 0 ? {} : { backpressure }),
-      perSecond: spanNs > 0 ? ok / (spanNs / 1e9) : 0,
+      perSecond: spanNs > 0 ? this.completed / (spanNs / 1e9) : 0,
       latency: summaryOf(latency, percentiles),
       ...(timeouts === 0 ? {} : { withTimeoutsNs: percentilesOf(latency, percentiles, timeouts) }),
     };
   }
 }
 
-/** The tallies of one period: its operations by class, and the watch delivery latencies of its puts. */
-export class PeriodTally {
+/** A tally for each operation class. */
+export class ClassTallies {
   readonly classes: Map<OperationClass, Tally> = new Map();
-  readonly deliveries: Histogram = new Histogram();
-  /** Watch delivery latencies measured from the put's acknowledgement instead of its start. */
-  readonly lags: Histogram = new Histogram();
-  /** The scheduling delays of open-loop requests. */
-  readonly startLags: Histogram = new Histogram();
 
   of(name: OperationClass): Tally {
     let tally = this.classes.get(name);
@@ -78,23 +79,28 @@ export class PeriodTally {
     return tally;
   }
 
-  /** Merges the tallies of several periods. */
-  static sum(times: readonly PeriodTally[]): PeriodTally {
-    const all = new PeriodTally();
-    for (const { classes, deliveries, lags, startLags } of times) {
-      for (const [name, tally] of classes) all.of(name).merge(tally);
-      all.deliveries.merge(deliveries);
-      all.lags.merge(lags);
-      all.startLags.merge(startLags);
-    }
-    return all;
+  merge(other: ClassTallies): void {
+    for (const [name, tally] of other.classes) this.of(name).merge(tally);
+  }
+
+  /** Summarizes the tallies of these intervals. A throughput is not diluted by phases that send no such requests. */
+  summariesIn(
+    intervals: readonly Interval[],
+    percentiles: readonly number[],
+  ): Pick<RequestMeasurements, "classes" | "requests"> {
+    const durationNs = lengthOf(intervals);
+    const loadedNs = lengthOf(intervals.filter(({ phase }) => !isIdle(phase))) || durationNs;
+    const sentNs = (name: OperationClass): number =>
+      lengthOf(intervals.filter(({ phase }) => (phase.mix[name] ?? 0) > 0)) || durationNs;
+    return { classes: this.summaries(sentNs, percentiles), requests: this.requests.summary(loadedNs, percentiles) };
   }
 
   /** One summary per class. `spanNs` returns how long a class was being sent, from which its throughput is computed. */
   summaries(spanNs: (name: OperationClass) => number, percentiles: readonly number[]): readonly ClassSummary[] {
     return OPERATION_CLASSES.flatMap((name) => {
       const tally = this.classes.get(name);
-      return tally === undefined ? [] : [{ class: name, ...tally.summary(spanNs(name), percentiles) }];
+      if (tally === undefined || tally.ok + tally.failed + tally.unknown === 0) return [];
+      return [{ class: name, ...tally.summary(spanNs(name), percentiles) }];
     });
   }
 
@@ -109,6 +115,27 @@ export class PeriodTally {
     let ok = 0;
     for (const tally of this.classes.values()) ok += tally.ok;
     return ok;
+  }
+}
+
+/** The tallies of one period: its operations by class, and the watch delivery latencies of its puts. */
+export class PeriodTally extends ClassTallies {
+  readonly deliveries: Histogram = new Histogram();
+  /** Watch delivery latencies measured from the put's acknowledgement instead of its start. */
+  readonly lags: Histogram = new Histogram();
+  /** The scheduling delays of open-loop requests. */
+  readonly startLags: Histogram = new Histogram();
+
+  /** Merges the tallies of several periods. */
+  static sum(periods: readonly PeriodTally[]): PeriodTally {
+    const all = new PeriodTally();
+    for (const period of periods) {
+      all.merge(period);
+      all.deliveries.merge(period.deliveries);
+      all.lags.merge(period.lags);
+      all.startLags.merge(period.startLags);
+    }
+    return all;
   }
 }
 

@@ -4,6 +4,7 @@ import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { nearest } from "../../base/nearest.ts";
 import { formatCount } from "../model/format.ts";
 import {
+  joinMetricName,
   type Metric,
   type MetricUnit,
   percentileOf,
@@ -14,7 +15,7 @@ import {
 import type { Plan } from "../model/plan.ts";
 import type { LatencySummary, RequestSummary, Samples } from "../model/samples.ts";
 import type { Threshold, ThresholdResult } from "../model/threshold.ts";
-import { knownMetrics, unitOf } from "./known.ts";
+import { knownMetrics, type MeasuredPlan, unitOf } from "./known.ts";
 import { metricsOf, type Staleness } from "./metrics.ts";
 import { latenciesOf, rankOf, samplesNeeded } from "./percentiles.ts";
 
@@ -27,12 +28,14 @@ const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kKMG])(i?))?B$/;
 type KnownMetrics = ReadonlyMap<string, MetricUnit>;
 
 /** Parses a plan's thresholds. Each error carries the threshold's index in the plan's list. */
-export function readThresholds(plan: Pick<Plan, "phases" | "faults" | "apps" | "thresholds">): {
+export function readThresholds(plan: MeasuredPlan & Pick<Plan, "thresholds">): {
   readonly thresholds: readonly Threshold[];
   readonly errors: readonly { readonly index: number; readonly message: string }[];
 } {
+  const { thresholds: texts = [] } = plan;
+  if (texts.length === 0) return { thresholds: [], errors: [] };
   const known = knownMetrics(plan);
-  const read = (plan.thresholds ?? []).map((text) => parseThreshold(text, known));
+  const read = texts.map((text) => parseThreshold(text, known));
   return {
     thresholds: read.filter((one) => typeof one !== "string"),
     errors: read.flatMap((one, index) => (typeof one === "string" ? [{ index: index, message: one }] : [])),
@@ -66,16 +69,21 @@ export function unknownMetricText(name: string, known: KnownMetrics): string {
 function hintFor(name: string, known: KnownMetrics): string {
   const parts = splitMetricName(standardName(name));
   if (parts === null) return "; a name is WHAT.WHERE.MEASURE, such as put.steady.p99";
-  const { what, where, measure } = parts;
+  const { place, measure } = parts;
+  const places = new Set([...known.keys()].flatMap((metric) => splitMetricName(metric)?.place ?? []));
+  if (place !== undefined && !places.has(place))
+    return places.size === 0
+      ? "; nothing is measured by member or site here"
+      : `; the members and sites are ${[...places].sort().join(", ")}`;
   const standard = [...known.keys()].filter((one) => one === standardName(one));
-  const prefix = `${what}.${where}.`;
+  const prefix = joinMetricName({ ...parts, measure: "" });
   const measures = standard.flatMap((one) => (one.startsWith(prefix) ? [one.slice(prefix.length)] : []));
   if (measures.length > 0) {
     const meant = nearest(
       measure,
       measures.filter((one) => percentileOf(one) === null),
     );
-    return meant === null ? `; ${what}.${where} has ${measures.join(", ")}` : `; did you mean ${prefix}${meant}?`;
+    return meant === null ? `; ${prefix.slice(0, -1)} has ${measures.join(", ")}` : `; did you mean ${prefix}${meant}?`;
   }
   const candidates =
     percentileOf(measure) === null
@@ -146,8 +154,7 @@ export function evaluateRunThresholds(
 
 /** Whether a missed threshold is also missed without everything that depends on the host's speed. */
 function isBeyondTiming(result: ThresholdResult, samples: Samples): boolean {
-  const { what, where } = splitMetricName(result.figure) ?? {};
-  const requests = result.unit === "share" ? populationOf(samples, what, where) : undefined;
+  const requests = standardName(result.figure).endsWith(".errors") ? populationOf(samples, result.figure) : undefined;
   if (requests === undefined) return result.unit === "bytes";
   const { ok, failed, unknown, timeouts = 0, backpressure = 0 } = requests;
   return !meetsThreshold(result, (failed + unknown - timeouts - backpressure) / (ok + failed + unknown));
@@ -180,23 +187,25 @@ function latencyNamed(
   name: string,
   samples: Samples,
 ): { readonly measure: string; readonly population: Population } | null {
-  const { what, where, measure } = splitMetricName(standardName(name)) ?? {};
+  const { measure } = splitMetricName(standardName(name)) ?? {};
   if (measure === undefined || !(measure === "mean" || measure === "max" || percentileOf(measure) !== null))
     return null;
-  const population = populationOf(samples, what, where);
+  const population = populationOf(samples, name);
   return population === undefined ? null : { measure, population };
 }
 
 /** The requests, or watch events, that a latency is measured on. */
 type Population = Omit<RequestSummary, "perSecond">;
 
-function populationOf({ total, stretches }: Samples, what?: string, where?: string): Population | undefined {
+function populationOf({ total, stretches }: Samples, metric: string): Population | undefined {
+  const { what, place, where } = splitMetricName(metric) ?? {};
   const interval = where === WHOLE_RUN ? total : stretches?.find(({ name }) => name === where);
   const events = (latency: LatencySummary | undefined): Population | undefined =>
     latency && { ok: latency.count, failed: 0, unknown: 0, latency };
   if (what === "watch") return events(interval?.watchDelivery);
   if (what === "watch-lag") return events(interval?.watchLag);
-  return what === "request" ? interval?.requests : interval?.classes.find((one) => one.class === what);
+  const measured = place === undefined ? interval : interval?.places?.find(({ name }) => name === place);
+  return what === "request" ? measured?.requests : measured?.classes.find((one) => one.class === what);
 }
 
 /**

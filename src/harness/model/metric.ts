@@ -1,11 +1,13 @@
 /** Metrics: the numbers of a run, and the grammar of their names. */
+import { MEASURES, type Measure, type MeasureName, type Unit } from "./measures.ts";
 
 /** One number of a run, under a stable name: thresholds, comparisons and trends refer to it. */
 export interface Metric {
   /**
    * WHAT.WHERE.MEASURE, such as `put.steady.p99`. WHAT is an operation class, `request` (all classes), `watch` (from a
    * put's start to its event), `watch-lag` (from its acknowledgement), `member` or `cluster`. WHERE is a phase until
-   * its first fault, a fault, `after-` a fault (`NamedIntervalSummary.name`), or `run`.
+   * its first fault, a fault, `after-` a fault (`NamedIntervalSummary.name`), or `run`. Requests to one member or site
+   * have its name after WHAT, as in `put@n3.steady.p99`.
    */
   readonly name: string;
   readonly value: number;
@@ -15,10 +17,12 @@ export interface Metric {
   readonly better: "lower" | "higher";
   /** Set on the copy of a metric under its older spelling (`put.steady.rate`): the standard name. Tables skip these. */
   readonly aliasOf?: string;
+  /** Why the value may describe the load generator rather than the store. Whatever shows the value shows this too. */
+  readonly caveat?: string;
 }
 
 /** The unit of a metric. A `share` is a fraction from 0 to 1. */
-export type MetricUnit = "ns" | "share" | "per-second" | "bytes" | "count";
+export type MetricUnit = Unit;
 
 /** The middle part of the names of metrics that cover all measured phases, as in `put.run.p99`. */
 export const WHOLE_RUN = "run";
@@ -42,22 +46,35 @@ export const STANDARD_PERCENTILES: readonly number[] = [50, 90, 95, 99, 99.9];
 
 /** Pairs of a measure's standard name and the spelling that release 2d1094b used for it. */
 const ALIASES: readonly (readonly [string, string])[] = [
-  ["max", "longest"],
-  ["errors", "unanswered"],
-  ["throughput", "rate"],
+  ...Object.entries(MEASURES).flatMap(([name, { alias }]) => (alias === undefined ? [] : [[name, alias] as const])),
   ["p99.9", "p999"],
 ];
 
 export interface MetricName {
   readonly what: string;
+  /** The member or site, if the metric covers only the requests to it. */
+  readonly place?: string;
   readonly where: string;
   readonly measure: string;
 }
 
 /** Splits a name, keeping the dot of `p99.9` in the measure; null when it has fewer than three parts. */
 export function splitMetricName(name: string): MetricName | null {
-  const [, what, where, measure] = /^([^.]+)\.(.+?)\.(p\d+\.\d+|[^.]+)$/.exec(name) ?? [];
-  return what === undefined || where === undefined || measure === undefined ? null : { what, where, measure };
+  const [, what, place, where, measure] = /^([^.@]+)(?:@([^.]+))?\.(.+?)\.(p\d+\.\d+|[^.]+)$/.exec(name) ?? [];
+  if (what === undefined || where === undefined || measure === undefined) return null;
+  return { what, ...(place === undefined ? {} : { place }), where, measure };
+}
+
+/** The inverse of `splitMetricName`. */
+export function joinMetricName({ what, place, where, measure }: MetricName): string {
+  return `${what}${place === undefined ? "" : `@${place}`}.${where}.${measure}`;
+}
+
+/** The row of the table of measures for a metric's name in any spelling; undefined if there is none. */
+export function measureOf(name: string): Measure | undefined {
+  const { measure = "" } = splitMetricName(standardName(name)) ?? {};
+  if (percentileOf(measure) !== null) return MEASURES.percentile;
+  return Object.hasOwn(MEASURES, measure) ? MEASURES[measure as MeasureName] : undefined;
 }
 
 /**
@@ -73,14 +90,15 @@ export function percentileOf(measure: string): number | null {
 export function standardName(name: string): string {
   const parts = splitMetricName(name);
   if (parts === null) return name;
-  const { what, where, measure } = parts;
+  const { measure } = parts;
   const percentile = percentileOf(measure);
   const standard = percentile === null ? ALIASES.find(([, old]) => old === measure)?.[0] : `p${percentile}`;
-  return `${what}.${where}.${standard ?? measure}`;
+  return joinMetricName({ ...parts, measure: standard ?? measure });
 }
 
-/** The older spelling of a standard name; null when it has none. */
+/** The older spelling of a standard name; null when it has none, as for a member or a site. */
 export function aliasName(name: string): string | null {
+  if (name.includes("@")) return null;
   const alias = ALIASES.find(([standard]) => name.endsWith(`.${standard}`));
   return alias === undefined ? null : name.slice(0, -alias[0].length) + alias[1];
 }

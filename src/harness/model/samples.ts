@@ -33,7 +33,7 @@ export interface RequestSummary {
   readonly dropped?: number;
   /** How many of `failed` and `unknown` were "too many requests". Absent if none, and in runs of earlier versions. */
   readonly backpressure?: number;
-  /** Successful operations per second. */
+  /** Successes per second, by completion time. Releases up to 4da1c54c counted them by their scheduled start. */
   readonly perSecond: number;
   readonly latency: LatencySummary;
   /**
@@ -89,6 +89,17 @@ export interface IntervalSummary {
   readonly memory?: { readonly peakBytes: number; readonly readings: number };
   /** The number of Raft terms that began. Absent if the store has no leader, and in runs of earlier versions. */
   readonly elections?: number;
+  /** Each member and site that got requests. Absent with one member, in an overview, and in earlier versions. */
+  readonly places?: readonly PlaceSummary[];
+}
+
+/** The measurements of a set of requests. */
+export type RequestMeasurements = Pick<IntervalSummary, "classes" | "requests" | "outagesNs" | "outageNs">;
+
+/** The requests of an interval that went to one member, or to the members of one site. */
+export interface PlaceSummary extends RequestMeasurements {
+  readonly name: string;
+  readonly members: readonly string[];
 }
 
 /**

@@ -135,10 +135,15 @@ export interface StalenessSummary<Window extends string = WindowSummary["name"]>
   readonly window: Window;
   readonly member: string;
   readonly reads: number;
+  /** The reads whose revision was behind the store's, whether or not their key had changed. */
   readonly stale: number;
   /** The longest time by which the acknowledgement of a newer revision preceded the start of a stale read. */
   readonly worstNs: number;
   readonly worstRevisions: number;
+  /** The stale reads that missed an acknowledged write to their own key. Absent in runs of earlier versions. */
+  readonly outdated?: number;
+  /** The longest time by which the acknowledgement of such a write preceded the read. Absent if `outdated` is. */
+  readonly worstAgeNs?: number;
 }
 
 export interface Verdict extends HasTraits {

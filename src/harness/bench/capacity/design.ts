@@ -117,7 +117,7 @@ export class Design {
     ];
     [this.#load, this.#kinds, this.#stepMs] = [load, kinds, stepMs];
     const { thresholds } = readThresholds({ ...part, thresholds: this.thresholds });
-    this.#requestsNeeded = Math.max(...thresholds.map((threshold) => requestsFor(threshold, phase.mix)));
+    this.#requestsNeeded = Math.max(...thresholds.map((threshold) => requestsFor(threshold, phase.mix, plan.members)));
     const min = Math.max(Math.min(RATE_MIN, maxRate), Math.ceil((this.#requestsNeeded * 1000) / stepMaxMs));
     this.range = { min, max: Math.min(maxRate, Math.floor((REQUESTS_MAX * 1000) / stepMs)) };
     if (min > this.range.max)
@@ -181,12 +181,12 @@ export class Design {
 }
 
 /** The number of requests in a step that gives a threshold enough samples. */
-function requestsFor({ figure }: Threshold, mix: Phase["mix"]): number {
-  const { what = "", measure = "" } = splitMetricName(standardName(figure)) ?? {};
+function requestsFor({ figure }: Threshold, mix: Phase["mix"], members: number): number {
+  const { what = "", place, measure = "" } = splitMetricName(standardName(figure)) ?? {};
   const weightOf = (names: readonly string[]): number =>
     OPERATION_CLASSES.reduce((sum, name) => sum + (names.includes(name) ? (mix[name] ?? 0) : 0), 0);
   const puts = OPERATION_CLASSES.filter((name) => OPERATIONS[name].request === "put");
   const share = weightOf(what.startsWith("watch") ? puts : [what]) / weightOf(OPERATION_CLASSES) || 1;
-  const samples = percentileOf(measure) === null ? 0 : samplesNeeded(measure);
+  const samples = percentileOf(measure) === null ? 0 : samplesNeeded(measure) * (place === undefined ? 1 : members);
   return Math.ceil((samples * SAMPLES_MARGIN.factor + SAMPLES_MARGIN.extra) / share);
 }

@@ -60,7 +60,7 @@ export function stepOf(rate: number, plan: Plan, { samples, verdict, resources }
     verdict: misses.length > 0 ? "missed" : doubts.length > 0 ? "undecided" : "held",
     limiter: misses.length > 0 ? limiter : null,
     reasons: misses.length > 0 ? misses : doubts,
-    throughput: perSecond / (1 + (backlog?.slope ?? 0)),
+    throughput: perSecond,
     errorRate: (failed + unknown) / Math.max(1, ok + failed + unknown),
     latency: latencyOf(latency),
     classes: (samples.total?.classes ?? []).map((one) => ({ class: one.class, ...latencyOf(one.latency) })),
@@ -85,7 +85,7 @@ function resultText(result: ThresholdResult): string {
  * The growth of the median latency from the first third of the step to the last, in the class where it is largest. A
  * store that falls behind may meet a generous threshold during a short step, but not for long. Null if there is none.
  */
-function backlogOf({ series, total }: Samples): { readonly riseNs: number; readonly slope: number } | null {
+function backlogOf({ series, total }: Samples): { readonly riseNs: number } | null {
   const growths = (total?.classes ?? []).flatMap(({ class: name, ok }) => {
     if (ok < CLASS_SHARE_MIN * (total?.requests?.ok ?? 0)) return [];
     const points = series.flatMap(({ atNs, p50Ns, ...point }) =>

@@ -170,12 +170,14 @@ export class Bench implements ClusterTarget {
 }
 
 /**
- * The closed loop's throughput, capped by Little's law: at most its concurrency per mean latency. Requests are counted
- * by their start, so in a short phase a slow server would otherwise be credited with those that it finishes later.
+ * The rate at which the closed loop started successful requests, capped by Little's law: at most its concurrency per
+ * mean latency. The phase is too short for its throughput, which leaves out the requests in flight at its end.
  */
 function capacityIn({ total, capacity: [phase] }: Samples): number {
-  const { perSecond = 0, latency } = total?.requests ?? {};
-  const meanNs = latency?.meanNs ?? null;
+  if (total?.requests === undefined || total.durationNs === 0) return 0;
+  const { ok, latency } = total.requests;
+  const perSecond = ok / (total.durationNs / 1e9);
+  const meanNs = latency.meanNs ?? null;
   return meanNs === null || phase === undefined ? perSecond : Math.min(perSecond, (phase.concurrency * 1e9) / meanNs);
 }
 

@@ -1,7 +1,7 @@
 /** How much worse B may be than A: the default limits, and those of `--limit`. */
 import { nearest } from "../../../base/nearest.ts";
 import { knownMetrics, unitOf } from "../../metrics/known.ts";
-import { type MetricUnit, standardName } from "../../model/metric.ts";
+import { type MetricUnit, measureOf, standardName } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Limit } from "./comparison.ts";
@@ -31,7 +31,9 @@ export function comparedMetrics(
   phase: Phase,
   metricsOf: typeof knownMetrics,
 ): ReadonlyMap<string, MetricUnit> {
-  return new Map(metricsOf(steadyPlan(plan, phase, 1, phase.durationMs))).set(capacityMetric(phase), "per-second");
+  // A comparison does not measure by member or site.
+  const { phases, faults } = steadyPlan(plan, phase, 1, phase.durationMs);
+  return new Map(metricsOf({ phases, faults })).set(capacityMetric(phase), "per-second");
 }
 
 /**
@@ -115,5 +117,9 @@ function parseLimit(text: string, known: ReadonlyMap<string, MetricUnit>): Limit
 
 /** Ratios need a metric that is above zero in every run and is not set by the fixed request rate. */
 function isComparable(name: string, unit: MetricUnit): boolean {
-  return unit === "bytes" || (unit === "ns" && !name.endsWith(".staleness")) || name.endsWith(".capacity");
+  return (
+    unit === "bytes" ||
+    (unit === "ns" && !measureOf(name)?.subjects.includes("get-serializable")) ||
+    name.endsWith(".capacity")
+  );
 }

@@ -36,15 +36,20 @@ const requests = z.object({
 
 const classes = z.array(requests.extend({ class: operationClass }));
 
-const interval = z.object({
-  durationNs: number,
+const requestMeasurements = {
   classes,
   requests: requests.optional(),
+  outagesNs: z.partialRecord(operationClass, number),
+  outageNs: number.optional(),
+};
+
+const interval = z.object({
+  durationNs: number,
+  ...requestMeasurements,
+  places: z.array(z.object({ name: text, members: texts, ...requestMeasurements })).optional(),
   watchDelivery: latency,
   watchLag: latency.optional(),
   ...cpu,
-  outagesNs: z.partialRecord(operationClass, number),
-  outageNs: number.optional(),
   startLag: latency.optional(),
   memory: z.object({ peakBytes: number, readings: number }).optional(),
   elections: number.optional(),

@@ -72,7 +72,15 @@ const threshold = z.object({
   beyondTiming: z.literal(true).optional(),
 });
 
-const staleness = { member: text, reads: number, stale: number, worstNs: number, worstRevisions: number };
+const staleness = {
+  member: text,
+  reads: number,
+  stale: number,
+  worstNs: number,
+  worstRevisions: number,
+  outdated: number.optional(),
+  worstAgeNs: number.optional(),
+};
 
 export const VERDICT: Format<StoredVerdict> = format(
   z.object({

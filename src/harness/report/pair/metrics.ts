@@ -1,26 +1,29 @@
 /** The pair report's tables of metrics: the changes beyond the noise, and then all metrics. */
+
 import { metricsOf } from "../../metrics/metrics.ts";
 import { formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
-import { type Metric, type MetricName, splitMetricName } from "../../model/metric.ts";
+import { MEASURES, type MeasureName } from "../../model/measures.ts";
+import { type Metric, type MetricName, percentileOf, splitMetricName } from "../../model/metric.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
 import { differenceOf, type RunDifference } from "./noise.ts";
 import type { RunPair } from "./runs.ts";
 
-/** The column heading of each measure, in display order. */
-const MEASURES: Readonly<Record<string, string>> = {
-  throughput: "ok/s",
-  p50: "p50",
-  p99: "p99",
-  "p99.9": "p99.9",
-  max: "max",
-  errors: "error rate",
-  outage: "outage",
-  staleness: "staleness",
-  cpu: "CPU/request",
-  memory: "memory",
-};
+/** The measures that get a column, in display order. */
+const COLUMNS: readonly string[] = [
+  "throughput",
+  "p50",
+  "p99",
+  "p99.9",
+  "max",
+  "errors",
+  "outage",
+  "staleness",
+  "outdated",
+  "cpu",
+  "memory",
+];
 
 /** Number of changes that are listed above the table of all metrics. */
 const CHANGES_MAX = 10;
@@ -43,8 +46,8 @@ export function comparedRows(pair: RunPair): readonly ComparedRow[] {
   const [a, b] = pair.map(({ samples, verdict }) => new Map(metricsOf(samples, verdict).map((one) => [one.name, one])));
   const rows = new Map<string, ComparedRow>();
   for (const name of new Set([...(a?.keys() ?? []), ...(b?.keys() ?? [])])) {
-    const { what, where, measure } = splitMetricName(name) as MetricName;
-    if (!(measure in MEASURES)) continue;
+    const { what, place, where, measure } = splitMetricName(name) as MetricName;
+    if (place !== undefined || !COLUMNS.includes(measure)) continue;
     const row = rows.get(`${what}.${where}`) ?? { what, where, cells: new Map() };
     const [inA, inB] = [a?.get(name) ?? null, b?.get(name) ?? null];
     const difference = inA === null || inB === null ? null : differenceOf(pair, inA, inB);
@@ -127,10 +130,10 @@ function changeList(summary: string, changes: readonly Change[]): Html {
 
 /** A row per interval and request type. Each cell shows the change and both values. */
 export function metricsTable(rows: readonly ComparedRow[]): Html {
-  const measures = Object.keys(MEASURES).filter((measure) => rows.some(({ cells }) => cells.has(measure)));
+  const measures = COLUMNS.filter((measure) => rows.some(({ cells }) => cells.has(measure)));
   if (rows.length === 0) return html`<p>Neither run measured anything.</p>`;
   const table = dataTable(
-    [{ title: "request", kind: "name" }, ...measures.map((measure) => MEASURES[measure] as string)],
+    [{ title: "request", kind: "name" }, ...measures.map(headingOf)],
     rows.flatMap(({ what, where, cells }, i): Row[] => [
       ...(rows[i - 1]?.where === where ? [] : [{ heading: where }]),
       [labelOf(what), ...measures.map((measure) => cellText(cells.get(measure)))],
@@ -138,6 +141,10 @@ export function metricsTable(rows: readonly ComparedRow[]): Html {
   );
   return html`<p class="soft">Each cell shows the change from A to B, and both values. A change is called better or worse if it exceeds the noise. A maximum, a p99.9, an outage and staleness rest on a few events, and never are.</p>
 <div class="pairs">${table}</div>`;
+}
+
+function headingOf(measure: string): string {
+  return percentileOf(measure) === null ? MEASURES[measure as MeasureName].label : measure;
 }
 
 function labelOf(what: string): string {

@@ -272,7 +272,7 @@ function missedLimits({ plan, events, samples, verdict }: PlottedRun, measure: s
   const intervals = measuredIntervals(plan.phases, events, samples.durationNs);
   return (verdict.thresholds ?? []).flatMap(({ verdict: result, figure, text, limit }) => {
     const name = splitMetricName(standardName(figure));
-    if (result !== "missed" || name?.measure !== measure) return [];
+    if (result !== "missed" || name?.measure !== measure || name.place !== undefined) return [];
     if (name.what !== "request" && !Object.hasOwn(OPERATIONS, name.what)) return [];
     const whole = intervals.slice(0, 1).map(({ startNs }) => ({ startNs, endNs: intervals.at(-1)?.endNs ?? startNs }));
     const spans = name.where === WHOLE_RUN ? whole : intervals.filter((interval) => interval.name === name.where);

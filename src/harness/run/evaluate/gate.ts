@@ -1,7 +1,7 @@
 /** Adds a run's thresholds to the verdict of its checks. */
 import { amendVerdict } from "../../checks/verdict.ts";
 import type { Interval } from "../../metrics/intervals.ts";
-import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { measureOf, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence } from "../../model/outcome.ts";
 import type { Phase } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -10,16 +10,6 @@ import { waive } from "../../model/waivers.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
-/** Measures that are maxima or counts: a longer run could only have raised them. */
-const MAXIMA: readonly string[] = [
-  "max",
-  "outage",
-  "staleness",
-  "failover",
-  "memory",
-  "elections",
-  "elections-without-fault",
-];
 
 /**
  * Returns the verdict with the threshold results added and its outcome updated. A result that `isStalled` attributes to
@@ -69,8 +59,10 @@ export function afterInterrupt(
     incomplete.add(WHOLE_RUN).add(own.at(-1)?.name ?? WHOLE_RUN);
   }
   return results.map((result) => {
-    const { where = "", measure = "" } = splitMetricName(standardName(result.figure)) ?? {};
-    const isExceeded = result.verdict === "missed" && result.comparison.startsWith("<") && MAXIMA.includes(measure);
+    const { where = "" } = splitMetricName(result.figure) ?? {};
+    const aggregation = measureOf(result.figure)?.aggregation;
+    const canOnlyRise = aggregation === "maximum" || aggregation === "sum";
+    const isExceeded = result.verdict === "missed" && result.comparison.startsWith("<") && canOnlyRise;
     if (result.verdict === "inconclusive" || isExceeded || !incomplete.has(where)) return result;
     return { ...result, verdict: "inconclusive", reason: "the run was interrupted" };
   });

@@ -5,6 +5,7 @@ import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
 import type { LoadDriver } from "../../load/driver.ts";
 import { saturationWarning } from "../../load/saturation.ts";
 import { failoversOf } from "../../metrics/holds.ts";
+import { placesOf } from "../../metrics/places.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";
 import type { HistoryHeader } from "../../model/history.ts";
@@ -96,6 +97,7 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
       events,
       cpu: load.cpu,
       isDisrupted: (atNs) => disrupted.touches(atNs, atNs),
+      placesOf: (member) => placesOf(plan, member),
       percentiles: percentilesIn(readThresholds(plan).thresholds),
     },
     operations,

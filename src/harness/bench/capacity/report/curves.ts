@@ -85,8 +85,8 @@ function seriesOf(search: Capacity, name: OperationClass | "request", colour: nu
 /** The thresholds on this request type's p50 and p99. */
 function limitsOf([step]: readonly RateStep[], name: OperationClass | "request", to: number): readonly LimitLine[] {
   return (step?.thresholds ?? []).flatMap(({ figure, text, limit }) => {
-    const { what, measure } = splitMetricName(standardName(figure)) ?? {};
-    return what === name && MEASURES.some(({ label }) => label === measure)
+    const { what, place, measure } = splitMetricName(standardName(figure)) ?? {};
+    return what === name && place === undefined && MEASURES.some(({ label }) => label === measure)
       ? { from: 0, to, label: text, value: limit }
       : [];
   });
