@@ -37,12 +37,12 @@ const UNVERIFIED_CAUSES: readonly (readonly [RegExp, Unverified["cause"]])[] = [
 
 /**
  * The first pattern that matches the summary of a doubt gives its cause. Any other is "unrecorded", which no waiver
- * covers. The first two quote arbitrary text, so they must precede the causes that can be waived.
+ * covers. The first three quote arbitrary text, so they must precede the causes that can be waived.
  */
 const DOUBT_PATTERNS: readonly (readonly [RegExp, DoubtCause])[] = [
   [/The check itself failed: /, "check-threw"],
   [/The store failed, which may explain this\. /, "store-failed"],
-  [/Liveness was not checked: |the run was killed or did not finish/, "harness-failed"],
+  [/Liveness was not checked: |the run was killed or did not finish|Inconclusive: (check|workload) /, "harness-failed"],
   [/The host starved the run /, "host-stall"],
   [/The load generator fell behind, /, "generator-behind"],
   [/(was not healed|were still catching up), so liveness is inconclusive: /, "unsettled"],

@@ -4,14 +4,16 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { FINDINGS_SHOWN_MAX, Findings } from "../../../src/harness/checks/findings.ts";
+import type { CheckKind } from "../../../src/harness/checks/kind.ts";
 import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import { combine, guarded } from "../../../src/harness/checks/verdict.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { CheckName } from "../../../src/harness/model/plan.ts";
 import type { CheckResult, VerdictKind } from "../../../src/harness/model/verdict.ts";
+import { guardCheck } from "../../../src/harness/plugins/guard.ts";
 import fc from "../../support/fast-check.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
-import { type Anomaly, anomalyOf, CHECK_NAMES, checkOne } from "./check-one.ts";
+import { type Anomaly, anomalyOf, CHECK_NAMES, checkOne, checkSome } from "./check-one.ts";
 import { simulate } from "./simulated.ts";
 
 const MEMBERS = ["n1", "n2", "n3"];
@@ -243,4 +245,49 @@ test("after a harness failure, diverged members are inconclusive, but a wrong re
       : operation,
   );
   deepEqual(verdictOf([broke, apart], wrong).exitCode, 2);
+});
+
+test("waiver failed-store stops at a store that is only in doubt, and at the store's own checks", () => {
+  const application = { ...result("app-verify", "invalid"), subject: "application" } as const;
+  const violationsBeside = (store: VerdictKind, kind: "liveness" | "warning") => {
+    const checks = [application, result("watch", store)];
+    const { outcome } = combine({
+      ...base,
+      planned: [],
+      checks,
+      liveness: [{ subject: "liveness", kind, summary: "" }],
+    });
+    return outcome.reasons.flatMap((reason) => (reason.kind === "violation" ? reason.subject : []));
+  };
+  deepEqual(violationsBeside("unknown", "warning"), ["check app-verify"]);
+  deepEqual(violationsBeside("valid", "liveness"), []);
+  deepEqual(violationsBeside("invalid", "warning"), ["check watch"]);
+});
+
+test("a plugin's check that throws or returns nonsense has that cause, and cannot choose another", () => {
+  const causeOf = (check: () => unknown) => {
+    const kinds = [guardCheck({ name: "own", label: "Own", description: "", check } as CheckKind)];
+    return checkSome(["own"], {}, { kinds }).outcome.reasons[0]?.cause;
+  };
+  const undecided = result("own", "unknown");
+  equal(
+    causeOf(() => JSON.parse("{")),
+    "check-threw",
+  );
+  equal(
+    causeOf(() => 7),
+    "check-threw",
+  );
+  equal(
+    causeOf(() => ({ checked: 0, findings: [] })),
+    "nothing-to-check",
+  );
+  equal(
+    causeOf(() => ({ ...undecided, judged: 0 })),
+    "nothing-to-check",
+  );
+  equal(
+    causeOf(() => ({ ...undecided, cause: "host-stall" })),
+    "missing-data",
+  );
 });

@@ -194,7 +194,15 @@ test("a known bug is unsafe under Kubernetes, unless kube-apiserver avoids it", 
   assert.deepEqual(summaryOf("delivery.progress-not-ahead", "header.revision is 9,"), [0, "yes", "yes"]);
 });
 
-test("a deviation or a known bug excuses only its own difference in a row", () => {
+test("waiver outside-profile stops at a row of the profile, and at a crash", () => {
+  const profile = "kubernetes";
+  const outside = { "delete.key": "wrong" } as const;
+  assert.deepEqual(targetWith(outside, { profile }).outcome.waived, [{ by: "outside-profile", count: 1 }]);
+  assert.equal(targetWith({ ...outside, "txn.update": "wrong" }, { profile }).outcome.exitCode, 2);
+  assert.equal(targetWith(outside, { profile, crashed: ["n1"] }).outcome.exitCode, 1);
+});
+
+test("waiver exempt-row stops at any other difference than that of the deviation", () => {
   const facts: StoreFacts = { ...PLAIN, deviations: DEVIATIONS };
   const compacted = `'${COMPACTED.message}'`;
   for (const [id, named, other] of [

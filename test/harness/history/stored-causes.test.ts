@@ -111,3 +111,34 @@ test("a suite run that an earlier release began is resumed with the sources of i
     [{ type: "threshold", name: "put.steady.p99 < 1ms" }, { type: "check", name: "watch" }, undefined],
   );
 });
+
+test("a released doubt gets the cause that its text tells, and otherwise one that nothing waives", (t) => {
+  const causes = {
+    "Inconclusive (own): The check itself failed: keys: nothing to check.": "check-threw",
+    "Inconclusive (app-verify): The store failed, which may explain this. a: nothing to check.": "store-failed",
+    "Inconclusive: the run was killed or did not finish": "harness-failed",
+    "The host starved the run (short of CPU for 3.0 s), so liveness is inconclusive: n1 served no reads": "host-stall",
+    "The load generator fell behind, so liveness is inconclusive: 9 requests never sent": "generator-behind",
+    "Fault kill was not healed, so liveness is inconclusive: n1 served no reads": "unsettled",
+    "Liveness is inconclusive: 5 of 6 put requests failed with no fault active, but fewer than 10": "unresponsive",
+    "Inconclusive (watch): The check was planned but did not run.": "no-result",
+    "Inconclusive: fault kill could not be verified": "fault-unverified",
+    "Threshold inconclusive: put.steady.p99 < 1ms, measured: too few samples": "too-few-samples",
+    "Inconclusive (lease): No lease was renewed: nothing to check.": "nothing-to-check",
+    "Inconclusive (linearizable): 1 response could not be decided: the search found no order": "checker-budget",
+    "Inconclusive (hashes): n1 did not report a hash.": "missing-data",
+    "Inconclusive: check own: keys: nothing to check.": "harness-failed",
+    "Inconclusive (own): A plugin's words.": "unrecorded",
+  };
+  const reasons = Object.keys(causes).map((summary) => ({ subject: "run", kind: "inconclusive", summary }));
+  const outcome = { status: "INCONCLUSIVE", exitCode: 3, reasons, notes: [] };
+  const verdict = readVerdict(folderWith(t, "verdict.json", { ...stored(PASSED, "verdict.json"), outcome }));
+  const [released] = readSuiteHistory("test/harness/suite/released").suiteRuns as [SuiteRun];
+  const line = { ...released, outcome, runs: [{ ...released.runs[0], evidence: reasons }] };
+  const [suiteRun] = readSuiteHistory(folderWith(t, "history.jsonl", line)).suiteRuns;
+  for (const evidence of [verdict.outcome.reasons, suiteRun?.outcome?.reasons, suiteRun?.runs[0]?.evidence])
+    assert.deepEqual(
+      evidence?.map(({ cause }) => cause),
+      Object.values(causes),
+    );
+});

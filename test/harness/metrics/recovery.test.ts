@@ -108,7 +108,7 @@ test("a request that the store kept from being sent counts as a timeout; one tha
   assert.deepEqual(valuesIf("generator"), [0, "met"]);
 });
 
-test("a shared node waives errors only if they are timeouts or backpressure", () => {
+test("waiver noisy-node stops at errors other than timeouts and backpressure", () => {
   const exitCodeWith = (reason: string) => {
     const results = resultsOf(["put.steady.errors < 1%", "put.steady.p50 < 1ms"], (at) => (at < 1 ? reason : 0.01));
     const missedBeyondTiming = results.flatMap((one) => (one.beyondTiming ? one.text : []));

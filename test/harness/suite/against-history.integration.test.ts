@@ -78,13 +78,14 @@ test("by default a regression is a warning, and an entry for another metric acce
   assert.deepEqual(exitCodes(await runEach(fake, other, [25, 5])), [1, 0], "and a fix passes at once");
 });
 
-test("a regression that coincides with a slower host is inconclusive, and says so", async (t) => {
+test("waiver changed-conditions stops at INCONCLUSIVE for a regression that coincides with a slower host", async (t) => {
   const fake = fakeSuiteRunner(t);
   await runEach(fake, FAILING, GOOD);
   fake.machine = { cpu: 4_000_000 };
   const [, , last] = await runEach(fake, FAILING, [25, 25, 25]);
   assert.equal(last?.exitCode, 3);
   assert.match(last?.headline ?? "", /the host's cpu probe changed too, 4\.00 times/);
+  assert.deepEqual(last?.outcome.waived, [{ by: "changed-conditions", count: 1 }]);
 });
 
 /** Rewrites the history as if the selected suite runs had been on another host. */

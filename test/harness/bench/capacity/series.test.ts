@@ -136,7 +136,7 @@ test("a violation just beyond the limit gives exit code 2, ends that search only
   assert.deepEqual(result.outcome.reasons[0]?.details, [`repeat: faultline run ${broken.steps.at(-1)?.run}`]);
 });
 
-test("a crash under overload fails, and checks without a result at or beyond the limit prevent a pass", async () => {
+test("waiver rate-probe stops at a crash, and at checks without a result at or just beyond the limit", async () => {
   const crash = await simulate(cliff({ evidence: [{ ...ABOUT_RUN, kind: "crash", summary: "n1 crashed" }] }));
   assert.deepEqual([crash.outcome.exitCode, crash.headline], [1, "ts at 8,000/s: n1 crashed"]);
   const beyond = await simulate(cliff({ p99Ms: 99, evidence: [UNDECIDED] }));
@@ -147,6 +147,7 @@ test("a crash under overload fails, and checks without a result at or beyond the
     [beyond, within, farBeyond].map(({ outcome }) => outcome.exitCode),
     [3, 3, 0],
   );
+  for (const { outcome } of [beyond, within]) assert.equal(outcome.reasons[0]?.cause, "missing-data");
 });
 
 test("a required throughput gates the result: it fails only if the whole bracket is below it", async () => {

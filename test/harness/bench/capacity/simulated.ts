@@ -115,7 +115,8 @@ export async function simulate(
   };
 }
 
-function runOf(plan: Plan, rate: number, behaviour: Behaviour, { interruption }: FakeContext): StepRun {
+/** One step at `rate` requests per second. */
+export function runOf(plan: Plan, rate: number, behaviour: Behaviour, { interruption }: FakeContext): StepRun {
   const samples = samplesOf(plan, rate, behaviour);
   const thresholds = evaluateRunThresholds(readThresholds(plan).thresholds, samples, { staleness: [] });
   const evidence = [

@@ -74,7 +74,7 @@ test("an equal or a much better build passes", () => {
   }
 });
 
-test("an undecided CPU limit or --limit is inconclusive; any other undecided default is a warning", () => {
+test("waiver ungated-metric stops at an undecided CPU limit or --limit", () => {
   const undecided = (judged: readonly LimitResult[]): readonly string[] =>
     judged.filter(({ decision }) => decision === "inconclusive").map(({ figure }) => figure);
   const open = conclude(findingsOf(noisy(CPU)));
@@ -147,6 +147,19 @@ test("a threshold applies to B's median run, or its worst for an outage, and a t
   assert.equal(verdictOf("put.steady.p99", [1, 1, null]), "PASS");
   assert.equal(verdictOf("put.steady.p99", [1, null, null]), "FAIL");
   assert.equal(verdictOf("put.steady.p99", []), "INCONCLUSIVE");
+});
+
+test("waiver unlucky-seeds stops at a threshold that over a third of B's runs could not decide", () => {
+  const threshold: Threshold = { text: P99, figure: P99, comparison: "<", limit: 10 };
+  const outcomeOf = (...verdicts: ThresholdResult["verdict"][]) => {
+    const thresholdRuns = verdicts.map((verdict): ThresholdResult[] => [
+      { ...threshold, verdict, value: 1, unit: "ns", samples: 100 },
+    ]);
+    return conclude({ ...findingsOf(pairsWith({})), thresholds: [threshold], thresholdRuns }).outcome;
+  };
+  const { status, waived } = outcomeOf("met", "met", "inconclusive");
+  assert.deepEqual([status, waived], ["PASS", [{ by: "unlucky-seeds", count: 1 }]]);
+  assert.equal(outcomeOf("met", "inconclusive").status, "INCONCLUSIVE");
 });
 
 test("every output shows the outcome and the builds, and escapes user text", async () => {

@@ -1,0 +1,64 @@
+/** Every output counts an outcome's waivers by name, and those for people name the causes of its doubts. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { repeatResult } from "../../../src/commands/run/repeat.ts";
+import { verdictLines } from "../../../src/commands/run/summary.ts";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { parseStored } from "../../../src/harness/history/formats/format.ts";
+import { OUTCOME } from "../../../src/harness/history/formats/shared.ts";
+import { waive } from "../../../src/harness/model/waivers.ts";
+import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
+import { junitOf } from "../../../src/harness/report/ci/junit.ts";
+import { detailedOutcome } from "../../../src/harness/report/ci/run-result.ts";
+import { dashboardPage } from "../../../src/harness/report/dashboard/page.ts";
+import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
+import { resultPage } from "../../../src/harness/report/document/page.ts";
+import { overview } from "../../../src/harness/report/run/overview.ts";
+import { policyLines } from "../../../src/harness/report/text/policy.ts";
+import { generatedHistory } from "../report/dashboard/generated.ts";
+import { exampleRun } from "../report/example.ts";
+import { OUTAGE, THREW, VALID, verdictOf } from "../reproduce/failures.ts";
+
+/** More rows than Markdown and annotations show. */
+const tolerated = Array.from({ length: 70 }, () => ({ deviation: "own", count: 2, summary: "" }));
+const verdict = verdictOf({
+  checks: [{ ...VALID, tolerated, tookMs: 1000 }, THREW],
+  liveness: [waive("stalled-host", OUTAGE)],
+});
+const { outcome } = verdict;
+const WAIVED = "Waived: deviation (140), stalled-host (1)";
+
+test("the terminal, the pages and Markdown name the causes and count the waivers", async () => {
+  const document = { name: "own", headline: "", outcome, json: {}, sections: [] };
+  const history = generatedHistory({ length: 1, plans: 1, metrics: 1, seed: 1, failures: 0 }).map((suiteRun) => ({
+    ...suiteRun,
+    outcome,
+  }));
+  const outputs = {
+    terminal: terminalText(document),
+    run: verdictLines(verdict).join("\n"),
+    repeat: terminalText(repeatResult("own", 1, { outcome, runs: [], violations: {} })),
+    markdown: resultMarkdown(document),
+    page: await resultPage(document),
+    report: overview({ ...exampleRun(), verdict }, null, []).markup,
+    dashboard: dashboardPage({ folder: "", suiteRuns: history, history, missing: [], others: null }, new Set()),
+  };
+  for (const [name, text] of Object.entries(outputs))
+    for (const line of [WAIVED, "Causes: check-threw, host-stall"]) assert.ok(text.includes(line), `${name}: ${line}`);
+});
+
+test("JSON, JUnit and annotations count the waivers", () => {
+  assert.deepEqual(parseStored(JSON.stringify(outcome), OUTCOME, "outcome").waived, [
+    { by: "deviation", count: 140 },
+    { by: "stalled-host", count: 1 },
+  ]);
+  const xml = junitOf("own", detailedOutcome(verdict, exampleRun().samples));
+  assert.match(xml, /<properties><property name="waived.deviation" value="140"\/><property name="waived.stalled-host"/);
+  assert.match(xml, /name="watch" time="1.000"><\/testcase>/);
+  assert.equal(annotationsOf(outcome).at(-1), `::notice title=faultline waivers::${WAIVED}`);
+});
+
+test("neither line is shown for a plain pass, or for a doubt beside a failure", () => {
+  for (const facts of [{}, { checks: [THREW], crashed: ["n1"] }])
+    assert.deepEqual(policyLines(verdictOf(facts).outcome), []);
+});
