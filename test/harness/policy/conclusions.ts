@@ -99,7 +99,16 @@ export const safetyRun: Conclusion = async (verdict) => {
 export function capacityRun(capacityPerSecond: number): Conclusion {
   return (verdict) =>
     comparisonWith(
-      capacityEvidence({ reasons: withoutPasses(verdict), capacityPerSecond, samples: null, durationMs: 1 }, "ts"),
+      capacityEvidence(
+        {
+          reasons: verdict.outcome.reasons,
+          waived: verdict.outcome.notes.filter(({ waived }) => waived !== undefined),
+          capacityPerSecond,
+          samples: null,
+          durationMs: 1,
+        },
+        "ts",
+      ),
     );
 }
 

@@ -51,6 +51,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "stalled-host": { from: ["liveness"], to: "host-stall" },
   "planned-errors": { from: ["liveness"], to: "warning" },
   "damaged-member": { from: ["liveness"], to: "warning" },
+  "stalled-metric": { from: ["threshold", "too-few-samples"], to: "host-stall" },
   "unsettled-cluster": { from: ["liveness"], to: "unsettled" },
   "known-failure": { from: ["violation", "crash", "liveness"], to: "known" },
   "after-known-crash": { from: LACKED_DATA, to: "warning" },

@@ -31,6 +31,8 @@ export function uncheckedMetrics(samples: Samples): readonly Metric[] {
 export interface BenchResult {
   /** Why the run is not a valid measurement: a crash, a liveness failure, or something inconclusive. */
   readonly reasons: readonly Evidence[];
+  /** What the liveness check forgave, such as the errors of a store that the closed loop overloaded. */
+  readonly waived: readonly Evidence[];
   /** The samples of the open-loop phases. Null if a crash kept the load from running. */
   readonly samples: Samples | null;
   /** Successful requests per second in the measured closed-loop phase. */
@@ -98,7 +100,7 @@ export class Bench implements ClusterTarget {
       load = await runLoad(context);
     } catch (error) {
       if (!journal.events.some(({ kind }) => kind === "member-exited")) throw error;
-      return { ...this.#ended(journal, []), samples: null, capacityPerSecond: 0 };
+      return { ...this.#ended(journal, []), waived: [], samples: null, capacityPerSecond: 0 };
     } finally {
       stopComparingIfInterrupted(this.#options);
     }
@@ -132,7 +134,9 @@ export class Bench implements ClusterTarget {
       load.starvation,
       measured.entries,
     );
-    const liveness = checkLiveness(run, options).filter(({ kind }) => statusOf(kind) !== "PASS");
+    const found = checkLiveness(run, options);
+    const waived = found.filter((evidence) => evidence.kind === "warning" && evidence.waived !== undefined);
+    const liveness = found.filter(({ kind }) => statusOf(kind) !== "PASS");
     if (capacityPerSecond === 0)
       liveness.push({
         ...ABOUT_RUN,
@@ -140,7 +144,7 @@ export class Bench implements ClusterTarget {
         cause: "unresponsive",
         summary: "No request succeeded in the capacity phase",
       });
-    return { ...this.#ended(journal, liveness), samples: open, capacityPerSecond };
+    return { ...this.#ended(journal, liveness), waived, samples: open, capacityPerSecond };
   }
 
   /**

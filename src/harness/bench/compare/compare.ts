@@ -8,7 +8,7 @@ import type { MetricUnit } from "../../model/metric.ts";
 import { type Evidence, interruptEvidence, isFailure } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
-import type { SeriesRun } from "../../model/series.ts";
+import { mergeEvidence, type SeriesRun } from "../../model/series.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced } from "../../run/hooks.ts";
@@ -20,7 +20,15 @@ import { runDuet } from "./duet.ts";
 import { capacityMetric } from "./limits.ts";
 import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
 import type { CompareOptions } from "./options.ts";
-import { findBuild, mayHaveHung, qualifyBuild, type ResolvedBuild, reasonsIn, untestedBuild } from "./qualify.ts";
+import {
+  findBuild,
+  mayHaveHung,
+  qualifyBuild,
+  type ResolvedBuild,
+  reasonsIn,
+  untestedBuild,
+  waivedIn,
+} from "./qualify.ts";
 import { PAIR_MS, plannedLooks } from "./schedule.ts";
 import { namesOf } from "./text.ts";
 
@@ -41,6 +49,8 @@ class ComparisonRunner {
   readonly #prng: Prng;
   readonly #names: readonly [string, string];
   readonly #evidence: Evidence[] = [];
+  /** What was waived within the paired runs. */
+  readonly #waived: Evidence[] = [];
   readonly #pairs: Pair[] = [];
   readonly #thresholdRuns: (readonly ThresholdResult[])[] = [];
   readonly #discarded: SeriesRun[] = [];
@@ -132,6 +142,7 @@ class ComparisonRunner {
     const percentiles = percentilesIn([...limits, ...thresholds]);
     const duet = { folder: this.#folder, builds, load: { ...load, seed }, first, status, percentiles };
     const { a, b } = await runDuet(duet, this.#options);
+    this.#waived.push(...[a, b].flatMap((run, i) => waivedIn(run, `paired runs of ${this.#names[i]}`)));
     const evidence = [a, b].flatMap((run, i) => reasonsIn(run, `${subject}, run of ${this.#names[i]}`));
     const hasFailed = evidence.some(({ kind }) => isFailure(kind)) || [a, b].some(mayHaveHung);
     if (hasFailed || a.samples === null || b.samples === null) {
@@ -171,7 +182,11 @@ class ComparisonRunner {
       limits,
       thresholds,
       looks: plannedLooks(budgetMs).length,
-      evidence: [...this.#evidence, ...interruptEvidence("comparison", interruption.by)],
+      evidence: [
+        ...this.#evidence,
+        ...mergeEvidence(this.#waived),
+        ...interruptEvidence("comparison", interruption.by),
+      ],
       pairs: this.#pairs,
       discarded: this.#discarded,
       thresholdRuns: this.#thresholdRuns,

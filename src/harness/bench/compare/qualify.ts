@@ -130,6 +130,11 @@ export function reasonsIn({ reasons, durationMs }: BenchResult, subject: string)
   }));
 }
 
+/** What was waived in a run, as evidence about `subject`. */
+export function waivedIn({ waived }: BenchResult, subject: string): readonly Evidence[] {
+  return waived.map((evidence) => ({ ...evidence, subject, summary: `${subject}: ${evidence.summary}` }));
+}
+
 /** No doubt about such a run is waived. */
 export function mayHaveHung({ capacityPerSecond }: BenchResult): boolean {
   return capacityPerSecond === 0;
@@ -137,8 +142,9 @@ export function mayHaveHung({ capacityPerSecond }: BenchResult): boolean {
 
 /** The evidence of a run that only measures the capacity of the build `name`, to choose the rate of other runs. */
 export function capacityEvidence(run: BenchResult, name: string): readonly Evidence[] {
-  const reasons = reasonsIn(run, `capacity run of ${name}`);
-  return mayHaveHung(run) ? reasons : reasons.map((reason) => waive("rate-probe", reason));
+  const subject = `capacity run of ${name}`;
+  const reasons = reasonsIn(run, subject).map((reason) => (mayHaveHung(run) ? reason : waive("rate-probe", reason)));
+  return [...reasons, ...waivedIn(run, subject)];
 }
 
 function allowsPass(evidence: readonly Evidence[]): boolean {
