@@ -26,6 +26,14 @@ interface Schema {
 
 const plan = planJsonSchema(BUILT_IN) as Schema;
 
+const WAIVER_SCOPES: Readonly<Record<Waiver["scope"], string>> = {
+  run: "Within one run",
+  known: "For failures that a suite lists",
+  series: "Among several runs",
+  conformance: "In conformance tests",
+  metrics: "For metrics",
+};
+
 /** The generators of each page, by the names in their markers. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
   "docs/guide/verdicts.md": {
@@ -34,8 +42,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
         ["cause", "meaning", "what to do"],
         Object.entries(DOUBTS).map(([cause, { meaning, advice }]) => [`\`${cause}\``, meaning, advice]),
       ),
-    waivers: () =>
-      markdownTable(["waiver", "covers", "result", "needs", "limit"], Object.entries(WAIVERS).map(waiverRow)),
+    waivers: waiverTables,
   },
   "docs/reference/faults.md": {
     faults: () => sections(BUILT_IN.faults, plan.properties?.["faults"]?.items),
@@ -70,6 +77,15 @@ export function pages(): readonly { readonly file: string; readonly text: string
     }, text);
     return { file, text, wanted };
   });
+}
+
+function waiverTables(): string {
+  return Object.entries(WAIVER_SCOPES)
+    .map(([scope, title]) => {
+      const rows = Object.entries(WAIVERS).filter(([, waiver]) => waiver.scope === scope);
+      return `### ${title}\n\n${markdownTable(["waiver", "covers", "result", "needs", "limit"], rows.map(waiverRow))}`;
+    })
+    .join("\n\n");
 }
 
 function waiverRow([name, { covers, becomes, needs, limit }]: [string, Waiver]): string[] {

@@ -12,6 +12,8 @@ import type { Evidence, FailureKind, WaiverName } from "./outcome.ts";
 type Waivable = FailureKind | Exclude<DoubtCause, "check-threw" | "harness-failed" | "unrecorded">;
 
 export interface Waiver {
+  /** Where it applies. The guide has a table for each scope. */
+  readonly scope: "run" | "known" | "series" | "conformance" | "metrics";
   /** The kinds of failure and the causes of doubt that it can lower. */
   readonly covers: readonly Waivable[];
   /** What the evidence turns into: a note, which allows a pass, or a doubt of this cause, which does not. */
@@ -55,66 +57,73 @@ const TOO_LITTLE_PROVEN: readonly Waivable[] = [
 const OVERLOADED: readonly Waivable[] = ["host-stall", "generator-behind", "unresponsive", "unsettled"];
 
 export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
-  // Within one run.
   deviation: {
+    scope: "run",
     covers: ["violation"],
     becomes: "warning",
     needs: "The violation is one of Go etcd's named deviations, and the store is Go etcd or could not be identified.",
     limit: "The same behaviour fails any other store, and each deviation has a limit of its own.",
   },
   "failed-store": {
+    scope: "run",
     covers: ["violation"],
     becomes: "store-failed",
     needs: "The store had a violation, a crash or a liveness failure in the same run.",
     limit: "It applies only to the checks of an application.",
   },
   "stalled-host": {
+    scope: "run",
     covers: ["liveness"],
     becomes: "host-stall",
     needs: "A stall of the host was measured, which neither the store's own work nor the plan caused.",
     limit: `It lasts for the recovery time after a freeze or a stop, and otherwise for at most ${WAIVER_LIMITS.stallBacklogFactor} times the stall's length. Refusals still fail, and on a host that is only slow, so does a shape that fails ${WAIVER_LIMITS.hangingShare * 100} % of its requests while another is served.`,
   },
   "planned-errors": {
+    scope: "run",
     covers: ["liveness"],
     becomes: "warning",
     needs: "The plan sets a quota, has a threshold on `errors`, or seeks the capacity of a store that still responds.",
     limit: "Other errors than those of a full or overloaded store still fail, beyond what the threshold allows.",
   },
   "damaged-member": {
+    scope: "run",
     covers: ["liveness"],
     becomes: "warning",
     needs: "A member refused to start after a fault had damaged its data.",
     limit: "The other members must go on serving if they are a quorum.",
   },
   "stalled-metric": {
+    scope: "run",
     covers: ["threshold", "too-few-samples"],
     becomes: "host-stall",
     needs: "A stall of the host was measured, and the threshold is on `degradation` or `elections-without-fault`.",
     limit: "Elections outside the stall and its recovery time still count, and so does degradation that outlasts them.",
   },
   "unsettled-cluster": {
+    scope: "run",
     covers: ["liveness"],
     becomes: "unsettled",
     needs: "A fault was not healed, or the members' revisions were still advancing.",
     limit: "It applies only to the probes after the load.",
   },
 
-  // Listed by the user.
   "known-failure": {
+    scope: "known",
     covers: ["violation", "crash", "liveness"],
     becomes: "known",
     needs: "An entry under `known` matches the plan, the target and the failure.",
     limit: "Every other failure of the same run still counts.",
   },
   "after-known-crash": {
+    scope: "known",
     covers: ["nothing-to-check", "missing-data", "fault-unverified"],
     becomes: "warning",
     needs: "A member crashed, and so could be neither faulted nor checked.",
     limit: "Every crash of the run must be listed under `known`.",
   },
 
-  // In a series of runs.
   "unlucky-seeds": {
+    scope: "series",
     covers: TOO_LITTLE_PROVEN,
     becomes: "warning",
     needs:
@@ -122,6 +131,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: `At most 1 run in ${WAIVER_LIMITS.inconclusiveRuns["unlucky-seeds"].oneIn} is inconclusive.`,
   },
   "generated-plans": {
+    scope: "series",
     covers: [...TOO_LITTLE_PROVEN, ...OVERLOADED],
     becomes: "warning",
     needs:
@@ -129,58 +139,65 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: `At most 1 run in ${WAIVER_LIMITS.inconclusiveRuns["generated-plans"].oneIn} is inconclusive.`,
   },
   "partial-run": {
+    scope: "series",
     covers: ["fault-unverified", "nothing-to-check"],
     becomes: "warning",
     needs: "The store served a hunt's random plan, whose faults overlap and whose load may not exercise every check.",
     limit: `At most ${WAIVER_LIMITS.partialShare * 100} % of the run's faults are unverified, and no check is idle in more than that share of its runs.`,
   },
   "ended-early": {
+    scope: "series",
     covers: [...TOO_LITTLE_PROVEN, "unsettled", "no-result"],
     becomes: "warning",
     needs: "`hunt`, `shrink` or `fixed` ended the run at a crash or a signal, before the final reads and probes.",
     limit: "The crash or the signal still counts, and so does every failure before it.",
   },
   "measured-again": {
+    scope: "series",
     covers: ["threshold"],
     becomes: "warning",
     needs: `A suite ran the plan ${WAIVER_LIMITS.measurements} times with the same seed.`,
     limit: "Most of those runs did not miss the threshold.",
   },
   "replaced-runs": {
+    scope: "series",
     covers: [...TOO_LITTLE_PROVEN, "host-stall", "generator-behind"],
     becomes: "warning",
     needs: "`compare` discarded a pair of runs or a safety run, and decides on others instead.",
     limit: `At most ${WAIVER_LIMITS.inconclusiveRuns["replaced-runs"].count} pairs, and one safety run of each build, are discarded, because more could hide a build that is slow whenever the host is busy.`,
   },
   "rate-probe": {
+    scope: "series",
     covers: [...TOO_LITTLE_PROVEN, ...OVERLOADED],
     becomes: "warning",
     needs: "The run only served `bench capacity` or `compare` to find a rate, which takes overloading the store.",
     limit: "The checks must pass at the capacity and just beyond it. In `compare`, some request must succeed.",
   },
   "retried-run": {
+    scope: "series",
     covers: ["host-stall", "generator-behind", "too-few-samples"],
     becomes: "warning",
     needs: "A run of a suite had a `host-stall` doubt, and the suite has run the plan again.",
     limit: `At most ${WAIVER_LIMITS.retries} retries within the budget, and none after a failure or any other doubt. The last attempt counts in full.`,
   },
 
-  // In conformance tests.
   "exempt-row": {
+    scope: "conformance",
     covers: ["violation", "threshold"],
     becomes: "known",
     needs: "A row of `conformance` meets a bug of that etcd release, a declared deviation, or a later release's call.",
     limit: "A wrong response must have the symptom of that bug or deviation.",
   },
   "outside-profile": {
+    scope: "conformance",
     covers: ["violation", "threshold", "no-result"],
     becomes: "warning",
     needs: "A row of `conformance` is not part of the store's profile.",
     limit: "A crash still fails, and at least one row must be part of the profile.",
   },
 
-  // In measurements.
   "ungated-metric": {
+    scope: "metrics",
     covers: ["regression", "too-few-samples"],
     becomes: "warning",
     needs:
@@ -189,12 +206,14 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
       "Thresholds, `--limit` and regressions that `compare` proves still count. `--vary` must measure some metric.",
   },
   "changed-conditions": {
+    scope: "metrics",
     covers: ["regression"],
     becomes: "not-comparable",
     needs: "The host's probes slowed along with the metric, or the plan or host changed while the regression was open.",
     limit: "It is reported until the metric recovers or the regression is accepted.",
   },
   "noisy-node": {
+    scope: "metrics",
     covers: ["threshold", "regression", "too-few-samples"],
     becomes: "warning",
     needs: "Other work shared the Kubernetes node of a timed run.",
