@@ -69,8 +69,8 @@ export class Findings {
 
   /**
    * The check's result: `invalid` if there is a finding; `unknown` if no operation of the load was `checked` (the
-   * harness's final reads do not count); in any other case `valid`, or `unknown` if `otherwise` is the cause of a doubt.
-   * The caller fills in `tookMs`.
+   * harness's final reads do not count); in any other case `valid`, or `unknown` if `otherwise` is the cause of a
+   * doubt. The caller fills in `tookMs`.
    */
   result(check: CheckLabels, checked: number, otherwise: "valid" | DoubtCause, summary: string): CheckResult {
     const hasNothing = checked === 0 && this.#total === 0;

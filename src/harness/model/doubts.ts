@@ -31,7 +31,7 @@ export interface Doubt {
 export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; readonly advice: string }>> = {
   "check-threw": {
     meaning: "A check threw an error or returned an invalid result, so it may have missed a violation.",
-    advice: "Fix the plugin, or report the bug in faultline. Then run `faultline check` on the run's folder.",
+    advice: "Fix the plugin, or report the bug in faultline. Then run `faultline check reports/RUN`.",
   },
   "nothing-to-check": {
     meaning: "The run recorded nothing of the kind that a check examines.",
@@ -103,7 +103,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   unrecorded: {
     meaning: "The result was stored by an earlier release, and its text does not tell the cause.",
-    advice: "Run `faultline check` on the run's folder, or run again.",
+    advice: "Run `faultline check reports/RUN`, or run again.",
   },
 };
 

@@ -74,7 +74,7 @@ export interface Finding {
 }
 
 /** The occurrences of one named deviation in a run. */
-export interface ToleratedDefect {
+interface ToleratedDefect {
   readonly deviation: string;
   readonly count: number;
   /** One line that says what the store did. */

@@ -54,7 +54,7 @@ test("JSON, JUnit and annotations count the waivers", () => {
   ]);
   const xml = junitOf("own", detailedOutcome(verdict, exampleRun().samples));
   assert.match(xml, /<properties><property name="waived.deviation" value="140"\/><property name="waived.stalled-host"/);
-  assert.match(xml, /name="watch" time="1.000"><\/testcase>/);
+  assert.match(xml, /name="watch" time="1.000"><system-out>Deviation own/);
   assert.equal(annotationsOf(outcome).at(-1), `::notice title=faultline waivers::${WAIVED}`);
 });
 

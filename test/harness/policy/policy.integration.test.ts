@@ -1,6 +1,6 @@
 /**
  * Takes every kind of evidence and every cause of doubt, alone and beside each waiver, through the conclusion of every
- * command that judges runs. What may be forgiven is stated here a second time, and never read from the policy's table.
+ * command that checks runs. What may be forgiven is stated here a second time, and never read from the policy's table.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -16,6 +16,7 @@ import {
   type Status,
   type WaiverName,
 } from "../../../src/harness/model/outcome.ts";
+import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { WAIVER_NAMES, waive } from "../../../src/harness/model/waivers.ts";
 import { THREW, VALID, verdictOf } from "../reproduce/failures.ts";
 import {
@@ -147,14 +148,31 @@ function expectedStatus(labels: readonly Label[], forgives: readonly Label[]): S
   return left.length > 0 ? "INCONCLUSIVE" : "PASS";
 }
 
+/** A run with the evidence `label`, beside evidence that `waiver` has lowered. `labels` lists all that it has. */
+interface Case {
+  readonly label: Label;
+  readonly waiver: WaiverName | null;
+  readonly labels: readonly Label[];
+  readonly verdict: Verdict;
+}
+
+function casesWith(given: Label): readonly Case[] {
+  return LABELS.flatMap((label) => {
+    const alone = verdictOf(factsOf([given, label]));
+    return [null, ...WAIVER_NAMES].map((waiver) => {
+      const beside = waiver === null ? [] : [waive(waiver, evidenceWith(LOWERS[waiver].from[0] as Label, "waived"))];
+      return { label, waiver, labels: [given, label, ...beside.map(labelOf)], verdict: amendVerdict(alone, beside) };
+    });
+  });
+}
+
+const PLAIN_CASES = casesWith("pass");
+
 async function assertConclusion(
-  { conclude, forgives, given = "pass" }: Command,
-  label: Label,
-  waiver: WaiverName | null,
+  { conclude, forgives }: Command,
+  { label, waiver, labels, verdict }: Case,
 ): Promise<void> {
-  const beside = waiver === null ? [] : [waive(waiver, evidenceWith(LOWERS[waiver].from[0] as Label, "waived"))];
-  const outcome = await conclude(amendVerdict(verdictOf(factsOf([given, label])), beside));
-  const labels = [given, label, ...beside.map(labelOf)];
+  const outcome = await conclude(verdict);
   const expected = expectedStatus(labels, forgives);
   const situation = `${label} beside ${waiver ?? "no waiver"}`;
   assert.equal(outcome.status, expected, `${situation} gives ${outcome.status}`);
@@ -184,8 +202,8 @@ test("each waiver lowers the evidence that it is meant for, and no other", () =>
 
 for (const [name, command] of Object.entries(COMMANDS))
   test(`${name}: only the stated evidence is forgiven, and none is dropped`, async () => {
-    for (const label of LABELS)
-      for (const waiver of [null, ...WAIVER_NAMES]) await assertConclusion(command, label, waiver);
+    const cases = command.given === undefined ? PLAIN_CASES : casesWith(command.given);
+    for (const tested of cases) await assertConclusion(command, tested);
   });
 
 test("each waiver has a test, beside those of the code that applies it, that shows where it stops", () => {
