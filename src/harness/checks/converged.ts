@@ -9,6 +9,7 @@ import { lacksWrites } from "../plan/checks.ts";
 import { Findings, NO_QUORUM } from "./findings.ts";
 import type { IndexedHistory } from "./index/history.ts";
 import type { ModelCheckKind } from "./kind.ts";
+import type { Key } from "./model/store.ts";
 
 /**
  * After the faults have healed, every member must reach the same revision (in a shared store: at least that of the last
@@ -20,7 +21,7 @@ export const CONVERGED: ModelCheckKind = {
   label: "Convergence",
   description: "After the faults every member reaches the same revision, and no acknowledged write is lost.",
   whenEmpty: "No write was acknowledged",
-  whyNotApplicable: lacksWrites,
+  whyNotApplicable: (plan) => (plan.keys.preload === true ? null : lacksWrites(plan)),
   needsEvents: true,
   needsFinalReads: true,
   check({ events, header }, options) {
@@ -53,10 +54,14 @@ function finalState(history: IndexedHistory): { readonly last: number; readonly 
   const { operations, writes } = history;
   const final = operations.texts.phases.code(FINAL_PHASE);
   const isFinal = (i: number): boolean => i < operations.length && operations.phase.get(i) === final;
-  const unread = new Set<number>();
-  for (const i of writes) if (i < operations.length) unread.add(operations.key.get(i));
-  for (let row = 0; row < operations.length; row++)
-    if (isFinal(row) && operations.isGet(row) && operations.isOk(row)) unread.delete(operations.key.get(row));
+  const unread = new Set<Key>();
+  for (const i of writes) if (i < operations.length) unread.add(history.keyOf(operations.key.get(i)));
+  for (let row = 0; row < operations.length; row++) {
+    if (!isFinal(row) || !operations.isGet(row) || !operations.isOk(row)) continue;
+    const range = operations.details(row)?.range;
+    if (range === undefined) unread.delete(history.keyOf(operations.key.get(row)));
+    else for (const key of history.store.keysIn({ key: range.from, rangeEnd: range.to })) unread.delete(key);
+  }
   // The marker write for lagging watchers comes after the members have reported their revisions.
   const last = writes.findLast((i) => !isFinal(i));
   return { last: last === undefined ? history.initialRevision : history.revision(last), unread: unread.size };

@@ -1,7 +1,7 @@
 /** Finds the phases in which the store served almost no requests. */
 import type { Operations } from "../history/operations.ts";
 import type { RunEvent } from "../model/events.ts";
-import { FINAL_PHASE } from "../model/history.ts";
+import { FINAL_PHASE, PRELOAD_PHASE } from "../model/history.ts";
 import type { UnresponsivePhase } from "../model/verdict.ts";
 
 /** A phase is unresponsive if less than this fraction of its requests succeeded. */
@@ -26,6 +26,8 @@ export function unresponsivePhases(operations: Operations, events: readonly RunE
     else tally.reasons.set(operations.reason(row), (tally.reasons.get(operations.reason(row)) ?? 0) + 1);
   }
   phases.delete(FINAL_PHASE);
+  // A preload repeats what fails, and reports for itself if it gives up.
+  if (events.some(({ kind }) => kind === "preloaded")) phases.delete(PRELOAD_PHASE);
   return [...phases].flatMap(([phase, { requests, answered, reasons }]) => {
     if (requests > 0 && answered >= requests * SUCCESS_RATE_MIN) return [];
     const [reason = ""] = [...reasons].sort(([, a], [, b]) => b - a)[0] ?? [];

@@ -1,4 +1,5 @@
 /** The load generator: owns the clients, watchers and workloads of a run, and drives them through its phases. */
+
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
@@ -14,14 +15,14 @@ import { CUSTOM_LIMIT_TEXT, Recorder, type RecorderNames } from "../history/reco
 import type { RecoveryFailure } from "../model/account.ts";
 import type { PhaseGroup } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
-import { FINAL_PHASE, type RecordCustom } from "../model/history.ts";
+import { FINAL_PHASE, PRELOAD_PHASE, type RecordCustom } from "../model/history.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
 import type { Profile } from "../model/store-traits.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { type Calls, NO_LANE, type OutcomeCounts } from "./calls.ts";
 import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
-import { finalReadSource } from "./final-reads.ts";
+import { finalReadSource, keysPerFinalRead } from "./final-reads.ts";
 import { Keys } from "./keys.ts";
 import { LoadError, type LoadMember, type WorkloadKind } from "./kind.ts";
 import { KUBERNETES } from "./kinds/kubernetes.ts";
@@ -30,6 +31,7 @@ import { runLanes } from "./loops.ts";
 import { Mix, type MixClient } from "./mix.ts";
 import { reasonOf } from "./outcomes.ts";
 import { type PhaseRun, PhaseRunner } from "./phase-runner.ts";
+import { preloadKeys, preloadLanes } from "./preload.ts";
 import { type ProbeResult, type ProbeSettings, probeRecovery } from "./recovery/probe.ts";
 import { WHOLE } from "./schedule.ts";
 import { Values } from "./values.ts";
@@ -118,17 +120,19 @@ export class LoadDriver {
   readonly #otherPrng: Prng;
   #initialRevision = 0;
   #hasDroppedCustom = false;
+  #hasLargeValues = false;
   #lastProgress: { readonly atNs: number; readonly ok: number } = { atNs: 0, ok: 0 };
 
   /**
    * Connects to every member, verifies that the key prefix is empty, creates the watches and opens the workloads.
    * Rejects with `LoadError` on failure, or if the first three steps exceed `openMs`; nothing stays open then.
+   * With `keys.preload`, the watches and workloads are left to `preload`.
    */
   static async open(options: LoadOptions): Promise<LoadDriver> {
     const driver = new LoadDriver(options);
     try {
       await driver.#connect(options.openMs ?? OPEN_MS);
-      await driver.#openWorkloads();
+      if (options.plan.keys.preload !== true) await driver.#openWorkloads();
     } catch (error) {
       driver.close();
       throw error;
@@ -156,7 +160,7 @@ export class LoadDriver {
       members: all.map(({ name }) => name),
       clients: clients.map(({ member }) => all.indexOf(member)),
       watchers: Array.from({ length: watchersPerMember * members.length }, (_, i) => i % members.length),
-      phases: [...plan.phases.map(({ name }) => name), FINAL_PHASE],
+      phases: [...plan.phases.map(({ name }) => name), FINAL_PHASE, ...(plan.keys.preload ? [PRELOAD_PHASE] : [])],
       keyText: (key) => this.#keys.text(key),
     };
     this.recorder = new Recorder(this.#names);
@@ -249,6 +253,35 @@ export class LoadDriver {
     return this.#pool?.starvation ?? [];
   }
 
+  /**
+   * Creates every key of the mix and records a `preloaded` event. Watchers and workloads start afterwards, so that no
+   * backlog of events or idle lease reaches the first phase. Rejects as a workload's `open` does.
+   */
+  async preload(isShared: boolean): Promise<void> {
+    const { plan, members, profile, signal, onEvent, openMs = OPEN_MS } = this.#options;
+    const startNs = this.#nowNs();
+    let failure = await preloadKeys({
+      ...this.#options,
+      calls: this.#calls,
+      operations: this.recorder.operations,
+      nowNs: this.#nowNs,
+      phase: plan.phases.length + 1,
+      keys: this.#ordinaryKeys,
+      members: members.length,
+      isConnected: (client) => this.#mix.initial[client]?.link.connection != null,
+      lanes: preloadLanes(plan, isShared || profile === "kubernetes"),
+    });
+    this.#pool?.shareKeyStates();
+    if (failure === null && !signal.aborted && !(await this.#startWatchers(openMs)) && !signal.aborted)
+      failure = `not all watches were created within ${openMs} ms`;
+    const keys = Math.min(this.#calls.tally.ok, this.#ordinaryKeys);
+    // The errors stay in the totals, because a write of unknown outcome may still take effect.
+    this.#calls.tally.ok = 0;
+    this.#lastProgress = { atNs: 0, ok: 0 };
+    onEvent({ atNs: this.#nowNs(), kind: "preloaded", startNs, keys, ...(failure === null ? {} : { failure }) });
+    if (failure === null && !signal.aborted) await this.#openWorkloads();
+  }
+
   /** Runs one phase of the plan, and resolves when all its operations have finished. Phases must not overlap. */
   runPhase(phase: Phase): Promise<PhaseRun> {
     return this.#phases.run(phase);
@@ -276,6 +309,7 @@ export class LoadDriver {
     const inFlight = this.#pool?.largeInFlight ?? this.#calls.outsideLanes;
     if (phase < 0 || !this.#phases.isStarting || !this.#calls.hasCapacity || inFlight >= LARGE_IN_FLIGHT_MAX)
       return false;
+    this.#hasLargeValues = true;
     (this.#pool ?? this.#mix).putLarge(phase);
     return true;
   }
@@ -309,18 +343,21 @@ export class LoadDriver {
     const { members, plan, clock, signal } = this.#options;
     const included = members.map(({ name }) => through.includes(name));
     const deadline = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs, maxMs: FINAL_TIMEOUT_MS });
-    const source = finalReadSource(this.#keys.count, included, () => {
+    const isExpired = (): boolean => {
       const nowMs = clock.monotonicMs();
       deadline.observe(this.#calls.tally.ok, nowMs);
       return deadline.isExpired(nowMs);
-    });
+    };
+    const perRead = this.#hasLargeValues ? 1 : keysPerFinalRead(plan.keys);
+    if (perRead > 1) this.#workload.resizeRanges(perRead);
+    const source = finalReadSource(this.#keys.count, included, isExpired, perRead);
     // The plan's deadline may be too short for any response, and these reads must succeed.
     this.#calls.deadlineNs = Math.max(this.#calls.deadlineNs, FINAL_DEADLINE_NS);
     return this.#phases.measure(FINAL_PHASE, idleMs, async (stopped) => {
       // Wait for broken connections to be redialled, but leave half of the time for reading in case a member is gone.
       await this.#until(idleMs / 2, () => !this.#mix.unconnected.some((name) => through.includes(name)));
       const options = { calls: this.#calls, clock, nowNs: this.#nowNs, phase: plan.phases.length, signal, stopped };
-      const lanes = plan.topology === undefined ? FINAL_LANES_PER_MEMBER : FINAL_LANES_BETWEEN_SITES;
+      const lanes = plan.topology === undefined || perRead > 1 ? FINAL_LANES_PER_MEMBER : FINAL_LANES_BETWEEN_SITES;
       await runLanes(options, lanes * members.length, source, Number.POSITIVE_INFINITY);
       return 0;
     });
@@ -455,6 +492,13 @@ export class LoadDriver {
     const missing = new Set([...unreached, ...this.#mix.unconnected]);
     if (missing.size > 0) throw new LoadError(`no connection to ${[...missing].join(", ")} within ${timeoutMs} ms`);
     this.#initialRevision = await this.#readInitialRevision(left);
+    if (plan.keys.preload !== true && !(await this.#startWatchers(left())))
+      throw new LoadError(`not all watches were created within ${timeoutMs} ms`);
+  }
+
+  /** Starts the watchers after the latest change, and resolves with whether all were created in time. */
+  #startWatchers(timeoutMs: number): Promise<boolean> {
+    const { plan } = this.#options;
     this.#watchers = startWatchers({
       ...this.#options,
       clients: plan.clients,
@@ -463,13 +507,12 @@ export class LoadDriver {
       keys: this.#keys,
       workload: this.#workload,
       recorder: this.recorder,
-      fromRevision: this.#initialRevision + 1,
+      fromRevision: Math.max(this.#initialRevision, this.newestChange) + 1,
       linkPrng: this.#linkPrng,
       prng: this.#otherPrng,
       loginOf: (watcher) => this.#loginOf(watcher),
     });
-    if (!(await this.#until(left(), () => this.#watchers.every((watcher) => watcher.open))))
-      throw new LoadError(`not all watches were created within ${timeoutMs} ms`);
+    return this.#until(timeoutMs, () => this.#watchers.every((watcher) => watcher.open));
   }
 
   /** Assigns users so that each user calls every member, given enough connections. */

@@ -1,16 +1,33 @@
 /** The sequence of the final reads: every key once through each member. */
-import { GET_LINEARIZABLE } from "./kv.ts";
+import { valuesIn } from "../model/data-set.ts";
+import type { KeySpace } from "../model/plan.ts";
+import { GET_LINEARIZABLE, RANGE_KIND } from "./kv.ts";
 import type { LaneSource } from "./loops.ts";
+
+/** Up to this many keys are read one by one, which names every wrong key. A range names one, and has a digest. */
+const SINGLE_READS_MAX = 10_000;
+const RANGE_KEYS_MAX = 1000;
+const RANGE_BYTES = 256 * 1024;
+
+/** The number of keys in each final read: 1, except in a large preloaded data set. */
+export function keysPerFinalRead(keys: KeySpace): number {
+  return keys.preload === true && keys.count > SINGLE_READS_MAX ? valuesIn(RANGE_BYTES, keys, RANGE_KEYS_MAX) : 1;
+}
 
 /**
  * Reads `keys` keys through each member whose entry in `included` is true, until `isExpired` returns true. A member's
- * index is also the number of its first client.
+ * index is also the number of its first client. With `perRead` above 1, the reads are ranges, which must have that size.
  */
-export function finalReadSource(keys: number, included: readonly boolean[], isExpired: () => boolean): LaneSource {
+export function finalReadSource(
+  keys: number,
+  included: readonly boolean[],
+  isExpired: () => boolean,
+  perRead = 1,
+): LaneSource {
   const nextKey = included.map((isIncluded) => (isIncluded ? 0 : keys));
   return {
     client: 0,
-    kind: GET_LINEARIZABLE,
+    kind: perRead === 1 ? GET_LINEARIZABLE : RANGE_KIND,
     key: 0,
     next(lane) {
       if (isExpired()) return false;
@@ -20,7 +37,7 @@ export function finalReadSource(keys: number, included: readonly boolean[], isEx
         if ((nextKey[member] as number) >= keys) continue;
         this.client = member;
         this.key = nextKey[member] as number;
-        nextKey[member] = this.key + 1;
+        nextKey[member] = this.key + perRead;
         return true;
       }
       return false;

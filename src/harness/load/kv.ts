@@ -40,6 +40,7 @@ const TXN: Method<Uint8Array, TxnResponse> = { ...KV.Txn, request: ENCODED };
 export const GET_LINEARIZABLE: number = OPERATION_CLASSES.indexOf("get-linearizable");
 export const PUT_KIND: number = OPERATION_CLASSES.indexOf("put");
 export const UPDATE: number = OPERATION_CLASSES.indexOf("update");
+export const RANGE_KIND: number = OPERATION_CLASSES.indexOf("range");
 const REMOVE = OPERATION_CLASSES.indexOf("remove");
 const BY_NUMBER = OPERATION_CLASSES.map((name) => OPERATIONS[name]);
 const NO_DEADLINE = {};
@@ -89,6 +90,8 @@ export class KvWorkload {
   lease: bigint = 0n;
   /** The number of conditional puts sent with the current `lease`. */
   leased = 0;
+  /** See `KvOptions.keyStates`. */
+  readonly keyStates: SharedArrayBuffer;
   /** The mod revision and version of each key, as the latest conditional transaction observed them. */
   readonly #seenRevisions: Float64Array;
   readonly #seenVersions: Float64Array;
@@ -110,6 +113,7 @@ export class KvWorkload {
   constructor(keys: Keys, values: Values, recorder: OperationLog, options: KvOptions) {
     const { perRange = PER_RANGE, prng, keyStates = newKeyStates(keys.count), onChange = () => {} } = options;
     const tables = new Float64Array(keyStates);
+    this.keyStates = keyStates;
     this.#onChange = onChange;
     this.#isKubernetes = options.profile === "kubernetes";
     this.#keys = keys;
@@ -137,6 +141,11 @@ export class KvWorkload {
   /** Like `newestChange`, for `count` keys starting at `first`. */
   newestChangeOf(first: number, count: number): number {
     return this.#ranges.newestChange(first, count);
+  }
+
+  /** Sets the number of keys that a `range` reads. None may be in flight. */
+  resizeRanges(perRange: number): void {
+    this.#ranges.resize(perRange);
   }
 
   /**

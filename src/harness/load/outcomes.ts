@@ -2,9 +2,11 @@
 import { hadNoEffect, textOf } from "../../client/errors.ts";
 import { type GrpcError, StatusCode } from "../../grpc/status.ts";
 
+export const NO_SPACE_MESSAGE = "etcdserver: mvcc: database space exceeded";
+
 /** Whether the error is "database space exceeded". Such a write may still have taken effect: see `NoSpaceTracker`. */
 export function lacksSpace({ code, message }: GrpcError): boolean {
-  return code === StatusCode.RESOURCE_EXHAUSTED && message === "etcdserver: mvcc: database space exceeded";
+  return code === StatusCode.RESOURCE_EXHAUSTED && message === NO_SPACE_MESSAGE;
 }
 
 /** Returns "failed" if a call with this error certainly had no effect, otherwise "unknown". */

@@ -26,7 +26,7 @@ interface RangeSummary {
 export class Ranges {
   readonly #keys: Keys;
   readonly #values: Values;
-  readonly #perRange: number;
+  #perRange: number;
   /** The revision of each key's latest observed change; negated if it was a deletion. */
   readonly #changes: Float64Array;
   /** The operation id of the latest write sent to each key. */
@@ -39,6 +39,11 @@ export class Ranges {
     this.#perRange = Math.min(perRange, keys.count);
     this.#changes = tables.subarray(0, keys.count);
     this.#sent = tables.subarray(keys.count);
+  }
+
+  /** Sets the number of keys in a range. No range may be in flight. */
+  resize(perRange: number): void {
+    this.#perRange = Math.min(perRange, this.#keys.count);
   }
 
   /**

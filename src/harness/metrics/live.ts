@@ -49,6 +49,11 @@ export class LiveMeter {
     else if (event.kind === "phase-ended") this.phase = null;
   }
 
+  /** Leaves out the operations so far, which must all have ended. */
+  skip(operations: Operations): void {
+    this.#nextRow = operations.length;
+  }
+
   /** Counts the operations that have ended since the last call. `nowNs` is the time since the run began. */
   update(operations: Operations, nowNs: number): void {
     const classOf = classesOf(operations);

@@ -13,6 +13,7 @@ export type DoubtCause =
   | "host-stall"
   | "generator-behind"
   | "unresponsive"
+  | "preload-failed"
   | "unsettled"
   | "too-few-samples"
   | "too-few-runs"
@@ -76,6 +77,10 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   unresponsive: {
     meaning: "Most requests failed, but the errors do not prove a liveness failure.",
     advice: "Suspect the store: read its errors in the report, and run for longer without faults.",
+  },
+  "preload-failed": {
+    meaning: "The data set could not be written to every member, so no phase ran.",
+    advice: "The summary has the last error. If the store is full, raise its quota or preload less.",
   },
   unsettled: {
     meaning: "The run ended while a fault was still active or members were still catching up.",

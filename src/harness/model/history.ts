@@ -129,6 +129,9 @@ export function isCompacted(reason: string): boolean {
   return reason.includes("has been compacted");
 }
 
+/** The extra phase before the load of a plan with `keys.preload`. Other plans may have a phase of this name. */
+export const PRELOAD_PHASE = "preload";
+
 /** The extra phase after the load, in which lagging watchers are sent a marker write and every key is read. */
 export const FINAL_PHASE = "final";
 
@@ -138,7 +141,7 @@ export interface OperationRecord {
   readonly id: number;
   readonly client: number;
   readonly member: string;
-  /** The name of a phase of the plan, or FINAL_PHASE. */
+  /** The name of a phase of the plan, PRELOAD_PHASE or FINAL_PHASE. */
   readonly phase: string;
   readonly request: OperationRequest;
   /** The scheduled start time; equals `startNs` in a closed loop. */

@@ -185,6 +185,8 @@ export interface KeySpace {
   readonly valueBytes: number | Readonly<Record<string, number>>;
   /** Number of consecutive keys that a `range` reads. Default: 1,000, or all keys if there are fewer. */
   readonly perRange?: number | undefined;
+  /** Whether every key is created before the first phase. Default: false. */
+  readonly preload?: boolean | undefined;
 }
 
 export const DEFAULT_KEYS = { prefix: "faultline/", count: 64, distribution: "uniform", valueBytes: 64 } as const;

@@ -16,6 +16,7 @@ import { refuseOtherKind } from "./file-kind.ts";
 import { validationErrorsOf } from "./issues.ts";
 import { isFields, type SchemaNode, schemaAt } from "./json-schema.ts";
 import { sequenceErrors } from "./phases.ts";
+import { preloadErrors } from "./preload.ts";
 import { fromStoredPlan, survivesStoring } from "./record.ts";
 import { type PlanKinds, planSchemas, pluginPaths } from "./schema.ts";
 import { type AppliedSetting, applySettings, settingAt } from "./settings.ts";
@@ -203,7 +204,7 @@ function crossChecks(plan: Plan): ValidationError[] {
   });
   for (const key of isExternal(plan.target) ? startSettingsOf(plan) : [])
     errors.push({ path: [key], message: "cannot be set for an external cluster, which is already running" });
-  return errors;
+  return [...errors, ...preloadErrors(plan)];
 }
 
 /** The keys with which the plan changes how members are started. */

@@ -174,6 +174,10 @@ const keysSchema = z.strictObject({
   perRange: count(KEYS_MAX)
     .describe("Number of keys that a `range` reads. Default: 1,000, or all keys if there are fewer.")
     .optional(),
+  preload: z
+    .boolean()
+    .describe("Creates every key before the first phase, outside the metrics. At most 1,000,000 keys. Default: false.")
+    .optional(),
 });
 
 const clientFields = z.strictObject({

@@ -42,11 +42,12 @@ export function isRevisedSinceRelease(file: string): boolean {
 
 /** Gives one form to plans that differ only in the order of faults, or in defaults that the schema does not hold. */
 function normalized(plan: Plan): Plan {
-  const { clients, phases, faults, peerTls, env = {} } = plan;
+  const { keys, clients, phases, faults, peerTls, env = {} } = plan;
   return {
     ...plan,
     peerTls: peerTls === true ? true : undefined,
     env: Object.keys(env).length > 0 ? env : undefined,
+    keys: { ...keys, preload: keys.preload === true ? true : undefined },
     clients: { ...clients, workers: clients.workers === 1 ? undefined : clients.workers },
     phases: phases.map(normalizedPhase),
     faults: faults.toSorted((a, b) => (a.name < b.name ? -1 : 1)),

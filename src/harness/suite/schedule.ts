@@ -1,6 +1,7 @@
 /** Decides which run of a suite comes next, from the runs that have ended and the remaining budget. */
 
 import { parseDurationMs } from "../../base/duration.ts";
+import { preloadMs } from "../model/data-set.ts";
 import { EXIT } from "../model/exit.ts";
 import { statusOf } from "../model/outcome.ts";
 import { WAIVER_LIMITS } from "../model/waivers.ts";
@@ -76,7 +77,7 @@ export function expectedMs({ part, name, plan, scale }: PlanSettings, attempts: 
   // Match the part too: a self-check may have the name of a longer plan of the suite.
   const before = attempts.filter((one) => one.part === part && one.plan === name && !hasNoVerdict(one));
   if (before.length > 0) return Math.max(...before.map(({ tookMs }) => tookMs));
-  return plan.phases.reduce((sum, { durationMs }) => sum + durationMs, OVERHEAD_MS);
+  return plan.phases.reduce((sum, { durationMs }) => sum + durationMs, OVERHEAD_MS + preloadMs(plan.keys));
 }
 
 /** Whether the job needs another run before time is spent on new search seeds. */

@@ -1,6 +1,7 @@
 /** Expands the targets and the grid into searches, and divides the time budget between them. Launches nothing. */
 
 import type { Cell } from "../../model/capacity.ts";
+import { preloadMs } from "../../model/data-set.ts";
 import { RATE_MAX } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
 import { CELLS_MAX, cellCount, cellsOf, type Varied } from "../../plan/grid.ts";
@@ -54,7 +55,10 @@ export function prepareCapacity(options: CapacityOptions): Prepared {
     throw new PlanError(`the targets and --vary make ${searches} searches; at most ${CELLS_MAX} are allowed`);
   const { plan } = targets[0] as BenchTarget;
   const phase = choosePhase(plan, options.phase, thresholds);
-  const fixedMs = warmUpsOf({ plan, phase }).reduce((sum, { durationMs }) => sum + durationMs, RUN_OVERHEAD_MS);
+  const fixedMs = warmUpsOf({ plan, phase }).reduce(
+    (sum, { durationMs }) => sum + durationMs,
+    RUN_OVERHEAD_MS + preloadMs(plan.keys),
+  );
   const takesMs = (measuredMs: number): number => fixedMs + rampMs(measuredMs) + measuredMs;
   const shortestMs = takesMs(options.stepMs ?? STEP_MS.min);
   const { budgetMs = Math.max(DEFAULT_BUDGET_MS, searches * DEFAULT_STEPS_MIN * shortestMs) } = options;

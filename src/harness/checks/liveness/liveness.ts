@@ -104,6 +104,11 @@ export function checkLiveness(run: LivenessHistory, options: LivenessOptions): r
   ];
   const notes = [...plannedErrors(all, late.whileOverloaded, options), ...refusedMembers(events)];
   if (found.length > 0 || has("interrupted")) return [...found, ...notes];
+  const preload = events.find((event) => event.kind === "preloaded");
+  if (preload?.failure !== undefined) {
+    const summary = `No phase ran: the preload gave up after ${plural(preload.keys, "key")} (${oneLine(preload.failure)})`;
+    return [doubt("preload-failed", summary), ...notes];
+  }
   const lacksProbe = options.account !== undefined && has("fault-injected") && !has("recovery-probed");
   if (!has("converged") || lacksProbe)
     return [doubt("no-result", "Liveness is inconclusive: the members were not probed after the load"), ...notes];

@@ -53,6 +53,12 @@ export const EVENT: Format<StoredEvent> = format(
       progressing,
     }),
     event.extend({ kind: z.literal("observed"), check: text, members: z.record(text, text.nullable()), text }),
+    event.extend({
+      kind: z.literal("preloaded"),
+      startNs: z.number(),
+      keys: z.number(),
+      failure: text.exactOptional(),
+    }),
     event.extend({ kind: z.literal("watchers-waited"), caughtUp: z.boolean(), progressing }),
     event.extend({ kind: z.literal("leases-revoked"), counts: z.record(text, number) }),
     event.extend({

@@ -43,6 +43,7 @@ export class WorkerPool {
   starvation: readonly Starvation[] = [];
   readonly #options: PoolOptions;
   readonly #merger: Merger;
+  readonly #keyStates: SharedArrayBuffer;
   readonly #workers: readonly Worker[];
   /** Each worker's messages that no `#replies` has taken yet: at most one of each kind. */
   readonly #inboxes: Map<FromWorker["kind"], FromWorker>[] = [];
@@ -55,7 +56,8 @@ export class WorkerPool {
     const { count, plan, users, tls, originMs, connectMs, largePuts, recorder, workload, clock, signal } = options;
     this.#options = options;
     this.#merger = new Merger({ recorder, workers: count, onChange: (...change) => workload.changed(...change) });
-    const shared = { keyStates: newKeyStates(plan.keys.count), largePuts, refusals: newRefusalEra() };
+    this.#keyStates = newKeyStates(plan.keys.count);
+    const shared = { keyStates: this.#keyStates, largePuts, refusals: newRefusalEra() };
     const common = { plan, users, tls, originMs, connectMs, createdMs: clock.monotonicMs(), ...shared };
     this.#workers = this.#merger.memories.map((relay, index) =>
       this.#start({ ...common, share: { index, count }, seed: options.prng.uint32(), relay }),
@@ -97,6 +99,11 @@ export class WorkerPool {
     for (const entry of ends.flatMap(({ dropped }) => dropped)) this.#options.recorder.account.add(entry);
     this.starvation = ends.flatMap(({ starvation }) => starvation);
     return ends.reduce((sum, { unsent }) => sum + unsent, 0);
+  }
+
+  /** Tells the workers what the main thread knows about each key. No phase may be running. */
+  shareKeyStates(): void {
+    new Float64Array(this.#keyStates).set(new Float64Array(this.#options.workload.keyStates));
   }
 
   /** Has the first worker send a put with a large value, if it still starts operations. */

@@ -12,6 +12,8 @@ function sitesText(sites: readonly string[]): string {
 /** A one-line description of an event. */
 export function eventText(event: RunEvent): string {
   switch (event.kind) {
+    case "preloaded":
+      return preloadText(event);
     case "phase-started":
       return `phase "${event.phase}" begins`;
     case "phase-ended":
@@ -76,4 +78,9 @@ export function eventText(event: RunEvent): string {
     case "note":
       return event.text;
   }
+}
+
+function preloadText({ keys, startNs, atNs, failure }: Extract<RunEvent, { kind: "preloaded" }>): string {
+  const done = `preloaded ${plural(keys, "key")} in ${formatDuration(atNs - startNs)}`;
+  return failure === undefined ? done : `${done}, and gave up (${failure})`;
 }

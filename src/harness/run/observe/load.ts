@@ -21,6 +21,7 @@ import { saturatedPhases } from "../../load/saturation.ts";
 import { LiveMeter } from "../../metrics/live.ts";
 import { type PhaseGroup, phaseGroups } from "../../model/alternation.ts";
 import type { AppRecord } from "../../model/app-checks.ts";
+import { hasFailedPreload } from "../../model/data-set.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatCount, formatDuration, formatRate } from "../../model/format.ts";
 import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../../model/plan.ts";
@@ -65,6 +66,8 @@ export interface LoadContext {
   readonly isTrial?: boolean;
   /** Takes the place of the first phase, which must be the only one, and of its faults. */
   readonly session?: ((session: Session) => Promise<void>) | undefined;
+  /** Called when a preload has ended. The first phase waits for it, so that two loads can start together. */
+  readonly preloaded?: (() => Promise<void>) | undefined;
   /** Called once all clients are connected, before the first request. */
   readonly opened?: (driver: LoadDriver, live: LiveMeter) => void;
 }
@@ -145,6 +148,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     });
     const opened = driver;
     context.opened?.(opened, live);
+    if (plan.keys.preload === true) await preload(context, opened, live);
     display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
     const realTimeNs = await runPhases(context, opened, controller, runs);
     await driver.finish();
@@ -166,6 +170,22 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
   }
 }
 
+/** Creates the plan's keys with a progress line, and keeps those writes out of the live metrics. */
+async function preload(context: LoadContext, driver: LoadDriver, live: LiveMeter): Promise<void> {
+  const { plan, progress } = context;
+  const { count } = plan.keys;
+  const display = setInterval(() => {
+    const { ok, perSecond } = driver.progress();
+    if (ok > 0)
+      progress.status(
+        `preload: ${formatCount(Math.min(ok, count))} of ${formatCount(count)} keys, ${formatRate(perSecond)}`,
+      );
+  }, STATUS_INTERVAL_MS);
+  await driver.preload(isExternal(plan.target)).finally(() => clearInterval(display));
+  live.skip(driver.recorder.operations);
+  await context.preloaded?.();
+}
+
 /** Runs the phases with their faults and adds them to `runs`. Resolves with the time at real-time priority, in ns. */
 async function runPhases(
   context: LoadContext,
@@ -173,6 +193,7 @@ async function runPhases(
   controller: FaultController | null,
   runs: PhaseRun[],
 ): Promise<number> {
+  if (hasFailedPreload(context.journal.events)) return 0;
   if (context.session !== undefined) return await runSession(context, driver, controller);
   const { plan, signal } = context;
   await context.apps?.start();
@@ -236,9 +257,10 @@ async function afterLoad(
     await driver.cleanUp();
   }
   driver.endWorkloads();
-  const appRecords = (await observer?.finish()) ?? [];
+  const appRecords = hasFailedPreload(journal.events) ? [] : ((await observer?.finish()) ?? []);
   // The probe comes last, because its writes could refresh a stale cache in a member or an application.
-  const hadErrors = areStreamsServed && (await verifyRecovery(context, driver, members, endedNs));
+  const isProbed = areStreamsServed && !hasFailedPreload(journal.events);
+  const hadErrors = isProbed && (await verifyRecovery(context, driver, members, endedNs));
   if (isExternal(plan.target) && hadErrors) await lateWrites(progress);
   return appRecords;
 }
