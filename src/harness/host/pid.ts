@@ -161,7 +161,8 @@ function procFields(pid: number, file = "stat"): (number: number) => string {
 /** A file in /proc/PID; empty if it cannot be read. */
 export function procFile(pid: number, name: string): string {
   try {
-    return readFileSync(`/proc/${pid}/${name}`, "latin1");
+    // Node reads UTF-8 in one native call, which matters to the meters that share the load generator's thread.
+    return readFileSync(`/proc/${pid}/${name}`, "utf8");
   } catch {
     return "";
   }

@@ -60,11 +60,13 @@ export class WaitMeter {
   starvation(delays: readonly Starvation[], faults: SpanSet): readonly Starvation[] {
     const ownCpu = new SpanSet(this.#ownWork.cpu);
     const ownWrites = new SpanSet(this.#ownWork.disk);
+    // A test sync that a freeze interrupts says nothing about the disk.
+    const freezes = new SpanSet(delays.filter(({ cause }) => cause === "freeze"));
     const partsOfHost = (stall: Starvation): readonly Span[] => {
       if (stall.cause === "stop") return faults.gapsIn(stall);
       if (stall.resource === "cpu") return ownCpu.gapsIn(stall);
       // Members cannot go on writing once they have clogged the disk, so their writes account for the whole stall.
-      return ownWrites.touches(stall.startNs, stall.startNs) ? [] : [stall];
+      return ownWrites.touches(stall.startNs, stall.startNs) ? [] : freezes.gapsIn(stall);
     };
     const stalls = [...delays, ...this.#found];
     return unionOf(stalls.flatMap((stall) => partsOfHost(stall).map((part) => ({ ...stall, ...part }))));

@@ -93,3 +93,11 @@ test("faultline's own delays count, unless the store's work is measured to expla
   assert.deepEqual(measure(greedy), { stalls: "", saturated: [ALL] });
   assert.deepEqual(measure({ ...greedy, isReadable: false }), both);
 });
+
+test("a freeze is not also a stall of the disk", () => {
+  const delays = [
+    { ...ALL, resource: "cpu", cause: "freeze" },
+    { ...ALL, resource: "disk" },
+  ];
+  assert.equal(stallsOf({ delays }), "frozen for 2.0 s");
+});
