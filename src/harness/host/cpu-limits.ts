@@ -6,7 +6,7 @@ import { posix } from "node:path";
 /** Returns a file's text, or "" if it cannot be read. */
 type ReadText = (path: string) => string;
 
-export interface CpuLimits {
+interface CpuLimits {
   /** The numbers of the CPUs that the process may run on. Empty on systems without /proc. */
   readonly cpus: readonly number[];
   /** The size of the cpuset, or the quota if that is lower. May be fractional. */

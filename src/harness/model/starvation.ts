@@ -1,5 +1,4 @@
 /** Classifies and describes the periods in which the host starved a run. */
-import { groupBy } from "../../base/group-by.ts";
 import type { Starvation } from "./samples.ts";
 
 const LABELS: Readonly<Record<NonNullable<Starvation["cause"]> | Starvation["resource"], string>> = {
@@ -25,9 +24,10 @@ export function isContention(stall: Starvation): boolean {
 
 /** Such as "frozen for 5.2 s, disk stalled for 0.6 s". */
 export function starvationText(starvation: readonly Starvation[]): string {
-  const parts = [...groupBy(starvation, ({ cause, resource }) => LABELS[cause ?? resource])].map(([label, stalls]) => {
-    const totalNs = stalls.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
-    return `${label} for ${(totalNs / 1e9).toFixed(1)} s`;
-  });
-  return parts.join(", ");
+  const totalsNs = new Map<string, number>();
+  for (const { cause, resource, startNs, endNs } of starvation) {
+    const label = LABELS[cause ?? resource];
+    totalsNs.set(label, (totalsNs.get(label) ?? 0) + endNs - startNs);
+  }
+  return [...totalsNs].map(([label, totalNs]) => `${label} for ${(totalNs / 1e9).toFixed(1)} s`).join(", ");
 }

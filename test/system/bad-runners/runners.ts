@@ -8,7 +8,7 @@ import { cpuLimits } from "../../../src/harness/host/cpu-limits.ts";
 import { descendantsOf, isStopped, signalEach } from "../../../src/harness/host/pid.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
 
-const NOBODY = 65534;
+const UNPRIVILEGED_ID = 65534;
 const TIMEOUT_MS = 400_000;
 const POLL_MS = 100;
 /** The time from the start of the first load to a halt, which puts that into the measured phase. */
@@ -46,8 +46,10 @@ export async function runOn(
   signal: AbortSignal,
 ): Promise<number | null> {
   const dropsRoot = isUnprivileged && process.getuid() === 0;
-  if (dropsRoot) chownSync(folder, NOBODY, NOBODY);
-  const user = dropsRoot ? { uid: NOBODY, gid: NOBODY, env: { PATH: process.env.PATH, HOME: folder } } : {};
+  if (dropsRoot) chownSync(folder, UNPRIVILEGED_ID, UNPRIVILEGED_ID);
+  const user = dropsRoot
+    ? { uid: UNPRIVILEGED_ID, gid: UNPRIVILEGED_ID, env: { PATH: process.env.PATH, HOME: folder } }
+    : {};
   const outputs = ["stdout", "stderr"].map((name) => openSync(join(folder, name), "w"));
   const [program, ...words] = [...wrapper, process.execPath, FAULTLINE, ...args, "--out", join(folder, "reports")];
   const command = spawn(program, words, { ...user, cwd: folder, stdio: ["ignore", ...outputs] });
@@ -67,7 +69,7 @@ export async function runOn(
 }
 
 async function keepCoresBusy(ended: AbortSignal): Promise<void> {
-  // Linux shares the CPU between sessions, so each neighbour has its own. It ends by itself if this process dies.
+  // Linux shares the CPU between sessions, so each neighbour has its own. It also ends if this process dies.
   const [program, ...args] = [...ON_TWO_CORES, "sh", "-c", "while kill -0 $PPID; do :; done"];
   const neighbours = Array.from({ length: 2 }, () => spawn(program, args, { stdio: "ignore", detached: true }));
   await once(ended, "abort");

@@ -133,7 +133,7 @@ function withProbe(inLoad: readonly Evidence[], inProbe: readonly Evidence[]): r
   return [{ ...failed, details: [...(failed.details ?? []), ...inProbe.map(({ summary }) => summary)] }];
 }
 
-/** Finds what was overdue. Deadlines start again after an interval with many errors, which are judged themselves. */
+/** Finds what was overdue. Deadlines start again after an interval with many errors, which have their own limit. */
 function findOverdue(
   run: LivenessHistory,
   rates: readonly ErrorRate[],

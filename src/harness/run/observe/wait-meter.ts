@@ -24,7 +24,7 @@ const SLOW_SYNC_NS = 20e6;
 const OWN_BYTES_PER_SECOND = 50e6;
 const WRITEBACK_NS = 2e9;
 
-export interface WaitMeterOptions {
+interface WaitMeterOptions {
   readonly clock: Clock;
   readonly nowNs: () => number;
   readonly counters: WaitCounters;

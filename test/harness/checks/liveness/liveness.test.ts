@@ -468,7 +468,7 @@ test("a fault that timed out shows a stuck cluster, unless the host stalled mean
   assert.deepEqual(resultOf("no-effect", stalled("neighbours")), ["fault-unverified", false]);
 });
 
-test("a run that saturates the CPU by itself still fails, and says so", () => {
+test("a run whose own load saturates the CPU still fails, and says so", () => {
   const summaryOf = (reason: string, seconds: number) =>
     evidenceOf({ put: between(10, 20, reason), cpuSaturation: [{ startNs: 0, endNs: seconds * S }] })[0].summary;
   assert.match(summaryOf(DEADLINE_REASON, 30), /^Liveness failure: .*saturated the CPU for 75 % of that time/);
