@@ -91,8 +91,13 @@ export interface Cluster {
   readonly logins?: Logins | undefined;
   /** The TLS settings for the members' endpoints, if those are https. */
   readonly tls?: TlsOptions | undefined;
-  /** The leader named by the member with the highest term. Resolves with null if no member knows a leader. */
-  leader(): Promise<{ readonly member: string; readonly term: number } | null>;
+  /**
+   * The leader named by the member with the highest term. Resolves with null if no member knows a leader. Calls
+   * `onLeaderless` for each member that knows none, as soon as it responds.
+   */
+  leader(
+    onLeaderless?: (member: string, term: number) => void,
+  ): Promise<{ readonly member: string; readonly term: number } | null>;
   /** Each member's current revision; null for a member that does not respond. */
   revisions(): Promise<Readonly<Record<string, number | null>>>;
   /** Each member's applied Raft index; null for a member that does not respond. */

@@ -76,8 +76,8 @@ class CommandedCluster extends ExternalCluster implements LaunchedCluster {
     for (const { name } of this.members) this.#setRunning(name, true);
   }
 
-  override async leader(): ReturnType<LaunchedCluster["leader"]> {
-    return this.builds.initial.role?.hasLeader ? await super.leader() : null;
+  override async leader(onLeaderless?: (member: string, term: number) => void): ReturnType<LaunchedCluster["leader"]> {
+    return this.builds.initial.role?.hasLeader ? await super.leader(onLeaderless) : null;
   }
 
   logFile(member: string): string {

@@ -155,8 +155,8 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   }
 
   /** A proxy passes on the Status of the member behind it, so only the role can say whether it has a leader. */
-  override async leader(): ReturnType<LaunchedCluster["leader"]> {
-    return this.#role.hasLeader ? await super.leader() : null;
+  override async leader(onLeaderless?: (member: string, term: number) => void): ReturnType<LaunchedCluster["leader"]> {
+    return this.#role.hasLeader ? await super.leader(onLeaderless) : null;
   }
 
   override async appliedIndexes(): Promise<ByMember> {

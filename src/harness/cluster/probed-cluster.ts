@@ -19,9 +19,16 @@ export abstract class ProbedCluster {
     this.#probes = new Map([...endpoints].map(([name, url]) => [name, new MemberProbe(url, prng.fork(), options)]));
   }
 
-  async leader(): Promise<{ readonly member: string; readonly term: number } | null> {
+  async leader(
+    onLeaderless?: (member: string, term: number) => void,
+  ): Promise<{ readonly member: string; readonly term: number } | null> {
+    const statuses = await this.#probeAll(async (probe, name) => {
+      const status = await this.#status(probe, name);
+      if (status?.leaderId === 0n) onLeaderless?.(name, status.term);
+      return status;
+    });
     let newest: MemberStatus | null = null;
-    for (const status of Object.values(await this.#probeAll((probe, name) => this.#status(probe, name))))
+    for (const status of Object.values(statuses))
       if (status !== null && status.leaderId !== 0n && status.term > (newest?.term ?? -1)) newest = status;
     const member = newest === null ? undefined : this.#nameOfId.get(newest.leaderId);
     return newest === null || member === undefined ? null : { member, term: newest.term };

@@ -1,8 +1,8 @@
-/** Counts a run's elections from its `leader` events. */
+/** Counts a run's elections from its `election` and `leader` events. */
 import type { RunEvent } from "../model/events.ts";
 import type { TimedPhase } from "./intervals.ts";
 
-/** The terms that had begun since the previous leader, when the next one was seen. */
+/** The terms that were first seen in one poll of the members. */
 export interface Elections {
   readonly atNs: number;
   readonly count: number;
@@ -14,14 +14,18 @@ export interface Elections {
  * was ever known, as in a store without one. `events` and `phases` must be sorted by time.
  */
 export function electionsOf(events: readonly RunEvent[], phases: readonly TimedPhase[]): readonly Elections[] | null {
-  const leaders = events.filter((event) => event.kind === "leader");
-  if (leaders.length === 0) return null;
-  return leaders.flatMap(({ atNs, term }, i) => {
-    const previous = leaders[i - 1];
-    // A leader is seen only after its election, which may have ended the last phase.
+  const [first, ...sightings] = events.filter((event) => event.kind === "leader" || event.kind === "election");
+  if (first === undefined) return null;
+  const elections: Elections[] = [];
+  let highestTerm = first.term;
+  for (const { atNs, term } of sightings) {
+    if (term <= highestTerm) continue;
+    // A term is seen only after it began, which may have been at the end of the last phase.
     const isMeasured = phases.findLast(({ startNs }) => startNs <= atNs)?.phase.measured === true;
-    return previous === undefined || !isMeasured ? [] : [{ atNs, count: term - previous.term }];
-  });
+    if (isMeasured) elections.push({ atNs, count: term - highestTerm });
+    highestTerm = term;
+  }
+  return elections;
 }
 
 export function countElections(elections: readonly Elections[], counts: (atNs: number) => boolean): number {

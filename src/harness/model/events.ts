@@ -57,6 +57,8 @@ export type RunEvent = {
    */
   | { readonly kind: "member-refused"; readonly member: string; readonly fault?: string; readonly reason?: string }
   | { readonly kind: "leader"; readonly member: string; readonly term: number }
+  /** The member was the first to be seen in this term, and knew no leader of it. Absent in runs up to 4da1c54c. */
+  | { readonly kind: "election"; readonly member: string; readonly term: number }
   /** The member logged that it started sending a snapshot to a peer. */
   | { readonly kind: "snapshot-sent"; readonly member: string }
   | {

@@ -1,6 +1,8 @@
 /** Tests the metrics that count elections, from a run's events to its thresholds. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { watchLeaders } from "../../../src/harness/faults/members/leaders.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
@@ -71,4 +73,27 @@ test("the first leader is no election of the run, and a run without any leader p
 test("the limit of a count is a whole number", () => {
   const { errors } = readThresholds({ ...PLAN, thresholds: ["cluster.run.elections < 5s"] });
   assert.match(errors[0]?.message ?? "", /not a whole number/);
+});
+
+test("a term without a leader is recorded once, when a member is first seen in it", async () => {
+  const polls = [[1], [2, 3, 3], [3, 5]];
+  const stop = new AbortController();
+  const events: RunEvent[] = [];
+  let poll = 0;
+  const leader = async (onLeaderless?: (member: string, term: number) => void) => {
+    for (const term of polls[poll++] ?? []) onLeaderless?.("n2", term);
+    if (poll === polls.length) stop.abort();
+    return { member: "n1", term: 2 };
+  };
+  await watchLeaders({
+    cluster: { leader },
+    nowNs: () => poll,
+    record: (event) => events.push(event),
+    signal: stop.signal,
+  });
+  assert.deepEqual(events, [
+    { atNs: 1, kind: "leader", member: "n1", term: 2 },
+    { atNs: 2, kind: "election", member: "n2", term: 3 },
+    { atNs: 3, kind: "election", member: "n2", term: 5 },
+  ]);
 });

@@ -18,11 +18,17 @@ interface LeaderWatchOptions {
   readonly signal: AbortSignal;
 }
 
-/** Records a `leader` event for the first leader and for every new term. */
+/** Records a `leader` event for each term's leader, and an `election` event for each later term seen without one. */
 export async function watchLeaders({ cluster, nowNs, record, signal }: LeaderWatchOptions): Promise<void> {
   let knownTerm = 0;
+  let electionTerm = 0;
+  const onLeaderless = (member: string, term: number): void => {
+    if (knownTerm === 0 || term <= Math.max(knownTerm, electionTerm)) return;
+    electionTerm = term;
+    record({ atNs: nowNs(), kind: "election", member, term });
+  };
   while (!signal.aborted) {
-    const leader = await cluster.leader();
+    const leader = await cluster.leader(onLeaderless);
     // A term has one leader. A lower term comes from members that have not yet heard of the new one.
     if (leader !== null && leader.term > knownTerm) {
       knownTerm = leader.term;

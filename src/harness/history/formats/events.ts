@@ -23,6 +23,7 @@ export const EVENT: Format<StoredEvent> = format(
     ofMember.extend({ kind: z.literal("member-exited"), ...exit, crashed: z.boolean(), reason: text.optional() }),
     ofMember.extend({ kind: z.literal("member-refused"), fault: text.optional(), reason: text.optional() }),
     ofMember.extend({ kind: z.literal("leader"), term: number }),
+    ofMember.extend({ kind: z.literal("election"), term: number }),
     ofMember.extend({ kind: z.literal("snapshot-sent") }),
     ofFault.extend({
       kind: z.literal("fault-injected"),

@@ -33,6 +33,8 @@ export function eventText(event: RunEvent): string {
       return `${event.member} refused to start${event.reason === undefined ? "" : `: ${event.reason}`}`;
     case "leader":
       return `${event.member} leads term ${event.term}`;
+    case "election":
+      return `${event.member} is in term ${event.term} without a leader`;
     case "snapshot-sent":
       return `${event.member} is sending a snapshot to a peer`;
     case "fault-injected":
