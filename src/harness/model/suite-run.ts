@@ -190,4 +190,6 @@ export interface SuiteMetric {
   readonly value: number;
   readonly unit: MetricUnit;
   readonly better: "lower" | "higher";
+  /** The revision of the measure's definition; absent for the first. Each revision has a series of its own. */
+  readonly revision?: number;
 }

@@ -26,6 +26,7 @@ import {
   levelText,
   onsetText,
   planChangeText,
+  REDEFINED,
   regressionSize,
 } from "../report/text/regression.ts";
 import type { Attempt } from "./attempt.ts";
@@ -54,6 +55,7 @@ export function historyEvidence(
     ...regressions,
     ...thresholds,
     ...planChangeWarnings(tracked),
+    ...redefinitionWarnings(tracked),
     ...(gate.failsOnRegression ? uncheckedWarning(unchecked, tracked.length) : []),
   ];
 }
@@ -69,7 +71,7 @@ export function missedAgainstBaseline(
   const unmeasured = thresholds.map(({ metric }) => metric);
   const runs = current.runs
     .filter((run) => run.plan === plan && run.target === target)
-    .map((run) => ({ ...run, figures: [], unmeasured }));
+    .map((run) => ({ ...run, figures, unmeasured }));
   const standings = standingsOf({ ...current, runs }, history, gate.accepted);
   return thresholds.flatMap((threshold) => {
     const measured = findMetric(figures, threshold.metric);
@@ -88,6 +90,15 @@ function planChangeWarnings(tracked: readonly SeriesStanding[]): readonly Eviden
     const summary = `${plan}: ${planChangeText(keys)} after ${dateOf(after)}, so its metrics ${effect}`;
     return { subject: `series of ${plan}`, kind: "warning", summary };
   });
+}
+
+function redefinitionWarnings(tracked: readonly SeriesStanding[]): readonly Evidence[] {
+  const metrics = new Set(tracked.flatMap(({ series, isRedefined }) => (isRedefined ? series.metric : [])));
+  return [...metrics].map((metric) => ({
+    subject: `series of ${metric}`,
+    kind: "warning",
+    summary: `${metric}: ${REDEFINED}, so it starts a new series`,
+  }));
 }
 
 function dateOf({ startedAt }: SeriesRun): string {
@@ -116,7 +127,7 @@ function regressionEvidence(
 
 function thresholdEvidence(
   threshold: BaselineThreshold,
-  { run, baseline: earlier, planChange }: SeriesStanding,
+  { run, baseline: earlier, planChange, isRedefined }: SeriesStanding,
   current: SeriesRun,
 ): Evidence {
   const { text, metric } = threshold;
@@ -133,7 +144,8 @@ function thresholdEvidence(
     };
   const result = evaluateAgainstBaseline(threshold, measured, earlier);
   if (result === null) {
-    const why = planChange === null ? " on this kind of host" : `, because ${planChangeText(planChange.keys)}`;
+    const withSamePlan = isRedefined ? `, because ${REDEFINED}` : " on this kind of host";
+    const why = planChange === null ? withSamePlan : `, because ${planChangeText(planChange.keys)}`;
     const summary = `${subject}: no baseline yet${why}; this run starts one`;
     return { subject, kind: "inconclusive", cause: "not-comparable", summary };
   }

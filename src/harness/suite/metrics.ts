@@ -1,6 +1,11 @@
 /** Selects and aggregates the metrics that a suite's history tracks. */
+
 import { knownMetrics } from "../metrics/known.ts";
 import { valueWithTimeouts } from "../metrics/thresholds.ts";
+import { MEASURES } from "../model/measures.ts";
+import { measureOf, splitMetricName } from "../model/metric.ts";
+import type { Plan } from "../model/plan.ts";
+import type { Samples } from "../model/samples.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { RunReport } from "./child.ts";
@@ -24,9 +29,26 @@ export function trackedValues(
   const [names, deadlineNs] = [trackedMetrics(entry), entry.plan.clients.deadlineMs * 1e6];
   return figures.flatMap(({ name, value, unit, better }) =>
     names.includes(name)
-      ? [{ name, value: valueWithTimeouts({ name, value }, samples, deadlineNs), unit, better }]
+      ? [
+          {
+            name,
+            value: valueWithTimeouts({ name, value }, samples, deadlineNs),
+            unit,
+            better,
+            ...revisionField(name, entry.plan, samples),
+          },
+        ]
       : [],
   );
+}
+
+function revisionField(metric: string, { phases }: Plan, { stretches = [] }: Samples): Pick<SuiteMetric, "revision"> {
+  const measure = measureOf(metric);
+  if (measure?.revision === undefined) return {};
+  const interval = stretches.find(({ name }) => name === splitMetricName(metric)?.where);
+  // A slice lasts until its last response, so counting by completion time has not changed its throughput.
+  const isSliced = phases.some(({ name, slices }) => name === interval?.phase && slices !== undefined);
+  return measure === MEASURES.throughput && isSliced ? {} : { revision: measure.revision };
 }
 
 /**

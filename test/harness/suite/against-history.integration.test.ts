@@ -7,10 +7,12 @@ import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/history/suite-history.ts";
 import { parseThreshold } from "../../../src/harness/metrics/thresholds.ts";
+import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { SuiteHost } from "../../../src/harness/model/suite-run.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
+import { trackedValues } from "../../../src/harness/suite/metrics.ts";
 import type { DecidedSuiteRun } from "../../../src/harness/suite/outcome.ts";
 import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
 import type { Suite, SuitePlan } from "../../../src/harness/suite/suite.ts";
@@ -239,4 +241,38 @@ test("a single run rejects a baseline threshold", () => {
 
 test("a suite cannot gate on regressions without tracking a metric", async () => {
   await assert.rejects(suiteOf(`${HEAD}regressions: fail\n`), /regressions: no metric is tracked/);
+});
+
+test("a corrected measure starts a new series, which is no regression and closes none", async (t) => {
+  const name = "put.steady.throughput";
+  const suite = await suiteOf(`${HEAD}metrics: [${name}]\nregressions: fail\n`);
+  const afterCorrection = async (released: readonly number[]): Promise<DecidedSuiteRun[]> => {
+    const fake = fakeSuiteRunner(t);
+    const measure = (value: number) =>
+      fake.run(suite, () => ({ figures: [{ name, value, unit: "per-second", better: "higher", revision: 2 }] }));
+    for (const value of released) await measure(value);
+    const file = join(fake.reports, SUITE_HISTORY_FILE);
+    writeFileSync(file, readFileSync(file, "utf8").replaceAll(',"revision":2', ""));
+    return [await measure(1), await measure(1), await measure(1)];
+  };
+  const healthy = await afterCorrection(GOOD);
+  assert.deepEqual(exitCodes(healthy), [0, 0, 0]);
+  assert.match(JSON.stringify(healthy[0]?.outcome.notes), /definition changed .* starts a new series/);
+  const regressed = await afterCorrection([...GOOD, 1, 1, 1]);
+  assert.match(regressed[2]?.headline ?? "", /Regression in .* it was open when the measure's definition changed/);
+});
+
+test("the throughput of a phase in slices keeps its series, because its values have not changed", async () => {
+  const names = ["request.steady.throughput", "request.sliced.throughput", "request.steady.errors"];
+  const entry = (await suiteOf(HEAD)).entries.find(({ part }) => part === "plans") as SuitePlan;
+  const sliced = entry.plan.phases.find(({ slices }) => slices !== undefined);
+  const samples = {
+    stretches: [
+      { name: "steady", phase: "steady" },
+      { name: "sliced", phase: sliced?.name },
+    ],
+  } as unknown as Samples;
+  const figures = names.map((name) => ({ name, value: 1, unit: "per-second", better: "higher", samples: 1 }) as const);
+  const revisions = trackedValues({ ...entry, metrics: names }, { figures, samples }).map(({ revision }) => revision);
+  assert.deepEqual(revisions, [2, undefined, undefined]);
 });

@@ -36,6 +36,7 @@ interface SeriesEntry {
 
 export interface MetricPoint extends SeriesEntry {
   readonly measured: SuiteMetric;
+  readonly revision?: number | undefined;
 }
 
 export interface Regression {
@@ -50,7 +51,7 @@ export interface Regression {
   /** How the host's probes changed at the same time; null if they did not. */
   readonly host: HostChange | null;
   /** What separates this suite run from the series in which the regression is open; null if it is its own. */
-  readonly inheritedAcross: "host" | "plan" | null;
+  readonly inheritedAcross: "host" | "plan" | "measure" | null;
 }
 
 /** A plan that is not the one with which its metrics were last measured. */
@@ -81,6 +82,8 @@ export interface SeriesStanding extends Standing {
   readonly isChecked: boolean;
   /** Null unless the plan was edited since the metric's last value. */
   readonly planChange: PlanChange | null;
+  /** Whether the measure's definition changed since the metric's last value. */
+  readonly isRedefined: boolean;
 }
 
 /** The standing of every metric that `current` tracks. `history` holds every suite run of the reports directory. */
@@ -107,13 +110,15 @@ export function standingsOf(
       const points = pointsOf(earlierEntries, metric);
       const [point] = pointsOf(currentEntries, metric);
       const restartsMs = accepted.filter((one) => covers(one, series)).map(({ since }) => Date.parse(since));
+      const revision = (point ?? points.at(-1))?.revision;
+      const isRedefined = points.length > 0 && points.at(-1)?.revision !== revision;
       const groups = comparableGroups(points);
-      const own = groups.get(conditionsOf({ suiteRun: current, version })) ?? [];
+      const own = groups.get(conditionsOf({ suiteRun: current, version, revision })) ?? [];
       const { baseline, regression: found } = replay(own, point, current, restartsMs);
       const others = [...groups.values()].filter((group) => group !== own);
-      const regression = found ?? inheritedRegression(others, own, current, restartsMs);
+      const regression = found ?? inheritedRegression(others, own, current, version, restartsMs);
       const isChecked = regression !== null || (baseline.length >= BASELINE_MIN && !run.unmeasured?.includes(metric));
-      return { run, series, baseline, regression, isChecked, planChange: planChangeOf(points, version) };
+      return { run, series, baseline, regression, isChecked, isRedefined, planChange: planChangeOf(points, version) };
     });
   });
 }
@@ -122,7 +127,7 @@ function pointsOf(entries: readonly SeriesEntry[], metric: string): readonly Met
   const points: MetricPoint[] = [];
   for (const { suiteRun, run, version } of entries) {
     const measured = findMetric(run.figures, metric);
-    if (measured !== undefined) points.push({ suiteRun, run, measured, version });
+    if (measured !== undefined) points.push({ suiteRun, run, measured, version, revision: measured.revision });
   }
   return points;
 }
@@ -142,13 +147,14 @@ function planChangeOf(earlier: readonly MetricPoint[], version: PlanFingerprint)
 }
 
 /**
- * A regression that is still open on another kind of host or with another version of the plan, and that the `own`
+ * A regression that is still open on another kind of host, or with another plan or definition, and that the `own`
  * series cannot detect because it has no baseline from before it. Returns null if there is none.
  */
 function inheritedRegression(
   others: readonly (readonly MetricPoint[])[],
   own: readonly MetricPoint[],
   current: SeriesRun,
+  version: PlanFingerprint,
   restartsMs: readonly number[],
 ): Regression | null {
   for (const points of others) {
@@ -156,7 +162,8 @@ function inheritedRegression(
     if (regression === null) continue;
     const { startedAt, machine } = regression.first.suiteRun;
     if (own.filter((one) => one.suiteRun.startedAt < startedAt).length >= BASELINE_MIN) continue;
-    return { ...regression, inheritedAcross: hostKind(machine) === hostKind(current.machine) ? "plan" : "host" };
+    if (hostKind(machine) !== hostKind(current.machine)) return { ...regression, inheritedAcross: "host" };
+    return { ...regression, inheritedAcross: regression.first.version.id === version.id ? "measure" : "plan" };
   }
   return null;
 }

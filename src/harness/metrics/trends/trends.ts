@@ -31,6 +31,7 @@ export interface TrendPoint {
   readonly suiteRun: SuiteRun;
   readonly run: SuiteEntry;
   readonly value: number;
+  readonly revision?: number | undefined;
   readonly version: PlanFingerprint;
 }
 
@@ -69,7 +70,7 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
   const versionOf = planVersionsOf(suiteRuns);
   for (const suiteRun of suiteRuns)
     for (const run of suiteRun.runs)
-      for (const { name, unit, better, value } of run.figures) {
+      for (const { name, unit, better, value, revision } of run.figures) {
         const key = JSON.stringify([suiteRun.suite, name, run.plan]);
         const trend = trends.get(key) ?? {
           suite: suiteRun.suite,
@@ -80,7 +81,7 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
         trends.set(key, trend);
         const points = trend.lines.get(run.target) ?? [];
         trend.lines.set(run.target, points);
-        points.push({ suiteRun, run, value, version: versionOf(run) });
+        points.push({ suiteRun, run, value, revision, version: versionOf(run) });
       }
   return [...trends.values()].map((trend) => ({
     ...trend,
@@ -94,12 +95,13 @@ function stepsOf(points: readonly TrendPoint[], metric: Trend["metric"]): readon
 
 interface Measured {
   readonly suiteRun: Pick<SuiteRun, "machine">;
+  readonly revision?: number | undefined;
   readonly version: PlanFingerprint;
 }
 
-/** The kind of host and the version of the plan. Values are compared only if both are the same. */
-export function conditionsOf({ suiteRun, version }: Measured): string {
-  return `${hostKind(suiteRun.machine)} ${version.id}`;
+/** The kind of host, the plan's version and the measure's revision. Values are compared only if all are the same. */
+export function conditionsOf({ suiteRun, version, revision = 1 }: Measured): string {
+  return `${hostKind(suiteRun.machine)} ${version.id} ${revision}`;
 }
 
 /** Groups values by `conditionsOf`. A host that returns, or an edit that is reverted, thus continues its own series. */

@@ -6,7 +6,7 @@ import { type Html, html } from "../document/html.ts";
 import { plotGroup } from "../plot/figure.ts";
 import { type Axis, type LinePlot, type Mark, type PlotSeries, seriesColour } from "../plot/model.ts";
 import { DAY_MS } from "../plot/scale.ts";
-import { planChangeText } from "../text/regression.ts";
+import { planChangeText, REDEFINED } from "../text/regression.ts";
 import { stepKind } from "./change-points.ts";
 import { noiseOf } from "./text.ts";
 
@@ -83,7 +83,7 @@ function placeOf(point: TrendPoint): readonly [number, number] {
   return [dayOf(point), Number(point.value.toPrecision(3))];
 }
 
-/** A note wherever the plan was edited. */
+/** A note wherever the plan was edited, or the measure redefined. */
 function editMarks(lines: readonly TrendLine[]): readonly Mark[] {
   const edits = new Map<number, string>();
   for (const { points } of lines)
@@ -91,6 +91,7 @@ function editMarks(lines: readonly TrendLine[]): readonly Mark[] {
       const last = points[i] as TrendPoint;
       if (last.version.id !== point.version.id)
         edits.set(between(last, point), planChangeText(changedKeys(last.version, point.version)));
+      else if (last.revision !== point.revision) edits.set(between(last, point), REDEFINED);
     });
   return [...edits].map(([at, label]) => ({ at, kind: "note", label }));
 }
