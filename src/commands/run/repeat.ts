@@ -1,6 +1,6 @@
 /** What `faultline run --repeat N` prints: a line for each run, then the metrics, the outcome and the failure rate. */
 
-import { repeatTable } from "../../harness/bench/vary/document.ts";
+import { caveatNotes, repeatTable } from "../../harness/bench/vary/document.ts";
 import type { MetricSummary } from "../../harness/bench/vary/metrics.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { formatCount, formatDuration } from "../../harness/model/format.ts";
@@ -23,12 +23,13 @@ export function repeatResult(
   const headline = headlineOf(outcome, `All ${formatCount(times)} runs passed`);
   const rate = rateText(result);
   const table = repeatTable(metrics);
-  const lines = metrics.length === 0 ? [] : [...blockLines(table), ""];
+  const notes = caveatNotes(metrics);
+  const lines = metrics.length === 0 ? [] : [...blockLines(table), ...notes, ""];
   return {
     name,
     outcome,
     headline,
-    sections: [{ blocks: [table, rate] }],
+    sections: [{ blocks: [table, ...notes, rate] }],
     // The lines of the runs precede it, and have shown the evidence.
     terminal: { text: ["", ...lines, ...policyLines(outcome), statusLine(outcome, headline), rate].join("\n") },
     json: { planned: times, exitCode: outcome.exitCode, broken: violations, runs, metrics },

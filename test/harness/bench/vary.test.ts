@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { conclude } from "../../../src/harness/bench/vary/conclude.ts";
-import { varyDocument } from "../../../src/harness/bench/vary/document.ts";
+import { caveatNotes, repeatTable, varyDocument } from "../../../src/harness/bench/vary/document.ts";
 import { chooseMetrics, summarize } from "../../../src/harness/bench/vary/metrics.ts";
 import { runRounds, scheduleOf } from "../../../src/harness/bench/vary/rounds.ts";
 import { combine } from "../../../src/harness/checks/verdict.ts";
@@ -53,7 +53,7 @@ async function vary(
       watchDelivery: { ...latency, count: 0 },
       serverCpuMicrosPerOperation: null,
     };
-    const samples = { run: "r", command: "again", total } as unknown as Samples;
+    const samples = { run: "r", command: "again", environment: {}, total } as unknown as Samples;
     const kind = end === "violation" ? "invalid" : end === "undecided" ? "unknown" : "valid";
     const checked = combine({
       run: "r",
@@ -188,4 +188,32 @@ test("equal combinations seem to differ in at most 5 % of the series, and the in
     .filter(({ interval }) => interval !== null && interval[0] < 1 && interval[1] > 1).length;
   assert.ok(alarms > 10 && alarms <= 50, `${alarms}`);
   assert.ok(covered > 3720 && covered < 3880, `${covered}`);
+});
+
+test("equal combinations get a winner in at most 5 % of the series, however many metrics they have", (t) => {
+  const prng = new Prng(2);
+  const noise = (): number => Math.exp([1, 2, 3, 4].reduce((sum) => sum + prng.below(1000) / 999 - 0.5, 0));
+  const names = ["p50", "p90", "p99", "mean", "max", "outage"].map((measure) => `put.run.${measure}`);
+  const run = () => names.map((name) => ({ name, value: noise(), unit: "ns", better: "lower" }) as const);
+  const series = Array.from({ length: 1000 }, () => [Array.from({ length: 4 }, run), Array.from({ length: 4 }, run)]);
+  const winners = series.filter((groups) =>
+    summarize(names, groups).some(({ estimates }) => estimates[0]?.differsFrom.length === 1),
+  ).length;
+  t.diagnostic(`${winners} false winners in ${series.length} series`);
+  assert.ok(winners > 10 && winners <= 50, `${winners}`);
+});
+
+test("by default, writes and each read mode have their own outage", () => {
+  const text = `name: p
+phases: [{ name: s, open: { ratePerSecond: 9 }, duration: 7s, mix: { get-serializable: 9, put: 1, update: 2 } }]
+faults: [{ kill: { member: n1 }, phase: s, at: 1s, duration: 1s }]`;
+  const outages = chooseMetrics([parsePlan(text, "p", () => 0, BUILT_IN)]).filter((name) => name.endsWith(".outage"));
+  assert.deepEqual(outages, ["get-serializable.run.outage", "update.run.outage"]);
+});
+
+test("the caveat of one run marks the mean, and is explained", () => {
+  const measured = { name: METRIC, value: 2e6, unit: "ns", better: "lower" } as const;
+  const metrics = summarize([METRIC], [[[measured], [{ ...measured, caveat: "started late" }]]]);
+  assert.match(JSON.stringify(repeatTable(metrics)), /"~2.00 ms"/);
+  assert.deepEqual(caveatNotes(metrics), ["~ put.run.mean: started late."]);
 });

@@ -1,9 +1,11 @@
 /** Shows the result of `run --vary`, and the metrics of `run --repeat`. */
+
 import { RUN_FILES } from "../../history/run-files.ts";
 import { formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
-import { type MetricUnit, standardName } from "../../model/metric.ts";
+import { type MetricUnit, measureOf, standardName } from "../../model/metric.ts";
 import { headlineOf, statusOf } from "../../model/outcome.ts";
 import { type ResultDocument, statusText, type Text, type TextBlock } from "../../report/document/result.ts";
+import { MARK } from "../../report/text/indicative.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { type MetricChart, metricSpec } from "./chart.ts";
 import { type Combination, isInconclusive, isSuitable, type VaryResult } from "./conclude.ts";
@@ -11,7 +13,7 @@ import { type Estimate, INTERVAL_RUNS_MIN, isRelative, type MetricSummary } from
 import { variantName } from "./rounds.ts";
 
 const NOISE_NOTE =
-  "Noise: these runs cannot tell the two apart (Welch's test, 5 % false alarms per metric). More rounds may.";
+  "Noise: these runs cannot tell the two apart (Welch's test, 5 % false alarms over all metrics). More rounds may.";
 const FEW_RUNS_NOTE = `An interval needs ${INTERVAL_RUNS_MIN} runs, and fewer show only large differences: raise --repeat or --budget.`;
 const STYLE = `figure { display: inline-block; vertical-align: top; width: min(100%, 506px); margin: 0 10px 12px 0; }
 figure h3 { overflow-wrap: anywhere; } .chart svg { min-width: 0; } .facts td:first-child { width: 50%; }`;
@@ -29,6 +31,24 @@ export function repeatTable(metrics: readonly MetricSummary[]): TextBlock {
   };
 }
 
+/** Explains the marks on means: a line for each caveat, with the metrics that have it. */
+export function caveatNotes(metrics: readonly MetricSummary[]): readonly string[] {
+  return [...new Set(metrics.flatMap(caveatsOf))].map((caveat) => {
+    const names = metrics.filter((metric) => caveatsOf(metric).includes(caveat)).map(({ name }) => name);
+    return `${MARK} ${names.join(", ")}: ${caveat}.`;
+  });
+}
+
+function caveatsOf({ estimates }: Pick<MetricSummary, "estimates">): readonly string[] {
+  return [...new Set(estimates.flatMap(({ caveats = [] }) => caveats))];
+}
+
+/** The metric's name, followed by its caveats. */
+function qualifiedName(metric: MetricSummary): string {
+  const caveats = caveatsOf(metric);
+  return caveats.length === 0 ? metric.name : `${metric.name} (${caveats.join("; ")})`;
+}
+
 export function varyDocument(plan: string, result: VaryResult, command: string): ResultDocument {
   const { outcome, combinations } = result;
   const paths = Object.keys(combinations[0]?.settings ?? {});
@@ -41,7 +61,10 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
     command,
     json: { command, plan, ...result },
     sections: [
-      { title: "Metrics", blocks: result.metrics.length === 0 ? [] : [table(result, paths), note] },
+      {
+        title: "Metrics",
+        blocks: result.metrics.length === 0 ? [] : [table(result, paths), ...caveatNotes(result.metrics), note],
+      },
       { title: "Thresholds", blocks: [{ facts: combinations.flatMap(thresholdFacts) }] },
       { title: "Charts", blocks: varyCharts(result) },
       { title: "Runs", only: ["page"], blocks: [runsTable(combinations)] },
@@ -64,8 +87,8 @@ export function varyCharts(result: VaryResult): readonly MetricChart[] {
   return metrics.map((metric) => {
     const limits = thresholds.flatMap(({ figure, limit }) => (standardName(figure) === metric.name ? limit : []));
     return {
-      title: metric.name,
-      caption: `By ${paths}; ${metric.better} is better. A dot is a run, the tick their mean${bar}.`,
+      title: caveatsOf(metric).length === 0 ? metric.name : `${metric.name} (indicative only)`,
+      caption: `By ${paths}; ${metric.better} is better. A dot is a run, the tick their mean${bar}. ${measureOf(metric.name)?.definition ?? ""}`,
       spec: metricSpec(metric, names, [...new Set(limits)]),
     };
   });
@@ -76,7 +99,9 @@ function answerText({ combinations, metrics }: VaryResult): string {
   const suitable = combinations.filter(isSuitable).map(({ settings }) => variantName({ cell: settings }));
   if (suitable.length === combinations.length) return "Every combination meets the thresholds";
   if (suitable.length > 0) return `The thresholds are met by ${suitable.join("; ")}`;
-  const differences = metrics.flatMap(({ name, better, estimates }) => {
+  const differences = metrics.flatMap((metric) => {
+    const { better, estimates } = metric;
+    const name = qualifiedName(metric);
     if (estimates.every(({ differsFrom }) => differsFrom.length === 0)) return [];
     const means = estimates.map(({ mean }) => (better === "lower" ? 1 : -1) * (mean ?? 0));
     const best = means.indexOf(Math.min(...means));
@@ -116,12 +141,15 @@ function table(result: VaryResult, paths: readonly string[]): TextBlock {
   return { columns: [{ title: "metric", kind: "name" }, "#", ...paths, "mean", ...rest], rows };
 }
 
-function estimateCells({ mean, interval, values }: Estimate, unit: MetricUnit): readonly [string, string, string] {
+function estimateCells(
+  { mean, interval, values, caveats }: Estimate,
+  unit: MetricUnit,
+): readonly [string, string, string] {
   const format = (value: number): string => formatMetric({ value, unit });
   // Equal values do not show that the next one is the same, as "0 to 0" would claim.
   const range =
     interval === null ? NO_VALUE : new Set(values).size > 1 ? interval.map(format).join(" to ") : "all equal";
-  return [mean === null ? NO_VALUE : format(mean), range, `${values.length}`];
+  return [mean === null ? NO_VALUE : `${caveats === undefined ? "" : MARK}${format(mean)}`, range, `${values.length}`];
 }
 
 function changeCell(

@@ -1,22 +1,24 @@
 /** The metrics of `run --vary` and `run --repeat`: which ones to show, and what their values over several runs say. */
-import { mean } from "../../../base/sum.ts";
+import { groupBy } from "../../../base/group-by.ts";
+import { mean, sum } from "../../../base/sum.ts";
 import { knownMetrics, planMetrics } from "../../metrics/known.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { readThresholds, unknownMetricText, valueWithTimeouts } from "../../metrics/thresholds.ts";
 import { type Metric, type MetricUnit, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { Plan } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
 import type { RunResult } from "../../run/options.ts";
 import { meanMargin, welchPValue } from "../../stats/welch.ts";
 
-/** The error probability of an interval, and of all differences in one metric together. */
+/** The error probability of an interval, and of all differences in all metrics together. */
 const ALPHA = 0.05;
 /** The interval of two values is 13 times as wide as their range, which says less than the values do. */
 export const INTERVAL_RUNS_MIN = 3;
 /** The least spread that is assumed between runs: 1 % of a positive metric, and the rounding error of a count. */
 const DEVIATION_MIN = { relative: 0.01, share: 1e-4, count: 0.3 } as const;
 
-export type Measured = Pick<Metric, "name" | "value" | "unit" | "better">;
+export type Measured = Pick<Metric, "name" | "value" | "unit" | "better" | "caveat">;
 
 /** One metric in the runs of one plan. */
 export interface Estimate {
@@ -27,6 +29,8 @@ export interface Estimate {
   readonly interval: readonly [low: number, high: number] | null;
   /** The indexes of the other estimates from which this one differs by more than noise. */
   readonly differsFrom: readonly number[];
+  /** The distinct caveats of the values. Absent if there are none. */
+  readonly caveats?: readonly string[];
 }
 
 export interface MetricSummary extends Pick<Metric, "name" | "unit" | "better"> {
@@ -50,16 +54,32 @@ export function chooseMetrics(plans: readonly Plan[], given: readonly string[] =
 function mainMetrics(plan: Plan): readonly string[] {
   const known = planMetrics(plan);
   const intervals = [...known.keys()].flatMap((name) => /^request\.(.+)\.errors$/.exec(name)?.[1] ?? []);
-  const first = (isOpen: boolean, measures: readonly string[]): readonly string[] => {
-    const where = intervals.find((one) => one !== WHOLE_RUN && known.has(`request.${one}.outage`) === isOpen);
-    return measures.map((measure) => `request.${where}.${measure}`);
+  const first = (isOpen: boolean): string | undefined =>
+    intervals.find((where) => where !== WHOLE_RUN && known.has(`request.${where}.outage`) === isOpen);
+  const ofMainClasses = (where: string | undefined, measures: readonly string[]): readonly string[] => {
+    const sent = OPERATION_CLASSES.filter((name) => known.has(`${name}.${where}.outage`));
+    const subjects = sent.length === 1 ? ["request"] : mainClasses(plan, sent);
+    return subjects.flatMap((what) => measures.map((measure) => `${what}.${where}.${measure}`));
   };
-  const whole = plan.faults.length > 0 ? ["errors", "outage"] : ["errors"];
   return [
-    ...first(true, ["p50", "p99", "cpu"]),
-    ...first(false, ["throughput"]),
-    ...whole.map((measure) => `request.${WHOLE_RUN}.${measure}`),
+    ...ofMainClasses(first(true), ["p50", "p99"]),
+    `request.${first(true)}.cpu`,
+    `request.${first(false)}.throughput`,
+    `request.${WHOLE_RUN}.errors`,
+    ...(plan.faults.length > 0 ? ofMainClasses(WHOLE_RUN, ["outage"]) : []),
   ].filter((name) => known.has(name));
+}
+
+/** The heaviest write, and the heaviest read of each mode. Pooled, reads that go on would hide writes that stop. */
+function mainClasses({ phases }: Plan, sent: readonly OperationClass[]): readonly OperationClass[] {
+  const open = phases.filter(({ measured, loop }) => measured && loop.kind === "open");
+  const weightOf = (name: OperationClass): number => sum(open.map(({ mix }) => mix[name] ?? 0));
+  const kinds = groupBy(sent, (name) => {
+    const { request, serializable } = OPERATIONS[name];
+    if (request !== "get") return "write";
+    return serializable ? "serializable" : "linearizable";
+  });
+  return [...kinds.values()].map((names) => names.reduce((a, b) => (weightOf(b) > weightOf(a) ? b : a)));
 }
 
 /**
@@ -70,26 +90,35 @@ export function measure({ samples, verdict }: RunResult, plan: Plan, names: read
   if (verdict.interrupted) return [];
   return metricsOf(samples, verdict)
     .filter(({ name }) => names.includes(name))
-    .map(({ name, value, unit, better }) => {
-      return { name, value: valueWithTimeouts({ name, value }, samples, plan.clients.deadlineMs * 1e6), unit, better };
+    .map(({ name, value, unit, better, caveat }) => {
+      return {
+        name,
+        value: valueWithTimeouts({ name, value }, samples, plan.clients.deadlineMs * 1e6),
+        unit,
+        better,
+        ...(caveat === undefined ? {} : { caveat }),
+      };
     });
 }
 
 /**
  * Summarizes each metric that any run has measured. `groups` has the runs of each plan. All pairs of plans are compared
- * with Welch's test and Bonferroni's correction.
+ * with Welch's test. Bonferroni's correction covers the pairs and the metrics, since any of them can name a winner.
  */
 export function summarize(
   names: readonly string[],
   groups: readonly (readonly (readonly Measured[])[])[],
 ): readonly MetricSummary[] {
-  return names.flatMap((name) => {
+  const measured = names.filter((name) => groups.flat(2).some((metric) => metric.name === name));
+  return measured.map((name) => {
     const own = groups.map((runs) => runs.flat().filter((metric) => metric.name === name));
-    const [first] = own.flat();
-    if (first === undefined) return [];
-    const { unit, better } = first;
+    const { unit, better } = own.flat()[0] as Measured;
     const samples = own.map((metrics) => metrics.map(({ value }) => value));
-    return { name, unit, better, estimates: estimatesOf(samples, unit) };
+    const estimates = estimatesOf(samples, unit, ALPHA / measured.length).map((estimate, i) => {
+      const caveats = [...new Set(own[i]?.flatMap(({ caveat }) => caveat ?? []))];
+      return caveats.length === 0 ? estimate : { ...estimate, caveats };
+    });
+    return { name, unit, better, estimates };
   });
 }
 
@@ -98,7 +127,11 @@ export function isRelative(unit: MetricUnit): boolean {
   return unit === "ns" || unit === "per-second" || unit === "bytes";
 }
 
-function estimatesOf(samples: readonly (readonly number[])[], unit: MetricUnit): readonly Estimate[] {
+function estimatesOf(
+  samples: readonly (readonly number[])[],
+  unit: MetricUnit,
+  alphaOfMetric: number,
+): readonly Estimate[] {
   // A host's noise multiplies times and rates, so their logarithms are closer to normal.
   const isLogged = isRelative(unit) && samples.flat().every((value) => value > 0);
   const scaled = isLogged ? samples.map((values) => values.map(Math.log)) : samples;
@@ -108,7 +141,7 @@ function estimatesOf(samples: readonly (readonly number[])[], unit: MetricUnit):
     ? DEVIATION_MIN.relative * (isLogged ? 1 : mean(samples.flat()) || 1)
     : DEVIATION_MIN[unit === "share" ? "share" : "count"];
   const compared = scaled.filter((values) => values.length > 1).length;
-  const alpha = ALPHA / ((compared * (compared - 1)) / 2);
+  const alpha = alphaOfMetric / ((compared * (compared - 1)) / 2);
   return scaled.map((own, index) => {
     const [centre, margin] = [mean(own), own.length < INTERVAL_RUNS_MIN ? null : meanMargin(own, ALPHA)];
     const differs = (other: readonly number[]): boolean =>

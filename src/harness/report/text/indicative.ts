@@ -5,7 +5,7 @@ import { OPERATIONS } from "../../model/operations.ts";
 import type { LatencySummary, Samples } from "../../model/samples.ts";
 
 const FIELDS = { p50: "p50Ns", p99: "p99Ns", "p99.9": "p999Ns", max: "maxNs" } as const;
-const MARK = "~";
+export const MARK = "~";
 export const MARK_LEGEND: string = `${MARK} marks a latency of which the load generator's scheduling delay may be 10 % or more`;
 
 /** One measure of a latency, such as "p99", with a mark if it is indicative only. */
