@@ -144,6 +144,7 @@ function validatedText({ kind, name, plans }: Validated): string {
     ]),
     "",
     "Where p50 is listed, a threshold can name any percentile, such as p99.5.",
+    "With several members, a threshold on requests can name one, or a site, as in put@n2.run.errors.",
   ].join("\n");
 }
 

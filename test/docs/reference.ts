@@ -1,11 +1,12 @@
 /**
- * Generates the reference of faults, workloads and checks from the plan's schema, and the tables of the verdict policy.
- * They sit between markers in docs/, and `npm run generate:docs` rewrites them.
+ * Generates the reference of faults, workloads and checks from the plan's schema, and the tables of measures and of
+ * the verdict policy. They sit between markers in docs/, and `npm run generate:docs` rewrites them.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { DOUBTS } from "../../src/harness/model/doubts.ts";
 import { ETCD_DEVIATIONS } from "../../src/harness/model/known-issues.ts";
+import { MEASURES, type Measure } from "../../src/harness/model/measures.ts";
 import { WAIVERS, type Waiver } from "../../src/harness/model/waivers.ts";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
@@ -43,6 +44,13 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
         Object.entries(DOUBTS).map(([cause, { meaning, advice }]) => [`\`${cause}\``, meaning, advice]),
       ),
     waivers: waiverTables,
+  },
+  "docs/guide/ci.md": {
+    measures: () =>
+      markdownTable(
+        ["measure", "subjects", "meaning", "aggregation", "better", "example limit"],
+        Object.entries(MEASURES).map(measureRow),
+      ),
   },
   "docs/reference/faults.md": {
     faults: () => sections(BUILT_IN.faults, plan.properties?.["faults"]?.items),
@@ -86,6 +94,26 @@ function waiverTables(): string {
       return `### ${title}\n\n${markdownTable(["waiver", "covers", "result", "needs", "limit"], rows.map(waiverRow))}`;
     })
     .join("\n\n");
+}
+
+const EXAMPLE_LIMITS = { ns: "50ms", share: "1%", "per-second": "1000/s", bytes: "512MiB", count: "2" } as const;
+const RESTRICTIONS = { run: " Only for `run`.", "open loops": " Open loops only." } as const;
+
+function measureRow([name, { subjects, byPlace, definition, only, aggregation, better, unit }]: [
+  string,
+  Measure,
+]): string[] {
+  const names = subjects.map((subject) =>
+    subject === "class" || subject === "application" ? `each ${subject}` : `\`${subject}\``,
+  );
+  return [
+    name === "percentile" ? "`p50`, `p99.9` or any other percentile" : `\`${name}\``,
+    `${names.join(", ")}${byPlace ? "; `@`" : ""}`,
+    `${definition}${only === undefined ? "" : RESTRICTIONS[only]}`,
+    aggregation,
+    better,
+    `\`${EXAMPLE_LIMITS[unit]}\``,
+  ];
 }
 
 function waiverRow([name, { covers, becomes, needs, limit }]: [string, Waiver]): string[] {

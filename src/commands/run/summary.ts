@@ -20,6 +20,7 @@ import { classIn, type IntervalRow, intervalDetails, intervalRows } from "../../
 import type { LeaseEvidence } from "../../harness/report/run/lease-evidence.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
+import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { policyLines } from "../../harness/report/text/policy.ts";
 import { unresponsiveText } from "../../harness/report/text/unresponsive.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
@@ -77,6 +78,7 @@ export function summaryText(
       : []),
     ...comparisonTexts(samples).map((text) => `ratio    ${text}`),
     ...outageLines(samples),
+    ...worstPlaceTexts(samples).map((text) => `worst    ${text}`),
     ...(samples.recoveryNs === undefined
       ? []
       : [
@@ -139,7 +141,7 @@ function outageLines(samples: Samples): string[] {
   if (samples.outage === null) return [];
   const { startNs, endNs } = samples.outage;
   return [
-    `outage   ${formatDuration(endNs - startNs)} without an acknowledged write, from ${(startNs / 1e9).toFixed(1)} s`,
+    `outage   ${formatDuration(endNs - startNs)} without an acknowledged write on any member, from ${(startNs / 1e9).toFixed(1)} s`,
   ];
 }
 
@@ -155,8 +157,9 @@ function stalenessLines(verdict: Verdict): string[] {
     .filter((one) => one.stale > 0 && one.window === "during")
     .map(
       (one) =>
-        `stale    ${formatCount(one.stale)} of ${formatCount(one.reads)} serializable reads on ${one.member} during the fault, ` +
-        `up to ${formatDuration(one.worstNs)} and ${plural(one.worstRevisions, "revision")} behind`,
+        `stale    ${formatCount(one.stale)} of ${formatCount(one.reads)} serializable reads on ${one.member} during the fault were at an old revision, ` +
+        `up to ${formatDuration(one.worstNs)} and ${plural(one.worstRevisions, "revision")} behind` +
+        (one.outdated === undefined ? "" : `; ${formatCount(one.outdated)} returned an outdated value`),
     );
 }
 

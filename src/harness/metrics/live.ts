@@ -1,7 +1,9 @@
 /** Follows a load while it runs, for the progress line and for Prometheus. */
+
 import { Histogram } from "../../base/histogram.ts";
 import type { Operations } from "../history/operations.ts";
 import type { RunEvent } from "../model/events.ts";
+import { FINAL_PHASE } from "../model/history.ts";
 import type { OperationClass } from "../model/operations.ts";
 import { classesOf } from "./tally.ts";
 
@@ -9,10 +11,11 @@ import { classesOf } from "./tally.ts";
 export const LIVE_BOUNDS_NS: readonly number[] = Array.from({ length: 17 }, (_, i) => 250_000 * 2 ** i);
 const WINDOW_NS = 1e9;
 
-/** The requests of one class to one member that have ended. */
+/** The requests of one class to one member in one phase that have ended. */
 export interface LiveRequests {
   readonly class: OperationClass;
   readonly member: string;
+  readonly phase: string;
   readonly outcomes: Record<"ok" | "failed" | "unknown", number>;
   /** The successes in each bucket of `LIVE_BOUNDS_NS`, not cumulative. Slower ones are in none. */
   readonly buckets: number[];
@@ -27,14 +30,14 @@ export class LiveMeter {
   leader: { readonly member: string; readonly term: number } | null = null;
   /** The latencies of the successes that ended in the last whole second; null if there were none. */
   recent: { readonly p50Ns: number; readonly p99Ns: number } | null = null;
-  /** By the member's code, and then by class. */
-  readonly #requests: Map<OperationClass, LiveRequests>[] = [];
+  /** By the phase's code, by the member's code, and then by class. */
+  readonly #requests: Map<OperationClass, LiveRequests>[][] = [];
   #inFlight: number[] = [];
   #nextRow = 0;
   #window = { startNs: 0, latencies: new Histogram() };
 
   get requests(): readonly LiveRequests[] {
-    return this.#requests.flatMap((byClass) => [...byClass.values()]);
+    return this.#requests.flat().flatMap((byClass) => [...byClass.values()]);
   }
 
   get inFlight(): number {
@@ -59,6 +62,8 @@ export class LiveMeter {
     const classOf = classesOf(operations);
     const open: number[] = [];
     const visit = (row: number): void => {
+      // The final reads are the checker's, and no part of the load.
+      if (operations.texts.phases.text(operations.phase.get(row)) === FINAL_PHASE) return;
       if (operations.isOpen(row)) open.push(row);
       else this.#count(operations, row, classOf(row));
     };
@@ -72,7 +77,7 @@ export class LiveMeter {
   }
 
   #count(operations: Operations, row: number, name: OperationClass): void {
-    const requests = this.#requestsOf(operations, operations.member.get(row), name);
+    const requests = this.#requestsOf(operations, row, name);
     const outcome = operations.outcome(row);
     requests.outcomes[outcome]++;
     if (outcome !== "ok") return;
@@ -83,13 +88,25 @@ export class LiveMeter {
     this.#window.latencies.record(latencyNs);
   }
 
-  #requestsOf({ texts }: Operations, code: number, name: OperationClass): LiveRequests {
-    this.#requests[code] ??= new Map();
-    let requests = this.#requests[code].get(name);
+  #requestsOf(operations: Operations, row: number, name: OperationClass): LiveRequests {
+    const { texts } = operations;
+    const phase = operations.phase.get(row);
+    const member = operations.member.get(row);
+    this.#requests[phase] ??= [];
+    const byMember = this.#requests[phase];
+    byMember[member] ??= new Map();
+    let requests = byMember[member].get(name);
     if (requests === undefined) {
       const [outcomes, buckets] = [{ ok: 0, failed: 0, unknown: 0 }, LIVE_BOUNDS_NS.map(() => 0)];
-      requests = { class: name, member: texts.members.text(code), outcomes, buckets, sumNs: 0 };
-      this.#requests[code].set(name, requests);
+      requests = {
+        class: name,
+        member: texts.members.text(member),
+        phase: texts.phases.text(phase),
+        outcomes,
+        buckets,
+        sumNs: 0,
+      };
+      byMember[member].set(name, requests);
     }
     return requests;
   }

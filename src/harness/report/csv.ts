@@ -7,6 +7,7 @@ import { readEvents, readSamples, readServer, readVerdict } from "../history/run
 import { metricsOf } from "../metrics/metrics.ts";
 import type { RunEvent } from "../model/events.ts";
 import { faultSpans } from "../model/fault-spans.ts";
+import type { OperationClass } from "../model/operations.ts";
 import type { BucketSummary, Samples } from "../model/samples.ts";
 import type { Durations, ServerSamples } from "../model/server.ts";
 import { redact } from "../secrets/known.ts";
@@ -35,8 +36,8 @@ export function writeCsv(folder: string): readonly string[] {
   const metrics = metricsOf(samples, readVerdict(folder)).filter(({ aliasOf }) => aliasOf === undefined);
   const tables = {
     metrics: [
-      ["metric", "value", "unit", "samples"],
-      ...metrics.map(({ name, value, unit, samples: count }) => [name, value, unit, count]),
+      ["metric", "value", "unit", "samples", "caveat"],
+      ...metrics.map(({ name, value, unit, samples: count, caveat }) => [name, value, unit, count, caveat]),
     ],
     requests: requestRows(samples, readEvents(folder)),
     members: memberRows(readServer(folder) ?? { members: [] }),
@@ -55,7 +56,19 @@ function requestRows({ timeline, series, bucketNs }: Samples, events: readonly R
   const faultsIn = (startNs: number, endNs: number): string =>
     spans.flatMap(({ name, fromNs, toNs }) => (fromNs < endNs && (toNs ?? endNs) > startNs ? name : [])).join("+");
   const cells = ({ ok, errors, p50Ns, p99Ns }: BucketSummary): Row => [ok, errors, p50Ns, p99Ns];
-  const header = ["start_ns", "end_ns", "phase", "faults", "class", "member", "ok", "errors", "p50_ns", "p99_ns"];
+  const header = [
+    "start_ns",
+    "end_ns",
+    "phase",
+    "faults",
+    "class",
+    "member",
+    "ok",
+    "errors",
+    "p50_ns",
+    "p99_ns",
+    "completed_ok",
+  ];
   // Runs of earlier releases have only a series by class.
   if (timeline === undefined)
     return [
@@ -63,13 +76,26 @@ function requestRows({ timeline, series, bucketNs }: Samples, events: readonly R
       ...series.map(({ atNs, class: name, failed, unknown, ...rest }) => [
         ...[atNs, atNs + bucketNs, null, faultsIn(atNs, atNs + bucketNs), name, "all"],
         ...cells({ ...rest, errors: failed + unknown }),
+        null,
       ]),
     ];
-  const rows = timeline.buckets.flatMap(({ startNs, endNs, phase, classes, members }) => {
+  const rows = timeline.buckets.flatMap(({ startNs, endNs, phase, classes, members, completed }) => {
     const slice = [startNs, endNs, phase, faultsIn(startNs, endNs)];
     return [
-      ...Object.entries(classes).map(([name, summary]) => [...slice, name, "all", ...cells(summary)]),
-      ...members.map((summary, i) => [...slice, "all", timeline.members[i], ...cells(summary)]),
+      ...Object.entries(classes).map(([name, summary]) => [
+        ...slice,
+        name,
+        "all",
+        ...cells(summary),
+        completed && (completed.classes[name as OperationClass]?.ok ?? 0),
+      ]),
+      ...members.map((summary, i) => [
+        ...slice,
+        "all",
+        timeline.members[i],
+        ...cells(summary),
+        completed?.members[i]?.ok,
+      ]),
     ];
   });
   return [header, ...rows];

@@ -155,9 +155,18 @@ test("staleness counts from the first acknowledgement of a higher revision to th
     .read("a", kv("3", 4, 3, 2), 4, { at: [1_500, 1_510], member: "n1" })
     .read("a", kv("2", 3, 2, 2), 3, { at: [2_500, 2_510], member: "n1" });
   deepEqual(stalenessIn(staleness(history.operations), WINDOWS), [
-    { window: "before", member: "n1", reads: 1, stale: 0, worstNs: 0, worstRevisions: 0 },
-    { window: "before", member: "n2", reads: 1, stale: 0, worstNs: 0, worstRevisions: 0 },
-    { window: "during", member: "n1", reads: 3, stale: 2, worstNs: 300 * MS, worstRevisions: 2 },
+    { window: "before", member: "n1", reads: 1, stale: 0, worstNs: 0, worstRevisions: 0, outdated: 0, worstAgeNs: 0 },
+    { window: "before", member: "n2", reads: 1, stale: 0, worstNs: 0, worstRevisions: 0, outdated: 0, worstAgeNs: 0 },
+    {
+      window: "during",
+      member: "n1",
+      reads: 3,
+      stale: 2,
+      worstNs: 300 * MS,
+      worstRevisions: 2,
+      outdated: 2,
+      worstAgeNs: 300 * MS,
+    },
   ]);
 });
 

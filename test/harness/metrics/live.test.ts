@@ -9,8 +9,16 @@ import { prometheusText } from "../../../src/harness/report/prometheus.ts";
 
 function liveLoad() {
   const [operations, meter] = [new Operations(), new LiveMeter()];
-  const put = (intendedNs: number): number =>
-    operations.begin(0, operations.texts.members.code("n1"), 0, 0, intendedNs, intendedNs + 1e6, OPERATIONS.put);
+  const put = (intendedNs: number, phase = "steady"): number =>
+    operations.begin(
+      0,
+      operations.texts.members.code("n1"),
+      operations.texts.phases.code(phase),
+      0,
+      intendedNs,
+      intendedNs + 1e6,
+      OPERATIONS.put,
+    );
   const lines = (): readonly string[] =>
     prometheusText({ run: "r", plan: { name: "p", faults: [] }, meter }).split("\n");
   return { operations, meter, put, lines };
@@ -28,7 +36,7 @@ test("each request counts once, when it ends, with its latency from the schedule
   operations.complete(slow, 20e9, 3);
   meter.update(operations, 20e9);
   meter.update(operations, 21e9);
-  const labels = 'class="put",member="n1"';
+  const labels = 'class="put",member="n1",phase="steady"';
   for (const line of [
     `faultline_requests_total{${labels},outcome="ok"} 2`,
     `faultline_requests_total{${labels},outcome="unknown"} 1`,
@@ -58,4 +66,17 @@ test("the address for Prometheus is on loopback unless it names a host", () => {
   const hosts = ["9464", ":9464", "0.0.0.0:9464", "[::1]:9464"].map((text) => readListenAddress(text).host);
   assert.deepEqual(hosts, ["127.0.0.1", "127.0.0.1", "0.0.0.0", "::1"]);
   for (const text of ["", "65536", "localhost", "http://a:1", "::1"]) assert.throws(() => readListenAddress(text));
+});
+
+test("each phase has its own counters, and the checker's final reads are in none", () => {
+  const { operations, meter, put, lines } = liveLoad();
+  for (const phase of ["warm-up", "warm-up", "steady", "final"]) operations.complete(put(0, phase), 4e6, 2);
+  meter.update(operations, 1e9);
+  assert.deepEqual(
+    lines().filter((line) => line.includes('outcome="ok"')),
+    [
+      'faultline_requests_total{class="put",member="n1",phase="warm-up",outcome="ok"} 2',
+      'faultline_requests_total{class="put",member="n1",phase="steady",outcome="ok"} 1',
+    ],
+  );
 });

@@ -57,7 +57,7 @@ test("the first screen has the outcome, and the open loop's metrics before, duri
   );
   assert.match(
     textOf(sectionOf(PAGE, "staleness")),
-    /reads linearizable serializable throughput 160\/s 80\/s p50 .* max staleness – 1.77 s closed-loop max – 600\/s/,
+    /reads linearizable serializable throughput 160\/s 80\/s p50 .* max revision staleness – 1.77 s closed-loop max – 600\/s/,
   );
 });
 

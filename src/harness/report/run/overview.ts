@@ -10,6 +10,7 @@ import { statusBadge } from "../document/badge.ts";
 import { type Html, html } from "../document/html.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { indicativeText, latencyText, MARK_LEGEND } from "../text/indicative.ts";
+import { worstPlaceTexts } from "../text/places.ts";
 import { policyLines } from "../text/policy.ts";
 import { formatTarget } from "../text/target.ts";
 import { unresponsiveText } from "../text/unresponsive.ts";
@@ -69,7 +70,7 @@ function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
   const doubt = html` <span class="caveat">Some are ${indicative}.</span> That does not affect the checks.`;
   return html`<div class="overview"><div class="tiles">${tiles(samples, scope)}</div>
 ${conditionsTable(scope) ?? readModes(samples, verdict, scope)}</div>
-${comparisonTexts(samples).map((text) => html`<p class="after">${text}.</p>`)}
+${[...worstPlaceTexts(samples), ...comparisonTexts(samples)].map((text) => html`<p class="after">${text}.</p>`)}
 <p class="soft after">${scope.text}${hasDash ? ` A dash (${NO_VALUE}) means too few samples.` : ""}${hasMark ? ` ${MARK_LEGEND}.` : ""}${indicative === null ? null : doubt}</p>`;
 }
 
@@ -202,7 +203,7 @@ export function readModes(samples: Samples, { staleness }: Verdict, { loop, clas
     p50: measured(({ latency }) => latencyText(latency, "p50")),
     p99: measured(({ latency }) => latencyText(latency, "p99")),
     "error rate": measured(errorRate),
-    "max staleness": [null, staleness.length === 0 ? null : worstNs === 0 ? "none" : formatDuration(worstNs)],
+    "max revision staleness": [null, staleness.length === 0 ? null : worstNs === 0 ? "none" : formatDuration(worstNs)],
     "closed-loop max": READ_MODES.map(capacityOf),
   });
 }

@@ -1,10 +1,19 @@
 /** The text and table sections of the run report. */
+
 import { lengthOf } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { ACCOUNT_OUTCOMES, shapeLabel } from "../../model/account.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { isSliceEvent, type RunEvent } from "../../model/events.ts";
-import { formatCount, formatDuration, formatMetric, formatShare, formatTimestamp } from "../../model/format.ts";
+import {
+  formatCount,
+  formatDuration,
+  formatMetric,
+  formatShare,
+  formatTimestamp,
+  NO_VALUE,
+} from "../../model/format.ts";
+import { MEASURES } from "../../model/measures.ts";
 import { standardName } from "../../model/metric.ts";
 import { memberNames, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
@@ -42,9 +51,10 @@ export function thresholds(samples: Samples, verdict: Verdict): Html | null {
       const metric = metrics.find(({ name }) => name === standardName(one.figure));
       const countsTimeouts = metric?.unit === "ns" && one.value !== null && one.samples > metric.samples;
       const note = countsTimeouts ? ` with timeouts; ${formatMetric(metric)} without` : "";
+      const caveat = metric?.caveat === undefined ? "" : `; ${metric.caveat}`;
       return [
         html`${thresholdBadge(one)} <code>${one.text}</code>`,
-        html`${measuredText(one)}<span class="soft">${note}</span>`,
+        html`${measuredText(one)}<span class="soft">${note}${caveat}</span>`,
       ];
     });
   return dataTable(
@@ -72,23 +82,30 @@ export function staleness(verdict: Verdict): Html | null {
     [
       { title: "window and member", kind: "name" },
       "reads",
-      "stale",
-      "% stale",
-      "max staleness",
+      MEASURES.outdated.label,
+      MEASURES.age.label,
+      "at an old revision",
+      `max ${MEASURES.staleness.label}`,
       "max revisions behind",
     ],
     verdict.staleness.map((one) => [
       `${one.window}, ${one.member}`,
       formatCount(one.reads),
-      formatCount(one.stale),
-      formatShare(one.stale, one.reads),
+      one.outdated === undefined ? NO_VALUE : countAndShare(one.outdated, one.reads),
+      formatDuration(one.worstAgeNs || null),
+      countAndShare(one.stale, one.reads),
       formatDuration(one.stale === 0 ? null : one.worstNs),
       formatCount(one.worstRevisions),
     ]),
   );
-  return html`<p class="soft after">A serializable read is stale if any client had seen a newer revision before it started. That is not a violation:
+  return html`<p class="soft after">A serializable read is at an old revision if any client had seen a newer one before it started.
+Its value is outdated only if it missed an acknowledged write to its own key. Neither is a violation:
 serializable reads trade freshness for not needing a quorum. ${AS_LINEARIZABLE[verdict.serializableAsLinearizable]}</p>
 ${table}`;
+}
+
+function countAndShare(part: number, whole: number): string {
+  return `${formatCount(part)} (${formatShare(part, whole)})`;
 }
 
 /** How the requests outside the operation mix ended; null if there were none. */

@@ -146,6 +146,7 @@ function samplesOf(plan: Plan, rate: number, behaviour: Behaviour): Samples {
     tally.add(i < ok ? "ok" : "failed", i >= count - timedOut ? DEADLINE_REASON : "", latencyNs);
     delay.record(delayMs * 1e6);
   }
+  tally.completed = tally.ok / (1 + backlog);
   const requests = tally.summary((count / rate) * 1e9, STANDARD_PERCENTILES);
   const classes = OPERATION_CLASSES.flatMap((name) => (phase.mix[name] ? { class: name, ...requests } : []));
   const none = summaryOf(new Histogram());

@@ -1,0 +1,33 @@
+/** Names the member or site whose requests fared much worse than the pooled metrics show. */
+import { metricsOf } from "../../metrics/metrics.ts";
+import { formatMetric } from "../../model/format.ts";
+import { joinMetricName, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
+import type { Samples } from "../../model/samples.ts";
+
+/** A place stands out if its value is this many times the pooled one, and higher by the measure's margin. */
+const FACTOR = 1.5;
+const MARGINS = { outage: 1e9, errors: 0.01, p50: 10e6 } as const;
+/** With fewer requests, the gaps between them and single errors would stand out. */
+const SAMPLES_MIN = 100;
+
+/** A line for each of outage, error rate and median latency in which a place stands out over the whole run. */
+export function worstPlaceTexts(samples: Samples): readonly string[] {
+  const metrics = metricsOf(samples, { staleness: [] });
+  const byName = new Map(metrics.map((metric) => [metric.name, metric]));
+  const sites = (samples.total?.places ?? []).flatMap(({ name, members }) => (members.includes(name) ? [] : name));
+  return Object.entries(MARGINS).flatMap(([measure, margin]) => {
+    const outliers = metrics.flatMap((metric) => {
+      const parts = splitMetricName(metric.name);
+      if (parts?.place === undefined || parts.where !== WHOLE_RUN || parts.measure !== measure) return [];
+      const pooled = byName.get(joinMetricName({ what: parts.what, where: WHOLE_RUN, measure }));
+      if (pooled === undefined || metric.samples < SAMPLES_MIN) return [];
+      const standsOut = metric.value >= Math.max(FACTOR * pooled.value, pooled.value + margin);
+      return standsOut ? { metric, pooled, isSite: sites.includes(parts.place) } : [];
+    });
+    const [worst] = outliers.sort((a, b) => b.metric.value - a.metric.value || Number(b.isSite) - Number(a.isSite));
+    if (worst === undefined) return [];
+    const { metric, pooled } = worst;
+    const caveat = metric.caveat === undefined ? "" : ` (${metric.caveat})`;
+    return `${metric.name} is ${formatMetric(metric)}${caveat}, against ${formatMetric(pooled)} over all members`;
+  });
+}
