@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { StopSignal } from "../../../src/harness/model/events.ts";
-import { ABOUT_RUN, about, type Evidence, kindOfExitCode } from "../../../src/harness/model/outcome.ts";
+import { ABOUT_RUN, about, classified, type Evidence, kindOfExitCode } from "../../../src/harness/model/outcome.ts";
 import type { Shard } from "../../../src/harness/model/suite-run.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import type { Attempt } from "../../../src/harness/suite/attempt.ts";
@@ -42,7 +42,9 @@ function evidenceImplied({ broken, crashes, missed, exitCode, headline: summary 
     ...(crashes.length > 0 ? [{ ...ABOUT_RUN, kind: "crash", summary: "n1 crashed" } as const] : []),
     ...missed.map((text) => ({ ...about("threshold", text), kind: "threshold", summary }) as const),
   ];
-  return exitCode > 2 ? [...evidence, { ...ABOUT_RUN, kind: kindOfExitCode(exitCode), summary }] : evidence;
+  return exitCode > 2
+    ? [...evidence, { ...ABOUT_RUN, ...classified(kindOfExitCode(exitCode), "no-result"), summary }]
+    : evidence;
 }
 
 /** Runs suites in a temporary reports directory of its own. */
