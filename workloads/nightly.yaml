@@ -1,5 +1,5 @@
 # The nightly suite: tracks the performance of etcd-ts and two releases of Go etcd over time, and checks their
-# consistency while members are killed, paused and partitioned.
+# consistency while members are killed, paused and partitioned. Its benchmarks need two fast cores, or more.
 name: nightly
 description: Benchmarks, watches, leases and faults on etcd-ts and two releases of Go etcd, in half an hour.
 budget: 30m

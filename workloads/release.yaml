@@ -5,7 +5,15 @@ budget: 45m
 targets: [ts]
 
 upgrades: [upgrade]
-plans: [quickstart, faults, kubernetes, api, locks, lease-churn, bugs/etcd-15247]
+# Two plans run below their own rates, which saturate a runner with two slow cores.
+plans:
+  - { plan: quickstart, rate: 1200 }
+  - faults
+  - { plan: kubernetes, rate: 300 }
+  - api
+  - locks
+  - lease-churn
+  - bugs/etcd-15247
 compare:
   - { plan: steady, budget: 15m }
 # Uses the rest of the budget.

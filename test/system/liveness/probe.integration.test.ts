@@ -78,7 +78,8 @@ async function probeAsItIs(options: Partial<RecoveryProbeOptions>) {
 test("every shape that has a probe can be broken, and a plan of the release suite is run on it", () => {
   assert.deepEqual(Object.keys(SHAPES).sort(), [...Object.keys(PROBES), "watch-event"].sort());
   const { plans } = parse(readFileSync("workloads/release.yaml", "utf8"));
-  for (const [, , plan] of Object.values(SHAPES)) assert.ok(plans.includes(plan), plan);
+  const names = plans.map((entry) => entry.plan ?? entry);
+  for (const [, , plan] of Object.values(SHAPES)) assert.ok(names.includes(plan), plan);
 });
 
 test("a correct store passes every probe at the first try", async () => {
