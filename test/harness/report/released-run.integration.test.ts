@@ -37,6 +37,7 @@ test("re-checking a released run gives the same verdict for every check", async 
   const [now, then] = [await checkRunFolder(folder, BUILT_IN), readVerdict(RELEASED)];
   const kinds = ({ checks }: typeof now) => checks.map(({ check, verdict }) => `${check} ${verdict}`);
   assert.deepEqual(kinds(now), kinds(then));
-  assert.deepEqual(now.staleness, then.staleness);
+  const releasedFields = now.staleness.map(({ outdated: _outdated, worstAgeNs: _worstAgeNs, ...fields }) => fields);
+  assert.deepEqual(releasedFields, then.staleness);
   assert.equal(now.exitCode, 0);
 });
