@@ -9,13 +9,18 @@ reference: etcd@3.7.3
 
 # Each plan runs once on each target, and its metrics are compared with those of earlier suite runs.
 plans:
+  # These two run long enough to measure the CPU cost of a warm server.
   - plan: reads
-    duration: 30s
+    duration: 60s
     metrics:
+      - request.steady.warm-cpu
       - get-serializable.serializable-capacity.throughput
       - get-linearizable.linearizable-capacity.throughput
       - get-serializable.steady.p99
       - get-linearizable.steady.p99
+  - plan: mixed
+    duration: 60s
+    metrics: [request.steady.warm-cpu]
   - plan: watch-fan-out
     metrics: [watch.steady.p99]
   - plan: lease-churn
@@ -38,6 +43,7 @@ plans:
 # Repeated with new seeds until the budget is spent.
 search: [faults]
 
+# This includes warming up: in a plan with faults, `steady` is only the seconds before the first one.
 metrics: [request.steady.cpu]
 
 # A confirmed regression in any of these metrics fails the suite until it is fixed, or listed here as the report suggests.

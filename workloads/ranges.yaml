@@ -7,6 +7,7 @@ members: 3
 keys:
   prefix: ranges/
   count: 5000
+  preload: true
   valueBytes: 256
   # Keys per range read.
   perRange: 1000
@@ -16,10 +17,10 @@ clients:
   deadline: 5s
 
 phases:
-  - name: filling
-    closed: { concurrency: 60 }
-    duration: 4s
-    mix: { put: 1 }
+  - name: warm-up
+    closed: { concurrency: 6 }
+    duration: 2s
+    mix: { range: 1, get-linearizable: 2, put: 2 }
     measured: false
   - name: capacity
     closed: { concurrency: 6 }

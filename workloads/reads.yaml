@@ -7,6 +7,7 @@ members: 3
 keys:
   prefix: reads/
   count: 1000
+  preload: true
   distribution: zipfian
   valueBytes: 256
 

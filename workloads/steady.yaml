@@ -8,6 +8,7 @@ members: 3
 keys:
   prefix: faultline/steady/
   count: 512
+  preload: true
   distribution: zipfian
   valueBytes: 256
 

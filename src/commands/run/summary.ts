@@ -22,6 +22,7 @@ import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { policyLines } from "../../harness/report/text/policy.ts";
+import { storeTexts } from "../../harness/report/text/store.ts";
 import { unresponsiveText } from "../../harness/report/text/unresponsive.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { formatTable, paint } from "../shared/table.ts";
@@ -133,6 +134,7 @@ function rowsOf(row: IntervalRow, classes: readonly OperationClass[]): string[][
       delivery.count === 0 ? "" : formatCount(delivery.count),
     ),
     ...(cpu === null ? [] : [line(`  server CPU per request: ${formatMicros(cpu)}`, () => "")]),
+    ...storeTexts(row).map((text) => line(`  ${text}`, () => "")),
     ...(loop === "closed" ? [] : [...quantiles, line("  error rate", errorRate)]),
   ];
 }

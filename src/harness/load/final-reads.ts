@@ -16,7 +16,7 @@ export function keysPerFinalRead(keys: KeySpace): number {
 
 /**
  * Reads `keys` keys through each member whose entry in `included` is true, until `isExpired` returns true. A member's
- * index is also the number of its first client. With `perRead` above 1, the reads are ranges, which must have that size.
+ * index is also the number of its first client. With `perRead` above 1, the reads are ranges of that size.
  */
 export function finalReadSource(
   keys: number,

@@ -19,6 +19,7 @@ import {
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { KV } from "../../proto/gen/rpc.ts";
 import type { OperationLog } from "../history/recorder.ts";
+import { DEFAULT_PER_RANGE } from "../model/data-set.ts";
 import type { Condition, ObservedKeyValue } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Profile } from "../model/store-traits.ts";
@@ -48,8 +49,6 @@ const NO_DEADLINE = {};
 const TO_THE_END = new Uint8Array(1);
 /** The share of `look-back` operations that read the latest known revision. */
 const NEWEST_SHARE = 0.25;
-/** Default of `keys.perRange`. */
-const PER_RANGE = 1000;
 
 export type KvResponse = RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse;
 
@@ -111,7 +110,7 @@ export class KvWorkload {
   #newestInHalf = 0;
 
   constructor(keys: Keys, values: Values, recorder: OperationLog, options: KvOptions) {
-    const { perRange = PER_RANGE, prng, keyStates = newKeyStates(keys.count), onChange = () => {} } = options;
+    const { perRange = DEFAULT_PER_RANGE, prng, keyStates = newKeyStates(keys.count), onChange = () => {} } = options;
     const tables = new Float64Array(keyStates);
     this.keyStates = keyStates;
     this.#onChange = onChange;

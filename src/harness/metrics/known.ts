@@ -58,9 +58,11 @@ function* subjectsOf({ mix, loop }: Phase): Iterable<readonly [string, MeasureSu
 }
 
 /** The measures that a subject has in each interval of a phase, with their units. */
-function measuresOf(subject: MeasureSubject, { loop }: Phase): readonly (readonly [string, MetricUnit])[] {
+function measuresOf(subject: MeasureSubject, { loop, mix }: Phase): readonly (readonly [string, MetricUnit])[] {
+  const hasReads = OPERATION_CLASSES.some((name) => OPERATIONS[name].request === "get" && (mix[name] ?? 0) > 0);
   return Object.entries(MEASURES).flatMap(([name, { subjects, only, unit }]) => {
     if (!subjects.includes(subject) || only === "run" || (only === "open loops" && loop.kind !== "open")) return [];
+    if (only === "phases with reads" && !hasReads) return [];
     const names = name === "percentile" ? STANDARD_PERCENTILES.map((percentile) => `p${percentile}`) : [name];
     return names.map((measure) => [measure, unit] as const);
   });

@@ -25,6 +25,7 @@ import type { StalenessSummary, Verdict } from "../model/verdict.ts";
 import { latenciesOf } from "./percentiles.ts";
 
 const LATE_CAVEAT = "the load generator's scheduling delay may be 10 % or more of it";
+const WARMING_CAVEAT = "the members were still warming up";
 const SATURATED_CAVEAT = "a lower bound, because the load generator was saturated";
 
 /** The part of a verdict that metrics are computed from. */
@@ -62,13 +63,20 @@ function isLimitedByGenerator({ name, unit }: Metric, { environment, stretches =
 
 function intervalMetrics(interval: IntervalSummary, where: string): Metric[] {
   const { classes, places = [], watchDelivery, watchLag, serverCpuMicrosPerOperation: cpuMicros, memory } = interval;
+  const { warmCpu, warmingRatio, reads, dbBytes } = interval;
+  const cpuCaveat = warmingRatio === undefined ? {} : { caveat: WARMING_CAVEAT };
   const successes = sum(classes.map(({ ok }) => ok));
   return [
     ...classMetrics(interval, `.${where}`),
     ...latencies(watchDelivery, `watch.${where}`),
     ...(watchLag === undefined ? [] : latencies(watchLag, `watch-lag.${where}`)),
     ...pooledMetrics(interval, `.${where}`),
-    ...(cpuMicros === null ? [] : [metricOf(`request.${where}.cpu`, cpuMicros * 1e3, successes)]),
+    ...(cpuMicros === null ? [] : [{ ...metricOf(`request.${where}.cpu`, cpuMicros * 1e3, successes), ...cpuCaveat }]),
+    ...(warmCpu === undefined
+      ? []
+      : [metricOf(`request.${where}.warm-cpu`, warmCpu.microsPerRequest * 1e3, warmCpu.requests)]),
+    ...(reads === undefined ? [] : [metricOf(`request.${where}.hit-rate`, reads.hits / reads.count, reads.count)]),
+    ...counted(`member.${where}.db-size`, dbBytes),
     ...(memory === undefined ? [] : [metricOf(`member.${where}.memory`, memory.peakBytes, memory.readings)]),
     ...counted(`cluster.${where}.elections`, interval.elections),
     ...places.flatMap((place) => {

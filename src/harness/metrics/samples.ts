@@ -21,6 +21,7 @@ import type {
   SeriesPoint,
   WindowSummary,
 } from "../model/samples.ts";
+import type { ServerSamples } from "../model/server.ts";
 import { comparisonsOf } from "./comparisons.ts";
 import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
 import { degradationNsOf } from "./degradation.ts";
@@ -40,8 +41,10 @@ import { Acknowledgements } from "./outages.ts";
 import { summaryOf } from "./percentiles.ts";
 import { Place } from "./places.ts";
 import { recoveryNsOf } from "./recovery.ts";
+import { largest, serverUsageIn } from "./server.ts";
 import { classesOf, PeriodTally, quantile } from "./tally.ts";
 import { timelineOf } from "./timeline.ts";
+import { WarmUp } from "./warm-up.ts";
 
 /** Minimum samples for the p99 of a chart bucket. Lower than for a metric, because a chart only shows the trend. */
 const SERIES_P99_SAMPLES_MIN = 100;
@@ -59,6 +62,10 @@ export interface SamplesInput
   readonly phases: readonly Phase[];
   readonly events: readonly RunEvent[];
   readonly cpu: readonly CpuReading[];
+  /** Without it, there is no warm CPU and no store size. */
+  readonly server?: ServerSamples;
+  /** Without it, ranges do not count towards the hit rate. */
+  readonly keysPerRange?: number;
   /** The account of requests. Absent in runs of earlier versions. */
   readonly entries?: readonly AccountEntry[];
   /** Percentiles to record in addition to the standard ones: see `percentilesIn`. */
@@ -111,6 +118,8 @@ class SamplesBuilder {
   readonly #endsInFault: readonly boolean[];
   readonly #percentiles: readonly number[];
   readonly #elections: readonly Elections[] | null;
+  readonly #server: ServerSamples;
+  readonly #warmUp: WarmUp;
   #hint = 0;
   /** The phases that the charts cover: the open-loop ones, or the closed-loop ones if there are none. */
   readonly #charted: readonly TimedPhase[];
@@ -132,6 +141,8 @@ class SamplesBuilder {
     this.#operations = operations;
     this.#classOf = classesOf(operations);
     const { phases, events, durationNs } = input;
+    this.#server = input.server ?? { members: [] };
+    this.#warmUp = new WarmUp(this.#server, events, durationNs);
     const timed = timedPhases(phases, events, durationNs);
     this.#elections = electionsOf(events, timed);
     const measured = timed.filter(({ phase }) => phase.measured);
@@ -171,6 +182,7 @@ class SamplesBuilder {
         .of(name)
         .add(outcome, reason, endNs - intendedNs);
     if (outcome === "ok") this.#completed(name, endNs, places);
+    if (outcome === "ok" && OPERATIONS[name].request === "get") this.#read(row, name, tally);
     if (!this.#isOpenLoop(row)) return;
     tally.startLags.record(Math.max(0, operations.startNs.get(row) - intendedNs));
     if (this.#isPut(row) && operations.value.get(row) !== row) this.#otherPuts.set(operations.value.get(row), row);
@@ -178,8 +190,19 @@ class SamplesBuilder {
     for (const place of places) place.acknowledged.add(name, outcome === "ok", endNs);
   }
 
+  /** Counts a successful read towards the hit rate. */
+  #read(row: number, name: OperationClass, { reads }: PeriodTally): void {
+    const isRange = name === "range";
+    const wanted = isRange ? this.#input.keysPerRange : 1;
+    const found = isRange ? this.#operations.details(row)?.range?.count : Number(this.#operations.hasValue(row));
+    if (wanted === undefined || found === undefined) return;
+    reads.count++;
+    reads.hits += found / wanted;
+  }
+
   /** Counts a success towards the throughput of the interval in which it ended, if there is one. */
   #completed(name: OperationClass, atNs: number, places: readonly Place[]): void {
+    this.#warmUp.succeeded(atNs);
     // The end is included, because a slice ends with its last response.
     const index = partitionPoint(this.#intervals, ({ endNs }) => endNs < atNs);
     const interval = this.#intervals[index];
@@ -363,6 +386,7 @@ class SamplesBuilder {
       .flatMap((place) => place.summary(spans, percentiles) ?? [])
       .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
     const cpu = cpuIn(spans, this.#input.cpu);
+    const dbBytes = largest(serverUsageIn(this.#server, spans).map(({ peakDbBytes }) => peakDbBytes ?? undefined));
     const memory = memoryIn(spans, this.#input.cpu);
     const open = spans.filter(({ phase }) => phase.loop.kind === "open");
     const outage = this.#acknowledged.outage(OPERATION_CLASSES, open, this.#loaded);
@@ -378,6 +402,9 @@ class SamplesBuilder {
       clientCpuMicrosPerOperation: perOperation(cpu?.clientMicros, tally),
       outagesNs: this.#acknowledged.outagesIn(open, this.#loaded),
       ...(outage === null ? {} : { outageNs: outage.endNs - outage.startNs }),
+      ...this.#warmUp.summary(spans),
+      ...(tally.reads.count === 0 ? {} : { reads: tally.reads }),
+      ...(dbBytes === undefined ? {} : { dbBytes }),
       ...(memory === null ? {} : { memory }),
       ...(this.#elections && { elections: countElections(this.#elections, isOwn) }),
     };

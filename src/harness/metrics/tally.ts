@@ -125,6 +125,8 @@ export class PeriodTally extends ClassTallies {
   readonly lags: Histogram = new Histogram();
   /** The scheduling delays of open-loop requests. */
   readonly startLags: Histogram = new Histogram();
+  /** The successful reads, and how many of them found their key. */
+  readonly reads = { count: 0, hits: 0 };
 
   /** Merges the tallies of several periods. */
   static sum(periods: readonly PeriodTally[]): PeriodTally {
@@ -132,6 +134,8 @@ export class PeriodTally extends ClassTallies {
     for (const period of periods) {
       all.merge(period);
       all.deliveries.merge(period.deliveries);
+      all.reads.count += period.reads.count;
+      all.reads.hits += period.reads.hits;
       all.lags.merge(period.lags);
       all.startLags.merge(period.startLags);
     }

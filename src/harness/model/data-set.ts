@@ -1,16 +1,21 @@
 /** The size of a plan's data set, and whether a run has preloaded it. */
-import { sum } from "../../base/sum.ts";
 import type { RunEvent } from "./events.ts";
 import type { KeySpace } from "./plan.ts";
 
-/** The rate that time estimates assume for a preload. Three members that share two cores are about this fast. */
-const PRELOADED_PER_SECOND = 2000;
+export const DEFAULT_PER_RANGE = 1000;
+/** The rate that time estimates assume for a preload. */
+const PRELOADED_PER_SECOND = 1000;
+
+/** The number of keys that a `range` covers. */
+export function keysPerRange({ count, perRange = DEFAULT_PER_RANGE }: Pick<KeySpace, "count" | "perRange">): number {
+  return Math.min(count, perRange);
+}
 
 /** The mean size of a value, in bytes. */
 export function meanValueBytes({ valueBytes }: Pick<KeySpace, "valueBytes">): number {
   if (typeof valueBytes === "number") return valueBytes;
-  const weighted = Object.entries(valueBytes).map(([size, weight]) => Number(size) * weight);
-  return sum(weighted) / sum(Object.values(valueBytes));
+  const weighted = Object.entries(valueBytes).reduce((sum, [size, weight]) => sum + Number(size) * weight, 0);
+  return weighted / Object.values(valueBytes).reduce((sum, weight) => sum + weight, 0);
 }
 
 /** How many values fit in `bytes` on average, from 1 to `max`. */

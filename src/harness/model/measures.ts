@@ -20,7 +20,7 @@ export interface Measure {
   readonly aggregation: "rate" | "ratio" | "percentile" | "mean" | "maximum" | "sum" | "single value";
   readonly subjects: readonly MeasureSubject[];
   /** The intervals that have the measure. Default: all of them, and the whole run. */
-  readonly only?: "open loops" | "run";
+  readonly only?: "open loops" | "phases with reads" | "run";
   /** Set if it is also measured for the requests to each member and site. */
   readonly byPlace?: true;
   /** The spelling of release 2d1094b. */
@@ -40,6 +40,9 @@ export type MeasureName =
   | "outdated"
   | "age"
   | "cpu"
+  | "warm-cpu"
+  | "hit-rate"
+  | "db-size"
   | "memory"
   | "elections"
   | "elections-without-fault"
@@ -125,6 +128,31 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
       "The CPU time of all members in the whole interval, including any warming up, per successful request. It is not measured across a restart.",
     aggregation: "ratio",
     subjects: ["request"],
+  },
+  "warm-cpu": {
+    ...TIME,
+    label: "warm CPU/request",
+    definition:
+      "The CPU time of all members per successful request, without the first 30 s of the load or after a member's start. At least 4 s of the interval must remain.",
+    aggregation: "ratio",
+    subjects: ["request"],
+  },
+  "hit-rate": {
+    ...SHARE,
+    label: "hit rate",
+    definition:
+      "The share of successful reads that found their key. A range counts by the share of its keys that existed.",
+    better: "higher",
+    subjects: ["request"],
+    only: "phases with reads",
+  },
+  "db-size": {
+    label: "store size",
+    definition: "The largest database file that any member reported, which includes old revisions and free pages.",
+    unit: "bytes",
+    better: "lower",
+    aggregation: "maximum",
+    subjects: ["member"],
   },
   memory: {
     label: "memory",

@@ -85,6 +85,14 @@ export interface IntervalSummary {
   readonly outageNs?: number;
   /** The scheduling delay of the open-loop requests. Absent in runs of earlier versions. */
   readonly startLag?: LatencySummary;
+  /** The members' CPU time per request once they were warm. Absent if the interval ended too early. */
+  readonly warmCpu?: { readonly microsPerRequest: number; readonly requests: number };
+  /** Present if the members were still warming up: the CPU per request of the first half over that of the second. */
+  readonly warmingRatio?: number;
+  /** The successful reads, and how many found their key; a range can be a partial hit. Absent if there were none. */
+  readonly reads?: { readonly count: number; readonly hits: number };
+  /** The largest database file that any member reported. Absent when none did. */
+  readonly dbBytes?: number;
   /** The largest resident set that any member reported. Absent when none did, and in runs of earlier versions. */
   readonly memory?: { readonly peakBytes: number; readonly readings: number };
   /** The number of Raft terms that began. Absent if the store has no leader, and in runs of earlier versions. */

@@ -6,7 +6,7 @@ import type { Plan } from "../model/plan.ts";
 import type { ValidationError } from "./text.ts";
 
 /** The checker keeps a model of every written key in memory. */
-const PRELOADED_KEYS_MAX = 1_000_000;
+export const PRELOADED_KEYS_MAX = 1_000_000;
 /** etcd's quota if `--quota-backend-bytes` is 0 or absent. A negative value turns the quota off. */
 const DEFAULT_QUOTA_BYTES = 2 * 1024 ** 3;
 

@@ -1,13 +1,15 @@
 /** Writes the commented plan of `faultline init`: an example, or the load that was observed on a cluster. */
+
 import { formatBytes, formatCount, formatRate, plural } from "../model/format.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
 import { DEFAULT_KEYS, MEMBERS_MAX, RATE_MAX } from "../model/plan.ts";
 import { PlanError } from "../plan/error.ts";
+import { PRELOADED_KEYS_MAX } from "../plan/preload.ts";
 import { VALUE_MAX_BYTES, VALUE_MIN_BYTES } from "../plan/schema.ts";
 import type { ObservedLoad } from "./observed-load.ts";
 
-/** Every key is read through every member after the load, which limits how many a short run can have. */
-const KEYS_MAX = 100_000;
+/** A quarter of etcd's default quota, which leaves room for the database's overhead and the load's writes. */
+const PRELOADED_BYTES_MAX = 512 * 1024 * 1024;
 const WATCHERS_MAX = 100;
 /** These keep a run of a minute within the limits of the workload `leases`. */
 const LEASES = { countMax: 10_000, keepalivesMax: 5000, grantsMax: 1000, ttlSeconds: 10 } as const;
@@ -17,7 +19,7 @@ const RESPONSE_OVERHEAD_BYTES = 100;
 /** faultline builds Go etcd from 3.4 on. */
 const BUILDABLE_RELEASE = /^3\.([4-9]|\d\d+)\./;
 
-const EXAMPLE = `keys: { count: 1000, valueBytes: 256, distribution: uniform } # or zipfian, hot, sequential
+const EXAMPLE = `keys: { count: 1000, preload: true, valueBytes: 256, distribution: uniform } # or zipfian, hot, sequential
 clients: { connectionsPerMember: 1, watchersPerMember: 1, deadline: 2s }
 # leases: { count: 100, ttl: 10s, keepAliveEvery: 3s }
 
@@ -79,7 +81,8 @@ function loadText(load: ObservedLoad): string {
   const rate = weights.reduce((sum, [, one]) => sum + one, 0);
   if (weights.length === 0)
     throw new PlanError("the cluster served no key-value request between the scrapes; measure for longer");
-  const keys = clamp(load.keys, DEFAULT_KEYS.count, KEYS_MAX);
+  const fitting = PRELOADED_BYTES_MAX / (load.putBytes ?? 1);
+  const keys = clamp(Math.min(load.keys, fitting), DEFAULT_KEYS.count, PRELOADED_KEYS_MAX);
   const keyBytes = DEFAULT_KEYS.prefix.length + String(keys - 1).length;
   const valueBytes = clamp((load.putBytes ?? 256 + keyBytes) - keyBytes, VALUE_MIN_BYTES, VALUE_MAX_BYTES);
   const { bytesPerRead, mix, compactions } = load;
@@ -88,6 +91,7 @@ function loadText(load: ObservedLoad): string {
   return [
     "keys:",
     `  count: ${keys} # the metrics show ${formatCount(load.keys)}`,
+    "  preload: true # every key is created before the first phase",
     `  valueBytes: ${valueBytes} # ${load.putBytes === null ? "Unknown: no written bytes were counted." : `${sizeSource}. Unknown: how the sizes vary.`}`,
     "  distribution: uniform # Unknown: which keys are hot.",
     ...clientLines(load, keys),
@@ -147,8 +151,8 @@ function leaseLines({ keepalives, grants, live, ttlSeconds }: ObservedLoad["leas
 }
 
 function phases(rate: number, mix: string): string {
-  return `  # The warm-up writes keys for the reads to find, and is not measured.
-  - { name: warm-up, closed: { concurrency: 16 }, duration: 3s, mix: { update: 1 }, measured: false }
+  return `  # The warm-up is not measured.
+  - { name: warm-up, closed: { concurrency: 16 }, duration: 3s, mix: { get-linearizable: 1, update: 1 }, measured: false }
   - name: steady
     open: { ratePerSecond: ${rate} } # requests start on schedule, however long earlier ones take
     duration: 1m

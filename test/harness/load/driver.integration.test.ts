@@ -681,3 +681,59 @@ test("a continued load reaches the store, but neither the history nor the counte
     assert.deepEqual([driver.recorder.operations.length, driver.progress().ok, events], [0, 0, []]);
   });
 });
+
+for (const workers of [1, 2])
+  test(`after a preload, ${workers} thread(s) find every key and know its revision, and watchers start`, async () => {
+    const phase = { ...trickle, mix: { "get-serializable": 1, update: 1 } };
+    const keys = { ...plan.keys, count: 300, preload: true };
+    await withDriver(
+      async ({ driver, server }) => {
+        await driver.preload(false);
+        assert.equal(server.revision, 301);
+        await driver.runPhase(phase);
+        const operations = ofType(driver, "operation");
+        assert.equal(replay(operations.filter((operation) => operation.phase === "preload")).size, 300);
+        const measured = operations.filter((operation) => operation.phase === phase.name);
+        assert.equal(driver.progress().ok, measured.length);
+        for (const { request, outcome } of measured) {
+          assert.ok(outcome.kind === "ok");
+          assert.ok(outcome.response.kind === "get" ? outcome.response.kv : request.condition?.equals);
+        }
+        assert.deepEqual(
+          ofType(driver, "watcher").map(({ revision }) => revision),
+          [302, 302, 302],
+        );
+      },
+      { plan: { keys, clients: { ...plan.clients, workers }, phases: [phase] }, openMs: LONG_MS },
+    );
+  });
+
+test("the final ranges cover a large preloaded data set, and expose one lost key", async () => {
+  const keys = { ...plan.keys, count: 10_001, preload: true };
+  await withDriver(
+    async ({ driver, server }) => {
+      const verdict = (): string => {
+        const header = {
+          type: "history",
+          version: 1,
+          run: "r",
+          members: ["n1"],
+          initialRevision: 1,
+          watchers: 0,
+          watchEventsLost: 0,
+        } as const;
+        const events = [{ atNs: 0, kind: "converged", converged: true, revisions: { n1: server.revision } }] as const;
+        const { operations, watchEvents } = driver.recorder;
+        return checkOne("converged", { header, events, operations, watchEvents, ...driver.recorder.lists() }).verdict;
+      };
+      await driver.preload(false);
+      assert.equal(verdict(), "unknown");
+      await driver.finalReads(LONG_MS, ["n1"]);
+      assert.deepEqual([verdict(), driver.progress().ok], ["valid", 11]);
+      server.omitted = "k/04321";
+      await driver.finalReads(LONG_MS, ["n1"]);
+      assert.equal(verdict(), "invalid");
+    },
+    { plan: { ...plan, keys } },
+  );
+});

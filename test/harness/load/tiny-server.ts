@@ -112,7 +112,7 @@ export class TinyServer {
     return text(kv.key) >= from && text(kv.key) < end;
   }
 
-  /** Supports only the `rewrite` (delete, then put) and `look-back` (put, then range) transactions. */
+  /** Supports only a put, a `rewrite` (delete, then put) and a `look-back` (put, then range). Compares nothing. */
   #transact(operations: readonly RequestOp[]): TxnResponse {
     const [first, second] = operations.map(({ request }) => request);
     const put = second?.kind === "requestPut" ? second.value : first?.kind === "requestPut" ? first.value : null;

@@ -54,7 +54,7 @@ function likelyResource(step: RateStep, lightest: RateStep, setting: Setting): R
 /** The limit of the tightest latency threshold that the step missed, or else its p99. */
 function allowedNs({ thresholds, latency }: RateStep): number {
   const limits = thresholds.flatMap(({ verdict, unit, limit, figure }) =>
-    verdict === "missed" && unit === "ns" && !figure.endsWith(".cpu") ? limit : [],
+    verdict === "missed" && unit === "ns" && !figure.endsWith("cpu") ? limit : [],
   );
   return limits.length > 0 ? Math.min(...limits) : (latency.p99Ns ?? Infinity);
 }

@@ -8,6 +8,7 @@ import { RUN_FILES } from "../../history/run-files.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { samplesOf } from "../../metrics/samples.ts";
+import { keysPerRange } from "../../model/data-set.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Metric } from "../../model/metric.ts";
 import { ABOUT_RUN, type Evidence, statusOf } from "../../model/outcome.ts";
@@ -79,6 +80,7 @@ export class Bench implements ClusterTarget {
     subject: SystemUnderTest,
     status: (text: string) => void,
     percentiles: readonly number[] = [],
+    preloaded?: () => Promise<void>,
   ): Promise<BenchResult> {
     const { journal } = this;
     const { registry, interruption } = this.#options;
@@ -91,6 +93,7 @@ export class Bench implements ClusterTarget {
       signal: interruption.signal,
       progress: statusOnly(status),
       registry,
+      preloaded,
       diskFolder: this.folder,
       // Builds differ in what a scrape costs them, which must not show in their CPU per request.
       scrapeEveryMs: 10_000,
@@ -116,6 +119,8 @@ export class Bench implements ClusterTarget {
       entries: load.driver.recorder.account.entries,
       events: journal.events,
       cpu: load.cpu,
+      server: load.server,
+      keysPerRange: keysPerRange(plan.keys),
       percentiles,
     };
     const { events } = journal;

@@ -34,10 +34,16 @@ export async function runDuet(
     const { runtime, target } = builds[side];
     return new Bench(join(folder, side), runtime, { ...load, target }, options);
   });
+  // The faster build waits for the other's preload, or their phases would not overlap.
+  const arrive = barrier(benches.length);
   try {
     const runs = await withClusters(benches, options.interruption, (subjects) =>
       allEnded(
-        subjects.map((subject, i) => (benches[i] as Bench).load(subject, i === 0 ? status : () => {}, percentiles)),
+        subjects.map((subject, i) =>
+          (benches[i] as Bench)
+            .load(subject, i === 0 ? status : () => {}, percentiles, () => arrive(i))
+            .finally(() => void arrive(i)),
+        ),
       ),
     );
     const [a, b] = (first === "a" ? runs : runs.toReversed()) as [BenchResult, BenchResult];
@@ -46,6 +52,16 @@ export async function runDuet(
     // The folder of a failed run still holds its logs.
     for (const bench of benches) if (isEmpty(bench.folder)) rmdirSync(bench.folder);
   }
+}
+
+/** Returns a function whose promise resolves once it has been called with `count` different parties. */
+function barrier(count: number): (party: number) => Promise<void> {
+  const waiting = new Map<number, () => void>();
+  return (party) =>
+    new Promise((resolve) => {
+      waiting.set(party, resolve);
+      if (waiting.size === count) for (const release of waiting.values()) release();
+    });
 }
 
 function isEmpty(folder: string): boolean {

@@ -1,5 +1,7 @@
 /** Runs the combinations of `run --vary` in rounds, so that a drift of the host's speed affects them alike. */
+
 import type { Cell } from "../../model/capacity.ts";
+import { preloadMs } from "../../model/data-set.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -49,7 +51,8 @@ export function runName(variant: Variant, round: number): string {
 /** Applies the defaults of `--repeat` and `--budget`. Throws `PlanError` if the rounds cannot fit the budget. */
 export function scheduleOf(variants: readonly Variant[], rounds?: number, budgetMs?: number): Schedule {
   const phases = variants.flatMap(({ plan }) => plan.phases);
-  const roundMs = phases.reduce((sum, { durationMs }) => sum + durationMs, variants.length * RUN_OVERHEAD_MS);
+  const overheadMs = variants.reduce((sum, { plan }) => sum + RUN_OVERHEAD_MS + preloadMs(plan.keys), 0);
+  const roundMs = phases.reduce((sum, { durationMs }) => sum + durationMs, overheadMs);
   const needed = rounds ?? ROUNDS.min;
   if (budgetMs !== undefined && budgetMs < needed * roundMs)
     throw new PlanError(

@@ -58,7 +58,7 @@ export const EVENT: Format<StoredEvent> = format(
       kind: z.literal("preloaded"),
       startNs: z.number(),
       keys: z.number(),
-      failure: text.exactOptional(),
+      failure: text.optional(),
     }),
     event.extend({ kind: z.literal("watchers-waited"), caughtUp: z.boolean(), progressing }),
     event.extend({ kind: z.literal("leases-revoked"), counts: z.record(text, number) }),

@@ -51,6 +51,10 @@ const interval = z.object({
   watchLag: latency.optional(),
   ...cpu,
   startLag: latency.optional(),
+  warmCpu: z.object({ microsPerRequest: number, requests: number }).optional(),
+  warmingRatio: number.optional(),
+  reads: z.object({ count: number, hits: number }).optional(),
+  dbBytes: number.optional(),
   memory: z.object({ peakBytes: number, readings: number }).optional(),
   elections: number.optional(),
 });

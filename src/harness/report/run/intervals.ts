@@ -7,6 +7,7 @@ import type { ClassSummary, LatencySummary, NamedIntervalSummary, Samples } from
 import { type Html, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
 import { latencyText, MARK_LEGEND } from "../text/indicative.ts";
+import { storeTexts } from "../text/store.ts";
 
 /** One interval as the report and the terminal display it. */
 export type IntervalRow = Omit<NamedIntervalSummary, "startNs">;
@@ -43,7 +44,11 @@ export function classIn({ classes }: IntervalRow, name: OperationClass): ClassSu
 
 function heading(row: IntervalRow): Row {
   const cpu = row.serverCpuMicrosPerOperation;
-  const details = [intervalDetails(row), cpu === null ? "" : `server CPU per request ${formatMicros(cpu)}`];
+  const details = [
+    intervalDetails(row),
+    cpu === null ? "" : `server CPU per request ${formatMicros(cpu)}`,
+    ...storeTexts(row),
+  ];
   return { heading: html`${row.name} <span class="soft">${details.filter((text) => text !== "").join(", ")}</span>` };
 }
 

@@ -38,6 +38,7 @@ import { toWriteError } from "../write-error.ts";
 import { faultWarnings } from "./fault-warnings.ts";
 import { afterInterrupt, gate } from "./gate.ts";
 import { checkKilledRun, isFullyRecorded, KILLED } from "./killed-run.ts";
+import { missWarnings } from "./misses.ts";
 import { type ReadTables, readRunTables, readTables } from "./read-tables.ts";
 import { currentSamples, starvationOf } from "./released-samples.ts";
 import { isExplainedByStall, stabilityWarnings } from "./stability.ts";
@@ -166,7 +167,7 @@ function checkTables(
   const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry) * 1e6;
   const stability = { plan, members: tables.header.members, events, samples, recoveryNs };
   return gate(
-    amendVerdict(checked, [...faultWarnings(events), ...stabilityWarnings(stability)]),
+    amendVerdict(checked, [...faultWarnings(events), ...missWarnings(plan, samples), ...stabilityWarnings(stability)]),
     mayBeCutShort ? afterInterrupt(results, plan.phases, intervals) : results,
     (result) => isExplainedByStall(result, stability),
   );

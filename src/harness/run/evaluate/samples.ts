@@ -8,6 +8,8 @@ import { failoversOf } from "../../metrics/holds.ts";
 import { placesOf } from "../../metrics/places.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";
+import { warmingWarnings } from "../../metrics/warm-up.ts";
+import { keysPerRange } from "../../model/data-set.ts";
 import type { HistoryHeader } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
@@ -96,6 +98,8 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
       phases: plan.phases,
       events,
       cpu: load.cpu,
+      server: load.server,
+      keysPerRange: keysPerRange(plan.keys),
       isDisrupted: (atNs) => disrupted.touches(atNs, atNs),
       placesOf: (member) => placesOf(plan, member),
       percentiles: percentilesIn(readThresholds(plan).thresholds),
@@ -112,6 +116,7 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
   });
   return {
     ...samples,
+    environment: { ...samples.environment, warnings: [...samples.environment.warnings, ...warmingWarnings(samples)] },
     starvation: load.starvation,
     cpuSaturation: load.cpuSaturation,
     realTimeNs: load.realTimeNs,

@@ -1,0 +1,96 @@
+/** Separates the CPU cost of a warm server from that of one whose compiler, heap and caches are still settling. */
+import { sum } from "../../base/sum.ts";
+import type { RunEvent } from "../model/events.ts";
+import type { IntervalSummary, Samples } from "../model/samples.ts";
+import type { ServerSamples } from "../model/server.ts";
+import { type Interval, lengthOf, type Span } from "./intervals.ts";
+
+/** The members count as warm this long after the load began, or after one of them last started. */
+const WARM_AFTER_NS = 30e9;
+/** Processes are sampled once a second, so a shorter time says little. */
+const MEASURED_MIN_NS = 4e9;
+const SAMPLED_SHARE_MIN = 0.9;
+const BIN_NS = 10e6;
+/** An interval is warming up if a request cost this many times as much in its first half as in its second. */
+const WARMING_RATIO = 1.25;
+/** The OS counts CPU time in ticks of 10 ms, which would decide the ratio of smaller amounts. */
+const COMPARED_MIN_MICROS = 500_000;
+
+/** Relates the members' process samples to the requests that completed in the same time. */
+export class WarmUp {
+  readonly #server: ServerSamples;
+  /** When the load began, and when members started. */
+  readonly #coldNs: readonly number[];
+  readonly #firstFaultNs: number;
+  readonly #successes: Uint32Array;
+
+  constructor(server: ServerSamples, events: readonly RunEvent[], durationNs: number) {
+    const first = events.find(({ kind }) => kind === "phase-started");
+    this.#server = server;
+    this.#firstFaultNs = events.find(({ kind }) => kind === "fault-injected")?.atNs ?? Infinity;
+    this.#coldNs = events.filter((event) => event === first || event.kind === "member-started").map(({ atNs }) => atNs);
+    this.#successes = new Uint32Array(server.members.length === 0 ? 0 : Math.ceil(durationNs / BIN_NS));
+  }
+
+  succeeded(atNs: number): void {
+    const bin = Math.floor(atNs / BIN_NS);
+    const before = this.#successes[bin];
+    if (before !== undefined) this.#successes[bin] = before + 1;
+  }
+
+  /** The warm CPU cost of these intervals together, and whether a single one was still warming up. */
+  summary(intervals: readonly Interval[]): Pick<IntervalSummary, "warmCpu" | "warmingRatio"> {
+    const warm = intervals
+      .map((interval) => ({ startNs: this.#warmFromNs(interval), endNs: interval.endNs }))
+      .filter(({ startNs, endNs }) => startNs < endNs);
+    const warmCpu = lengthOf(warm) < MEASURED_MIN_NS ? null : this.#costIn(warm);
+    const warmingRatio = intervals.length === 1 ? this.#ratioOfHalves(intervals[0] as Interval) : 0;
+    return { ...(warmCpu && { warmCpu }), ...(warmingRatio >= WARMING_RATIO && { warmingRatio }) };
+  }
+
+  #warmFromNs({ startNs, endNs }: Span): number {
+    return Math.max(startNs, ...this.#coldNs.filter((atNs) => atNs < endNs).map((atNs) => atNs + WARM_AFTER_NS));
+  }
+
+  /** 0 unless the interval begins cold under a constant load: a ramp, a fault or a recovery changes the cost too. */
+  #ratioOfHalves(interval: Interval): number {
+    const { startNs, endNs, phase } = interval;
+    const isRamp = phase.loop.kind === "open" && phase.loop.to !== undefined;
+    if (isRamp || endNs > this.#firstFaultNs) return 0;
+    if (endNs - startNs < MEASURED_MIN_NS || this.#warmFromNs(interval) === startNs) return 0;
+    const middleNs = (startNs + endNs) / 2;
+    const early = this.#costIn([{ startNs, endNs: middleNs }]);
+    const late = this.#costIn([{ startNs: middleNs, endNs }]);
+    if (early === null || late === null || late.microsPerRequest * late.requests < COMPARED_MIN_MICROS) return 0;
+    return early.microsPerRequest / late.microsPerRequest;
+  }
+
+  /** Null if no request succeeded, or if a member's samples have a gap. */
+  #costIn(spans: readonly Span[]): NonNullable<IntervalSummary["warmCpu"]> | null {
+    let requests = 0;
+    for (const { startNs, endNs } of spans)
+      for (const count of this.#successes.subarray(Math.round(startNs / BIN_NS), Math.round(endNs / BIN_NS)))
+        requests += count;
+    const sharedNs = (sample: Span): number =>
+      sum(
+        spans.map((span) => Math.max(0, Math.min(span.endNs, sample.endNs) - Math.max(span.startNs, sample.startNs))),
+      );
+    let seconds = 0;
+    for (const { process: samples } of this.#server.members) {
+      const sampledShare = sum(samples.map(sharedNs)) / lengthOf(spans);
+      if (sampledShare < SAMPLED_SHARE_MIN) return null;
+      seconds +=
+        sum(samples.map((sample) => (sample.cpuSeconds * sharedNs(sample)) / lengthOf([sample]))) / sampledShare;
+    }
+    return requests === 0 ? null : { microsPerRequest: (seconds * 1e6) / requests, requests };
+  }
+}
+
+/** One warning for each measured interval that was still warming up. */
+export function warmingWarnings({ stretches = [] }: Pick<Samples, "stretches">): readonly string[] {
+  return stretches.flatMap(({ name, warmingRatio }) =>
+    warmingRatio === undefined
+      ? []
+      : `${name} was still warming up: a request took ${warmingRatio.toFixed(1)} times as much CPU in its first half as in its second`,
+  );
+}

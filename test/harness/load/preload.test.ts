@@ -1,0 +1,88 @@
+/** Tests which preloads a plan may ask for, and how one handles errors, on a manual clock. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
+import { NO_SPACE_MESSAGE } from "../../../src/harness/load/outcomes.ts";
+import { preloadKeys } from "../../../src/harness/load/preload.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { missWarnings } from "../../../src/harness/run/evaluate/misses.ts";
+import { fingerprintOf } from "../../../src/harness/suite/fingerprint.ts";
+import { RangeResponse, ResponseHeader } from "../../../src/proto/gen/etcdserverpb.ts";
+import { Bench } from "./manual.ts";
+
+/** It serves as the response to both a transaction and a read. */
+const SUCCESS = {
+  ...RangeResponse.create({ header: ResponseHeader.create({ revision: 2 }) }),
+  succeeded: true,
+  responses: [],
+};
+
+async function preload(errorOf: (request: number) => GrpcError | "silence" | null) {
+  const bench = new Bench(5);
+  let requests = 0;
+  bench.serve = (done) => {
+    const error = errorOf(requests++);
+    if (error !== "silence") bench.clock.after(50, () => done(error, error === null ? SUCCESS : null));
+  };
+  let failure: string | null | undefined;
+  const { operations } = bench.recorder;
+  void preloadKeys({ ...bench.options, operations, keys: 10, members: 1, lanes: 4, isConnected: () => true }).then(
+    (result) => {
+      failure = result;
+    },
+  );
+  while (failure === undefined) {
+    bench.clock.advance(100);
+    await setImmediate();
+  }
+  assert.equal(bench.calls.deadlineNs, 5e6);
+  const created = bench.operations().filter(({ request, outcome }) => request.kind === "put" && outcome.kind === "ok");
+  return {
+    failure,
+    requests,
+    keys: created
+      .map(({ request }) => request.key)
+      .sort()
+      .join(""),
+  };
+}
+
+function planOf(keys: string, mix = "put: 1", phase = "p") {
+  const text = `name: p\nkeys: { ${keys} }\nphases: [{ name: ${phase}, closed: { concurrency: 1 }, duration: 1s, mix: { ${mix} } }]`;
+  return parsePlan(text, "p", () => 1, BUILT_IN);
+}
+
+test("a preload repeats errors and timeouts until each key is created once, but not for ever", async () => {
+  const errors = [null, new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: leader changed"), "silence"] as const;
+  const { failure, keys } = await preload((request) => errors[request] ?? null);
+  assert.deepEqual([failure, keys], [null, "k0k1k2k3k4k5k6k7k8k9"]);
+  const crawling = await preload((request) => errors[request % errors.length] ?? null);
+  assert.equal(crawling.failure, "n1: no answer by the deadline");
+});
+
+test("a preload gives up at once on a full store, and in time on a silent one", async () => {
+  const full = await preload(() => new GrpcError(StatusCode.RESOURCE_EXHAUSTED, NO_SPACE_MESSAGE));
+  assert.deepEqual([full.failure, full.requests], [`n1: resource exhausted: ${NO_SPACE_MESSAGE}`, 4]);
+  assert.equal((await preload(() => "silence")).failure, "n1: no answer by the deadline");
+});
+
+test("the limits of a preload leave other plans alone", () => {
+  assert.throws(() => planOf("preload: true, count: 1000001"), /at most 1,000,000/);
+  assert.throws(() => planOf("preload: true, count: 1000000, valueBytes: 3000"), /exceed the quota/);
+  assert.throws(() => planOf("preload: true", "put: 1", "preload"), /reserved/);
+  assert.doesNotThrow(() => planOf("count: 1000001, valueBytes: 3000", "put: 1", "preload"));
+  const idOf = (keys: string): string => fingerprintOf(planOf(keys), BUILT_IN).id;
+  assert.equal(idOf("preload: false"), idOf(""));
+  assert.notEqual(idOf("preload: true"), idOf(""));
+});
+
+test("most reads missing is a warning, unless the mix intends it", () => {
+  const warnings = (hits: number, keys: string, mix: string): number =>
+    missWarnings(planOf(keys, mix), { stretches: [{ name: "p", reads: { count: 100, hits } }] } as never).length;
+  assert.equal(warnings(49, "", "put: 3, delete: 1"), 1);
+  assert.equal(warnings(50, "", "put: 3, delete: 1"), 0);
+  assert.equal(warnings(49, "", "put: 2, delete: 1"), 0);
+  assert.equal(warnings(49, "preload: true", "put: 2, delete: 1"), 1);
+});
