@@ -97,7 +97,11 @@ function waiverTables(): string {
 }
 
 const EXAMPLE_LIMITS = { ns: "50ms", share: "1%", "per-second": "1000/s", bytes: "512MiB", count: "2" } as const;
-const RESTRICTIONS = { run: " Only for `run`.", "open loops": " Open loops only." } as const;
+const RESTRICTIONS = {
+  run: " Only for `run`.",
+  "open loops": " Open loops only.",
+  "phases with reads": " Only for phases with reads.",
+} as const;
 
 function measureRow([name, { subjects, byPlace, definition, only, aggregation, better, unit }]: [
   string,

@@ -151,6 +151,24 @@ const BUSY: Scenario = {
   },
 };
 
+/**
+ * The load began with a warm-up of 10 s. Each member uses `coldCores` for the first 5 s after it, two tenths of a core
+ * until it is warm, and then one tenth. Its database grows by 1 MB a second.
+ */
+function warmingUp(coldCores: number): Scenario {
+  const samples = Array.from({ length: END_NS / SECOND }, (_, second) => ({
+    startNs: second * SECOND,
+    endNs: (second + 1) * SECOND,
+    cpuSeconds: second < 5 ? coldCores : second < 20 ? 0.2 : 0.1,
+    residentBytes: 0,
+    dbBytes: (second + 1) * 1e6,
+  }));
+  return {
+    events: [{ atNs: -10 * SECOND, kind: "phase-started", phase: "warm-up" }],
+    load: { server: { members: MEMBERS.map((member) => ({ member, process: samples, metrics: samples })) } },
+  };
+}
+
 /** Nine terms begin during the cut, the last of which gets a leader after it. One more begins much later. */
 const CAMPAIGNS: Scenario = {
   events: [
@@ -214,6 +232,12 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
     [{ reads: "written" }, { "get-serializable.cut.age": 5 * SECOND, "get-serializable@n1.cut.age": 0 }],
   ],
   cpu: [[BUSY, { "request.steady.cpu": MS, "request.run.cpu": MS }]],
+  "warm-cpu": [[warmingUp(0.4), { "request.after-cut.warm-cpu": MS, "request.run.warm-cpu": MS }]],
+  "hit-rate": [
+    [{ reads: "written" }, { "request.steady.hit-rate": 1, "request.run.hit-rate": 1 }],
+    [{ reads: "untouched" }, { "request.run.hit-rate": 0 }],
+  ],
+  "db-size": [[warmingUp(0.4), { "member.cut.db-size": 15e6, "member.run.db-size": 30e6 }]],
   memory: [[BUSY, { "member.cut.memory": 115e6, "member.run.memory": 130e6 }]],
   elections: [[CAMPAIGNS, { "cluster.cut.elections": 9, "cluster.after-cut.elections": 1 }]],
   "elections-without-fault": [[CAMPAIGNS, { "cluster.run.elections-without-fault": 1 }]],
@@ -269,4 +293,15 @@ test("a value that the load generator may have set has a caveat", () => {
   assert.match(metrics.get("put@west.cut.p50")?.caveat ?? "", /scheduling delay/);
   assert.match(metrics.get("put.cut.throughput")?.caveat ?? "", /lower bound/);
   assert.ok([...simulate({ serve }).metrics.values()].every(({ caveat }) => caveat === undefined));
+});
+
+test("a cold interval has no warm CPU, and a warning if its cost is still falling", () => {
+  const scenario = warmingUp(0.4);
+  const { samples, metrics } = simulate(scenario);
+  assert.equal(metrics.has("request.steady.warm-cpu"), false);
+  assert.match(samples.environment.warnings.join(), /^steady was still warming up: a request took 2.0 times[^,]*$/);
+  assert.deepEqual(simulate(warmingUp(0.24)).samples.environment.warnings, []);
+  const restart = { atNs: CUT.endNs, kind: "member-started", member: "n2", pid: 1 } as const;
+  const restarted = simulate({ ...scenario, events: [...(scenario.events ?? []), restart] });
+  assert.equal(restarted.metrics.has("request.run.warm-cpu"), false);
 });
