@@ -3,61 +3,71 @@
 import { InvalidArgumentError } from "commander";
 import { benchmarkReadModes } from "../../harness/bench/read-modes/benchmark.ts";
 import { withinBudget } from "../../harness/bench/read-modes/time.ts";
+import { DEFAULT_WORKLOAD, workloadOf } from "../../harness/bench/read-modes/workload.ts";
 import { NEWEST_ETCD } from "../../harness/model/newest-etcd.ts";
 import { MEMBERS_MAX } from "../../harness/model/plan.ts";
-import { readLaunchedTarget } from "../../harness/plan/target.ts";
+import { PlanError } from "../../harness/plan/error.ts";
+import { formatTarget, readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { loadPlanFile } from "../../harness/run/plan-file.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
-import { type Option, option, type Values } from "../shared/option.ts";
-import { outOption } from "../shared/options.ts";
+import { argument, option, type Values } from "../shared/option.ts";
+import { outOption, SET } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
-import { registryOf } from "../shared/plugin-options.ts";
+import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { budgetOption } from "./options.ts";
 
 /** The largest delay that may be injected between members: well below the election timeout of one second. */
 const DELAY_MAX_MS = 100;
-/** Each delay adds eight phases, and a plan can have at most 50. */
+/** Each delay adds a run for every target and cluster size. */
 const DELAYS_MAX = 6;
+const DEFAULT_TARGETS = [`etcd@${NEWEST_ETCD}`, "ts"];
+const DEFAULT_MEMBERS = 3;
 
 const OPTIONS = {
-  targets: list("targets to compare", readTargets, `ts,etcd@${NEWEST_ETCD}`),
-  members: list("cluster sizes", readSizes, "1,3,5"),
-  delays: list("one-way delays between members in milliseconds, such as 0,1,5,20", readDelays, "0,5"),
-  budget: budgetOption("lengthen the measurements to fill this time, such as 20m (default: the minimum)"),
+  plan: argument("[plan]", "a plan whose cluster, sites, keys and request rate are used"),
+  targets: option("<list>", `targets to compare (default: the plan's, or ${DEFAULT_TARGETS.join(",")})`, readTargets),
+  members: option("<list>", `cluster sizes (default: the plan's, or ${DEFAULT_MEMBERS})`, readSizes),
+  delays: option("<list>", "one-way delays between members in milliseconds, such as 0,1,5,20", readDelays)
+    .default("0,5,20")
+    .with({ isPinned: true }),
+  set: SET,
+  budget: budgetOption("fit the measurements to this time, such as 20m (the defaults take about 5m)"),
   out: outOption("directory for the report, the JSON result and the runs' folders"),
   ...outputOptions("print the metrics as JSON instead of the table"),
+  ...PLUGIN_OPTIONS,
 };
 type Options = Values<typeof OPTIONS>;
 
-/** `faultline bench read-modes`: measures what each read mode costs, and shows it in one table and one chart. */
+/** `faultline bench read-modes`: measures what each read mode costs, and shows it on one page. */
 export const READ_MODES: Command = defineCommand({
   name: "read-modes",
-  description: "compare serializable and linearizable reads: throughput, latency, CPU and staleness",
+  description: "compare linearizable reads, serializable reads and watches under latency and partitions",
   options: OPTIONS,
   run: readModes,
 });
 
 async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const { targets, members, delays: delaysMs, budget, out } = options;
-  const registry = await registryOf({});
+  const { delays: delaysMs, set, budget, out } = options;
+  if (set !== undefined && options.plan === undefined) throw new PlanError("faultline: --set needs a plan to change");
+  const plugins = await pluginsOf(options);
+  const { plan, registry } =
+    options.plan === undefined
+      ? { plan: null, registry: plugins.registry }
+      : await loadPlanFile(options.plan, { ...plugins, set, target: options.targets?.[0] ?? null });
+  const targets = options.targets ?? (plan === null ? DEFAULT_TARGETS : [formatTarget(plan.target, registry.targets)]);
   for (const target of targets) readLaunchedTarget(target, registry.targets, "faultline: --targets");
-  const config = withinBudget({ targets, members, delaysMs }, budget);
-  const command = line.repeat();
-  const runCommand = (folder: string): string => commandText(["run", folder]);
+  const members = options.members ?? [plan?.members ?? DEFAULT_MEMBERS];
+  const workload = plan === null ? DEFAULT_WORKLOAD : workloadOf(plan, registry);
+  const config = withinBudget({ targets, members, delaysMs, workload }, budget);
+  const command = line.repeat({ targets: targets.join(","), members: members.join(",") });
+  const runCommand = (folder: string): string => commandText(["run", folder, ...line.words(PLUGIN_OPTIONS)]);
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     const benchmark = { config, registry, reportsDir: out, command, runCommand };
     return await benchmarkReadModes(benchmark, context);
   });
-}
-
-function list<Item>(
-  help: string,
-  read: (text: string) => readonly Item[],
-  defaultText: string,
-): Option<readonly Item[]> {
-  return option("<list>", help, read).default(defaultText).with({ isPinned: true });
 }
 
 function readTargets(text: string): readonly string[] {

@@ -116,7 +116,7 @@ export function stalenessIn<Name extends string>(
 }
 
 /** The times at which the highest acknowledged revision rose, and its new values. Both are ascending. */
-function risesOf(
+export function risesOf(
   { endNs, revision }: Operations,
   successful: Rows,
 ): { readonly atNs: Float64Array; readonly revisions: Float64Array } {

@@ -9,16 +9,19 @@ const LAG_MAX_NS = 2e6;
 const LAG_SHARE = 0.1;
 const HEADLINE_MEASURES = ["p50", "p99"];
 
-/** Marks each latency measure of the interval of which the same measure of `startLag` is a considerable share. */
-export function withIndicative(summary: IntervalSummary, startLag: LatencySummary): IntervalSummary {
+/** Marks each measure of a latency of which the same measure of `startLag` is a considerable share. */
+export function markIndicative(latency: LatencySummary, startLag: LatencySummary): LatencySummary {
   const lagsNs = latenciesOf(startLag);
-  const mark = (latency: LatencySummary): LatencySummary => {
-    const indicative = [...latenciesOf(latency)].flatMap(([measure, valueNs]) => {
-      const lagNs = lagsNs.get(measure) ?? 0;
-      return lagNs > LAG_MAX_NS && lagNs >= LAG_SHARE * valueNs ? measure : [];
-    });
-    return indicative.length === 0 ? latency : { ...latency, indicative };
-  };
+  const indicative = [...latenciesOf(latency)].flatMap(([measure, valueNs]) => {
+    const lagNs = lagsNs.get(measure) ?? 0;
+    return lagNs > LAG_MAX_NS && lagNs >= LAG_SHARE * valueNs ? measure : [];
+  });
+  return indicative.length === 0 ? latency : { ...latency, indicative };
+}
+
+/** Applies `markIndicative` to each latency of the interval. */
+export function withIndicative(summary: IntervalSummary, startLag: LatencySummary): IntervalSummary {
+  const mark = (latency: LatencySummary): LatencySummary => markIndicative(latency, startLag);
   const markRequests = <Summary extends RequestMeasurements>(unmarked: Summary): Summary => {
     const { classes, requests } = unmarked;
     return {

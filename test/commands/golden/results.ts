@@ -10,10 +10,7 @@ import type { Build } from "../../../src/harness/bench/compare/comparison.ts";
 import { conclude } from "../../../src/harness/bench/compare/conclude.ts";
 import { comparisonDocument } from "../../../src/harness/bench/compare/document.ts";
 import { readModesDocument } from "../../../src/harness/bench/read-modes/document.ts";
-import type { ModeMetrics } from "../../../src/harness/bench/read-modes/metrics.ts";
-import { READ_MODES } from "../../../src/harness/bench/read-modes/options.ts";
 import { conformanceDocument } from "../../../src/harness/conformance/document.ts";
-import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import type { ResultDocument } from "../../../src/harness/report/document/result.ts";
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
 import type { Failure } from "../../../src/harness/reproduce/trials/failure.ts";
@@ -22,6 +19,7 @@ import { saveResult } from "../../../src/harness/run/series/save-result.ts";
 import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
 import { queue, simulate } from "../../harness/bench/capacity/simulated.ts";
 import { CPU, findingsOf, pairOf } from "../../harness/bench/compare/simulated.ts";
+import { measured } from "../../harness/bench/read-modes/fake-runs.ts";
 import { failedCheck, partitionedRun, STALE_READ } from "../../harness/report/partitioned-run.ts";
 import { UNORDERED } from "../../harness/reproduce/failures.ts";
 import { FakeSuiteRunner, type ScriptedResult, suiteOf } from "../../harness/suite/fake-runner.ts";
@@ -94,21 +92,10 @@ function hunt(failures: readonly Failure[]): ResultDocument {
   return huntResult(result, outcomeOfHunt(result, { interruptedBy: null, durationMs: 60_000, detailsOf }), "ts", 7);
 }
 
+const READ_MODES_RESULT = await measured({ isBrief: true });
+
 function readModes(): ResultDocument {
-  const figures = [false, true].flatMap((cut) =>
-    READ_MODES.map((mode): ModeMetrics => {
-      const cost = mode === "serializable" ? 1 : 3;
-      const scenario = { target: "ts", members: 3, delayMs: 5, asked: "leader", cut } as const;
-      const load = { mostPerSecond: cut ? null : 30_000 / cost, comparison: null, driverWasLimit: cost === 1 };
-      const costs = { cpuMicros: 20 * cost, p50Ns: 300_000 * cost, p99Ns: 2_000_000 * cost, indicative: [] };
-      const answered = cut && cost > 1 ? 0 : 1;
-      return { ...scenario, mode, ...load, ...costs, answered, staleNs: cost > 1 ? null : cut ? 2e9 : 0 };
-    }),
-  );
-  const outcome = decideOutcome(["ts"], [{ subject: "ts", kind: "pass", summary: "All checks passed" }]);
-  const runs = [{ target: "ts", members: 3, exitCode: 0, said: "All checks passed", report: null, command: null }];
-  const result = { outcome, figures, runs, interrupted: false, machine: null, indicativeOnly: "the host was busy" };
-  const document = readModesDocument(result, "faultline bench read-modes", "reports/read-modes-1");
+  const document = readModesDocument(READ_MODES_RESULT, "faultline bench read-modes", "reports/read-modes-1");
   return { ...document, report: "reports/read-modes-1/read-modes.html" };
 }
 

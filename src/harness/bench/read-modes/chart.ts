@@ -1,100 +1,138 @@
-/** The chart of the read-modes report, as a Vega-Lite specification. */
+/** The charts of the read-modes report, as Vega-Lite specifications. Each has one panel, so that it fits a phone. */
 import type { TopLevelSpec } from "vega-lite";
+import { formatRoughDuration, plural } from "../../model/format.ts";
 import type { Chart } from "../../report/document/chart.ts";
-import type { ModeMetrics } from "./metrics.ts";
-import { READ_MODES } from "./options.ts";
-import { readTargetText } from "./table.ts";
+import { placeText } from "./answer.ts";
+import { ACCESS_MODES, type AccessMode, commonRole, READ_MODES } from "./options.ts";
+import { mainPartition, sidesOf } from "./places.ts";
+import type { ClusterResult } from "./series.ts";
 
-const PANEL_WIDTH = 132;
-const PANEL_HEIGHT = 110;
+/** Puts the targets' charts side by side where there is room. */
+export const CHART_STYLE = `
+section:has(> figure) { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(420px, 100%), 1fr)); gap: 0 12px; }
+section:has(> figure) > :not(figure) { grid-column: 1 / -1; } section > figure { margin: 0 0 12px; } .chart svg { min-width: 0; }
+`;
 
-interface Measure {
-  readonly title: string;
-  readonly metricOf: (metrics: ModeMetrics) => number | null;
-  /** The axis scale. A log scale is for metrics in which the two read modes can differ a hundredfold. */
-  readonly scale: "linear" | "log";
+const SIZE = { width: 370, height: 200 } as const;
+const LINE = { type: "line", point: { size: 32 }, strokeWidth: 1.8 } as const;
+const LEGEND = { title: null, orient: "top", symbolType: "stroke" } as const;
+const COLOURS = {
+  linearizable: "var(--get-linearizable)",
+  serializable: "var(--get-serializable)",
+  watch: "var(--put)",
+};
+
+/** Latency against the offered rate. Null if the cluster had no sweep. */
+export function rateChart(cluster: ClusterResult): Chart | null {
+  const values = cluster.rates.flatMap(({ mode, offeredPerSecond, p50Ns, p99Ns }) =>
+    Object.entries({ p50: p50Ns, p99: p99Ns }).flatMap(([percentile, ns]) =>
+      ns === null ? [] : { mode, rate: offeredPerSecond, percentile, ms: ns / 1e6 },
+    ),
+  );
+  if (values.length === 0) return null;
+  const spec: TopLevelSpec = {
+    ...SIZE,
+    data: { values },
+    mark: LINE,
+    encoding: {
+      x: axis("rate", "offered reads per second"),
+      y: { ...axis("ms", "latency (ms, log scale)"), scale: { type: "log" } },
+      color: colourBy(READ_MODES.toReversed()),
+      strokeDash: dashBy("percentile", "p50", "p99"),
+    },
+  };
+  const via = commonRole(cluster) === "leader" ? "the only member" : "the followers";
+  return { title: cluster.target, caption: `Through ${via}, without writes. Solid: median. Dashed: p99.`, spec };
 }
 
-const MEASURES: readonly Measure[] = [
-  { title: "max reads/s", metricOf: ({ mostPerSecond }) => mostPerSecond, scale: "linear" },
-  { title: "p50 (ms)", metricOf: ({ p50Ns }) => inMs(p50Ns), scale: "log" },
-  { title: "CPU per read (µs)", metricOf: ({ cpuMicros }) => cpuMicros, scale: "log" },
-  {
-    title: "max staleness (ms)",
-    metricOf: ({ mode, staleNs }) => (mode === "linearizable" ? 0 : inMs(staleNs)),
-    scale: "linear",
-  },
-];
-
-/**
- * Charts the metrics without a partition: a row for each metric, and a column for each cluster size and read target.
- */
-export function chartOf(metrics: readonly ModeMetrics[]): Chart {
-  const healthy = metrics.filter(({ cut }) => !cut);
-  const columns = [...new Set(healthy.map(columnOf))];
-  const targets = [...new Set(healthy.map(({ target }) => target))];
-  const rows = MEASURES.map(({ title, metricOf, scale }, i) => {
-    const values = healthy.flatMap((one) => {
-      const value = metricOf(one);
-      if (value === null) return [];
-      return [{ where: columnOf(one), delay: one.delayMs, mode: one.mode, store: one.target, value }];
-    });
-    const header = i === 0 ? { title: null, labelColor: "currentColor" } : { title: null, labels: false };
-    return {
-      data: { values },
-      facet: { column: { field: "where", type: "nominal", sort: columns, header } },
-      spec: {
-        width: PANEL_WIDTH,
-        height: PANEL_HEIGHT,
-        mark: { type: "line", point: { size: 36 }, strokeWidth: 1.6 },
-        encoding: {
-          x: {
-            field: "delay",
-            type: "ordinal",
-            title: i === MEASURES.length - 1 ? "delay (ms)" : null,
-            axis: { labelAngle: 0 },
-          },
-          y: {
-            field: "value",
-            type: "quantitative",
-            title,
-            scale: { type: scale },
-            axis: { tickCount: 3, format: ",.3~r" },
-          },
-          color: {
-            field: "mode",
-            type: "nominal",
-            scale: { domain: READ_MODES, range: READ_MODES.map((mode) => `var(--get-${mode})`) },
-            legend: { title: null, orient: "top", symbolType: "stroke" },
-          },
-          strokeDash: {
-            field: "store",
-            type: "nominal",
-            scale: { domain: targets },
-            legend: { title: null, orient: "top", symbolType: "stroke", symbolStrokeColor: "currentColor" },
-          },
-          tooltip: [
-            { field: "store" },
-            { field: "mode" },
-            { field: "delay", title: "delay (ms)" },
-            { field: "value", title, format: ",.3~r" },
-          ],
-        },
-      },
-    };
-  });
+/** Median latency against the round trip, for clusters of this target and size. Null with fewer than two of them. */
+export function roundTripChart({ target, members }: ClusterResult, all: readonly ClusterResult[]): Chart | null {
+  const alike = all.filter(
+    (other) => other.target === target && other.members === members && other.sites === undefined,
+  );
+  if (alike.length < 2) return null;
+  const values = alike.flatMap(({ delayMs, byRole }) =>
+    byRole.flatMap((place) =>
+      ACCESS_MODES.flatMap((mode) => {
+        const { p50Ns } = place[mode];
+        return p50Ns === null ? [] : { mode, via: place.name, rtt: 2 * delayMs, ms: p50Ns / 1e6 };
+      }),
+    ),
+  );
+  const spec: TopLevelSpec = {
+    ...SIZE,
+    data: { values },
+    mark: LINE,
+    encoding: {
+      x: axis("rtt", "round trip between members (ms)"),
+      y: axis("ms", "median latency (ms)"),
+      color: colourBy(ACCESS_MODES),
+      strokeDash: dashBy("via", "follower", "leader"),
+    },
+  };
   return {
-    title: "What each read mode costs",
-    caption: "Without a partition, by the one-way delay between members. Colours are read modes, dashes are targets.",
-    // The cast is needed because Vega-Lite's types cannot follow a specification that is assembled from parts.
-    spec: { vconcat: rows, spacing: 8 } as unknown as TopLevelSpec,
+    title: target,
+    caption: `${plural(members, "member")}. Solid: through a follower. Dashed: through the leader.`,
+    spec,
   };
 }
 
-function columnOf(metrics: ModeMetrics): string {
-  return metrics.members === 1 ? "1 member" : `${metrics.members} members, ${readTargetText(metrics)}`;
+/** The age of the data over time, on the side of a partition that has no quorum. Null if there was no partition. */
+export function ageChart(cluster: ClusterResult): Chart | null {
+  const partition = mainPartition(cluster);
+  if (partition === undefined) return null;
+  const { ages, durationNs } = partition;
+  const values = ages.map(({ mode, atNs, ageNs }) => ({
+    mode,
+    time: atNs / 1e9,
+    age: ageNs === null ? null : ageNs / 1e9,
+  }));
+  const x = { ...axis("time", "time since the partition began (s)"), scale: { nice: false } };
+  const spec: TopLevelSpec = {
+    ...SIZE,
+    layer: [
+      {
+        data: { values: [{ time: 0, end: durationNs / 1e9 }] },
+        mark: { type: "rect", color: "var(--fault)", opacity: 0.09, aria: false },
+        encoding: { x, x2: { field: "end" } },
+      },
+      {
+        data: { values },
+        mark: { type: "line", strokeWidth: 2.5, aria: false },
+        encoding: {
+          x,
+          y: axis("age", "age of data (s)"),
+          color: colourBy(ACCESS_MODES),
+          // Watches and serializable reads age alike, so a solid line would hide the other.
+          strokeDash: {
+            field: "mode",
+            scale: {
+              domain: [...ACCESS_MODES],
+              range: [
+                [1, 0],
+                [1, 0],
+                [4, 5],
+              ],
+            },
+            legend: LEGEND,
+          },
+        },
+      },
+    ],
+  };
+  const caption = `Through ${placeText(sidesOf(partition).minority)}, cut off for ${formatRoughDuration(durationNs)} (shaded).`;
+  return { title: cluster.target, caption, spec };
 }
 
-function inMs(ns: number | null): number | null {
-  return ns === null ? null : ns / 1e6;
+function axis(field: string, title: string) {
+  return { field, title, type: "quantitative", axis: { tickCount: 5, format: ",.3~r" } } as const;
+}
+
+function colourBy(modes: readonly AccessMode[]) {
+  return { field: "mode", scale: { domain: [...modes], range: modes.map((mode) => COLOURS[mode]) }, legend: LEGEND };
+}
+
+/** The caption explains the dashes, because a second legend would be wider than the chart. */
+function dashBy(field: string, solid: string, dashed: string) {
+  return { field, scale: { domain: [solid, dashed] }, legend: null };
 }

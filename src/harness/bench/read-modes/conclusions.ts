@@ -1,45 +1,46 @@
-/** Summarizes the read-modes benchmark in prose. */
-import { formatDuration } from "../../model/format.ts";
-import type { ModeMetrics } from "./metrics.ts";
-import { READ_MODES } from "./options.ts";
+/** Summarizes one cluster of the read-modes benchmark in at most three sentences, each of them from measurements. */
+import { formatRoughDuration, formatShare } from "../../model/format.ts";
+import { healthyPlaces, isLeftBehind, pauseOf, placeText } from "./answer.ts";
+import { mainPartition, type Partition, type Places, sidesOf } from "./places.ts";
 
-/**
- * One paragraph for each target, about its largest cluster at the longest delay. It describes reads through a follower,
- * since that is what most clients are connected to.
- */
-export function conclusionsOf(metrics: readonly ModeMetrics[]): readonly string[] {
-  return [...new Set(metrics.map(({ target }) => target))].flatMap((target) => {
-    const own = metrics.filter((one) => one.target === target);
-    const members = Math.max(...own.map((one) => one.members));
-    const delayMs = Math.max(...own.filter((one) => one.members === members).map((one) => one.delayMs));
-    const there = own.filter((one) => one.members === members && one.delayMs === delayMs);
-    const [serializable, linearizable] = READ_MODES.map((mode) =>
-      there.find((one) => one.mode === mode && !one.cut && one.asked === (members === 1 ? "leader" : "follower")),
-    );
-    if (serializable?.p50Ns == null || linearizable?.p50Ns == null) return [];
-    const where =
-      members === 1
-        ? "one member"
-        : `${members} members${delayMs === 0 ? "" : ` ${delayMs} ms apart`}, through a follower`;
-    const cpu =
-      serializable.cpuMicros === null || linearizable.cpuMicros === null || linearizable.cpuMicros === 0
-        ? ""
-        : ` and ${Math.round((100 * serializable.cpuMicros) / linearizable.cpuMicros)} % of the CPU`;
-    const age =
-      serializable.staleNs === null || serializable.staleNs === 0
-        ? "was never stale"
-        : `was stale by up to ${formatDuration(serializable.staleNs)}`;
-    const took = `${formatDuration(serializable.p50Ns)} instead of ${formatDuration(linearizable.p50Ns)}`;
-    return [`${target}, ${where}: a serializable read takes ${took}${cpu}, and ${age}.${partitionText(there)}`];
-  });
+export function conclusionsOf(places: Places): readonly string[] {
+  const partition = mainPartition(places);
+  return [...healthyText(places), ...(partition === undefined ? [] : partitionText(partition))];
 }
 
-/** The sentence about reads through the partitioned leader. Empty if there was no partition. */
-function partitionText(there: readonly ModeMetrics[]): string {
-  const [serializable, linearizable] = READ_MODES.map((mode) =>
-    there.find((one) => one.mode === mode && one.cut && one.asked === "leader"),
-  );
-  if (serializable?.answered == null || linearizable?.answered == null) return "";
-  const share = ({ answered }: ModeMetrics): string => `${Math.round(100 * (answered ?? 0))} %`;
-  return ` Partitioned from its peers, a member serves ${share(serializable)} of serializable reads, stale by up to ${formatDuration(serializable.staleNs)}, and ${share(linearizable)} of linearizable ones.`;
+/** Describes the place where linearizable reads are slowest, because the choice matters most there. */
+function healthyText(places: Places): readonly string[] {
+  const [place] = healthyPlaces(places).toSorted((a, b) => (b.linearizable.p50Ns ?? 0) - (a.linearizable.p50Ns ?? 0));
+  if (place === undefined) return [];
+  const { linearizable, serializable } = place;
+  if (linearizable.p50Ns === null || serializable.p50Ns === null) return [];
+  const age = serializable.staleNs
+    ? `but its data was up to ${formatRoughDuration(serializable.staleNs)} old`
+    : "and none was stale in this run";
+  return [
+    `Through ${placeText(place)}, a linearizable read takes ${formatRoughDuration(linearizable.p50Ns)} and is always current; ` +
+      `a serializable read takes ${formatRoughDuration(serializable.p50Ns)}, ${age}.`,
+  ];
+}
+
+function partitionText(partition: Partition): readonly string[] {
+  const { minority, majority } = sidesOf(partition);
+  const { linearizable, serializable } = minority;
+  if (linearizable.answered === null || serializable.answered === null) return [];
+  const served = `A member that is cut off from the quorum serves ${shareText(linearizable.answered)} linearizable reads and ${shareText(serializable.answered)} serializable ones`;
+  if (!isLeftBehind(minority) || serializable.answered === 0) return [`${served}.`];
+  const pauseNs = pauseOf(majority, "linearizable");
+  const price =
+    pauseNs === null || !minority.hasLeader
+      ? ""
+      : `, and allow for a pause when the leader is lost (${formatRoughDuration(pauseNs)} here)`;
+  return [
+    `${served}, from data that ages for as long as the partition lasts, and its watches fall silent.`,
+    `Use serializable reads where an old answer is better than none; otherwise use linearizable reads${price}.`,
+  ];
+}
+
+function shareText(share: number): string {
+  if (share === 0) return "no";
+  return share === 1 ? "all" : `${formatShare(share, 1)} of`;
 }

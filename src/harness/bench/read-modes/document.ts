@@ -1,23 +1,40 @@
 /** The result of the read-modes benchmark, as a document. */
 import { relative } from "node:path";
-import { formatDuration } from "../../model/format.ts";
+import { formatCount, formatDuration, plural } from "../../model/format.ts";
 import { headlineOf } from "../../model/outcome.ts";
-import type { Block, Fact, ResultDocument } from "../../report/document/result.ts";
+import type { Chart } from "../../report/document/chart.ts";
+import type { Block, Fact, ResultDocument, ResultSection } from "../../report/document/result.ts";
+import { MARK_LEGEND } from "../../report/text/indicative.ts";
 import { saveResult } from "../../run/series/save-result.ts";
-import { chartOf } from "./chart.ts";
+import { ANSWER_STYLE, answerHtml, answerTables } from "./answer.ts";
+import { ageChart, CHART_STYLE, rateChart, roundTripChart } from "./chart.ts";
 import { conclusionsOf } from "./conclusions.ts";
-import type { ReadModesResult } from "./series.ts";
-import { tableOf } from "./table.ts";
+import type { ClusterResult, ReadModesResult } from "./series.ts";
+import { THROUGHPUT_LEGEND, throughputTable } from "./table.ts";
 
-const MODES =
-  "A serializable read is served by the member that receives it. A linearizable read first waits for a quorum to confirm the leader.";
-const LEGEND = "Each pair is serializable / linearizable. ≥: limited by the load generator.";
-const METHOD = [
-  ["max reads/s", "with 60 concurrent readers, in alternating slices"],
-  ["latency", "from a read's scheduled start, at 450 reads of each mode and 100 puts per second"],
-  ["CPU", "summed over all members"],
-  ["staleness", "how long a newer revision had been acknowledged when the read started"],
-] as const;
+const ANSWER_LEGEND = `Bold figures are median latencies; a watch's runs from the start of a put to its event. The age of data is how long a newer revision had been acknowledged: the worst that was seen, not a guarantee. ${MARK_LEGEND}.`;
+const METHOD: readonly Fact[] = [
+  [
+    "read modes",
+    "A serializable read is served by the member that receives it. A linearizable read first waits for a quorum to confirm the leader.",
+  ],
+  ["clients", "Each stays with one member, which it still reaches during a partition. Puts go through all members."],
+  [
+    "watches",
+    "Each member has one watch of all keys. It does not set require-leader, with which a member that has lost its leader would cancel it.",
+  ],
+  [
+    "latency",
+    "Of successful requests, from their scheduled start. A p99 needs 1,000 of them. A majority that elects a new leader is measured from then on.",
+  ],
+  [
+    "availability",
+    "The share of reads that were served, or of acknowledged puts that were delivered, within the timeout. A pause is the longest wait for any success. It comes from one partition, and election timeouts are random.",
+  ],
+  ["age of data", "The staleness of the client's revision. The key that it read need not have changed since."],
+  ["network", "Proxies add the round trips, plus up to 2 ms for their timers."],
+  ["CPU", "Summed over all members, at the highest throughput."],
+];
 
 /** Writes read-modes.json and read-modes.html into `folder`, which holds the runs' folders. */
 export function saveReadModes(result: ReadModesResult, command: string, folder: string): Promise<ResultDocument> {
@@ -30,13 +47,18 @@ export function saveReadModes(result: ReadModesResult, command: string, folder: 
 }
 
 export function readModesDocument(result: ReadModesResult, command: string, folder: string): ResultDocument {
-  const { outcome, figures, runs, machine, indicativeOnly } = result;
-  const parts = tableOf(figures);
+  const { outcome, figures, clusters, runs, machine } = result;
+  // A target's last cluster is its largest and most distant one.
+  const featured = [...new Map(clusters.map((cluster) => [cluster.target, cluster])).values()];
+  const [first, ...others] = featured;
+  const warnings = outcome.notes.filter(({ kind }) => kind === "warning");
   const runTable: Block = {
-    columns: [{ title: "target", kind: "name" }, "members", { title: "verdict", kind: "text" }],
-    rows: runs.map(({ target, members, said, report }) => [
-      target,
-      String(members),
+    columns: [
+      { title: "run", kind: "name" },
+      { title: "verdict", kind: "text" },
+    ],
+    rows: runs.map(({ subject, said, report }) => [
+      subject,
       report === null ? said : { text: said, link: relative(folder, report) },
     ]),
   };
@@ -45,20 +67,57 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
     `${machine.cpu}, ${machine.cores} cores, ${machine.filesystem}, fsync p99 ${formatDuration(machine.fsyncP99Ns)}, Node ${machine.node}, faultline ${machine.faultlineVersion}`;
   // Not the document's `command`, because the evidence of each run is repeated by that run's own command.
   const repeat: Fact = ["repeat", { text: command, style: "code" }];
-  const doubt =
-    indicativeOnly === null ? null : ({ text: `Indicative only: ${indicativeOnly}.`, style: "warning" } as const);
   return {
     name: "bench read-modes",
     outcome,
-    headline: headlineOf(outcome, `All ${runs.length} runs passed`),
+    headline: headlineOf(outcome, `The consistency checks passed in ${plural(runs.length, "run")}`),
+    // Warnings are listed after the measurements, so that the answer stays on the first screen.
+    evidence: outcome.reasons,
     json: { command, ...result },
     terminal: { footer: [repeat] },
-    page: { title: "Serializable versus linearizable reads" },
+    page: {
+      title: "Which read mode?",
+      about: first === undefined ? "" : conditionsText(first, result),
+      style: ANSWER_STYLE + CHART_STYLE,
+    },
     sections: [
-      { blocks: [...conclusionsOf(figures), doubt] },
-      { only: ["page"], blocks: [{ text: MODES, style: "soft" }] },
-      ...parts.map(({ title, ...table }) => ({ title, blocks: [table, { text: LEGEND, style: "soft" } as const] })),
-      { title: "Chart", blocks: [figures.length === 0 ? null : chartOf(figures)] },
+      {
+        only: ["page"],
+        blocks: first === undefined ? [] : [...answerBlocks(first), { text: ANSWER_LEGEND, style: "soft" }],
+      },
+      ...featured.flatMap((cluster) => textSections(cluster, result)),
+      chartSection(
+        "Latency and load",
+        "Each read mode is offered at 10 to 90 % of its highest throughput. A point is missing if it has too few samples, or falls on a timeout.",
+        featured.map(rateChart),
+      ),
+      chartSection(
+        "Latency and distance",
+        "A linearizable read waits for the leader to hear from a quorum, and a watch for the put to be committed. A serializable read waits for no other member.",
+        featured.map((cluster) => roundTripChart(cluster, clusters)),
+      ),
+      chartSection(
+        "Age in a partition",
+        "Data ages from the first write that the majority accepts. The height of a peak only reflects when the experiment healed the partition: the store sets no bound. A line has a gap while no read succeeds.",
+        featured.map(ageChart),
+      ),
+      ...others.map(
+        (cluster): ResultSection => ({
+          title: `On ${cluster.target}`,
+          only: ["page"],
+          blocks: [{ text: conditionsText(cluster, result), style: "soft" }, ...answerBlocks(cluster)],
+        }),
+      ),
+      {
+        title: "Throughput",
+        blocks: figures.length === 0 ? [] : [throughputTable(figures), { text: THROUGHPUT_LEGEND, style: "soft" }],
+      },
+      { only: ["terminal", "markdown"], blocks: [result.indicativeOnly] },
+      {
+        title: "Warnings",
+        only: ["terminal", "page"],
+        blocks: warnings.map(({ summary }) => ({ text: summary, style: "warning" })),
+      },
       { title: "Runs", only: ["page"], blocks: [runTable] },
       {
         title: "Method",
@@ -67,4 +126,31 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
       },
     ],
   };
+}
+
+function answerBlocks(cluster: ClusterResult): readonly (Block | null)[] {
+  return [conclusionsOf(cluster).join(" "), busyHostWarning(cluster), answerHtml(cluster)];
+}
+
+function busyHostWarning({ byRole }: ClusterResult): Block | null {
+  if (!byRole.some(({ serializable }) => serializable.indicative.includes("p50"))) return null;
+  return { text: "The host was too busy to send requests on time, so these latencies are too high.", style: "warning" };
+}
+
+function textSections(cluster: ClusterResult, result: ReadModesResult): readonly ResultSection[] {
+  const only = ["terminal", "markdown"] as const;
+  return [
+    { title: conditionsText(cluster, result), only, blocks: [...conclusionsOf(cluster), busyHostWarning(cluster)] },
+    ...answerTables(cluster).map((table) => ({ only, blocks: [table] })),
+  ];
+}
+
+function conditionsText({ target, members, delayMs, sites }: ClusterResult, { load }: ReadModesResult): string {
+  const distance = members === 1 ? "" : `, ${2 * delayMs} ms round trip between them`;
+  const requests = `${formatCount(load.ratePerSecond)} requests/s, ${load.writePercent} % puts, ${load.deadlineMs / 1000} s timeout`;
+  return `${target}, ${plural(members, "member")}${sites === undefined ? distance : ` in ${sites}`}; ${requests}`;
+}
+
+function chartSection(title: string, introduction: string, charts: readonly (Chart | null)[]): ResultSection {
+  return { title, only: ["page"], blocks: charts.every((chart) => chart === null) ? [] : [introduction, ...charts] };
 }

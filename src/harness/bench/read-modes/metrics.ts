@@ -1,87 +1,126 @@
 /** Extracts the metrics of each read mode from a run. They are stored in read-modes.json, so their names are fixed. */
+import type { Operations } from "../../history/operations.ts";
 import { wasSaturated } from "../../load/saturation.ts";
-import type { ClassSummary, NamedIntervalSummary, PhaseComparison, Samples } from "../../model/samples.ts";
-import type { Verdict } from "../../model/verdict.ts";
-import { type ClusterSetup, READ_MODES, type ReadMode, type Scenario, scenariosOf } from "./options.ts";
-import { DEADLINE_MS, partitionName, phaseName } from "./plan.ts";
+import type { PhaseComparison, Samples } from "../../model/samples.ts";
+import type { Service } from "./observations.ts";
+import { type Cluster, READ_MODES, type ReadMode, type Role, rolesOf, type Scenario } from "./options.ts";
+import { mainPartition, type Place, type Places, sidesOf } from "./places.ts";
+import { capacityPhase, READER_FACTORS, type SweepStep } from "./plan.ts";
 
-/** The metrics of one read mode in one scenario. A metric is null if it was not measured or has too few samples. */
-export interface ModeMetrics extends Scenario {
-  readonly mode: ReadMode;
-  /** The throughput of 60 concurrent readers, in successful reads per second. Null during a partition. */
+interface Capacity {
+  /** The highest throughput with any number of readers, in successful reads per second. Null during a partition. */
   readonly mostPerSecond: number | null;
-  /** How the throughput compares with that of linearizable reads. Null for those, and during a partition. */
-  readonly comparison: PhaseComparison | null;
-  /** The load generator was saturated, so the store's capacity may be higher. */
-  readonly driverWasLimit: boolean;
-  /** CPU per read at maximum throughput: user and system time of all members. */
-  readonly cpuMicros: number | null;
-  /** Latency of successful reads at a fixed rate, from the scheduled start to the response. */
-  readonly p50Ns: number | null;
-  readonly p99Ns: number | null;
-  /** Those of "p50" and "p99" that the load generator's scheduling delay may have changed. */
-  readonly indicative: readonly string[];
-  /** The share of the fixed-rate reads that succeeded, from 0 to 1. */
-  readonly answered: number | null;
   /**
-   * The maximum staleness: how long a newer revision had been acknowledged when a read started. 0 if none was stale.
+   * How the throughput compares with that of linearizable reads. Null for those, during a partition, and if either mode
+   * was far below its highest throughput while the two alternated.
    */
-  readonly staleNs: number | null;
+  readonly comparison: PhaseComparison | null;
+  /** `mostPerSecond` is a lower bound: the load generator was saturated, or may have had too few readers. */
+  readonly driverWasLimit: boolean;
+  /** CPU per read at the highest throughput: user and system time of all members. */
+  readonly cpuMicros: number | null;
 }
 
+/** The metrics of one read mode in one scenario. `staleNs` is null for linearizable reads. */
+export interface ModeMetrics extends Scenario, Capacity, Service {
+  readonly mode: ReadMode;
+}
+
+/** The latency at one offered rate. A percentile is null if it falls on a timeout or has too few samples. */
+export interface RatePoint extends Omit<SweepStep, "phase">, Pick<Service, "p50Ns" | "p99Ns"> {}
+
+/** A throughput is a maximum if twice as many readers raise it by less than this factor. */
+const PLATEAU = 1.1;
+/** The share of their highest throughput that both modes must reach for their ratio to describe the store. */
+const COMPARABLE_SHARE = 0.7;
+const NO_CAPACITY: Capacity = { mostPerSecond: null, comparison: null, driverWasLimit: false, cpuMicros: null };
+
 /** The metrics of every scenario and read mode in one cluster's run. */
-export function metricsOfRun(setup: ClusterSetup, samples: Samples, verdict: Verdict): readonly ModeMetrics[] {
-  const { stretches = [], comparisons = [], environment } = samples;
-  return scenariosOf(setup).flatMap((scenario) => {
-    const steadyPhase = phaseName(scenario, null);
-    const isCut = ({ faults }: NamedIntervalSummary): boolean => faults.includes(partitionName(scenario));
-    const steady = stretches.find((one) => one.phase === steadyPhase && isCut(one) === scenario.cut);
-    return READ_MODES.map((mode) => {
-      const phase = phaseName(scenario, mode);
-      const capacity = scenario.cut ? undefined : samples.capacity.find((one) => one.phase === phase);
-      const reads = classOf(steady, mode);
-      return {
-        ...scenario,
-        mode,
-        mostPerSecond: classOf(capacity, mode)?.perSecond ?? null,
-        comparison: scenario.cut ? null : (comparisons.find((one) => one.phase === phase) ?? null),
-        driverWasLimit: wasSaturated(phase, environment),
-        cpuMicros: capacity?.serverCpuMicrosPerOperation ?? null,
-        p50Ns: reads?.latency.p50Ns ?? null,
-        p99Ns: reads?.latency.p99Ns ?? null,
-        indicative: ["p50", "p99"].filter((measure) => reads?.latency.indicative?.includes(measure)),
-        answered: steady === undefined ? null : successRateIn(samples, steady, mode),
-        staleNs: mode === "serializable" && steady !== undefined ? maxStaleness(verdict, steady.name) : null,
-      };
-    });
+export function metricsOfRun(
+  cluster: Cluster,
+  places: Places,
+  samples: Samples,
+  operations: Operations,
+): readonly ModeMetrics[] {
+  const partition = mainPartition(places);
+  const sides = partition && sidesOf(partition);
+  const rates = ratesByPhase(operations);
+  const metricsAt = (place: Place | undefined, asked: Role, cut: boolean): ModeMetrics[] => {
+    if (place === undefined) return [];
+    return READ_MODES.map((mode) => ({
+      ...cluster,
+      asked,
+      cut,
+      mode,
+      ...(cut ? NO_CAPACITY : capacityOf(asked, mode, samples, rates)),
+      ...place[mode],
+      staleNs: mode === "serializable" ? place[mode].staleNs : null,
+    }));
+  };
+  return rolesOf(cluster).flatMap((role) => {
+    const healthy = places.byRole.find(({ name }) => name === role);
+    const side = sides?.minority.hasLeader ? sides[role === "leader" ? "minority" : "majority"] : undefined;
+    return [...metricsAt(healthy, role, false), ...metricsAt(side, role, true)];
   });
 }
 
-function classOf(
-  interval: Pick<NamedIntervalSummary, "classes"> | undefined,
-  mode: ReadMode,
-): ClassSummary | undefined {
-  return interval?.classes.find((one) => one.class === `get-${mode}`);
+export function ratePointsOf(steps: readonly SweepStep[], { stretches = [] }: Samples): readonly RatePoint[] {
+  return steps.flatMap(({ phase, ...step }) => {
+    const reads = stretches.find((interval) => interval.phase === phase)?.requests;
+    if (reads === undefined) return [];
+    const percentilesNs = reads.withTimeoutsNs ?? reads.latency.percentilesNs;
+    return { ...step, p50Ns: percentilesNs?.["p50"] ?? null, p99Ns: percentilesNs?.["p99"] ?? null };
+  });
+}
+
+function capacityOf(role: Role, mode: ReadMode, samples: Samples, rates: ReadonlyMap<string, number>): Capacity {
+  const { fewest, doubled, most, best } = levelsOf(role, mode, samples, rates);
+  if (best.perSecond === 0) return NO_CAPACITY;
+  // Timeouts hold the throughput down, so a level that has them does not show a plateau.
+  const isPlateau = !most.hasErrors && most.perSecond < PLATEAU * Math.max(fewest.perSecond, doubled.perSecond);
+  const isComparable = READ_MODES.map((compared) => levelsOf(role, compared, samples, rates)).every(
+    (levels) => levels.fewest.perSecond >= COMPARABLE_SHARE * levels.best.perSecond,
+  );
+  const comparison = samples.comparisons?.find(({ phase }) => phase === fewest.phase) ?? null;
+  return {
+    mostPerSecond: best.perSecond,
+    comparison: isComparable ? comparison : null,
+    driverWasLimit: !isPlateau || [best, most].some(({ phase }) => wasSaturated(phase, samples.environment)),
+    cpuMicros: best.cpuMicros,
+  };
+}
+
+/** The result with each number of readers, and the best of them. */
+function levelsOf(role: Role, mode: ReadMode, samples: Samples, rates: ReadonlyMap<string, number>) {
+  const levelAt = (index: 0 | 1 | 2) => {
+    const phase = capacityPhase(role, mode, READER_FACTORS[index]);
+    const summary = samples.capacity.find((capacity) => capacity.phase === phase);
+    const reads = summary?.classes[0];
+    return {
+      phase,
+      // The first level runs in slices, each of which already lasts until its last response.
+      perSecond: (index === 0 ? reads?.perSecond : rates.get(phase)) ?? 0,
+      hasErrors: reads === undefined || reads.failed + reads.unknown > 0,
+      cpuMicros: summary?.serverCpuMicrosPerOperation ?? null,
+    };
+  };
+  const levels = { fewest: levelAt(0), doubled: levelAt(1), most: levelAt(2) };
+  return { ...levels, best: Object.values(levels).reduce((a, b) => (b.perSecond > a.perSecond ? b : a)) };
 }
 
 /**
- * The success rate of the reads in an interval, from whole time buckets. It leaves out reads that were scheduled within
- * one timeout of the end, because those may have succeeded only after the fault was healed.
+ * Successes per second in each phase, up to its last response. A run's own throughput leaves out the reads in flight at
+ * a phase's end. In a short phase that penalizes more readers, and would feign a plateau.
  */
-function successRateIn(
-  { series, bucketNs }: Samples,
-  { startNs, durationNs }: NamedIntervalSummary,
-  mode: ReadMode,
-): number | null {
-  const lastNs = startNs + durationNs - DEADLINE_MS * 1e6 - bucketNs;
-  const own = series.filter((one) => one.class === `get-${mode}` && one.atNs >= startNs && one.atNs <= lastNs);
-  const ok = own.reduce((sum, one) => sum + one.ok, 0);
-  const total = own.reduce((sum, one) => sum + one.ok + one.failed + one.unknown, 0);
-  return total === 0 ? null : ok / total;
-}
-
-/** The maximum staleness over all members in an interval. Null if no member served a read. */
-function maxStaleness({ stretchStaleness = [] }: Verdict, interval: string): number | null {
-  const rows = stretchStaleness.filter(({ window }) => window === interval);
-  return rows.length === 0 ? null : Math.max(...rows.map(({ worstNs }) => worstNs));
+function ratesByPhase(operations: Operations): ReadonlyMap<string, number> {
+  const spans = new Map<string, { count: number; startNs: number; endNs: number }>();
+  for (let row = 0; row < operations.length; row++) {
+    if (!operations.isOk(row)) continue;
+    const phase = operations.texts.phases.text(operations.phase.get(row));
+    const span = spans.get(phase) ?? { count: 0, startNs: operations.startNs.get(row), endNs: 0 };
+    span.count++;
+    span.endNs = Math.max(span.endNs, operations.endNs.get(row));
+    spans.set(phase, span);
+  }
+  return new Map([...spans].map(([phase, { count, startNs, endNs }]) => [phase, (1e9 * count) / (endNs - startNs)]));
 }

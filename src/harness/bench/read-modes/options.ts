@@ -1,5 +1,8 @@
 /** The parameters of the read-modes benchmark, and the clusters and scenarios that they expand to. */
 import { plural } from "../../model/format.ts";
+import { memberNames } from "../../model/plan.ts";
+import { rttMsBetween, type Topology, topologyText } from "../../model/topology.ts";
+import type { Workload } from "./workload.ts";
 
 /** Every combination of target, cluster size and delay is measured. */
 export interface BenchmarkConfig {
@@ -8,53 +11,84 @@ export interface BenchmarkConfig {
   readonly members: readonly number[];
   /** The one-way delays between members. */
   readonly delaysMs: readonly number[];
-  /** The factor by which each measurement is longer than its minimum duration. */
+  readonly workload: Workload;
+  /** The factor by which each measurement is longer than by default. */
   readonly pace: number;
+  /** Leaves out the sweep of rates and the partition of a follower, to fit a small budget. */
+  readonly isBrief: boolean;
 }
 
-/** One cluster, on which every delay is measured in turn. */
-export interface ClusterSetup {
+/** What identifies a cluster in the results. */
+export interface Cluster {
   readonly target: string;
   readonly members: number;
-  readonly delaysMs: readonly number[];
-  readonly pace: number;
+  /** The one-way delay between members. With `sites`, that of the longest link. */
+  readonly delayMs: number;
+  /** Describes the topology of the user's plan. Absent if all members are equally far apart. */
+  readonly sites?: string;
+}
+
+export interface ClusterSetup extends Pick<BenchmarkConfig, "workload" | "pace"> {
+  readonly cluster: Cluster;
+  /** Whether the cluster also gets the sweep of rates and the partition of a follower. */
+  readonly isDetailed: boolean;
 }
 
 export const READ_MODES = ["serializable", "linearizable"] as const;
 export type ReadMode = (typeof READ_MODES)[number];
-/** The member that reads are sent to. During a partition, "leader" means the isolated old leader. */
-type ReadTarget = "leader" | "follower";
 
-/** The conditions under which both read modes are measured: one row of the table. */
-export interface Scenario {
-  readonly target: string;
-  readonly members: number;
-  readonly delayMs: number;
-  readonly asked: ReadTarget;
+/** The ways in which a client can learn a value, in the order of the page. */
+export const ACCESS_MODES = ["linearizable", "serializable", "watch"] as const;
+export type AccessMode = (typeof ACCESS_MODES)[number];
+
+/** The member that reads are sent to. During a partition, "leader" means the isolated old leader. */
+export type Role = "leader" | "follower";
+
+/** The conditions under which both read modes are measured. */
+export interface Scenario extends Cluster {
+  readonly asked: Role;
   /** Whether the leader is partitioned from its peers. */
   readonly cut: boolean;
 }
 
 /**
- * Lists the clusters to measure. Targets alternate, so that drift of the host affects all of them. A single member has
- * no peers, and so no delay.
+ * Lists the clusters to measure. Targets alternate, so that drift of the host affects all of them. A target's last
+ * cluster is the one that the page leads with: the largest, in the plan's sites or else at the longest delay.
  */
-export function setupsOf({ targets, members, delaysMs, pace }: BenchmarkConfig): readonly ClusterSetup[] {
-  return members.flatMap((count) =>
-    targets.map((target) => ({ target, members: count, delaysMs: count === 1 ? [0] : delaysMs, pace })),
-  );
+export function setupsOf(config: BenchmarkConfig): readonly ClusterSetup[] {
+  const { targets, delaysMs, workload, pace, isBrief } = config;
+  const layouts = config.members.flatMap((members): Omit<Cluster, "target">[] => {
+    if (members === 1) return [{ members, delayMs: 0 }];
+    const uniform = delaysMs.map((delayMs) => ({ members, delayMs }));
+    const { topology } = workload;
+    if (topology === undefined) return uniform;
+    const names = memberNames(members);
+    const rttMs = Math.max(...names.flatMap((from) => names.map((to) => rttMsBetween(topology, from, to))));
+    return [...uniform, { members, delayMs: rttMs / 2, sites: topologyText(topology, names) }];
+  });
+  return layouts.flatMap((layout) => {
+    const isDetailed = !isBrief && layout === layouts.at(-1);
+    return targets.map((target) => ({ cluster: { target, ...layout }, workload, pace, isDetailed }));
+  });
 }
 
-export function scenariosOf({ target, members, delaysMs }: ClusterSetup): readonly Scenario[] {
-  const asked: readonly ReadTarget[] = members === 1 ? ["leader"] : ["leader", "follower"];
-  // Partitioning the leader needs peers that form a quorum without it.
-  const states = members < 3 ? [false] : [false, true];
-  return delaysMs.flatMap((delayMs) =>
-    asked.flatMap((one) => states.map((cut) => ({ target, members, delayMs, asked: one, cut }))),
-  );
+export function rolesOf({ members }: Cluster): readonly Role[] {
+  return members === 1 ? ["leader"] : ["leader", "follower"];
 }
 
-/** For example "ts, 3 members". */
-export function clusterText({ target, members }: Pick<Scenario, "target" | "members">): string {
-  return `${target}, ${plural(members, "member")}`;
+/** The role that most clients are connected to. */
+export function commonRole({ members }: Cluster): Role {
+  return members === 1 ? "leader" : "follower";
+}
+
+/** The topology of the user's plan, if the cluster runs in it. */
+export function ownTopology({ cluster, workload }: ClusterSetup): Topology | undefined {
+  return cluster.sites === undefined ? undefined : workload.topology;
+}
+
+/** For example "ts, 3 members, 40 ms round trip". It is unique in a benchmark. */
+export function clusterText({ target, members, delayMs, sites }: Cluster): string {
+  const size = `${target}, ${plural(members, "member")}`;
+  if (members === 1) return size;
+  return sites === undefined ? `${size}, ${2 * delayMs} ms round trip` : `${size} in the plan's sites`;
 }

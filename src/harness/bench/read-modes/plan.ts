@@ -1,127 +1,159 @@
-/** Generates the plan for one cluster of the read-modes benchmark, and estimates its duration. */
-import { type ClusterSetup, READ_MODES, type ReadMode, type Scenario, scenariosOf } from "./options.ts";
+/** Generates the plans for one cluster of the read-modes benchmark, and estimates their duration. */
+import { SLICES_MIN } from "../../model/alternation.ts";
+import { memberNames, RATE_MAX } from "../../model/plan.ts";
+import { siteOf } from "../../model/topology.ts";
+import {
+  type ClusterSetup,
+  commonRole,
+  ownTopology,
+  READ_MODES,
+  type ReadMode,
+  type Role,
+  rolesOf,
+} from "./options.ts";
+import type { WrittenPlan } from "./workload.ts";
 
-/** The warm-up's minimum, typical and maximum duration. */
-const WARM_UP_MS = { min: 1500, typical: 3000, max: 6000 } as const;
-/** The read modes alternate this many times. Between distant members, a slice must last for several round trips. */
-const SLICES = { near: 20, distant: 8 } as const;
-/** The duration of the closed-loop phase that measures the maximum throughput of one read mode. */
-const CAPACITY_MS = 1000;
-/**
- * The duration of the fixed-rate phase. A p99 needs 1,000 samples of each read mode, plus a margin because the mix is
- * random.
- */
-const STEADY_MS = 2500;
-/** The request timeout. */
-export const DEADLINE_MS = 1000;
-/**
- * The duration of the partition. The election takes up to two seconds, and only then does the old leader fall behind.
- */
-const PARTITION_MS = 3500;
-/**
- * The partition starts this late, so that the phase can pick its members while there is a leader, and verify the delay.
- */
-const PARTITION_AFTER_MS = 800;
-/** The time for the old leader to catch up after the partition. */
-const HEALED_MS = 1000;
+export const STEADY_PHASE = "steady";
+/** The multiples of `readersOf` with which throughput is measured. At the first, the read modes alternate. */
+export const READER_FACTORS = [1, 2, 4] as const;
+/** The rates of the sweep, as percentages of the highest throughput. */
+const SWEEP_PERCENTS = [10, 30, 50, 70, 90];
+const SWEEP_STEP_MS = 1200;
+const WARM_UP_MS = 2000;
+/** A p99 needs 1,000 reads of each mode through each member, plus a margin because the mix is random. */
+const STEADY_READS = 1150;
+const STEADY_MS = { min: 2500, max: 30_000 } as const;
+/** The load before a partition, and the time for the members to catch up after it. */
+export const BEFORE_PARTITION_MS = 500;
+export const AFTER_PARTITION_MS = 2500;
 /** The estimated time for launching, settling, checking and writing the report. */
-const RUN_OVERHEAD_MS = 10_000;
-/** The estimated extra time of a phase with a delay, which is probed before, during and after the phase. */
-const DELAY_OVERHEAD_MS = 1100;
+const RUN_OVERHEAD_MS = 8000;
 
-/** A plan in plan-file syntax. */
-export type WrittenPlan = Readonly<Record<string, unknown>>;
+/** A phase in plan-file syntax, except for its duration. */
+type TimedPhase = WrittenPlan & { readonly ms: number };
 
-/**
- * The name of a scenario's closed-loop phase for `mode`, or of its fixed-rate phase with both modes if `mode` is null.
- */
-export function phaseName({ delayMs, asked, cut }: Scenario, mode: ReadMode | null): string {
-  const what = mode ?? (cut ? "leader partitioned" : "steady");
-  return `${delayMs} ms, ${asked}, ${what}`;
+export function capacityPhase(role: Role, mode: ReadMode, factor: number): string {
+  return `${role}, ${mode}, readers x${factor}`;
 }
 
-/** The name of the fault that partitions the leader in this scenario. */
-export function partitionName(scenario: Scenario): string {
-  return `cut-${scenario.delayMs}-${scenario.asked}`;
-}
-
+/** The plan that measures a healthy cluster at a fixed rate and at its limit, and then partitions it. */
 export function planOf(setup: ClusterSetup): WrittenPlan {
-  const scenarios = scenariosOf(setup);
-  const phases = scenarios.flatMap((scenario) => phasesOf(scenario, setup.pace));
-  const mix = { put: 2, "get-serializable": 9, "get-linearizable": 9 };
-  const warmUp = {
-    name: "warm-up",
-    closed: { concurrency: 60 },
-    duration: `${WARM_UP_MS.min}ms`,
-    untilSteady: `${WARM_UP_MS.max}ms`,
-    mix,
-  };
+  const faults = partitionsOf(setup).map(({ name, isolate }) => ({
+    name: `cut-${name}`,
+    partition: { isolate },
+    phase: `without ${name}`,
+    at: `${BEFORE_PARTITION_MS}ms`,
+    duration: `${partitionMs(setup)}ms`,
+  }));
+  return { ...planWith(setup, phasesOf(setup)), faults };
+}
+
+export interface SweepStep {
+  readonly phase: string;
+  readonly mode: ReadMode;
+  readonly offeredPerSecond: number;
+}
+
+/** The rising rates at which a read mode is offered, given its highest throughput in reads per second. */
+export function sweepSteps(mode: ReadMode, mostPerSecond: number): readonly SweepStep[] {
+  return SWEEP_PERCENTS.map((percent) => ({
+    phase: `${mode}-${percent}`,
+    mode,
+    offeredPerSecond: Math.min(RATE_MAX, Math.ceil((mostPerSecond * percent) / 100)),
+  }));
+}
+
+export function sweepPlanOf(setup: ClusterSetup, steps: readonly SweepStep[]): WrittenPlan {
+  const phases = steps.map(({ phase, mode, offeredPerSecond }) => ({
+    name: phase,
+    ms: SWEEP_STEP_MS * setup.pace,
+    open: { ratePerSecond: offeredPerSecond },
+    mix: { [`get-${mode}`]: 1 },
+    via: commonRole(setup.cluster),
+  }));
+  // The highest rates may overload the store. That is a result, not a failure.
+  return { ...planWith(setup, phases), thresholds: ["request.run.errors <= 100%"] };
+}
+
+/** The estimated duration of one cluster's runs. */
+export function expectedMs(setup: ClusterSetup): number {
+  const fixedMs = RUN_OVERHEAD_MS + WARM_UP_MS;
+  const sweepMs = fixedMs + READ_MODES.length * SWEEP_PERCENTS.length * SWEEP_STEP_MS * setup.pace;
+  return phasesOf(setup).reduce((sum, { ms }) => sum + ms, fixedMs) + (setup.isDetailed ? sweepMs : 0);
+}
+
+function planWith(setup: ClusterSetup, phases: readonly TimedPhase[]): WrittenPlan {
+  const { target, members, delayMs, sites } = setup.cluster;
+  const { topology, ...settings } = setup.workload.settings;
+  const uniform = { sites: memberNames(members).map((_, i) => `site${i + 1}`), rtt: `${2 * delayMs}ms` };
+  const closed = { concurrency: readersOf(setup, "linearizable") };
+  const warmUp = { name: "warm-up", ms: WARM_UP_MS, closed, mix: mixOf(setup), measured: false };
   return {
     name: "read-modes",
-    description: "Serializable versus linearizable reads, through the leader and through followers.",
-    target: setup.target,
-    members: setup.members,
-    keys: { prefix: "read-modes/", count: 512, valueBytes: 256 },
-    clients: { connectionsPerMember: 2, deadline: `${DEADLINE_MS}ms`, watchersPerMember: 0 },
-    phases: [{ ...warmUp, measured: false }, ...phases.map(({ written }) => written)],
-    faults: [
-      ...phases.flatMap(({ name, delayMs }) => delays(name, delayMs)),
-      ...scenarios.flatMap(partitions(setup.pace)),
-    ],
-    checks: ["linearizable", "serializable", "converged"],
+    description: "Linearizable reads, serializable reads and watches, through each member.",
+    ...settings,
+    target,
+    members,
+    ...(delayMs === 0 ? {} : { topology: uniform }),
+    ...(sites === undefined ? {} : { topology }),
+    phases: [warmUp, ...phases].map(({ ms, ...phase }) => ({ ...phase, duration: `${Math.round(ms)}ms` })),
   };
 }
 
-/** The estimated duration of one cluster's run. */
-export function expectedMs(setup: ClusterSetup): number {
-  const phases = scenariosOf(setup).flatMap((scenario) => phasesOf(scenario, setup.pace));
-  const distant = phases.filter(({ delayMs }) => delayMs > 0).length;
-  return (
-    RUN_OVERHEAD_MS + WARM_UP_MS.typical + DELAY_OVERHEAD_MS * distant + phases.reduce((sum, { ms }) => sum + ms, 0)
-  );
+function phasesOf(setup: ClusterSetup): readonly TimedPhase[] {
+  const { cluster, workload, pace } = setup;
+  const { ratePerSecond, writePercent } = workload;
+  const load = { open: { ratePerSecond }, mix: mixOf(setup) };
+  const readsPerSecond = (ratePerSecond * (1 - writePercent / 100)) / READ_MODES.length / cluster.members;
+  const steadyMs = Math.min(STEADY_MS.max, Math.max(STEADY_MS.min, (1000 * STEADY_READS) / readsPerSecond));
+  const partitionPhaseMs = BEFORE_PARTITION_MS + partitionMs(setup) + AFTER_PARTITION_MS;
+  return [
+    ...rolesOf(cluster).flatMap((role) => capacityPhases(setup, role)),
+    { name: STEADY_PHASE, ms: steadyMs * pace, ...load },
+    ...partitionsOf(setup).map(({ name }) => ({ name: `without ${name}`, ms: partitionPhaseMs, ...load })),
+  ];
 }
 
-function phasesOf(scenario: Scenario, pace: number) {
-  const { asked, cut, delayMs } = scenario;
-  const phase = (mode: ReadMode | null, ms: number, load: object) => {
-    const name = phaseName(scenario, mode);
-    // The second read mode alternates with the first, and shares its fault.
-    return { name, delayMs: mode === READ_MODES[1] ? 0 : delayMs, ms, written: { name, duration: `${ms}ms`, ...load } };
-  };
-  // During the partition, writes go to the majority side, so that the old leader's reads become stale.
-  const via = { "get-serializable": asked, "get-linearizable": asked, put: cut ? "follower" : "leader" };
-  const steady = {
-    open: { ratePerSecond: 1000 },
-    mix: { "get-serializable": 45, "get-linearizable": 45, put: 10 },
-    via,
-  };
-  if (cut) return [phase(null, PARTITION_AFTER_MS + Math.round(PARTITION_MS * pace) + HEALED_MS, steady)];
-  const capacity = READ_MODES.map((mode) =>
-    phase(mode, Math.round(CAPACITY_MS * pace), {
-      closed: { concurrency: 60 },
+function capacityPhases(setup: ClusterSetup, role: Role): readonly TimedPhase[] {
+  return READER_FACTORS.flatMap((factor) =>
+    READ_MODES.map((mode) => ({
+      name: capacityPhase(role, mode, factor),
+      // A phase lasts for many round trips, so that its start and its end weigh little.
+      ms: (700 + 20 * networkMs(setup, mode)) * setup.pace,
+      closed: { concurrency: factor * readersOf(setup, mode) },
       mix: { [`get-${mode}`]: 1 },
-      via: asked,
-      slices: delayMs === 0 ? SLICES.near : SLICES.distant,
-    }),
+      via: role,
+      ...(factor === READER_FACTORS[0] ? { slices: SLICES_MIN } : {}),
+    })),
   );
-  return [...capacity, phase(null, Math.round(STEADY_MS * pace), steady)];
 }
 
-function delays(phase: string, delayMs: number) {
-  if (delayMs === 0) return [];
-  return [{ latency: { between: "members", delay: `${delayMs}ms` }, phase, name: nameOf(phase) }];
+/** A closed loop completes readers / latency reads per second, so it takes more readers to saturate a distant store. */
+function readersOf(setup: ClusterSetup, mode: ReadMode): number {
+  return Math.min(1000, Math.round(60 + 10 * networkMs(setup, mode)));
 }
 
-function partitions(pace: number) {
-  return (scenario: Scenario) => {
-    if (!scenario.cut) return [];
-    const times = { at: `${PARTITION_AFTER_MS}ms`, duration: `${Math.round(PARTITION_MS * pace)}ms` };
-    return [
-      { partition: { isolate: "leader" }, phase: phaseName(scenario, null), ...times, name: partitionName(scenario) },
-    ];
-  };
+/** The round-trip time that a read waits for at least once: to a remote client, or for a quorum. */
+function networkMs(setup: ClusterSetup, mode: ReadMode): number {
+  const isLocal = mode === "serializable" && ownTopology(setup)?.clients === undefined;
+  return isLocal ? 0 : 2 * setup.cluster.delayMs;
 }
 
-function nameOf(phase: string): string {
-  return phase.replace(/[^a-z0-9]+/g, "-");
+function mixOf({ workload: { writePercent } }: ClusterSetup): WrittenPlan {
+  return { "get-serializable": 100 - writePercent, "get-linearizable": 100 - writePercent, put: 2 * writePercent };
+}
+
+/** The roles or sites that are isolated in turn. With fewer than three members, no side would keep a quorum. */
+function partitionsOf(setup: ClusterSetup): readonly { readonly name: string; readonly isolate: unknown }[] {
+  const { members } = setup.cluster;
+  if (members < 3) return [];
+  const topology = ownTopology(setup);
+  const sites = new Set(topology && memberNames(members).map((member) => siteOf(topology, member)));
+  if (sites.size > 1) return [...sites].map((site) => ({ name: site, isolate: { site } }));
+  return (setup.isDetailed ? ["leader", "follower"] : ["leader"]).map((role) => ({ name: role, isolate: role }));
+}
+
+/** A partition outlasts an election, which takes up to two timeouts, and then the requests that are counted. */
+export function partitionMs({ workload, pace }: ClusterSetup): number {
+  return Math.round(Math.max(2500, 2.5 * workload.electionTimeoutMs) + 1500 * pace + workload.deadlineMs);
 }

@@ -1,17 +1,23 @@
 /** Runs the read-modes benchmark, one cluster after the other, and collects its metrics. */
+
+import type { RunHistory } from "../../history/run-history.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
 import { evidenceOfRun, Series, type SeriesContext } from "../../run/series/series.ts";
-import { type ModeMetrics, metricsOfRun } from "./metrics.ts";
-import { type BenchmarkConfig, type ClusterSetup, clusterText, setupsOf } from "./options.ts";
-import { planOf, type WrittenPlan } from "./plan.ts";
+import { type ModeMetrics, metricsOfRun, type RatePoint, ratePointsOf } from "./metrics.ts";
+import { type BenchmarkConfig, type Cluster, type ClusterSetup, clusterText, commonRole, setupsOf } from "./options.ts";
+import { type Places, placesOf } from "./places.ts";
+import { planOf, sweepPlanOf, sweepSteps } from "./plan.ts";
 import { totalMs } from "./time.ts";
+import type { Workload, WrittenPlan } from "./workload.ts";
 
 /** How the run of one cluster ended. */
-interface RunOutcome extends Pick<ClusterSetup, "target" | "members"> {
+interface RunOutcome extends Cluster {
+  /** The cluster, and whether this is its sweep of rates. */
+  readonly subject: string;
   readonly exitCode: number;
   /** The verdict's headline, or the error if there is no verdict. */
   readonly said: string;
@@ -20,9 +26,20 @@ interface RunOutcome extends Pick<ClusterSetup, "target" | "members"> {
   readonly command: string | null;
 }
 
+export interface ClusterResult extends Cluster, Places {
+  /** Empty if the cluster had no sweep of rates. */
+  readonly rates: readonly RatePoint[];
+}
+
+export interface RecordedRun extends RunResult {
+  readonly history: RunHistory;
+}
+
 export interface ReadModesResult {
   readonly outcome: Outcome;
   readonly figures: readonly ModeMetrics[];
+  readonly clusters: readonly ClusterResult[];
+  readonly load: Pick<Workload, "ratePerSecond" | "writePercent" | "deadlineMs">;
   readonly runs: readonly RunOutcome[];
   readonly interrupted: boolean;
   readonly machine: RunResult["samples"]["environment"] | null;
@@ -36,7 +53,7 @@ export interface ReadModesResult {
  */
 export async function measureReadModes(
   config: BenchmarkConfig,
-  run: (plan: WrittenPlan, progress: Progress) => Promise<RunResult>,
+  run: (plan: WrittenPlan, progress: Progress) => Promise<RecordedRun>,
   context: SeriesContext,
 ): Promise<ReadModesResult> {
   const setups = setupsOf(config);
@@ -45,31 +62,63 @@ export async function measureReadModes(
   const runs: RunOutcome[] = [];
   const evidence: Evidence[] = [];
   let machine: ReadModesResult["machine"] = null;
-  for (const index of series.steps(setups.length)) {
-    const setup = setups[index] as ClusterSetup;
-    // Scale the estimate by how much slower or faster than expected the runs have been so far.
-    const slowdown = index === 0 ? 1 : series.elapsedMs / totalMs(setups.slice(0, index));
-    const left = timeText(totalMs(setups.slice(index)) * slowdown);
-    context.progress.log(`${index + 1} of ${setups.length}: ${setupText(setup)}; ${left} left`);
-    const { target, members } = setup;
-    const subject = clusterText(setup);
-    const end = await series.run(`${index + 1}/${setups.length}`, (progress) => run(planOf(setup), progress));
+  const clusters: ClusterResult[] = [];
+
+  /** Runs a plan and records how it ended. Resolves with null if it has no usable measurements. */
+  async function attempt(
+    label: string,
+    cluster: Cluster,
+    subject: string,
+    plan: WrittenPlan,
+  ): Promise<RecordedRun | null> {
+    const end = await series.run(label, (progress) => run(plan, progress));
     if (end.error !== null) {
       // An interrupted run is recorded as inconclusive. The interrupt itself is added to the evidence once, below.
       const isSignal = Object.values<number>(SIGNAL_EXITS).includes(end.error.exitCode);
       const error = isSignal ? { ...end.error, exitCode: EXIT.inconclusive } : end.error;
-      runs.push({ target, members, exitCode: error.exitCode, said: error.text, report: null, command: null });
+      runs.push({ ...cluster, subject, exitCode: error.exitCode, said: error.text, report: null, command: null });
       evidence.push(...evidenceOfRun(subject, { ...end, error }, null));
-      continue;
+      return null;
     }
     const { samples, verdict, reportPath } = end.result;
     const { exitCode, headline } = verdict;
-    runs.push({ target, members, exitCode, said: headline, report: reportPath, command: samples.command });
+    runs.push({ ...cluster, subject, exitCode, said: headline, report: reportPath, command: samples.command });
     machine ??= samples.environment;
-    const measured = exitCode === EXIT.safety ? [] : metricsOfRun(setup, samples, verdict);
-    figures.push(...measured);
     evidence.push(...evidenceOfRun(subject, end, samples.command));
-    if (exitCode === EXIT.pass && measured.length === 0)
+    return exitCode === EXIT.safety ? null : end.result;
+  }
+
+  async function sweep(
+    label: string,
+    setup: ClusterSetup,
+    metrics: readonly ModeMetrics[],
+  ): Promise<readonly RatePoint[]> {
+    const { cluster } = setup;
+    const steps = metrics.flatMap(({ asked, mode, mostPerSecond }) =>
+      asked === commonRole(cluster) && mostPerSecond !== null ? sweepSteps(mode, mostPerSecond) : [],
+    );
+    if (steps.length === 0 || series.isInterrupted) return [];
+    const result = await attempt(label, cluster, `${clusterText(cluster)}, rising rates`, sweepPlanOf(setup, steps));
+    return result === null ? [] : ratePointsOf(steps, result.samples);
+  }
+
+  for (const index of series.steps(setups.length)) {
+    const setup = setups[index] as ClusterSetup;
+    const { cluster } = setup;
+    const subject = clusterText(cluster);
+    // Scale the estimate by how much slower or faster than expected the runs have been so far.
+    const slowdown = index === 0 ? 1 : series.elapsedMs / totalMs(setups.slice(0, index));
+    const left = timeText(totalMs(setups.slice(index)) * slowdown);
+    context.progress.log(`${index + 1} of ${setups.length}: ${subject}; ${left} left`);
+    const label = `${index + 1}/${setups.length}`;
+    const result = await attempt(label, cluster, subject, planOf(setup));
+    if (result === null) continue;
+    const places = placesOf(setup, result.history);
+    const metrics = metricsOfRun(cluster, places, result.samples, result.history.operations);
+    figures.push(...metrics);
+    if (metrics.length > 0)
+      clusters.push({ ...cluster, ...places, rates: setup.isDetailed ? await sweep(label, setup, metrics) : [] });
+    else if (result.verdict.exitCode === EXIT.pass)
       evidence.push({
         subject,
         kind: "inconclusive",
@@ -78,13 +127,12 @@ export async function measureReadModes(
       });
   }
   evidence.push(...interruptEvidence("bench", context.interruption.by));
-  const outcome = decideOutcome(setups.map(clusterText), evidence);
+  const subjects = setups.map(({ cluster }) => clusterText(cluster));
+  const outcome = decideOutcome(subjects, evidence);
   const indicativeOnly = figures.some(({ indicative }) => indicative.length > 0) ? MARK_LEGEND : null;
-  return { outcome, figures, runs, interrupted: series.isInterrupted, machine, indicativeOnly };
-}
-
-function setupText(setup: ClusterSetup): string {
-  return setup.members === 1 ? clusterText(setup) : `${clusterText(setup)}, ${setup.delaysMs.join(", ")} ms apart`;
+  const { ratePerSecond, writePercent, deadlineMs } = config.workload;
+  const load = { ratePerSecond, writePercent, deadlineMs };
+  return { outcome, figures, clusters, load, runs, interrupted: series.isInterrupted, machine, indicativeOnly };
 }
 
 function timeText(ms: number): string {

@@ -25,6 +25,6 @@ function comparisonText({ phase, versus, rounds, ratio, faster }: PhaseCompariso
 }
 
 /** Rounded outwards, so that the interval that is shown contains the exact one. */
-export function intervalText({ low, high }: NonNullable<PhaseComparison["ratio"]>): string {
+function intervalText({ low, high }: NonNullable<PhaseComparison["ratio"]>): string {
   return `${(Math.floor(low * 100) / 100).toFixed(2)} to ${(Math.ceil(high * 100) / 100).toFixed(2)}`;
 }

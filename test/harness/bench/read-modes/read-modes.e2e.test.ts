@@ -5,68 +5,53 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { answerTables } from "../../../../src/harness/bench/read-modes/answer.ts";
 import { conclusionsOf } from "../../../../src/harness/bench/read-modes/conclusions.ts";
 import { readModesDocument, saveReadModes } from "../../../../src/harness/bench/read-modes/document.ts";
-import { metricsOfRun } from "../../../../src/harness/bench/read-modes/metrics.ts";
-import { type BenchmarkConfig, type ClusterSetup, setupsOf } from "../../../../src/harness/bench/read-modes/options.ts";
-import { planOf, type WrittenPlan } from "../../../../src/harness/bench/read-modes/plan.ts";
-import { measureReadModes, type ReadModesResult } from "../../../../src/harness/bench/read-modes/series.ts";
-import { tableOf } from "../../../../src/harness/bench/read-modes/table.ts";
-import { paceWithin, totalMs } from "../../../../src/harness/bench/read-modes/time.ts";
-import { saturatedPhases } from "../../../../src/harness/load/saturation.ts";
+import { setupsOf } from "../../../../src/harness/bench/read-modes/options.ts";
+import { planOf } from "../../../../src/harness/bench/read-modes/plan.ts";
+import type { ReadModesResult } from "../../../../src/harness/bench/read-modes/series.ts";
+import { throughputTable } from "../../../../src/harness/bench/read-modes/table.ts";
+import { totalMs, withinBudget } from "../../../../src/harness/bench/read-modes/time.ts";
+import { workloadOf } from "../../../../src/harness/bench/read-modes/workload.ts";
 import { EXIT } from "../../../../src/harness/model/exit.ts";
-import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { resultPage } from "../../../../src/harness/report/document/page.ts";
+import type { TextBlock } from "../../../../src/harness/report/document/result.ts";
 import { RunError } from "../../../../src/harness/run/error.ts";
-import type { RunResult } from "../../../../src/harness/run/options.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
 import { onlyOwnScripts } from "../../report/scripts-of-page.ts";
-import { FakeContext } from "../../run/series/series-context.ts";
-import { runOf } from "./simulated.ts";
+import { CONFIG, measured, parsed } from "./fake-runs.ts";
 
-const CONFIG: BenchmarkConfig = { targets: ["ts", "etcd@3.7.3"], members: [1, 3], delaysMs: [0, 5], pace: 1 };
+const FOUR_RUNS = { targets: ["ts", "etcd@3.7.3"], members: [1, 3], isBrief: true };
+const DEFAULTS = { ...CONFIG, targets: ["etcd", "ts"], delaysMs: [0, 5, 20] };
 
-test("the generated plan is valid for every cluster size and the maximum number of delays", () => {
-  const widest: BenchmarkConfig = {
-    targets: ["ts"],
-    members: [1, 2, 3, 7],
-    delaysMs: [0, 1, 5, 20, 50, 100],
-    pace: 3.3,
-  };
-  for (const setup of setupsOf(widest)) {
-    const plan = parsePlan(JSON.stringify(planOf(setup)), "p", () => 1, BUILT_IN);
-    const cuts = plan.faults.filter(({ fault }) => fault.kind === "partition");
-    assert.equal(cuts.length, setup.members < 3 ? 0 : 2 * setup.delaysMs.length);
-    const asksFollowers = JSON.stringify(plan.phases).includes("follower");
-    assert.equal(asksFollowers, setup.members > 1);
-  }
-});
-
-test("the pace fills the budget, and is below 1 if the budget is too small", () => {
-  for (const minutes of [10, 60]) {
-    const pace = paceWithin(minutes * 60_000, CONFIG);
-    const spentMs = totalMs(setupsOf({ ...CONFIG, pace }));
-    assert.ok(Math.abs(spentMs / 60_000 - minutes) < 0.01, `${spentMs} ms of ${minutes} minutes`);
-  }
-  assert.ok(paceWithin(60_000, CONFIG) < 1);
-});
-
-/** Runs the benchmark with these exit codes or errors, in order. It is interrupted if there are too few of them. */
-async function measured(ends: readonly (number | Error)[], config = CONFIG): Promise<ReadModesResult> {
-  let index = 0;
-  const context = new FakeContext();
-  const run = async (plan: WrittenPlan): Promise<RunResult> => {
-    const end = ends[index++] as number | Error;
-    if (index >= ends.length && index < setupsOf(config).length) context.interruption.by = "SIGINT";
-    if (end instanceof Error) throw end;
-    return runOf(plan, end);
-  };
-  return measureReadModes(config, run, context);
+function linesOf(table: TextBlock | undefined): readonly string[] {
+  assert.ok(typeof table === "object" && "rows" in table);
+  return table.rows.map((cells) => cells.join(" | "));
 }
 
+test("the generated plan is valid for every cluster size, delay and pace", () => {
+  for (const pace of [0.25, 3.3])
+    for (const setup of setupsOf({ ...CONFIG, members: [1, 2, 3, 7], delaysMs: [0, 100], pace })) {
+      const { members, delayMs } = setup.cluster;
+      const plan = parsed(planOf(setup));
+      assert.equal(plan.faults.length > 0, members >= 3);
+      assert.equal(plan.topology?.rttMs ?? 0, 2 * delayMs);
+    }
+});
+
+test("the defaults fit five minutes, and any other budget is filled or refused", () => {
+  assert.ok(totalMs(setupsOf(DEFAULTS)) <= 300_000);
+  for (const minutes of [3, 10, 60])
+    assert.equal(Math.round(totalMs(setupsOf(withinBudget(DEFAULTS, minutes * 60_000))) / 1000), minutes * 60);
+  assert.throws(() => withinBudget(DEFAULTS, 10_000), /needs at least 3m/);
+  // The defaults and the least budget of release 4da1c54c.
+  assert.ok(withinBudget({ ...DEFAULTS, members: [1, 3, 5], delaysMs: [0, 5] }, 300_000).isBrief);
+});
+
 test("targets alternate, and a failed run does not stop the others", async () => {
-  const result = await measured([0, new RunError("no Go here", "environment"), 0, 2]);
+  const result = await measured(FOUR_RUNS, [0, new RunError("no Go here", "environment"), 0, 2]);
   assert.deepEqual(
     result.runs.map(({ target, members, said }) => [target, members, said]),
     [
@@ -82,7 +67,7 @@ test("targets alternate, and a failed run does not stop the others", async () =>
 
 test("the exit code is the most severe one, and a run without a result is never a pass", async () => {
   const codeOf = async (...ends: readonly (number | Error)[]): Promise<number> =>
-    (await measured([...ends])).outcome.exitCode;
+    (await measured(FOUR_RUNS, ends)).outcome.exitCode;
   const environment = new RunError("no Go here", "environment");
   assert.equal(await codeOf(0, 0, 0, 0), EXIT.pass);
   assert.equal(await codeOf(0, environment, 0, 3), EXIT.environment);
@@ -93,37 +78,77 @@ test("the exit code is the most severe one, and a run without a result is never 
   assert.equal(await codeOf(environment, environment, environment, environment), EXIT.environment);
 });
 
-test("the table pairs both modes of each scenario, and success rates count only reads during the partition", async () => {
-  const { figures } = await measured([0, 0, 0, 0]);
-  const [healthy, cut] = tableOf(figures);
-  assert.equal(healthy?.rows.length, 2 * (1 + 2 * 2));
-  assert.equal(cut?.rows.length, 2 * 2 * 2);
-  const row = ["3", "0 ms", "leader", "ts", "1,000 / 250", "4.00 (4.00 to 4.00)", "50.0 µs / 50.0 µs"];
-  assert.equal(healthy?.rows[4]?.[5], "cannot tell (0.25 to 4.00)");
-  assert.deepEqual(healthy?.rows[2], [...row, "1.00 ms / 4.00 ms", "2.00 ms / 8.00 ms", "never"]);
-  assert.deepEqual(cut?.rows[0]?.slice(2, 5), ["isolated leader", "ts", "100 % / 0 %"]);
-  assert.equal(cut?.rows[0]?.at(-1), "2.00 s");
+test("the answer gives the model's latency, availability and age, whatever the length of the partition", async () => {
+  for (const pace of [1, 3]) {
+    const [cluster] = (await measured({ pace })).clusters;
+    assert.ok(cluster);
+    const [healthy, leaderCut, followerCut] = answerTables(cluster).map(linesOf);
+    assert.deepEqual(healthy?.slice(3), [
+      "a follower | linearizable | 80.0 ms | – | 100 % served | current",
+      "a follower | serializable | 1.00 ms | – | 100 % served | up to 10 ms old",
+      "a follower | watch | 30.0 ms | – | 100 % delivered | up to 20 ms old",
+    ]);
+    assert.deepEqual(leaderCut?.slice(0, 4), [
+      "the leader | linearizable | unavailable | – | 0 % served | –",
+      "the leader | serializable | 1.00 ms | – | 100 % served | ages without bound",
+      "the leader | watch | silent | – | 0 % delivered | ages without bound",
+      "the majority | linearizable | 80.0 ms | – | pauses for 1.5 s | current",
+    ]);
+    assert.match(followerCut?.[3] ?? "", /100 % served/);
+    assert.match(conclusionsOf(cluster).join(" "), /follower.* 80 ms .* no linearizable reads and all .*1\.5 s here/);
+    const served = cluster.partitions[0]?.ages.filter(({ mode, ageNs }) => mode === "linearizable" && ageNs !== null);
+    assert.equal(
+      served?.some(({ atNs }) => atNs > 1e9 && atNs < 6e9),
+      false,
+    );
+  }
+});
+
+test("the released figures describe both sides of the leader's partition", async () => {
+  const { figures } = await measured();
   assert.deepEqual(
-    healthy?.rows.slice(2, 4).map((cells) => cells[3]),
-    ["ts", "etcd@3.7.3"],
-  );
-  assert.match(
-    conclusionsOf(figures)[0] ?? "",
-    /^ts, 3 members 5 ms apart, through a follower: .* 1\.00 ms instead of 4\.00 ms/,
+    figures.filter(({ cut }) => cut).map(({ asked, mode, answered, staleNs }) => [asked, mode, answered, staleNs]),
+    [
+      ["leader", "serializable", 1, 4210e6],
+      ["leader", "linearizable", 0, null],
+      ["follower", "serializable", 1, 10e6],
+      ["follower", "linearizable", 24 / 38, null],
+    ],
   );
 });
 
-test("a throughput that the load generator limited is shown as a lower bound", () => {
-  const [setup] = setupsOf(CONFIG) as [ClusterSetup];
-  const { samples, verdict } = runOf(planOf(setup), 0);
-  const { phases } = parsePlan(JSON.stringify(planOf(setup)), "p", () => 1, BUILT_IN);
-  const saturated = saturatedPhases(phases, [{ phase: "0 ms, leader, serializable", busy: 1 }]);
-  const metrics = metricsOfRun(setup, { ...samples, environment: { ...samples.environment, saturated } }, verdict);
-  assert.equal(tableOf(metrics)[0]?.rows[0]?.[4], "≥ 1,000 / 250");
+test("a throughput is a maximum only if more readers do not raise it", async () => {
+  const rowWith = async (store: Parameters<typeof measured>[2]): Promise<string> =>
+    linesOf(throughputTable((await measured({ isBrief: true }, [], store)).figures))[0] ?? "";
+  assert.match(await rowWith({}), /\| 5,000 \/ 5,000 /);
+  assert.match(await rowWith({ throughput: (readers) => Math.min(5000, 10 * readers) }), /\| 5,000 \/ ≥ 2,400 /);
+  assert.match(await rowWith({ saturatesGenerator: true }), /≥ 5,000 \/ ≥ 5,000/);
+  assert.match(await rowWith({ timesOut: true }), /≥ 5,000 \/ ≥ 5,000/);
+});
+
+test("a user's plan gives the sites, settings and load, and an isolated site may keep the quorum", async () => {
+  const plan = parsed({
+    name: "mine",
+    topology: { sites: ["east", "west"], rtt: "70ms" },
+    flags: { "election-timeout": 2000 },
+    keys: { count: 99 },
+    phases: [{ name: "day", open: { ratePerSecond: 300 }, duration: "1m", mix: { range: 3, update: 1 } }],
+  });
+  const workload = workloadOf(plan, BUILT_IN);
+  const [uniform, own] = setupsOf({ ...CONFIG, workload }).map((setup) => parsed(planOf(setup)));
+  assert.deepEqual([own?.topology, own?.flags, own?.keys.count], [plan.topology, plan.flags, 99]);
+  assert.equal(uniform?.topology?.rttMs, 40);
+  const { clusters, load } = await measured({ workload });
+  assert.deepEqual(load, { ratePerSecond: 300, writePercent: 25, deadlineMs: 2000 });
+  assert.ok(clusters[1]);
+  const [healthy, eastCut] = answerTables(clusters[1]).map((table) => linesOf(table).join("\n"));
+  assert.match(healthy ?? "", /^east \(leader\) .*^west /ms);
+  assert.match(eastCut ?? "", /^east \| linearizable .*100 % served/);
+  assert.match(eastCut ?? "", /^the others \| serializable .*ages without bound/m);
 });
 
 test("a benchmark whose files cannot be written keeps its result, and is no pass", async () => {
-  const result = await measured([0, 0, 0, 0]);
+  const result = await measured({ delaysMs: [0, 20] });
   const { outcome, json, report } = await saveReadModes(result, "faultline bench", "/dev/null");
   assert.deepEqual([outcome.exitCode, report], [EXIT.environment, undefined]);
   assert.deepEqual(json, { command: "faultline bench", ...result });
@@ -133,13 +158,13 @@ const readModesReport = (result: ReadModesResult): Promise<string> =>
   resultPage(readModesDocument(result, "faultline bench", "out"));
 
 test("the report escapes user text, and renders even if nothing was measured", async () => {
-  const nothing = await measured([new RunError("<b>no</b> Go", "environment")], { ...CONFIG, targets: ["ts"] });
+  const nothing = await measured({}, [new RunError("<b>no</b> Go", "environment")]);
   const empty = await readModesReport(nothing);
   assert.match(empty, /&lt;b&gt;no&lt;\/b&gt; Go/);
   assert.doesNotMatch(empty, /<figure/);
-  const full = await readModesReport(await measured([0, 0, 0, 0]));
+  const full = await readModesReport(await measured({ delaysMs: [0, 20] }));
   assert.match(full, /<a href="run\/report\.html">/);
-  assert.match(full, /<svg/);
+  assert.equal(full.match(/<figure/g)?.length, 3);
 });
 
 test("Chromium renders the report without errors at a width of 400 pixels, and its points have tooltips", {
@@ -147,7 +172,7 @@ test("Chromium renders the report without errors at a width of 400 pixels, and i
 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-read-modes-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
-  const text = await readModesReport(await measured([0, 0, 0, 0]));
+  const text = await readModesReport(await measured({ delaysMs: [0, 20] }));
   onlyOwnScripts(text);
   const page = join(folder, "read-modes.html");
   writeFileSync(page, text);
@@ -155,7 +180,7 @@ test("Chromium renders the report without errors at a width of 400 pixels, and i
     await fitsItsWindow(opened);
     assert.match(
       String(await opened.evaluate("document.querySelector('.chart path > title').textContent")),
-      /store: ts/,
+      /offered reads per second: 500/,
     );
   });
 });

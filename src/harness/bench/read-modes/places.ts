@@ -1,0 +1,143 @@
+/** What the clients of each role or site saw in one run: in the healthy cluster, and on each side of each partition. */
+import type { RunHistory } from "../../history/run-history.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { faultSpans } from "../../model/fault-spans.ts";
+import { membersAt } from "../../model/topology.ts";
+import { greatest, type Observation, observationsOf, type Service, serviceOf } from "./observations.ts";
+import { ACCESS_MODES, type AccessMode, type ClusterSetup, ownTopology } from "./options.ts";
+import { AFTER_PARTITION_MS, BEFORE_PARTITION_MS, partitionMs, STEADY_PHASE } from "./plan.ts";
+
+/** Some members, and what their clients got from each access mode. */
+export interface Place extends Readonly<Record<AccessMode, Service>> {
+  readonly name: string;
+  /** Whether the leader was here when the interval began. */
+  readonly hasLeader: boolean;
+  readonly hasQuorum: boolean;
+}
+
+export interface Partition {
+  readonly durationNs: number;
+  readonly isolated: Place;
+  readonly others: Place;
+  /** The greatest age over time on the smaller side, from the start of the partition. Null while reads fail. */
+  readonly ages: readonly { readonly atNs: number; readonly mode: AccessMode; readonly ageNs: number | null }[];
+}
+
+export interface Places {
+  /** The healthy cluster by role, and by site if it ran in the plan's. Both are empty if the run ended too early. */
+  readonly byRole: readonly Place[];
+  readonly bySite: readonly Place[];
+  readonly partitions: readonly Partition[];
+}
+
+interface Interval {
+  readonly fromNs: number;
+  readonly toNs: number;
+  readonly countedUntilNs: number;
+}
+
+const AGE_BUCKETS = 50;
+/** The time for all links to be cut and to drain. A side without a quorum is measured only after it. */
+const CUTTING_NS = 1e9;
+/** The margin before the end of a partition, whose links also heal one after the other. */
+const HEALING_NS = 200e6;
+
+export function placesOf(setup: ClusterSetup, history: RunHistory): Places {
+  const { events, header } = history;
+  const steady = steadyInterval(events);
+  if (steady === null) return { byRole: [], bySite: [], partitions: [] };
+  const deadlineNs = setup.workload.deadlineMs * 1e6;
+  const observations = observationsOf(history, steady.fromNs, deadlineNs);
+  const through = (members: readonly string[]): readonly Observation[] =>
+    observations.filter(({ member }) => members.includes(member));
+  const except = (members: readonly string[]): readonly string[] =>
+    header.members.filter((member) => !members.includes(member));
+  const placeOf = (name: string, members: readonly string[], interval: Interval): Place => {
+    const hasLeader = members.some((member) => member === leaderAt(events, interval.fromNs));
+    const hasQuorum = interval === steady || members.length > header.members.length / 2;
+    const fromNs = interval.fromNs + (hasQuorum ? 0 : CUTTING_NS);
+    const election = events.findLast(({ kind, atNs }) => kind === "leader" && atNs > fromNs && atNs < interval.toNs);
+    const electedNs = hasQuorum && interval !== steady ? election?.atNs : undefined;
+    return { name, hasLeader, hasQuorum, ...servicesIn(through(members), { ...interval, fromNs }, electedNs) };
+  };
+  const healthy = (name: string, members: readonly string[]): Place[] =>
+    members.length === 0 ? [] : [placeOf(name, members, steady)];
+
+  const partitions = faultSpans(events).flatMap(({ name, members, fromNs, toNs }): Partition[] => {
+    if (toNs === null || events.some((event) => event.kind === "fault-unproven" && event.fault === name)) return [];
+    // The event follows the last link's heal, which on a busy host is long after the planned end.
+    const endNs = Math.min(toNs, fromNs + partitionMs(setup) * 1e6) - HEALING_NS;
+    // A request that starts within one timeout of the end may succeed only because the partition heals.
+    const interval = { fromNs, toNs: endNs, countedUntilNs: endNs - deadlineNs };
+    if (interval.countedUntilNs <= fromNs) return [];
+    const isolated = placeOf(name.replace(/^cut-/, ""), members, interval);
+    const others = placeOf("others", except(members), interval);
+    const ages = agesAround(through(isolated.hasQuorum ? except(members) : members), fromNs, toNs);
+    return [{ durationNs: toNs - fromNs, isolated, others, ages }];
+  });
+  const leaders = header.members.filter(
+    (member, _, all) => all.length === 1 || member === leaderAt(events, steady.fromNs),
+  );
+  const topology = ownTopology(setup);
+  return {
+    byRole: [...healthy("leader", leaders), ...healthy("follower", except(leaders))],
+    bySite: topology?.sites.flatMap((site) => healthy(site, membersAt(site, header.members, topology))) ?? [],
+    partitions,
+  };
+}
+
+/** The first partition that left the leader without a quorum, or else the first of all. */
+export function mainPartition({ partitions }: Places): Partition | undefined {
+  return partitions.find((partition) => sidesOf(partition).minority.hasLeader) ?? partitions[0];
+}
+
+/** An isolated site may hold most members. After an even split, `majority` has no quorum either. */
+export function sidesOf({ isolated, others }: Partition): { readonly minority: Place; readonly majority: Place } {
+  return isolated.hasQuorum ? { minority: others, majority: isolated } : { minority: isolated, majority: others };
+}
+
+function steadyInterval(events: readonly RunEvent[]): Interval | null {
+  const [start, end] = events.filter((event) => "phase" in event && event.phase === STEADY_PHASE);
+  if (start === undefined || end === undefined) return null;
+  return { fromNs: start.atNs, toNs: end.atNs, countedUntilNs: end.atNs };
+}
+
+function leaderAt(events: readonly RunEvent[], ns: number): string | undefined {
+  return events.filter((event) => event.kind === "leader").findLast(({ atNs }) => atNs <= ns)?.member;
+}
+
+/** Latencies count from `electedNs` on. With the election in them, they would depend on the partition's length. */
+function servicesIn(
+  observations: readonly Observation[],
+  interval: Interval,
+  electedNs?: number,
+): Record<AccessMode, Service> {
+  const { fromNs, toNs, countedUntilNs } = interval;
+  const service = (mode: AccessMode): Service => {
+    const whole = serviceOf(within(observations, mode, fromNs, toNs), countedUntilNs, toNs);
+    if (electedNs === undefined) return whole;
+    const { p50Ns, p99Ns, indicative } = serviceOf(within(observations, mode, electedNs, toNs), toNs, toNs);
+    return { ...whole, p50Ns, p99Ns, indicative };
+  };
+  return { linearizable: service("linearizable"), serializable: service("serializable"), watch: service("watch") };
+}
+
+function within(all: readonly Observation[], wanted: AccessMode, fromNs: number, toNs: number): readonly Observation[] {
+  return all.filter(({ mode, atNs }) => mode === wanted && atNs >= fromNs && atNs < toNs);
+}
+
+function agesAround(observations: readonly Observation[], fromNs: number, toNs: number): Partition["ages"] {
+  const firstNs = fromNs - BEFORE_PARTITION_MS * 1e6;
+  const bucketNs = (toNs + AFTER_PARTITION_MS * 1e6 - firstNs) / AGE_BUCKETS;
+  // A read is placed at its response. Otherwise one that waited for the heal would seem served during the partition.
+  const placed = observations.map((seen) =>
+    seen.mode === "watch" ? seen : { ...seen, atNs: seen.atNs + (seen.latencyNs ?? 0) },
+  );
+  const endsNs = Array.from({ length: AGE_BUCKETS }, (_, i) => Math.round(firstNs + (i + 1) * bucketNs));
+  return ACCESS_MODES.flatMap((mode) =>
+    endsNs.flatMap((endNs) => {
+      const agesNs = within(placed, mode, endNs - bucketNs, endNs).map(({ ageNs }) => ageNs);
+      return agesNs.length === 0 ? [] : { atNs: endNs - fromNs, mode, ageNs: greatest(agesNs) };
+    }),
+  );
+}

@@ -1,0 +1,70 @@
+/** What the read-modes benchmark takes from a user's plan, and what it uses without one. */
+import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
+import { isIdle, type Phase, type Plan } from "../../model/plan.ts";
+import type { Topology } from "../../model/topology.ts";
+import { planText } from "../../plan/plan.ts";
+import { readPlanText } from "../../plan/text.ts";
+import type { Registry } from "../../registry.ts";
+
+/** A plan, or a part of one, in plan-file syntax. */
+export type WrittenPlan = Readonly<Record<string, unknown>>;
+
+export interface Workload {
+  /** The settings of the cluster, the keys and the clients. */
+  readonly settings: WrittenPlan;
+  readonly topology?: Topology | undefined;
+  /** Requests per second at which latency, availability and age are measured. */
+  readonly ratePerSecond: number;
+  /** The share of puts among them. The two read modes share the rest equally. */
+  readonly writePercent: number;
+  readonly deadlineMs: number;
+  readonly electionTimeoutMs: number;
+}
+
+export const DEFAULT_WORKLOAD: Workload = {
+  settings: {
+    keys: { prefix: "read-modes/", count: 512, valueBytes: 256, preload: true },
+    clients: { connectionsPerMember: 2, deadline: "2s" },
+  },
+  ratePerSecond: 1200,
+  writePercent: 16,
+  deadlineMs: 2000,
+  electionTimeoutMs: 1000,
+};
+
+/** Without writes no data ages, and without reads there is nothing to compare. */
+const WRITE_PERCENT = { min: 5, max: 80 } as const;
+const CLUSTER_KEYS = ["runtime", "proxy", "resources", "flags", "env", "peerTls", "logLevel", "topology"];
+
+/** The plan's cluster, keys and connections, with the rate and the writes of its longest measured open-loop phase. */
+export function workloadOf(plan: Plan, registry: Registry): Workload {
+  const written = readPlanText(planText(plan, registry), plan.name).value as WrittenPlan;
+  const { connectionsPerMember, deadlineMs, users, workers } = plan.clients;
+  const [load] = plan.phases.toSorted((a, b) => b.durationMs - a.durationMs).flatMap(loadOf);
+  return {
+    ...DEFAULT_WORKLOAD,
+    ...load,
+    settings: {
+      ...Object.fromEntries(CLUSTER_KEYS.map((key) => [key, written[key]])),
+      keys: { ...plan.keys, preload: plan.keys.preload ?? true },
+      clients: { connectionsPerMember, deadline: `${deadlineMs}ms`, users, workers },
+    },
+    topology: plan.topology,
+    deadlineMs,
+    electionTimeoutMs: Number(plan.flags?.["election-timeout"]) || DEFAULT_WORKLOAD.electionTimeoutMs,
+  };
+}
+
+function loadOf({ loop, mix, measured }: Phase): Pick<Workload, "ratePerSecond" | "writePercent">[] {
+  if (!measured || loop.kind !== "open" || isIdle({ mix })) return [];
+  const weightOf = (classes: typeof OPERATION_CLASSES): number =>
+    classes.reduce((sum, name) => sum + (mix[name] ?? 0), 0);
+  const writes = OPERATION_CLASSES.filter((name) => OPERATIONS[name].request !== "get");
+  const percent = Math.round((100 * weightOf(writes)) / weightOf(OPERATION_CLASSES));
+  return [
+    {
+      ratePerSecond: Math.ceil((loop.ratePerSecond + (loop.to ?? loop.ratePerSecond)) / 2),
+      writePercent: Math.min(WRITE_PERCENT.max, Math.max(WRITE_PERCENT.min, percent)),
+    },
+  ];
+}

@@ -1,0 +1,176 @@
+/** Runs of the read-modes benchmark on a model of a store, whose true figures are known by construction. */
+import type { BenchmarkConfig } from "../../../../src/harness/bench/read-modes/options.ts";
+import {
+  measureReadModes,
+  type ReadModesResult,
+  type RecordedRun,
+} from "../../../../src/harness/bench/read-modes/series.ts";
+import { DEFAULT_WORKLOAD, type WrittenPlan } from "../../../../src/harness/bench/read-modes/workload.ts";
+import { Operations } from "../../../../src/harness/history/operations.ts";
+import { WatchEvents } from "../../../../src/harness/history/watch-events.ts";
+import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import type { OperationRecord } from "../../../../src/harness/model/history.ts";
+import { decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
+import { memberNames, type Phase, type Plan } from "../../../../src/harness/model/plan.ts";
+import { isSiteChoice, membersAt } from "../../../../src/harness/model/topology.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
+
+export const CONFIG: BenchmarkConfig = {
+  targets: ["ts"],
+  members: [3],
+  delaysMs: [20],
+  workload: DEFAULT_WORKLOAD,
+  pace: 1,
+  isBrief: false,
+};
+
+interface Store {
+  /** Reads per second. Default: 5,000 with any number of readers. */
+  readonly throughput?: (readers: number) => number;
+  readonly saturatesGenerator?: boolean;
+  readonly timesOut?: boolean;
+}
+
+const MS = 1e6;
+const ELECTION_MS = 1500;
+
+export function parsed(written: WrittenPlan): Plan {
+  return parsePlan(JSON.stringify(written), "plan", () => 1, BUILT_IN);
+}
+
+/**
+ * n1 leads. Every 100 ms there is a put, which takes 10 ms and reaches the watchers after 30 ms, and 20 ms after its
+ * start a read of each mode through each member: 1 ms if serializable, else 40 ms on n1 and 80 ms on the others.
+ */
+class ModelHistory {
+  readonly operations = new Operations();
+  readonly watchEvents = new WatchEvents(this.operations.texts);
+  readonly events: RunEvent[] = [{ kind: "leader", member: "n1", term: 1, atNs: 0 }];
+  readonly header: { members: readonly string[]; initialRevision: number };
+  readonly #applied = new Map<string, number>();
+  #revision = 1;
+  #nowMs = 0;
+  #phase = "";
+
+  constructor(plan: Plan, throughput: (readers: number) => number) {
+    this.header = { members: memberNames(plan.members), initialRevision: 1 };
+    for (const phase of plan.phases) {
+      this.#phase = phase.name;
+      this.events.push({ kind: "phase-started", phase: phase.name, atNs: this.#nowMs * MS });
+      if (phase.loop.kind === "open") this.#openLoop(plan, phase);
+      else this.#read("n1", false, 1000 / throughput(phase.loop.concurrency));
+      this.#nowMs += 100;
+      this.events.push({ kind: "phase-ended", phase: phase.name, atNs: this.#nowMs * MS });
+    }
+  }
+
+  #openLoop(plan: Plan, phase: Phase): void {
+    const cut = plan.faults.find((fault) => fault.phase === phase.name);
+    this.#serve(cut?.atMs ?? phase.durationMs, []);
+    if (cut === undefined) return;
+    const all = this.header.members;
+    const choice = cut.fault["isolate"];
+    const members = isSiteChoice(choice)
+      ? membersAt(choice.site, all, plan.topology)
+      : [choice === "leader" ? "n1" : "n2"];
+    const minority = members.length > all.length / 2 ? all.filter((member) => !members.includes(member)) : members;
+    this.events.push({ kind: "fault-injected", fault: cut.name, members, description: "", atNs: this.#nowMs * MS });
+    // As in a real run, the cut takes effect a little after its event.
+    this.#serve(100, []);
+    this.#serve(ELECTION_MS - 100, minority.includes("n1") ? all : minority);
+    this.#serve(cut.durationMs - ELECTION_MS, minority, true);
+    this.events.push({ kind: "fault-healed", fault: cut.name, atNs: this.#nowMs * MS });
+    this.#serve(2500, []);
+  }
+
+  /** If the interval `heals`, the linearizable reads of its last two seconds succeed at its end. */
+  #serve(durationMs: number, leaderless: readonly string[], heals = false): void {
+    const connected = this.header.members.filter((member) => !leaderless.includes(member));
+    for (const endMs = this.#nowMs + durationMs; this.#nowMs < endMs; this.#nowMs += 80) {
+      if (connected.length > 0)
+        this.#add("n1", { kind: "put", key: "k", value: "v" }, 10, {
+          kind: "ok",
+          response: { kind: "put", revision: ++this.#revision },
+        });
+      this.#nowMs += 20;
+      const waitMs = heals && endMs - this.#nowMs < 2000 ? endMs - this.#nowMs : null;
+      for (const member of this.header.members) {
+        const quorumMs = member === "n1" ? 40 : 80;
+        this.#read(member, true, 1);
+        this.#read(member, false, connected.includes(member) ? quorumMs : waitMs);
+      }
+      for (const member of connected) this.#catchUp(member);
+    }
+  }
+
+  #catchUp(member: string): void {
+    const event = { type: "event", watcher: 0, member, kind: "put", key: "k", value: "v", version: 1 } as const;
+    for (let revision = (this.#applied.get(member) ?? 1) + 1; revision <= this.#revision; revision++)
+      this.watchEvents.add({ ...event, revision, atNs: (this.#nowMs + 10) * MS });
+    this.#applied.set(member, this.#revision);
+  }
+
+  #read(member: string, serializable: boolean, tookMs: number | null): void {
+    const revision = serializable ? (this.#applied.get(member) ?? 1) : this.#revision;
+    const request = { kind: "get", key: "k", serializable } as const;
+    if (tookMs === null) this.#add(member, request, 2000, { kind: "failed", reason: "timeout" });
+    else this.#add(member, request, tookMs, { kind: "ok", response: { kind: "get", revision, kv: null } });
+  }
+
+  #add(member: string, request: OperationRecord["request"], tookMs: number, outcome: OperationRecord["outcome"]): void {
+    const startNs = this.#nowMs * MS;
+    const times = { intendedNs: startNs, startNs, endNs: startNs + Math.round(tookMs * MS) };
+    this.operations.add({
+      type: "operation",
+      id: this.operations.length,
+      client: 0,
+      member,
+      phase: this.#phase,
+      request,
+      outcome,
+      ...times,
+    });
+  }
+}
+
+function runOf(
+  plan: Plan,
+  exitCode: number,
+  { throughput = () => 5000, saturatesGenerator, timesOut }: Store,
+): RecordedRun {
+  const capacity = plan.phases.flatMap(({ name, loop }) => {
+    if (loop.kind === "open") return [];
+    const reads = { perSecond: throughput(loop.concurrency), failed: timesOut ? 1 : 0, unknown: 0 };
+    return { phase: name, classes: [reads], serverCpuMicrosPerOperation: 50 };
+  });
+  const stretches = plan.phases.map(({ name }) => ({
+    phase: name,
+    requests: { latency: { percentilesNs: { p50: MS } } },
+  }));
+  const machine = { cpu: "c", cores: 2, filesystem: "ext4", fsyncP99Ns: MS, node: "20", faultlineVersion: "1" };
+  const environment = { ...machine, saturated: saturatesGenerator ? capacity : [] };
+  const outcome = decideOutcome(["run"], [{ subject: "run", kind: kindOfExitCode(exitCode), summary: "ended" }]);
+  return {
+    samples: { command: "faultline run x", capacity, stretches, environment },
+    verdict: { outcome, exitCode, headline: `ended with ${exitCode}` },
+    history: new ModelHistory(plan, throughput),
+    reportPath: "out/run/report.html",
+  } as unknown as RecordedRun;
+}
+
+/** Runs the benchmark. Its runs end with these exit codes or errors, in order, and any further ones pass. */
+export function measured(
+  config: Partial<BenchmarkConfig> = {},
+  ends: readonly (number | Error)[] = [],
+  store: Store = {},
+): Promise<ReadModesResult> {
+  let index = 0;
+  const run = async (plan: WrittenPlan): Promise<RecordedRun> => {
+    const end = ends[index++] ?? 0;
+    if (end instanceof Error) throw end;
+    return runOf(parsed(plan), end, store);
+  };
+  return measureReadModes({ ...CONFIG, ...config }, run, new FakeContext());
+}
