@@ -112,7 +112,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["violation", "crash", "liveness"],
     becomes: "known",
     needs: "An entry under `known` matches the plan, the target and the failure.",
-    limit: "Every other failure of the same run still counts.",
+    limit: "Every other failure of the same run still counts. A liveness failure can be listed only for a hunt.",
   },
   "after-known-crash": {
     scope: "known",
@@ -156,7 +156,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "series",
     covers: ["threshold"],
     becomes: "warning",
-    needs: `A suite ran the plan ${WAIVER_LIMITS.measurements} times with the same seed.`,
+    needs: `A suite ran the plan ${WAIVER_LIMITS.measurements} times. A search repeats the seed, which decides its faults.`,
     limit: "Most of those runs did not miss the threshold.",
   },
   "replaced-runs": {
@@ -209,7 +209,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "metrics",
     covers: ["regression"],
     becomes: "not-comparable",
-    needs: "The host's probes slowed along with the metric, or the plan or host changed while the regression was open.",
+    needs: "The host's probes slowed along with the metric, or the plan, the host or the measure changed while the regression was open.",
     limit: "It is reported until the metric recovers or the regression is accepted.",
   },
   "noisy-node": {
@@ -217,7 +217,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["threshold", "regression", "too-few-samples"],
     becomes: "warning",
     needs: "Other work shared the Kubernetes node of a timed run.",
-    limit: "Thresholds that a slow host cannot explain still fail, and the metrics enter no baseline.",
+    limit: "Thresholds that a slow host cannot explain still fail, and so do those that `stalled-metric` covers. The metrics enter no baseline.",
   },
 };
 

@@ -1,14 +1,26 @@
 /** Timed runs on a node that other work shares: their measurements are shown, but decide nothing. */
+import { parseThreshold } from "../metrics/thresholds.ts";
+import { DEGRADATION_METRIC, type MetricUnit, UNPROVOKED_METRIC } from "../model/metric.ts";
 import { type Evidence, sourceName } from "../model/outcome.ts";
 import { covers, waive } from "../model/waivers.ts";
 import type { Attempt } from "./attempt.ts";
 import { outcomeOfEntry } from "./outcome.ts";
 import { type PlanSettings, SELF_CHECKS } from "./suite.ts";
 
-/** Whether the plan's measurements can fail the suite or enter its baselines. */
+/** A run weighs a threshold on one of these against the measured stalls of its host, so it holds on any node. */
+const STABILITY_METRICS: ReadonlyMap<string, MetricUnit> = new Map([
+  [DEGRADATION_METRIC, "ns"],
+  [UNPROVOKED_METRIC, "count"],
+]);
+
+function isOnStability(threshold: string): boolean {
+  return typeof parseThreshold(threshold, STABILITY_METRICS) !== "string";
+}
+
+/** Whether measurements that need a quiet node can fail the suite or enter its baselines. */
 export function isTimed({ part, plan, thresholds, metrics }: PlanSettings): boolean {
   if (SELF_CHECKS.includes(part) || part === "hunts") return false;
-  return part === "compare" || thresholds.length + metrics.length + (plan.thresholds?.length ?? 0) > 0;
+  return part === "compare" || metrics.length > 0 || ![...thresholds, ...(plan.thresholds ?? [])].every(isOnStability);
 }
 
 /**
@@ -16,11 +28,12 @@ export function isTimed({ part, plan, thresholds, metrics }: PlanSettings): bool
  * failures still count.
  */
 export function asNoisy(attempt: Attempt): Attempt {
-  const { missedBeyondTiming: missed = [] } = attempt;
+  const missed = attempt.missed.filter((text) => isOnStability(text) || attempt.missedBeyondTiming?.includes(text));
   const isTiming = (evidence: Evidence): boolean => {
     if (!covers("noisy-node", evidence)) return false;
     const threshold = sourceName(evidence, "threshold");
-    return evidence.kind === "inconclusive" ? threshold !== null : !missed.some((text) => text === threshold);
+    if (threshold === null) return evidence.kind !== "inconclusive";
+    return !isOnStability(threshold) && !missed.includes(threshold);
   };
   if (!attempt.evidence.some(isTiming)) return { ...attempt, isNoisy: true };
   const evidence = attempt.evidence.map((found) =>

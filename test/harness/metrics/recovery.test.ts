@@ -112,7 +112,8 @@ test("waiver noisy-node stops at errors other than timeouts and backpressure", (
   const exitCodeWith = (reason: string) => {
     const results = resultsOf(["put.steady.errors < 1%", "put.steady.p50 < 1ms"], (at) => (at < 1 ? reason : 0.01));
     const missedBeyondTiming = results.flatMap((one) => (one.beyondTiming ? one.text : []));
-    return asNoisy({ exitCode: 1, evidence: results.map(thresholdEvidence), missedBeyondTiming }).exitCode;
+    const missed = results.flatMap(({ verdict, text }) => (verdict === "missed" ? text : []));
+    return asNoisy({ exitCode: 1, evidence: results.map(thresholdEvidence), missed, missedBeyondTiming }).exitCode;
   };
   assert.deepEqual([DEADLINE_REASON, "etcdserver: too many requests", "internal: boom"].map(exitCodeWith), [0, 0, 1]);
 });
