@@ -209,7 +209,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "metrics",
     covers: ["regression"],
     becomes: "not-comparable",
-    needs: "The host's probes slowed along with the metric, or the plan, the host or the measure changed while the regression was open.",
+    needs:
+      "The host's probes slowed along with the metric, or the plan, the host or the measure changed while the regression was open.",
     limit: "It is reported until the metric recovers or the regression is accepted.",
   },
   "noisy-node": {
@@ -217,7 +218,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["threshold", "regression", "too-few-samples"],
     becomes: "warning",
     needs: "Other work shared the Kubernetes node of a timed run.",
-    limit: "Thresholds that a slow host cannot explain still fail, and so do those that `stalled-metric` covers. The metrics enter no baseline.",
+    limit:
+      "Thresholds that a slow host cannot explain still fail, and so do those that `stalled-metric` covers. The metrics enter no baseline.",
   },
 };
 

@@ -146,6 +146,7 @@ test("an interrupted run exits with its signal's code, unless there was a violat
   equal(combine({ ...base, planned: [], checks, interruptedBy: "SIGINT" }).exitCode, 130);
   equal(combine({ ...base, planned: [], checks, interruptedBy: "SIGTERM" }).exitCode, 143);
   equal(combine({ ...base, planned: [], checks, interruptedBy: "SIGHUP" }).exitCode, 129);
+  equal(combine({ ...base, planned: [], checks, interruptedBy: "SIGHUP" }).interrupted, true);
   const broken = [result("watch", "invalid")];
   equal(combine({ ...base, planned: [], checks: broken, interruptedBy: "SIGINT" }).exitCode, 2);
 });
@@ -290,4 +291,22 @@ test("a plugin's check that throws or returns nonsense has that cause, and canno
     causeOf(() => ({ ...undecided, cause: "host-stall" })),
     "missing-data",
   );
+});
+
+test("a failed store waives an application's violation by name, and leaves its other results", () => {
+  const checks = [result("app-verify", "invalid"), result("app-view", "valid")].map((check) => ({
+    ...check,
+    subject: "application",
+  }));
+  const { outcome } = combine({ ...base, planned: [], checks, crashed: ["n1"] });
+  deepEqual(outcome.waived, [{ by: "failed-store", count: 1 }]);
+});
+
+test("a doubt does not weaken a violation, and a run without checks can pass only on liveness", () => {
+  const doubts = [{ cause: "fault-unverified", text: "no effect" }];
+  const failed = combine({ ...base, planned: [], checks: [result("watch", "invalid")], doubts });
+  deepEqual([failed.verdict, failed.headline, failed.interrupted], ["invalid", "Consistency violation: watch", false]);
+  const hosted = { ...base, planned: [], checks: [], isUnobserved: true };
+  equal(combine(hosted).exitCode, 3);
+  equal(combine({ ...hosted, liveness: [{ subject: "liveness", kind: "pass", summary: "" }] }).exitCode, 0);
 });

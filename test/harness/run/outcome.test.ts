@@ -9,6 +9,7 @@ import {
   evidenceOfPart,
   kindOfExitCode,
   statusOf,
+  withEvidence,
 } from "../../../src/harness/model/outcome.ts";
 import fc from "../../support/fast-check.ts";
 
@@ -99,5 +100,18 @@ test("an exit code that faultline never uses is a bug, not a pass", () => {
     "environment",
     "SIGINT",
     "bug",
+  ]);
+});
+
+test("added warnings keep a pass, and their waivers are summed by name", () => {
+  const warnings = [{ by: "rate-probe", count: 2 }, { by: "deviation" }, { by: "rate-probe" }].map((waived) => ({
+    ...one("b", "warning"),
+    waived,
+  }));
+  const { status, waived } = withEvidence(decideOutcome(["a"], [one("a", "pass")]), warnings);
+  assert.equal(status, "PASS");
+  assert.deepEqual(waived, [
+    { by: "deviation", count: 1 },
+    { by: "rate-probe", count: 3 },
   ]);
 });

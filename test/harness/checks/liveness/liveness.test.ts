@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkLiveness, type LivenessOptions } from "../../../../src/harness/checks/liveness/liveness.ts";
+import { Stalls } from "../../../../src/harness/checks/liveness/stalls.ts";
 import { runChecks } from "../../../../src/harness/checks/run-checks.ts";
 import { Operations } from "../../../../src/harness/history/operations.ts";
 import { measuredIntervals } from "../../../../src/harness/metrics/intervals.ts";
@@ -493,4 +494,162 @@ test("waiver unsettled-cluster stops at the errors of the load", () => {
 test("a failed probe is kept as a detail of the load's failure", () => {
   const events = [probed([{ shape: "lock", member: "n1", reason: INTERNAL }])];
   assert.match(evidenceOf({ events, put: between(0, 8, INTERNAL) })[0].details.at(-1), /lock failed on n1/);
+});
+
+const TIMED_OUT = { outcome: "unknown", reason: DEADLINE_REASON } as const;
+const BACKPRESSURE = "unknown: etcdserver: too many requests";
+const causeOf = (scenario: Scenario) => evidenceOf(scenario)[0]?.cause;
+const exited = (member: string, second: number, crashed = false) => ({
+  atNs: second * S,
+  kind: "member-exited",
+  member,
+  crashed,
+});
+
+test("deliberate overload needs a store that still serves, and excuses no wrong error", () => {
+  const phase = { loop: { kind: "closed", concurrency: 1000 } } as const;
+  assert.equal(kindOf({ phase, put: between(20, 40, INTERNAL) }), "liveness");
+  assert.equal(kindOf({ phase, put: () => BACKPRESSURE }), "liveness");
+  assert.equal(kindOf({ phase, put: (_, member) => member === "n1" && BACKPRESSURE }), "pass,planned-errors");
+  // Queued puts explain the timeouts of a workload, but not those of another class of the mix.
+  assert.equal(kindOf({ phase, account: entries(TIMED_OUT) }), "liveness");
+  const queued: Scenario = { phase, put: (_, __, i) => i < 10 && 1.5 };
+  assert.equal(kindOf({ ...queued, account: entries(TIMED_OUT) }), "pass,planned-errors");
+  assert.equal(kindOf({ ...queued, account: entries({ ...TIMED_OUT, workload: "mix" }) }), "liveness");
+});
+
+test("a threshold on a class of the mix does not cover a workload's shape of that name", () => {
+  const account = entries({ ...TIMED_OUT, shape: "put" });
+  assert.equal(kindOf({ account, thresholds: ["put.run.errors <= 100%"] }), "liveness");
+});
+
+test("a failed injection excuses errors from its planned start until a recovery time after it", () => {
+  const faults = [
+    { name: "other", phase: "steady", atMs: 0 },
+    { name: "cut", phase: "later", atMs: 3000 },
+  ];
+  const events = [
+    { atNs: 2 * S, kind: "phase-started", phase: "later" },
+    { atNs: 10 * S, kind: "fault-unproven", fault: "cut" },
+  ];
+  const kindDuring = (from: number, to: number) => kindOf({ faults, events, put: between(from, to, NO_LEADER) });
+  assert.deepEqual([kindDuring(4, 5), kindDuring(5, 20), kindDuring(20, 21.5)], ["liveness", "pass", "liveness"]);
+  assert.equal(kindOf({ events, put: between(5, 20, NO_LEADER) }), "liveness");
+});
+
+test("the others must serve a recovery time after a member crashed or an added one exited", () => {
+  const crashes = [exited("n2", 5, true), exited("n4", 5, true)];
+  for (const events of [crashes, [exited("n4", 5)]]) {
+    assert.equal(kindOf({ events, put: between(5, 15, NO_LEADER) }), "pass");
+    assert.equal(kindOf({ events, put: between(15, 20, NO_LEADER) }), "liveness");
+  }
+  assert.equal(kindOf({ events: [...crashes, probed([{ shape: "put", member: "n2", reason: NO_LEADER }])] }), "pass");
+});
+
+test("a slow clock excuses errors, and a jump of the wall clock does not", () => {
+  const kindWith = (name: string, rate: number) =>
+    kindOf({ events: fault(5, 10), put: between(5, 10, NO_LEADER), clockRates: new Map([[name, rate]]) });
+  assert.deepEqual([kindWith("cut", 0.5), kindWith("cut", 1), kindWith("other", 1)], ["pass", "liveness", "pass"]);
+});
+
+test("a doubt is the host's only if a stall covers all of its requests", () => {
+  const few = entries({ ...TIMED_OUT, workload: "mix" }).slice(20, 22);
+  for (const [account, otherwise] of [
+    [few, "unresponsive"],
+    [dropped("generator"), "generator-behind"],
+  ]) {
+    assert.equal(causeOf({ account, starvation: stalled("freeze") }), "host-stall");
+    assert.equal(causeOf({ account, starvation: stalled("freeze", 0, 10.5) }), otherwise);
+  }
+});
+
+test("a stall explains lost connections and the store's own timeouts", () => {
+  for (const reason of ["not connected", "canceled: gone", "unavailable: etcdserver: request timed out"])
+    assert.equal(
+      causeOf({ account: entries({ ...TIMED_OUT, reason }), starvation: stalled("freeze") }),
+      "host-stall",
+      reason,
+    );
+});
+
+test("only enough requests of the mix, to the same members at the same time, refute a slow host", () => {
+  const deletes = entries({ workload: "mix", shape: "delete" });
+  const hung = { put: between(0, 40, DEADLINE_REASON), starvation: stalled("neighbours") };
+  assert.equal(kindOf({ ...hung, account: deletes.slice(0, 10) }), "liveness");
+  assert.equal(kindOf({ ...hung, account: deletes.slice(0, 9) }), "inconclusive");
+  assert.equal(kindOf({ ...hung, account: entries({ shape: "delete" }) }), "inconclusive");
+  assert.equal(kindOf({ ...hung, put: (_, member) => member === "n2" && DEADLINE_REASON }), "inconclusive");
+  assert.equal(kindOf({ ...hung, put: between(20, 40, DEADLINE_REASON), events: fault(15, 16) }), "inconclusive");
+});
+
+test("one write that passed the probe on the same member refutes a slow host", () => {
+  const hung = { shape: "campaign", member: "n1", reason: DEADLINE_REASON, successes: 0 };
+  const probe = { ...probed([hung, { ...hung, shape: "put", member: "n2" }]), shapes: ["put", "campaign"] };
+  assert.equal(kindOf({ events: [probe], starvation: stalled("neighbours") }), "liveness");
+});
+
+test("a stall explains an unverified fault only from that fault's injection on", () => {
+  const events = [{ atNs: 0, kind: "fault-injected", fault: "other" }, ...fault(20, 36)];
+  const explains = (cause: string, starvation, name = "cut") =>
+    new Stalls(starvation, 10 * S).explainsUnverified({ atNs: 35 * S, fault: name, cause }, events);
+  assert.equal(explains("no-effect", stalled("freeze", 1, 2)), false);
+  assert.equal(explains("not-injected", stalled("freeze", 1, 2), "third"), false);
+  assert.equal(explains("no-data", stalled("freeze")), false);
+  assert.equal(explains("membership-timeout", stalled("neighbours")), true);
+});
+
+test("requests outside the measured intervals do not count", () => {
+  const [whole] = runOf({}).liveness.intervals;
+  const intervals = [{ ...whole, startNs: 10 * S, endNs: 20 * S }];
+  const isOutside = (second: number) => second < 10 || second >= 20;
+  const account = dropped("generator").filter((_, second) => isOutside(second));
+  assert.equal(kindOf({ intervals, account, put: (second) => isOutside(second) && INTERNAL }), "pass");
+});
+
+test("a run whose preload gave up cannot pass", () => {
+  assert.equal(causeOf({ events: [{ atNs: 0, kind: "preloaded", keys: 1, failure: INTERNAL }] }), "preload-failed");
+});
+
+test("in an early release's run, a missing revision fails unless an exit or a signal explains it", () => {
+  const end = { unserved: undefined, waitedNs: undefined, revisions: { n1: 1, n2: -1 } };
+  assert.equal(evidenceOf({ end })[0].summary, "Liveness failure: n2 served no reads after the load");
+  assert.equal(kindOf({ end, events: [exited("n2", 41)] }), "pass");
+  assert.equal(kindOf({ end, events: [{ atNs: 41 * S, kind: "interrupted" }] }), "");
+});
+
+test("a ramp that does not rise is no deliberate overload", () => {
+  assert.equal(kindOf({ phase: { loop: { ...STEADY.loop, to: 30 } }, put: between(20, 40, BACKPRESSURE) }), "liveness");
+});
+
+test("a late expiry is waived and counted only during deliberate overload", () => {
+  const { records, events, liveness } = runOf({
+    phase: { loop: { kind: "closed", concurrency: 1000 } },
+    put: between(20, 22.1, BACKPRESSURE),
+  });
+  const leases = [0, 45].flatMap((second) => [
+    leaseRecord("grant", second, second, 2, `a${second}`),
+    leaseRecord("time-to-live", second + 15, second + 15, 0, `a${second}`),
+  ]);
+  const [failure, note] = checkLiveness(
+    { header: HEADER, operations: Operations.of(records), events, leases },
+    liveness,
+  );
+  assert.match(failure.summary, /^Liveness failure: lease a45 /);
+  assert.equal(note.waived.count, 63 + 1);
+});
+
+test("a workload is checked on each of two members, even without any request of the mix", () => {
+  const { events, liveness } = runOf({ account: [...entries({}, 100), ...entries({ ...TIMED_OUT, member: "n2" })] });
+  assert.equal(checkLiveness({ header: HEADER, operations: new Operations(), events }, liveness)[0].kind, "liveness");
+});
+
+test("a stall explains requests that were dropped, or lost shortly before a new leader was seen", () => {
+  const starvation = stalled("neighbours");
+  assert.equal(
+    causeOf({ starvation, account: dropped("store").map((entry) => ({ ...entry, reason: "not sent: full" })) }),
+    "host-stall",
+  );
+  const events = [0, 15].map((second, term) => ({ atNs: second * S, kind: "leader", member: "n1", term }));
+  const put = (second: number, _: string, i: number) => second >= 10 && second < 13 && i % 20 > 0 && DEADLINE_REASON;
+  assert.equal(causeOf({ starvation, events, put }), "host-stall");
 });

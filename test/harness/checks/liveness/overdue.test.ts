@@ -135,6 +135,7 @@ test("repeated progress requests on a caught-up stream must be answered", () => 
   const operations = Operations.of(Array.from({ length: 10 }, (_, i) => get(i + 0.5, 101 + i)));
   assert.equal(kindOf({ ...watching(opened, ...requests((second) => 100 + second)), operations }), "liveness");
   assert.equal(kindOf({ ...watching(opened, ...requests((second) => 50 + second)), operations }), "pass");
+  assert.equal(kindOf({ ...watching(opened, ...requests((second) => Math.max(5, second))), operations }), "pass");
 });
 
 test("a stream need not answer while one of its watches starts in the future or was cancelled as compacted", () => {
@@ -165,5 +166,51 @@ test("the first waiter must get the lock", () => {
     /^Liveness failure: lease b2 was first in the wait queue of l, but n1 did not answer its lock call in 8\.0 s/,
   );
   assert.equal(kindOf({ locks: waitsUntil(26) }), "pass");
+  const unlock = { ...waitsUntil(40)[1], action: "unlock" };
+  assert.equal(kindOf({ locks: [...waitsUntil(26), unlock] }), "pass");
   assert.equal(kindOf({ locks: waitsUntil(35), events: fault(21, 22) }), "pass");
+});
+
+test("only a granted lease is due, and neither a read, a revoked lease nor the first term extends its deadline", () => {
+  assert.equal(
+    kindOf({ leases: [leaseRecord("grant", 0, 0, "unknown"), ...[1, 20].map((second) => aliveAt(second)[1])] }),
+    "pass",
+  );
+  assert.equal(kindOf({ leases: [...aliveAt(10), leaseRecord("time-to-live", 5, 5, 0)] }), "liveness");
+  assert.equal(
+    kindOf({ leases: aliveAt(10), events: [{ atNs: 0, kind: "leader", member: "n1", term: 2 }] }),
+    "liveness",
+  );
+  const kindBeside = (revocation: 0 | "failed") => {
+    const others = Array.from({ length: 200 }, (_, i) => [
+      leaseRecord("grant", 0, 0, 2, `b${i}`),
+      leaseRecord("revoke", 1, 1, revocation, `b${i}`),
+    ]);
+    return kindOf({ leases: [...aliveAt(9.1), ...others.flat()] });
+  };
+  assert.deepEqual([kindBeside(0), kindBeside("failed")], ["liveness", "pass"]);
+});
+
+test("requests that failed, and a watch that never opened, show nothing overdue", () => {
+  const failed = { ...at(10), outcome: { kind: "failed", reason: "" } };
+  const lists = [{ ...failed, request: { revision: 0 } }];
+  const calls = [{ ...failed, request: { kind: "put", lease: "a1" } }];
+  assert.equal(kindOf({ leases: [GRANT], lists, calls, ...watching(watcher("refused", 0, 5)) }), "pass");
+});
+
+test("a progress notification is due after three requests of each watch, in one healthy period", () => {
+  const opened = watcher("opened", 0, 5, { stream: 7 });
+  const sentAt = (seconds: readonly number[], more = {}) =>
+    seconds.map((second) => watcher("progress-requested", second, 4, more));
+  assert.equal(kindOf(watching(opened, watcher("progress", 0.5, 4), ...sentAt([1, 5, 10]))), "liveness");
+  assert.equal(kindOf({ ...watching(opened, ...sentAt([1, 2, 3, 30, 31, 32])), events: fault(10, 11) }), "pass");
+  for (const seconds of [
+    [1, 10],
+    [1, 2, 3],
+    [8, 9, 10],
+  ])
+    assert.equal(
+      kindOf(watching(opened, { ...opened, watcher: 1 }, ...requests(), ...sentAt(seconds, { watcher: 1 }))),
+      "pass",
+    );
 });

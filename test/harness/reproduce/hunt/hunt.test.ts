@@ -312,3 +312,8 @@ test("a hunt counts what was waived in all of its runs", async () => {
     ["deviation 21", "generated-plans 2"],
   );
 });
+
+test("a failure without a group still fails the hunt, and a group of doubts is no result", async () => {
+  assert.deepEqual(reasonsOf(await outcomeOf([{ evidence: [{ ...OUTAGE, kind: "threshold" }] }])), ["threshold"]);
+  assert.deepEqual(reasonsOf(await outcomeOf(Array(10).fill({ anomalies: [UNDECIDED] }))), ["too-few-runs"]);
+});

@@ -120,3 +120,19 @@ test("the new side may change settings and commands, but not what is tested", ()
   assert.equal(changed({ apps: [{ ...app, leads: { ...app.leads, stepDown: "1h" } }] }), "apps.worker.leads");
   assert.equal(changed({ apps: [{ ...app, count: 1 }] }), "apps.worker.count");
 });
+
+test("no fix is certified unless the old build shows the wanted failure, and often enough", async () => {
+  const builds = { old: runs(CRASH), new: runs("PASS"), log: () => {} };
+  const unseen = await testFix({ ...builds, failure: EXPIRY, oldRate: { failed: 15, runs: 15 } });
+  const rare = await testFix({ ...builds, failure: CRASH, oldRate: { failed: 1, runs: 10_000 } });
+  for (const { outcome } of [unseen, rare]) assert.equal(outcome.reasons[0]?.cause, "bug-undetected");
+  assert.ok(unseen.old.runs < 15, "a frequent failure needs few runs to show");
+});
+
+test("the test ends as soon as the new build cannot pass, and says why", async () => {
+  const always = (facts: object) => async () => trialOf(verdictOf(facts), []);
+  const textOf = async (next: () => Promise<Trial>) => (await verify(runs(EXPIRY, "PASS"), next)).text;
+  assert.match(await textOf(runs("PASS", "INCONCLUSIVE")), /inconclusive in 5 of 10 runs$/);
+  assert.match(await textOf(always({ liveness: [{ ...OUTAGE, kind: "threshold" }] })), /missed a threshold, in run 1$/);
+  assert.match((await verify(always({ checks: [THREW] }), runs("PASS"))).text, /threw an error in run 1 of the old/);
+});

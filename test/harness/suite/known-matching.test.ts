@@ -1,0 +1,99 @@
+/** Which of several `known` entries match which of a run's failures. known.test.ts runs whole suites. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ABOUT_RUN, about } from "../../../src/harness/model/outcome.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { withKnown } from "../../../src/harness/suite/known.ts";
+import { CRASH, doubt, EXPIRY, OUTAGE, UNDECIDED, UNORDERED, WRONG_TTL } from "../reproduce/failures.ts";
+
+const RUN = { plan: "steady", target: "ts" };
+const STALE = { kind: "violation", check: "linearizable", class: "stale read" };
+const LOST = { ...STALE, class: "lost write" };
+const MISSED = { ...UNORDERED, rule: "Reliable" };
+const ORDER_BUG = { check: "watch", rules: ["Ordered"] };
+
+function match(entries: readonly object[], attempt: object) {
+  const known = entries.map((entry) => ({ ...RUN, check: null, crash: null, rules: [], issue: null, ...entry }));
+  return withKnown({ ...RUN, crashes: [], rules: {}, ...attempt }, known, BUILT_IN);
+}
+
+function kindsOf(entries: readonly object[], attempt: object): string {
+  return match(entries, attempt)
+    .map(({ kind }) => kind)
+    .join();
+}
+
+function runWith(...failures) {
+  const checks = [...new Set(failures.map(({ check }) => check))];
+  return {
+    failures,
+    evidence: checks.map((check) => ({ ...about("check", check), kind: "violation", summary: check })),
+  };
+}
+
+function huntWith(...failures) {
+  return {
+    causes: { ...failures },
+    evidence: failures.map(({ kind }, i) => ({ subject: String(i), kind, summary: "" })),
+  };
+}
+
+test("an entry stops at another plan, target, check, rule or class, in runs and in hunts", () => {
+  for (const attemptWith of [runWith, huntWith]) {
+    assert.equal(kindsOf([ORDER_BUG], attemptWith(UNORDERED, STALE)), "known,violation");
+    for (const other of [
+      { plan: "other" },
+      { target: "etcd" },
+      { check: "lease" },
+      { rules: ["Unique"] },
+      { class: ["other"] },
+    ])
+      assert.equal(kindsOf([{ ...ORDER_BUG, ...other }], attemptWith(UNORDERED)), "violation", JSON.stringify(other));
+    assert.equal(kindsOf([{ check: "watch" }], attemptWith(MISSED)), "violation");
+    assert.equal(kindsOf([{ check: "watch", issue: "https://example.com/3/17529" }], attemptWith(MISSED)), "known");
+    assert.equal(kindsOf([{ check: "own" }], attemptWith({ ...MISSED, check: "own" })), "known");
+  }
+});
+
+test("several entries share a check's violations, and only those that match are cited", () => {
+  const entries = ["Expiry", "TTL", "Keys"].map((rule, i) => ({ check: "lease", rules: [rule], issue: `${i + 1}` }));
+  const summaryOf = (listed) =>
+    match(listed, runWith(EXPIRY, WRONG_TTL))
+      .map(({ summary }) => summary)
+      .join();
+  assert.equal(summaryOf(entries), "lease (known, issue 1, 2)");
+  assert.equal(summaryOf(entries.slice(1)), "Consistency violation (lease: Expiry), which is not listed as known");
+  assert.equal(summaryOf([{ check: "lease" }]), "lease (known)");
+  assert.equal(summaryOf([{ check: "lease", issue: "15220" }]), "lease (known, issue 15220)");
+  assert.equal(summaryOf([ORDER_BUG]), "lease");
+});
+
+test("a violation without a recorded rule may be of any rule", () => {
+  const { evidence } = runWith(UNORDERED);
+  assert.equal(kindsOf([ORDER_BUG], { evidence }), "violation");
+  assert.equal(kindsOf([ORDER_BUG], { evidence, rules: { watch: ["Ordered"] } }), "known");
+});
+
+test("a vague entry is warned of, even beside an exact one", () => {
+  assert.match(match([ORDER_BUG, { check: "watch" }], runWith(UNORDERED))[1].summary, /`rule: \[Ordered\]`/);
+  const vague = { check: "linearizable" };
+  assert.match(match([vague], huntWith(STALE, LOST))[2].summary, /`class: \[stale read, lost write\]`/);
+  assert.equal(kindsOf([vague], huntWith(STALE, { ...LOST, check: "converged" })), "known,violation");
+  assert.equal(kindsOf([{ ...vague, class: [STALE.class, LOST.class] }], runWith(STALE, LOST)), "known");
+});
+
+test("a hunt's crash or outage needs an entry of its own", () => {
+  const hunt = huntWith(CRASH, { ...CRASH, site: "other" }, { ...CRASH, site: null }, { kind: "liveness" });
+  assert.equal(kindsOf([{ crash: "no room" }, ORDER_BUG], hunt), "known,crash,crash,liveness");
+  assert.equal(kindsOf([{ check: "liveness" }], hunt), "crash,crash,crash,known");
+  assert.equal(kindsOf([{ check: "liveness" }], { causes: {}, evidence: [OUTAGE] }), "liveness");
+  assert.deepEqual(match([{ check: "watch" }], huntWith(UNDECIDED)), huntWith(UNDECIDED).evidence);
+});
+
+test("missing data is excused only if every crash is listed, and an outage never is", () => {
+  const evidence = [{ ...ABOUT_RUN, kind: "crash", summary: "" }, doubt("missing-data"), OUTAGE];
+  const kindsAfter = (...crashes) => kindsOf([ORDER_BUG, { crash: "index 7" }], { crashes, evidence });
+  assert.equal(kindsAfter("index 7 is out of range"), "known,warning,liveness");
+  for (const other of ["index 8", "null pointer", null])
+    assert.equal(kindsAfter("index 7", other), "crash,inconclusive,liveness");
+});
