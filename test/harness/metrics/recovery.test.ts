@@ -92,7 +92,7 @@ function resultsOf(thresholds: readonly string[], result, entries = []) {
     { atNs: 20 * S, kind: "phase-ended", phase: "steady" },
   ];
   const operations = puts(result);
-  const input = { phases: [PHASE], events, cpu: [], durationNs: 20 * S, entries };
+  const input = { phases: [PHASE], events, cpu: [], durationNs: 20 * S, entries, environment: {} };
   const samples = samplesOf(input, operations, WatchEvents.of([], operations.texts));
   const parsed = readThresholds({ phases: [PHASE], faults: [], thresholds }).thresholds;
   return evaluateRunThresholds(parsed, samples, { staleness: [] });

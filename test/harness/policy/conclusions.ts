@@ -30,7 +30,7 @@ import { UNSHARDED } from "../../../src/harness/suite/shard.ts";
 import { withShards } from "../../../src/harness/worker/fan-out.ts";
 import { PLAN as CAPACITY_PLAN, optionsOf, runOf as stepRunOf } from "../bench/capacity/simulated.ts";
 import { findingsOf, PLAN, pairOf } from "../bench/compare/simulated.ts";
-import { runOf as readModesRunOf } from "../bench/read-modes/simulated.ts";
+import { CONFIG, parsed, runOf as readModesRunOf } from "../bench/read-modes/fake-runs.ts";
 import { verdictOf } from "../reproduce/failures.ts";
 import { FakeContext } from "../run/series/series-context.ts";
 import { suiteOf } from "../suite/fake-runner.ts";
@@ -69,8 +69,8 @@ export const vary: Conclusion = async (verdict) => {
   return concludeVary(variants, runs, options, null).outcome;
 };
 
-const READ_MODES = { targets: ["ts"], members: [1], delaysMs: [0], pace: 1 };
-const READ_MODES_RUN = readModesRunOf(planOf(setupsOf(READ_MODES)[0] as ClusterSetup), 0);
+const READ_MODES = { ...CONFIG, members: [1], delaysMs: [0], pace: 0.25, isBrief: true };
+const READ_MODES_RUN = readModesRunOf(parsed(planOf(setupsOf(READ_MODES)[0] as ClusterSetup)), 0, {});
 
 export const readModes: Conclusion = async (verdict) =>
   (await measureReadModes(READ_MODES, async () => ({ ...READ_MODES_RUN, verdict }), new FakeContext())).outcome;

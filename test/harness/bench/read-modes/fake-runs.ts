@@ -135,7 +135,7 @@ class ModelHistory {
   }
 }
 
-function runOf(
+export function runOf(
   plan: Plan,
   exitCode: number,
   { throughput = () => 5000, saturatesGenerator, timesOut }: Store,
