@@ -44,13 +44,16 @@ export function verdictLines(verdict: Verdict, findingsMax = 3): string[] {
   const idle = checks.flatMap(({ check, notExercised }) =>
     notExercised ? `${check} (${notExercised.join(", ")})` : [],
   );
+  const otherTraits = traitNotes(traitsOf(verdict)).filter(
+    (note) => !outcome.notes.some(({ summary }) => summary === note),
+  );
   return [
     `VERDICT ${statusLine(outcome, headline)}`,
     ...warnings,
     ...evidenceLines(evidenceOf(outcome)),
     ...findings,
     ...policyLines(outcome).map((line) => `  ${line}`),
-    ...traitNotes(traitsOf(verdict)).map((note) => `  ${note}`),
+    ...otherTraits.map((note) => `  ${note}`),
     ...[...unchecked].map((note) => `  Note: ${note}`),
     ...(idle.length > 0 ? [`  Not exercised: ${idle.join("; ")}.`] : []),
   ];

@@ -13,7 +13,7 @@ import {
   withEvidence,
 } from "../model/outcome.ts";
 import type { CheckName } from "../model/plan.ts";
-import { type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
+import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
 import { waive } from "../model/waivers.ts";
 
@@ -59,7 +59,7 @@ export function combine(input: VerdictInput): Verdict {
   const reasons = [...new Set(input.crashReasons)];
   const outcome = decideOutcome(
     input.isUnobserved ? ["liveness"] : checks.map(({ check }) => about("check", check).subject),
-    [...runEvidence(input), ...checks.flatMap(checkEvidence), ...(input.liveness ?? [])],
+    [...runEvidence(input), ...checks.flatMap(checkEvidence), ...(input.liveness ?? []), ...declaredEvidence(input)],
   );
   return {
     run: input.run,
@@ -172,6 +172,13 @@ function verdictEvidence({ check, subject, verdict, cause = "unrecorded", summar
   return cause === "store-failed"
     ? waive("failed-store", { ...doubt, kind: "violation" })
     : { ...doubt, kind: "inconclusive", cause };
+}
+
+/** A rule that is switched off finds no violations to count, so the declaration stands for them. */
+function declaredEvidence(target: HasTraits): readonly Evidence[] {
+  return traitsOf(target).deviations.map((name) =>
+    waive("declared-deviation", { subject: `deviation ${name}`, kind: "violation", summary: deviationNote(name) }),
+  );
 }
 
 function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interruptedBy }: VerdictInput): Evidence[] {

@@ -28,6 +28,7 @@ type Source = { readonly type: "run" } | { readonly type: "check" | "threshold" 
 /** The rows of the table in waivers.ts. Stored results hold these names. */
 export type WaiverName =
   | "deviation"
+  | "declared-deviation"
   | "failed-store"
   | "stalled-host"
   | "stalled-metric"

@@ -55,6 +55,11 @@ export function traitsField(traits: StoreTraits): HasTraits {
 export function traitNotes({ profile, deviations }: StoreTraits): readonly string[] {
   return [
     ...(profile === DEFAULT_TRAITS.profile ? [] : [`Profile ${profile}: ${PROFILE_MEANINGS[profile]}`]),
-    ...deviations.map((name) => `Declared deviation ${name}: ${DEVIATION_MEANINGS[name]}`),
+    ...deviations.map(deviationNote),
   ];
+}
+
+/** The sentence that says what a declared deviation excludes from a verdict. */
+export function deviationNote(name: Deviation): string {
+  return `Declared deviation ${name}: ${DEVIATION_MEANINGS[name]}`;
 }

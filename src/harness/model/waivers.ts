@@ -64,6 +64,13 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs: "The violation is one of Go etcd's named deviations, and the store is Go etcd or could not be identified.",
     limit: "The same behaviour fails any other store, and each deviation has a limit of its own.",
   },
+  "declared-deviation": {
+    scope: "run",
+    covers: ["violation"],
+    becomes: "warning",
+    needs: "The target declares the deviation. Its rule is then not checked, so it counts once in every run.",
+    limit: "Every other rule still applies.",
+  },
   "failed-store": {
     scope: "run",
     covers: ["violation"],

@@ -1,5 +1,5 @@
 /** Each declared deviation excuses its own anomaly, only if it is declared, and no other. */
-import { deepEqual, equal, match, throws } from "node:assert/strict";
+import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { verdictLines } from "../../../src/commands/run/summary.ts";
 import { readHeader } from "../../../src/harness/history/records.ts";
@@ -124,13 +124,18 @@ test("an undeclared version 0 is wrong metadata, not a lost write", () => {
   equal(/"class":"(.*?)"/.exec(report)?.[1], "wrong metadata");
 });
 
-test("other violations are found with every deviation declared", () => {
+test("waiver declared-deviation stops at the other rules, even with every deviation declared", () => {
   for (const [name, history] of Object.entries(VIOLATIONS))
     equal(verdictOf(history, DEVIATIONS, "kubernetes").verdict, "invalid", name);
 });
 
 test("a store that has no need of its declared deviations passes", () => {
   for (const history of [read(kv("2", 3, 2, 2)), range(2, 2)]) equal(verdictOf(history, DEVIATIONS).verdict, "valid");
+});
+
+test("a pass counts the declared deviations as waived", () => {
+  const { status, waived } = verdictOf(read(kv("2", 3, 0, 2)), ["no-key-version", "revision-gaps"]).outcome;
+  deepEqual([status, waived], ["PASS", [{ by: "declared-deviation", count: 2 }]]);
 });
 
 test("the profile kubernetes ignores only the fields of an event that kube-apiserver does not read", () => {
@@ -149,7 +154,8 @@ test("the profile kubernetes ignores only the fields of an event that kube-apise
 test("the terminal and the report show the traits, and a verdict without any has no such field", () => {
   const verdict = verdictOf(read(kv("2", 3, 0, 2)), ["no-key-version"], "kubernetes");
   for (const shown of [verdictLines(verdict).join("\n"), checksSection(verdict, []).markup])
-    match(shown, /Profile kubernetes: .*Declared deviation no-key-version: /s);
+    for (const note of [/Profile kubernetes: /g, /Declared deviation no-key-version: /g])
+      equal(shown.match(note)?.length, 1, shown);
   equal("traits" in verdictOf(read(kv("2", 3, 2, 2)), []), false);
 });
 

@@ -48,6 +48,7 @@ const RETRIED: readonly Label[] = ["host-stall", "generator-behind", "too-few-sa
 
 const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; readonly to: Label }>> = {
   deviation: { from: ["violation"], to: "warning" },
+  "declared-deviation": { from: ["violation"], to: "warning" },
   "failed-store": { from: ["violation"], to: "store-failed" },
   "stalled-host": { from: ["liveness"], to: "host-stall" },
   "planned-errors": { from: ["liveness"], to: "warning" },
