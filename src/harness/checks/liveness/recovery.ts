@@ -55,8 +55,11 @@ function isStalledProbe({ member, reason, successes }: RecoveryFailure, probe: P
   if (stalls.interrupts(wait)) return !isRefusal(reason) || reason.includes("lease not found");
   const hasPassed = (shape: string): boolean =>
     !probe.failures.some((failed) => failed.shape === shape && failed.member === member);
+  // Shapes are probed in turn, so those that passed may have done so before a stall that began during the probe.
   const hangsAlone =
-    successes === 0 && probe.shapes.some((shape) => stalls.isRefutedBy(shape, wait) && hasPassed(shape));
+    successes === 0 &&
+    stalls.touches(wait.startNs, wait.startNs) &&
+    probe.shapes.some((shape) => stalls.isRefutedBy(shape, wait) && hasPassed(shape));
   return !isRefusal(reason) && !hangsAlone && stalls.explainsWait(wait);
 }
 

@@ -438,7 +438,9 @@ test("a stall explains the probe's timeouts, unless a shape never succeeded whil
   assert.equal(kindAfter(stalled("neighbours", 63, 72), { successes: 5 }), "liveness");
   assert.equal(kindAfter(stalled("neighbours"), {}), "liveness");
   assert.equal(kindAfter(stalled("neighbours"), {}, { shape: "put" }), "inconclusive");
-  assert.equal(kindAfter(stalled("freeze", 70, 75), {}), "inconclusive");
+  assert.equal(kindAfter(stalled("slow-disk", 65, 90), {}), "inconclusive", "writes passed before the stall");
+  for (const reason of [DEADLINE_REASON, "unknown: etcdserver: no leader", "unavailable: no response to the login"])
+    assert.equal(kindAfter(stalled("freeze", 70, 75), { reason }), "inconclusive", reason);
   assert.equal(kindAfter(stalled("freeze", 55, 62), {}), "liveness");
   assert.equal(kindAfter(stalled("freeze", 70, 75), {}, { shape: "put", reason: INTERNAL }), "liveness");
 });
