@@ -91,7 +91,7 @@ export async function awaitStreams(
 /**
  * Verifies that `members` serve the load again that ended at `endedNs`: its shapes and its keys, at its former latency.
  * These requests are not in the history. Records the result, unless the run is interrupted or its load has left nothing
- * to doubt. Resolves with whether a request of the probe failed, and so may still take effect.
+ * to doubt. Resolves with whether one of them may have timed out, and so may still take effect.
  */
 export async function verifyRecovery(
   context: RecoveryContext,
@@ -115,7 +115,8 @@ export async function verifyRecovery(
       ...result,
       ...(latency && { latency }),
     });
-  return result.lastErrorNs !== undefined || result.failures.length > 0;
+  const wasLoadContinued = latency !== null && latency.continuedNs > 0;
+  return result.lastErrorNs !== undefined || result.failures.length > 0 || wasLoadContinued;
 }
 
 /** A plugin may send a shape only to see it rejected, and a compaction would take other clients' history. */
