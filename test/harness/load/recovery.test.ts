@@ -88,6 +88,24 @@ test("a store that accepts new keys but refuses one of the load's has not recove
   assert.deepEqual(failures, [{ shape: "put", member: "n2", reason: "internal: locked", successes: 0, key: "b" }]);
 });
 
+test("a watch that its member cancels fails with the member's reason, not as a missing event", async () => {
+  const connection = {
+    unary: (_method, _request, _options, done) => done(null, { header: { revision: 7 } }),
+    stream: (_method, _options, { message }) => ({
+      send() {
+        message({ watchId: 0n, created: true, events: [] });
+        message({ watchId: 0n, canceled: true, cancelReason: "too many watches", events: [] });
+      },
+      cancel() {},
+    }),
+  };
+  const members = [{ name: "n1", link: { connection } }];
+  const { failures } = await probe(1, { members, shapes: ["put", "watch-from-revision"], timeoutMs: 0 });
+  assert.deepEqual(failures, [
+    { shape: "watch-from-revision", member: "n1", reason: "canceled: too many watches", successes: 0 },
+  ]);
+});
+
 test("keys whose last write failed come first, and a key that was only read is never written", () => {
   const history = [
     "put old ok",

@@ -4,23 +4,25 @@ import { describe, test } from "node:test";
 import type { Breakage } from "./breakages.ts";
 import { runOnBroken } from "./broken-store.ts";
 
-const SUBSET: readonly (readonly [Breakage, string, RegExp])[] = [
-  [{ shape: "unlock", how: "errors", from: "leader-change" }, "8s", /unlock did not recover on .*broken on purpose/],
-  [{ shape: "watch-progress", how: "silence", from: "start" }, "6s", /watch-progress did not recover on n1, n2, n3/],
+const SUBSET: readonly (readonly [Breakage, readonly string[], RegExp])[] = [
+  [
+    { shape: "unlock", how: "errors", from: "leader-change" },
+    ["--duration", "8s"],
+    /unlock did not recover on .*broken on purpose/,
+  ],
+  // A member that loses its leader cancels its watches, and one that is reopened after the last write is owed no
+  // progress. With elections, the host's speed would therefore decide which members are named.
+  [
+    { shape: "watch-progress", how: "silence", from: "start" },
+    ["--duration", "3s", "--members", "1", "--set", "faults=[]"],
+    /watch-progress failed on n1 .*none of its progress requests was answered/,
+  ],
 ];
 
 describe("a broken store", { concurrency: true }, () => {
-  for (const [breakage, duration, cause] of SUBSET)
+  for (const [breakage, flags, cause] of SUBSET)
     test(`${breakage.shape}: ${breakage.how} from the ${breakage.from}`, async () => {
-      const { code, stdout, stderr } = await runOnBroken(
-        breakage,
-        "--seed",
-        "1",
-        "--duration",
-        duration,
-        "--rate",
-        "100",
-      );
+      const { code, stdout, stderr } = await runOnBroken(breakage, "--seed", "1", "--rate", "100", ...flags);
       // A starved host can make the same evidence inconclusive, or only the errors of the load beside it.
       assert.equal(code, /^VERDICT INCONCLUSIVE.*The host starved the run/s.test(stdout) ? 3 : 1, stdout + stderr);
       assert.match(stdout, cause);
