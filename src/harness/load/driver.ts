@@ -22,7 +22,7 @@ import type { Profile } from "../model/store-traits.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { type Calls, NO_LANE, type OutcomeCounts } from "./calls.ts";
 import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
-import { finalReadSource, keysPerFinalRead } from "./final-reads.ts";
+import { finalReadSource, finalReadsMaxMs, keysPerFinalRead } from "./final-reads.ts";
 import { Keys } from "./keys.ts";
 import { LoadError, type LoadMember, type WorkloadKind } from "./kind.ts";
 import { KUBERNETES } from "./kinds/kubernetes.ts";
@@ -45,8 +45,6 @@ const FINAL_LANES_PER_MEMBER = 16;
 /** The same between sites, where each read takes round trips that leave the members idle. */
 const FINAL_LANES_BETWEEN_SITES = 256;
 const FINAL_DEADLINE_NS = 5e9;
-/** Upper bound for the final reads, even if they keep making progress. */
-const FINAL_TIMEOUT_MS = 120_000;
 const POLL_MS = 10;
 const OPEN_MS = 10_000;
 
@@ -342,7 +340,8 @@ export class LoadDriver {
   ): Promise<PhaseRun> {
     const { members, plan, clock, signal } = this.#options;
     const included = members.map(({ name }) => through.includes(name));
-    const deadline = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs, maxMs: FINAL_TIMEOUT_MS });
+    const maxMs = finalReadsMaxMs(plan.keys, through.length);
+    const deadline = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs, maxMs });
     const isExpired = (): boolean => {
       const nowMs = clock.monotonicMs();
       deadline.observe(this.#calls.tally.ok, nowMs);

@@ -1,5 +1,5 @@
 /** The sequence of the final reads: every key once through each member. */
-import { valuesIn } from "../model/data-set.ts";
+import { preloadMs, valuesIn } from "../model/data-set.ts";
 import type { KeySpace } from "../model/plan.ts";
 import { GET_LINEARIZABLE, RANGE_KIND } from "./kv.ts";
 import type { LaneSource } from "./loops.ts";
@@ -8,6 +8,12 @@ import type { LaneSource } from "./loops.ts";
 const SINGLE_READS_MAX = 10_000;
 const RANGE_KEYS_MAX = 1000;
 const RANGE_BYTES = 256 * 1024;
+const TIMEOUT_MS = 120_000;
+
+/** The most time for the final reads, even if they make progress. Each member may take as long as a preload would. */
+export function finalReadsMaxMs(keys: KeySpace, members: number): number {
+  return TIMEOUT_MS + members * preloadMs(keys);
+}
 
 /** The number of keys in each final read: 1, except in a large preloaded data set. */
 export function keysPerFinalRead(keys: KeySpace): number {

@@ -3,8 +3,8 @@ import type { RunEvent } from "./events.ts";
 import type { KeySpace } from "./plan.ts";
 
 export const DEFAULT_PER_RANGE = 1000;
-/** The rate that time estimates assume for a preload. */
-const PRELOADED_PER_SECOND = 1000;
+/** The rates that time estimates assume for a preload. */
+const PRELOADED_PER_SECOND = { keys: 1000, bytes: 10_000_000 } as const;
 
 /** The number of keys that a `range` covers. */
 export function keysPerRange({ count, perRange = DEFAULT_PER_RANGE }: Pick<KeySpace, "count" | "perRange">): number {
@@ -24,8 +24,9 @@ export function valuesIn(bytes: number, keys: Pick<KeySpace, "valueBytes">, max:
 }
 
 /** An estimate of the preload's duration in milliseconds, for time budgets. It is 0 without a preload. */
-export function preloadMs({ preload, count }: KeySpace): number {
-  return preload === true ? Math.ceil((1000 * count) / PRELOADED_PER_SECOND) : 0;
+export function preloadMs(keys: Pick<KeySpace, "preload" | "count" | "valueBytes">): number {
+  if (keys.preload !== true) return 0;
+  return Math.ceil((1000 * keys.count) / valuesIn(PRELOADED_PER_SECOND.bytes, keys, PRELOADED_PER_SECOND.keys));
 }
 
 /** Whether the run gave up on its preload, and therefore ran no phase. */

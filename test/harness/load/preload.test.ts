@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
+import { finalReadsMaxMs } from "../../../src/harness/load/final-reads.ts";
 import { NO_SPACE_MESSAGE } from "../../../src/harness/load/outcomes.ts";
 import { preloadKeys } from "../../../src/harness/load/preload.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
@@ -76,6 +77,13 @@ test("the limits of a preload leave other plans alone", () => {
   const idOf = (keys: string): string => fingerprintOf(planOf(keys), BUILT_IN).id;
   assert.equal(idOf("preload: false"), idOf(""));
   assert.notEqual(idOf("preload: true"), idOf(""));
+});
+
+test("the time for the final reads grows with the number and the size of the preloaded keys", () => {
+  const seconds = (keys: string): number => finalReadsMaxMs(planOf(keys).keys, 3) / 1000;
+  assert.equal(seconds("count: 1000000"), 120);
+  assert.equal(seconds("count: 1000000, preload: true"), 3120);
+  assert.equal(seconds("count: 2000, valueBytes: 1000000, preload: true"), 720);
 });
 
 test("most reads missing is a warning, unless the mix intends it", () => {
