@@ -77,7 +77,7 @@ export function sweepPlanOf(setup: ClusterSetup, steps: readonly SweepStep[]): W
 
 /** The estimated duration of one cluster's runs. */
 export function expectedMs(setup: ClusterSetup): number {
-  const fixedMs = RUN_OVERHEAD_MS + WARM_UP_MS;
+  const fixedMs = RUN_OVERHEAD_MS + setup.workload.preloadMs + WARM_UP_MS;
   const sweepMs = fixedMs + READ_MODES.length * SWEEP_PERCENTS.length * SWEEP_STEP_MS * setup.pace;
   return phasesOf(setup).reduce((sum, { ms }) => sum + ms, fixedMs) + (setup.isDetailed ? sweepMs : 0);
 }

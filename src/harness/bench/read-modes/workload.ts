@@ -1,8 +1,10 @@
 /** What the read-modes benchmark takes from a user's plan, and what it uses without one. */
+import { preloadMs } from "../../model/data-set.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import { isIdle, type Phase, type Plan } from "../../model/plan.ts";
 import type { Topology } from "../../model/topology.ts";
 import { planText } from "../../plan/plan.ts";
+import { preloadErrors } from "../../plan/preload.ts";
 import { readPlanText } from "../../plan/text.ts";
 import type { Registry } from "../../registry.ts";
 
@@ -19,17 +21,22 @@ export interface Workload {
   readonly writePercent: number;
   readonly deadlineMs: number;
   readonly electionTimeoutMs: number;
+  /** The estimated time that each run takes to create its keys. */
+  readonly preloadMs: number;
 }
+
+const KEYS = { prefix: "read-modes/", count: 512, valueBytes: 256, preload: true };
 
 export const DEFAULT_WORKLOAD: Workload = {
   settings: {
-    keys: { prefix: "read-modes/", count: 512, valueBytes: 256, preload: true },
+    keys: KEYS,
     clients: { connectionsPerMember: 2, deadline: "2s" },
   },
   ratePerSecond: 1200,
   writePercent: 16,
   deadlineMs: 2000,
   electionTimeoutMs: 1000,
+  preloadMs: preloadMs(KEYS),
 };
 
 /** Without writes no data ages, and without reads there is nothing to compare. */
@@ -41,17 +48,20 @@ export function workloadOf(plan: Plan, registry: Registry): Workload {
   const written = readPlanText(planText(plan, registry), plan.name).value as WrittenPlan;
   const { connectionsPerMember, deadlineMs, users, workers } = plan.clients;
   const [load] = plan.phases.toSorted((a, b) => b.durationMs - a.durationMs).flatMap(loadOf);
+  const canPreload = preloadErrors({ ...plan, phases: [], keys: { ...plan.keys, preload: true } }).length === 0;
+  const keys = { ...plan.keys, preload: plan.keys.preload ?? canPreload };
   return {
     ...DEFAULT_WORKLOAD,
     ...load,
     settings: {
       ...Object.fromEntries(CLUSTER_KEYS.map((key) => [key, written[key]])),
-      keys: { ...plan.keys, preload: plan.keys.preload ?? true },
+      keys,
       clients: { connectionsPerMember, deadline: `${deadlineMs}ms`, users, workers },
     },
     topology: plan.topology,
     deadlineMs,
     electionTimeoutMs: Number(plan.flags?.["election-timeout"]) || DEFAULT_WORKLOAD.electionTimeoutMs,
+    preloadMs: preloadMs(keys),
   };
 }
 

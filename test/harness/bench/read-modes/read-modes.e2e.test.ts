@@ -147,6 +147,22 @@ test("a user's plan gives the sites, settings and load, and an isolated site may
   assert.match(eastCut ?? "", /^the others \| serializable .*ages without bound/m);
 });
 
+test("a plan's preload counts towards the budget, and is left out if the data set is too large for one", () => {
+  const setupsWith = (keys: object) => {
+    const phases = [{ name: "day", open: { ratePerSecond: 300 }, duration: "1m", mix: { put: 1 } }];
+    return setupsOf({
+      ...CONFIG,
+      isBrief: true,
+      workload: workloadOf(parsed({ name: "mine", keys, phases }), BUILT_IN),
+    });
+  };
+  const preloaded = setupsWith({ count: 60_000 });
+  const withoutPreloadMs = totalMs(setupsWith({ count: 60_000, preload: false }));
+  assert.equal(Math.round(totalMs(preloaded) - withoutPreloadMs), preloaded.length * 60_000);
+  const [tooLarge] = setupsWith({ count: 2_000_000 }).map((setup) => parsed(planOf(setup)));
+  assert.equal(tooLarge?.keys.preload, false);
+});
+
 test("a benchmark whose files cannot be written keeps its result, and is no pass", async () => {
   const result = await measured({ delaysMs: [0, 20] });
   const { outcome, json, report } = await saveReadModes(result, "faultline bench", "/dev/null");
