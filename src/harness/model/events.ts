@@ -24,13 +24,11 @@ export interface Unverified {
   readonly reason: string;
 }
 
-export type RunEvent = {
-  readonly atNs: number;
-} & /** The preload has ended with this many keys created. With a `failure` it gave up, and no phase follows. */
-(
-  | { readonly kind: "preloaded"; readonly startNs: number; readonly keys: number; readonly failure?: string }
+export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "phase-started"; readonly phase: string }
   | { readonly kind: "phase-ended"; readonly phase: string }
+  /** The preload has ended with this many keys created. With a `failure` it gave up, and no phase follows. */
+  | { readonly kind: "preloaded"; readonly startNs: number; readonly keys: number; readonly failure?: string }
   /**
    * One turn of a phase that alternates with others, up to its last response. All those phases start before the first
    * slice, and end after the last.

@@ -19,7 +19,7 @@ export function preloadErrors({ keys, phases, flags = {} }: Plan): readonly Vali
   const bytes = Math.round(keys.count * meanValueBytes(keys));
   const quotaBytes = Number(flags["quota-backend-bytes"]) || DEFAULT_QUOTA_BYTES;
   if (keys.count > PRELOADED_KEYS_MAX) {
-    const message = `must be at most ${formatCount(PRELOADED_KEYS_MAX)} with \`preload\``;
+    const message = `must be at most ${formatCount(PRELOADED_KEYS_MAX)}, unless keys.preload is false`;
     errors.push({ path: ["keys", "count"], message });
   } else if (quotaBytes > 0 && bytes > quotaBytes) {
     const message = `${formatBytes(bytes)} of values exceed the quota of ${formatBytes(quotaBytes)} (quota-backend-bytes)`;
