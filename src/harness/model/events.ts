@@ -136,6 +136,8 @@ export type RunEvent = { readonly atNs: number } & (
       readonly lastErrorNs?: number;
       /** The revision that has the load's keys as the load left them. Absent if the probe did not write them. */
       readonly finalRevision?: number;
+      /** The attempts that were rejected under the NOSPACE alarm, and not retried. Absent if there were none. */
+      readonly noSpaceErrors?: number;
       /** Absent if it was not measured. */
       readonly latency?: LatencyAfterFaults;
     }

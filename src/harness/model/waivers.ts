@@ -90,7 +90,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["liveness"],
     becomes: "warning",
     needs: "The plan sets a quota, has a threshold on `errors`, or seeks the capacity of a store that still responds.",
-    limit: "Other errors than those of a full or overloaded store still fail, beyond what the threshold allows.",
+    limit:
+      "Other errors than those of a full or overloaded store still fail, beyond what the threshold allows. A store that is measured to be far below its quota is not full.",
   },
   "damaged-member": {
     scope: "run",

@@ -3,12 +3,11 @@ import { meanValueBytes } from "../model/data-set.ts";
 import { formatBytes, formatCount } from "../model/format.ts";
 import { PRELOAD_PHASE } from "../model/history.ts";
 import type { Plan } from "../model/plan.ts";
+import { quotaBytesOf } from "../model/quota.ts";
 import type { ValidationError } from "./text.ts";
 
 /** The checker keeps a model of every written key in memory. */
 export const PRELOADED_KEYS_MAX = 1_000_000;
-/** etcd's quota if `--quota-backend-bytes` is 0 or absent. A negative value turns the quota off. */
-const DEFAULT_QUOTA_BYTES = 2 * 1024 ** 3;
 
 export function preloadErrors({ keys, phases, flags = {} }: Plan): readonly ValidationError[] {
   if (keys.preload !== true) return [];
@@ -17,11 +16,11 @@ export function preloadErrors({ keys, phases, flags = {} }: Plan): readonly Vali
   if (namesake >= 0)
     errors.push({ path: ["phases", namesake, "name"], message: `"${PRELOAD_PHASE}" is reserved with keys.preload` });
   const bytes = Math.round(keys.count * meanValueBytes(keys));
-  const quotaBytes = Number(flags["quota-backend-bytes"]) || DEFAULT_QUOTA_BYTES;
+  const quotaBytes = quotaBytesOf(flags["quota-backend-bytes"]);
   if (keys.count > PRELOADED_KEYS_MAX) {
     const message = `must be at most ${formatCount(PRELOADED_KEYS_MAX)}, unless keys.preload is false`;
     errors.push({ path: ["keys", "count"], message });
-  } else if (quotaBytes > 0 && bytes > quotaBytes) {
+  } else if (bytes > quotaBytes) {
     const message = `${formatBytes(bytes)} of values exceed the quota of ${formatBytes(quotaBytes)} (quota-backend-bytes)`;
     errors.push({ path: ["keys", "preload"], message });
   }

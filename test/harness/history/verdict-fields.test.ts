@@ -29,6 +29,7 @@ test("events keep a fault's effect and the details of the recovery probe", () =>
     shapes: ["put"],
     failures: [{ shape: "put", member: "n1", reason: "internal: locked", successes: 0, key: "k" }],
     finalRevision: 9,
+    noSpaceErrors: 2,
     latency: { continuedNs: 1, slowdowns: [{ subject: "put", beforeNs: 1, afterNs: 5 }] },
   };
   for (const event of [injected, probed]) assert.deepEqual(EVENT.parse(event), event);

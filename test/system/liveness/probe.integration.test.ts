@@ -158,7 +158,7 @@ test("with a quota, a lack of space is a failure unless the NOSPACE alarm is rai
   const alarm = { memberId: header.memberId, alarm: AlarmType.NOSPACE };
   await client.maintenance.alarm({ ...alarm, action: AlarmAction.ACTIVATE });
   try {
-    assert.deepEqual((await probeAsItIs(options)).failures, []);
+    assert.deepEqual(await probeAsItIs(options), { shapes: ["put"], failures: [], noSpaceErrors: 64 });
     assert.notDeepEqual((await probeAsItIs({ shapes: ["put"] })).failures, []);
   } finally {
     await client.maintenance.alarm({ ...alarm, action: AlarmAction.DEACTIVATE });

@@ -46,7 +46,7 @@ export interface LivenessOptions {
   readonly thresholds: readonly Threshold[];
   readonly electionTimeoutMs: number;
   readonly deadlineMs: number;
-  /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
+  /** Whether the plan sets a quota that the store may have reached, so that it may reject writes. */
   readonly hasQuota: boolean;
   readonly starvation: readonly Starvation[];
   /** The periods in which the run itself used up the CPU. Default: none. */
@@ -96,13 +96,20 @@ export function checkLiveness(run: LivenessHistory, options: LivenessOptions): r
     clocks,
     graceNs: GRACE_NS + 2 * electionNs,
   });
+  const noSpaceErrors = events.find((event) => event.kind === "recovery-probed")?.noSpaceErrors ?? 0;
+  const noSpace = `${plural(noSpaceErrors, "write")} of the recovery probe failed for lack of space`;
+  const inProbe = checkRecovery("recovery-probed", run, disruptions, stalls);
+  if (noSpaceErrors > 0 && !options.hasQuota)
+    inProbe.push(failure([`${noSpace}, although the store is far below its quota`], null));
   const found = [
     ...checkRecovery("converged", run, disruptions, stalls),
-    ...withProbe(checkRates(all, options, stalls), checkRecovery("recovery-probed", run, disruptions, stalls)),
+    ...withProbe(checkRates(all, options, stalls), inProbe),
     ...checkOverdue(late.whileHealthy, rates, stalls),
     ...checkGenerator(options, stalls),
   ];
   const notes = [...plannedErrors(all, late.whileOverloaded, options), ...refusedMembers(events)];
+  if (noSpaceErrors > 0 && options.hasQuota)
+    notes.push(...tolerated("planned-errors", [`${noSpace}, which the plan's quota allows`], noSpaceErrors));
   if (found.length > 0 || has("interrupted")) return [...found, ...notes];
   const preload = events.find((event) => event.kind === "preloaded");
   if (preload?.failure !== undefined) {
@@ -332,21 +339,27 @@ function reasonText({ reason }: ErrorRate): string {
   return `most frequent error: ${oneLine(reason)}`;
 }
 
-function total(rates: readonly ErrorRate[], part: "requests" | "errors" | "starved" | "overload"): number {
+function total(
+  rates: readonly ErrorRate[],
+  part: "requests" | "errors" | "starved" | "overload" | "overQuota",
+): number {
   return rates.reduce((sum, rate) => sum + rate[part], 0);
 }
 
 function passText(rates: readonly ErrorRate[], events: readonly RunEvent[], lost: readonly string[]): string {
   const overloaded = total(rates, "overload");
   const overload = overloaded === 0 ? "" : ` (and ${formatCount(overloaded)} from deliberate overload)`;
+  const overQuota = total(rates, "overQuota");
+  const full = overQuota === 0 ? "" : ` (and ${formatCount(overQuota)} from a full store)`;
   const when = events.some(({ kind }) => kind === "fault-injected")
     ? "outside faults and their recovery time"
     : "with no fault active";
   const errors =
     rates.length === 0
       ? "No measured request fell outside faults and their recovery time"
-      : `${plural(total(rates, "errors"), "error")}${overload} in ${plural(total(rates, "requests"), "request")} ${when}`;
+      : `${plural(total(rates, "errors"), "error")}${overload}${full} in ${plural(total(rates, "requests"), "request")} ${when}`;
   const probe = events.find((event) => event.kind === "recovery-probed");
   const shapes = probe === undefined ? "" : ` ${plural(probe.shapes.length, "request shape")}`;
-  return `${errors}; ${lost.length === 0 ? `every member served${shapes} after the load` : `${lost.join(", ")} stayed down`}.`;
+  const served = probe?.noSpaceErrors === undefined ? "served" : "responded to";
+  return `${errors}; ${lost.length === 0 ? `every member ${served}${shapes} after the load` : `${lost.join(", ")} stayed down`}.`;
 }

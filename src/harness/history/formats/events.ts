@@ -72,6 +72,7 @@ export const EVENT: Format<StoredEvent> = format(
       ),
       lastErrorNs: number.optional(),
       finalRevision: number.optional(),
+      noSpaceErrors: number.optional(),
       latency: z
         .object({
           continuedNs: number,

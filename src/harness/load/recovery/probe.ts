@@ -12,6 +12,7 @@ import { isBackpressure, isTimeout } from "../../model/history.ts";
 import type { OperationClass } from "../../model/operations.ts";
 import type { ShapeProbes } from "../kind.ts";
 import { Link, type LinkOptions } from "../link.ts";
+import { lacksSpace } from "../outcomes.ts";
 import { Pauses } from "../pause.ts";
 import { type AttemptOptions, ProbeAttempt, type ProbedMember, ProbeError } from "./attempt.ts";
 import { PROBES, probeExpiry, type RecoveryProbe, WRITING_SHAPES } from "./probes.ts";
@@ -71,6 +72,8 @@ export interface ProbeResult {
   readonly lastErrorNs?: number;
   /** The revision that has the load's keys as the load left them. Absent if the probe did not write them. */
   readonly finalRevision?: number;
+  /** The attempts that were rejected under the NOSPACE alarm, and not retried. Absent if there were none. */
+  readonly noSpaceErrors?: number;
 }
 
 /** A probe that must succeed `length` times in a row through one member. */
@@ -119,7 +122,7 @@ export async function probeRecovery(options: RecoveryProbeOptions): Promise<Prob
     prober.complete(expiring.map((member) => ({ probe: expiry, member, length: 1, isIdle: true }))),
     probeRequests(),
   ]);
-  const { failures, lastErrorNs } = prober;
+  const { failures, lastErrorNs, noSpaceErrors } = prober;
   const isDecided = (shape: string): boolean =>
     !prober.unproven.has(known[shape] as RecoveryProbe) || failures.some((failure) => failure.shape === shape);
   return {
@@ -127,6 +130,7 @@ export async function probeRecovery(options: RecoveryProbeOptions): Promise<Prob
     failures,
     ...(lastErrorNs === null ? {} : { lastErrorNs }),
     ...(finalRevision === null ? {} : { finalRevision }),
+    ...(noSpaceErrors === 0 ? {} : { noSpaceErrors }),
   };
 }
 
@@ -175,6 +179,7 @@ class Prober {
   /** The probes that failed or were left out on their own keys, on any member. */
   readonly unproven: Set<RecoveryProbe> = new Set();
   lastErrorNs: number | null = null;
+  noSpaceErrors = 0;
   readonly #options: RecoveryProbeOptions;
   readonly #mayWrite: boolean;
   readonly #pauses: Pauses;
@@ -263,7 +268,9 @@ class Prober {
       return null;
     } catch (error) {
       if (!(error instanceof ProbeError)) throw error;
-      return error.status !== null && (await this.#options.tolerates(error.status, attempt)) ? null : error;
+      if (error.status === null || !(await this.#options.tolerates(error.status, attempt))) return error;
+      if (lacksSpace(error.status)) this.noSpaceErrors++;
+      return null;
     }
   }
 

@@ -69,6 +69,7 @@ export function eventText(event: RunEvent): string {
         return `recovery probe: ${failure.shape} failed on ${failure.member}: ${failure.reason}`;
       if (event.members.length === 0) return "recovery probe: skipped, because the cluster does not serve";
       const state = event.finalRevision === undefined ? "" : `; revision ${event.finalRevision} has the final state`;
+      if (event.noSpaceErrors !== undefined) return `recovery probe: writes were rejected for lack of space${state}`;
       return `recovery probe: every request shape (${event.shapes.length}) succeeded on ${event.members.join(", ")}${state}`;
     }
     case "leases-revoked":

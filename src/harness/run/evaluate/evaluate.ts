@@ -154,6 +154,7 @@ function checkTables(
     intervals,
     liveness: {
       ...livenessOptionsOf(plan, registry, intervals, starvationOf(samples), account),
+      hasQuota: hasQuota(plan, registry, samples.total?.dbBytes),
       cpuSaturation: samples.cpuSaturation,
     },
     interruptedBy: interrupted === undefined ? null : interrupted.signal,

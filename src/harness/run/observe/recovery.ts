@@ -14,6 +14,7 @@ import type { ProbeResult, ProbeSettings } from "../../load/recovery/probe.ts";
 import { MIX, type RecoveryFailure, type ShapeTotal, WATCHERS } from "../../model/account.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
+import { mayReachQuota, quotaBytesOf } from "../../model/quota.ts";
 import type { Registry } from "../../registry.ts";
 import { ELECTION_TIMEOUT_MS } from "../../targets/command-line.ts";
 import type { Journal } from "../journal.ts";
@@ -41,9 +42,14 @@ export function recoveryMsOf(plan: Plan, registry: Registry): number {
   return Math.max(RECOVERY_TIMEOUT_MIN_MS, RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry));
 }
 
-/** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
-export function hasQuota(plan: Plan, registry: Registry): boolean {
-  return "--quota-backend-bytes" in memberFlags(plan, registry);
+/**
+ * Whether the plan sets a quota that the store may have reached, so that writes may be rejected for lack of space.
+ * `peakBytes` is the largest size of a database in the measured phases, if it is known.
+ */
+export function hasQuota(plan: Plan, registry: Registry, peakBytes?: number): boolean {
+  const flag = memberFlags(plan, registry)["--quota-backend-bytes"];
+  const isEndMeasured = plan.phases.at(-1)?.measured !== false;
+  return flag !== undefined && mayReachQuota(quotaBytesOf(flag), isEndMeasured ? peakBytes : undefined);
 }
 
 /** Which errors of the recovery probe the plan asks for. */

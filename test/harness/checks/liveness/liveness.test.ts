@@ -11,7 +11,9 @@ import type { AccountEntry, RecoveryFailure } from "../../../../src/harness/mode
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { DEADLINE_REASON, FINAL_PHASE, type OperationRecord } from "../../../../src/harness/model/history.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { anomaliesOf } from "../../../../src/harness/reproduce/trials/failure.ts";
+import { hasQuota } from "../../../../src/harness/run/observe/recovery.ts";
 import { checkOne } from "../check-one.ts";
 import { leaseRecord } from "../simulated-leases.ts";
 
@@ -485,6 +487,18 @@ test("waiver planned-errors stops at the plan's threshold, and counts the errors
   assert.deepEqual(note.waived, { by: "planned-errors", kind: "liveness", count: 240 });
   assert.equal(kindOf({ put: between(0, 8.1, INTERNAL), thresholds }), "liveness");
   assert.equal(kindOf({ put: between(0, 8, INTERNAL), hasQuota: true }), "liveness");
+});
+
+test("waiver planned-errors counts the probe's rejected writes, and stops far below the quota", () => {
+  const scenario = (quota: number, peakBytes?: number, measured = true) => {
+    const plan = { faults: [], phases: [{ ...STEADY, measured }], flags: { "quota-backend-bytes": quota } };
+    return { events: [{ ...probed(), noSpaceErrors: 7 }], hasQuota: hasQuota(plan, BUILT_IN, peakBytes) };
+  };
+  assert.deepEqual(evidenceOf(scenario(8e9, 4e9))[1].waived, { by: "planned-errors", kind: "liveness", count: 7 });
+  for (const mayBeFull of [scenario(8e9), scenario(8e6, 1e5), scenario(8e9, 1e5, false)])
+    assert.equal(kindOf(mayBeFull), "pass,planned-errors");
+  for (const hasRoom of [scenario(8e9, 3.9e9), scenario(0, 1e5), scenario(-1)])
+    assert.equal(kindOf(hasRoom), "liveness");
 });
 
 test("waiver unsettled-cluster stops at the errors of the load", () => {

@@ -111,6 +111,8 @@ test("the new side may change settings and commands, but not what is tested", ()
   assert.equal(changedTest(plan, { ...plan, laterKey: 1 }), "laterKey");
   const lenient = { kind: "ts", traits: { profile: "etcd", deviations: ["revision-gaps"] } };
   assert.equal(changedTest(plan, { ...plan, target: lenient }), "rule against revision-gaps");
+  const withQuota = (bytes) => changed({ flags: { "quota-backend-bytes": bytes } });
+  assert.deepEqual([300_000, 0, -1, 8e9].map(withQuota), ["quota", null, null, null]);
   assert.equal(changed({ faults: [] }), "faults");
   assert.equal(changed({ phases: [{ ...phase, open: { ratePerSecond: 1 } }] }), "phases");
   assert.equal(changed({ checks: ["linearizable"] }), `check ${planWith({}).checks[1]}`);
