@@ -14,6 +14,8 @@ import { MemberHttp } from "./member-http.ts";
 import { parseScrape, SCRAPE_PATH, type Scrape } from "./scrape.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
+/** Short, because the poll for a new leader waits for it. */
+const TERM_TIMEOUT_MS = 250;
 /** Timeout for HashKV, which reads the whole store. */
 const HASH_TIMEOUT_MS = 30_000;
 const UNAUTHENTICATED_TIMEOUT_MS = 5000;
@@ -78,6 +80,20 @@ export class MemberProbe {
         applied,
         version,
       };
+    } catch {
+      return null;
+    }
+  }
+
+  /**
+   * The term of the member's Raft node, from `/debug/vars`. Go etcd's Status has the term of the last applied entry
+   * instead, which does not change while the member campaigns without success.
+   */
+  async currentTerm(): Promise<number | null> {
+    try {
+      const { body } = await this.http.request("/debug/vars", TERM_TIMEOUT_MS);
+      const { term } = JSON.parse(body.toString())["raft.status"];
+      return Number.isSafeInteger(term) ? term : null;
     } catch {
       return null;
     }

@@ -24,7 +24,7 @@ export abstract class ProbedCluster {
   ): Promise<{ readonly member: string; readonly term: number } | null> {
     const statuses = await this.#probeAll(async (probe, name) => {
       const status = await this.#status(probe, name);
-      if (status?.leaderId === 0n) onLeaderless?.(name, status.term);
+      if (status?.leaderId === 0n) onLeaderless?.(name, (await probe.currentTerm()) ?? status.term);
       return status;
     });
     let newest: MemberStatus | null = null;

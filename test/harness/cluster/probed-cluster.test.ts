@@ -1,0 +1,26 @@
+/** Polling the members of a cluster for their leader and term. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Prng } from "../../../src/base/prng.ts";
+import { MemberHttp } from "../../../src/harness/cluster/member-http.ts";
+import { MemberProbe } from "../../../src/harness/cluster/probe.ts";
+import { ProbedCluster } from "../../../src/harness/cluster/probed-cluster.ts";
+
+class OneMember extends ProbedCluster {
+  readonly members = [{ name: "n1" }];
+}
+
+for (const [variables, expected] of [
+  ['{"raft.status":{"term":9,"raftState":"StateCandidate"}}', 9],
+  ['{"raft.status":{"term":"9"}}', 2],
+  ["{}", 2],
+  ["404 page not found", 2],
+] as const)
+  test(`a candidate whose Status has term 2 is in term ${expected} if /debug/vars is ${variables}`, async (t) => {
+    t.mock.method(MemberProbe.prototype, "status", async () => ({ memberId: 1n, leaderId: 0n, term: 2 }));
+    t.mock.method(MemberHttp.prototype, "request", async () => ({ status: 200, body: Buffer.from(variables) }));
+    const cluster = new OneMember(new Map([["n1", "http://127.0.0.1:1"]]), new Prng(1), {});
+    const terms: number[] = [];
+    assert.equal(await cluster.leader((_member, term) => terms.push(term)), null);
+    assert.deepEqual(terms, [expected]);
+  });
