@@ -162,7 +162,7 @@ function stalenessLines(verdict: Verdict): string[] {
     .filter((one) => one.stale > 0 && one.window === "during")
     .map(
       (one) =>
-        `stale    ${formatCount(one.stale)} of ${formatCount(one.reads)} serializable reads on ${one.member} during the fault were at an old revision, ` +
+        `stale    ${formatCount(one.stale)} of ${formatCount(one.reads)} serializable reads on ${one.member} from first fault to last heal were at an old revision, ` +
         `up to ${formatDuration(one.worstNs)} and ${plural(one.worstRevisions, "revision")} behind` +
         (one.outdated === undefined ? "" : `; ${formatCount(one.outdated)} returned an outdated value`),
     );

@@ -186,8 +186,8 @@ class SamplesBuilder {
     if (!this.#isOpenLoop(row)) return;
     tally.startLags.record(Math.max(0, operations.startNs.get(row) - intendedNs));
     if (this.#isPut(row) && operations.value.get(row) !== row) this.#otherPuts.set(operations.value.get(row), row);
-    this.#acknowledged.add(name, outcome === "ok", endNs);
-    for (const place of places) place.acknowledged.add(name, outcome === "ok", endNs);
+    this.#acknowledged.add(name, interval.phase, outcome === "ok", endNs);
+    for (const place of places) place.acknowledged.add(name, interval.phase, outcome === "ok", endNs);
   }
 
   /** Counts a successful read towards the hit rate. */
@@ -229,7 +229,10 @@ class SamplesBuilder {
     const index = this.#intervals.findIndex((interval) => isWithin(startNs, interval));
     const interval = this.#intervals[index];
     if (interval === undefined) return;
-    const ofPlaces = this.#placesOf(member).map((place) => place.during(interval));
+    const places = this.#placesOf(member);
+    this.#acknowledged.add(name, interval.phase, false, startNs);
+    for (const place of places) place.acknowledged.add(name, interval.phase, false, startNs);
+    const ofPlaces = places.map((place) => place.during(interval));
     for (const tallies of [this.#tallies[index], this.#column(startNs), ...ofPlaces])
       tallies?.of(name).addDropped(count);
   }

@@ -27,6 +27,7 @@ import { metricsSections } from "../../../src/harness/report/ci/run-result.ts";
 import { sectionsMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { comparisonTexts } from "../../../src/harness/report/text/comparison.ts";
 import { indicativeText } from "../../../src/harness/report/text/indicative.ts";
+import { worstPlaceTexts } from "../../../src/harness/report/text/places.ts";
 
 function samplesOf(given: SamplesInput, records: readonly HistoryRecord[]): Samples {
   const operations = Operations.of(records.filter((record) => record.type === "operation"));
@@ -796,4 +797,46 @@ test("a phase without load is no outage and lowers no throughput, before or afte
       [total?.requests, overview?.requests, windows[0]?.classes[0]].map((one) => one?.perSecond),
       [10, 10, 10],
     );
+});
+
+/** A request to the member every 50 ms, for `seconds` from `fromSecond`. */
+function requestsTo(
+  member: string,
+  fromSecond: number,
+  seconds: number,
+  at: (atNs: number) => HistoryRecord,
+): HistoryRecord[] {
+  return Array.from({ length: seconds * 20 }, (_, i) => ({ ...at(fromSecond * SECOND + i * 50 * MS), member }));
+}
+
+test("a phase that sends no puts, or none to a member, is no outage of theirs, but one whose puts fail is", () => {
+  const put = { kind: "put", key: "k", value: "v" } as const;
+  const get = { kind: "get", key: "k", serializable: false } as const;
+  const given = input([], { phases: [most, { ...warmUp, measured: true }, steady], placesOf: (member) => [member] });
+  const outagesMs = (earlierPuts: readonly HistoryRecord[]) => {
+    const samples = samplesOf(given, [
+      ...earlierPuts,
+      ...requestsTo("n1", 2, 2, (atNs) => operation("warm-up", atNs, 0, get)),
+      ...requestsTo("n1", 4, 10, (atNs) => operation("steady", atNs, 0, put)),
+    ]);
+    const values = new Map(metricsOf(samples, { staleness: [] }).map(({ name, value }) => [name, value / MS]));
+    return ["put.run", "put@n1.run", "put@n1.warm-up"].map((scope) => values.get(`${scope}.outage`));
+  };
+  assert.deepEqual(outagesMs([]), [50, 50, undefined]);
+  assert.deepEqual(outagesMs(requestsTo("n2", 2, 2, (atNs) => operation("warm-up", atNs, 0, put))), [
+    50,
+    50,
+    undefined,
+  ]);
+  assert.deepEqual(
+    outagesMs(requestsTo("n1", 2, 2, (atNs) => operation("warm-up", atNs, 0, put, "failed"))),
+    [2000, 2000, 2000],
+  );
+});
+
+test("a member is not called slow because it serves the slow class of requests", () => {
+  const put = (atNs: number) => operation("steady", atNs, 50 * MS, { kind: "put", key: "k", value: "v" });
+  const get = (atNs: number) => operation("steady", atNs, MS, { kind: "get", key: "k", serializable: false });
+  const records = [...requestsTo("n1", 4, 10, put), ...requestsTo("n2", 4, 10, get), ...requestsTo("n3", 4, 10, get)];
+  assert.deepEqual(worstPlaceTexts(samplesOf(input([], { placesOf: (member) => [member] }), records)), []);
 });

@@ -19,6 +19,8 @@ export function worstPlaceTexts(samples: Samples): readonly string[] {
     const outliers = metrics.flatMap((metric) => {
       const parts = splitMetricName(metric.name);
       if (parts?.place === undefined || parts.where !== WHOLE_RUN || parts.measure !== measure) return [];
+      // A place that is cut off serves only the fast classes, which would make a healthy one look slow.
+      if (measure === "p50" && parts.what === "request") return [];
       const pooled = byName.get(joinMetricName({ what: parts.what, where: WHOLE_RUN, measure }));
       if (pooled === undefined || metric.samples < SAMPLES_MIN) return [];
       const standsOut = metric.value >= Math.max(FACTOR * pooled.value, pooled.value + margin);
