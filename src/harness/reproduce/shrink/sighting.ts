@@ -4,7 +4,7 @@ import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
-import { type Failure, failuresOf, includesFailure } from "../trials/failure.ts";
+import { type Failure, includesFailure, violationOf } from "../trials/failure.ts";
 import { crashOf } from "../trials/runner.ts";
 import type { Moment } from "./schedule.ts";
 import type { Sighting } from "./steps.ts";
@@ -28,7 +28,7 @@ export function momentOf(
   events: readonly RunEvent[],
 ): Moment | null {
   const findings = checks.flatMap((check) =>
-    check.findings.filter((one) => includesFailure(failuresOf({ checks: [{ ...check, findings: [one] }] }), failure)),
+    check.findings.filter((finding) => includesFailure([violationOf(check, finding)], failure)),
   );
   const crashes = events.filter((event) => includesFailure(crashOf(event), failure));
   const atNs = Math.min(...[...findings, ...crashes].map((one) => one.atNs ?? Infinity));

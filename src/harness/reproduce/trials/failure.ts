@@ -41,16 +41,23 @@ export function failuresOf(verdict: Pick<Verdict, "checks" | "crashed" | "crashR
   return [...new Map(all.map((one) => [failureKey(one), one])).values()];
 }
 
-function violationsOf({ check, rules, findings, unlisted = [] }: CheckResult): readonly Failure[] {
+function violationsOf(result: CheckResult): readonly Failure[] {
+  const { check, rules, findings, unlisted = [] } = result;
   const kinds: Pick<Finding, "rule" | "class" | "shape">[] = [...findings, ...unlisted];
   // A rule has no class if another check's finding explains it, or if a plugin lists no finding for it.
   for (const rule of rules ?? []) if (!kinds.some((kind) => kind.rule === rule)) kinds.push({ rule });
   if (kinds.length === 0) return [{ kind: "violation", check }];
-  return kinds.map(({ rule, class: name, shape }) => {
-    // A single-rule check names the step of its reasoning in `rule`, which differs between runs with the same bug.
-    const listed = rules === undefined ? undefined : rule;
-    return { kind: "violation", check, rule: listed, class: name, shape };
-  });
+  return kinds.map((kind) => violationOf(result, kind));
+}
+
+/** The violation that one finding of a check shows. */
+export function violationOf(
+  { check, rules }: Pick<CheckResult, "check" | "rules">,
+  { rule, class: name, shape }: Pick<Finding, "rule" | "class" | "shape">,
+): Violation {
+  // A single-rule check names the step of its reasoning in `rule`, which differs between runs with the same bug.
+  const listed = rules === undefined ? undefined : rule;
+  return { kind: "violation", check, rule: listed, class: name, shape };
 }
 
 /** A crash signature, or a part of one, without what differs from run to run. */
