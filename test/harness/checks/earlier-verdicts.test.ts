@@ -16,6 +16,9 @@ interface Fixture {
   readonly verdict: Verdict;
 }
 
+/** That commit did not measure outdated values. */
+const withoutLaterFields = ({ outdated: _outdated, worstAgeNs: _worstAgeNs, ...measured }) => measured;
+
 test("stored histories get the verdicts that an earlier implementation gave", () => {
   const lines = gunzipSync(readFileSync("test/harness/checks/earlier-verdicts.jsonl.gz"))
     .toString()
@@ -26,7 +29,12 @@ test("stored histories get the verdicts that an earlier implementation gave", ()
     const { records, options, verdict: stored }: Fixture = JSON.parse(line);
     const now = runChecks(records, { ...options, nowMs: () => 0 });
     const essence = ({ verdict, exitCode, staleness, serializableAsLinearizable }: Verdict) =>
-      [verdict, exitCode, staleness, verdict === "invalid" || serializableAsLinearizable] as const;
+      [
+        verdict,
+        exitCode,
+        staleness.map(withoutLaterFields),
+        verdict === "invalid" || serializableAsLinearizable,
+      ] as const;
     deepEqual(essence(now), essence(stored));
     // A check need not fail for an anomaly that the reference model attributes to another, but one of them must.
     const failed = ({ checks }: Verdict) =>
