@@ -7,7 +7,7 @@ members: 3
 keys:
   prefix: large-values/
   count: 50
-  preload: true
+  preload: auto
   valueBytes: { 10000: 80, 100000: 18, 1000000: 2 }
 
 clients:

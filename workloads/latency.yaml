@@ -8,7 +8,7 @@ members: 3
 keys:
   prefix: latency/
   count: 512
-  preload: true
+  preload: auto
   distribution: zipfian
   valueBytes: 256
 

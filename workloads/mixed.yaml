@@ -7,7 +7,7 @@ members: 3
 keys:
   prefix: mixed/
   count: 500
-  preload: true
+  preload: auto
   distribution: zipfian
   # One size, or a map from sizes to weights.
   valueBytes: { 100: 80, 1000: 15, 10000: 5 }

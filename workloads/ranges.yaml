@@ -7,7 +7,7 @@ members: 3
 keys:
   prefix: ranges/
   count: 5000
-  preload: true
+  preload: auto
   valueBytes: 256
   # Keys per range read.
   perRange: 1000

@@ -7,7 +7,7 @@ members: 3
 keys:
   prefix: reads/
   count: 1000
-  preload: true
+  preload: auto
   distribution: zipfian
   valueBytes: 256
 

@@ -3,7 +3,7 @@
 name: regions
 description: Three regions 40 ms apart. Their links lose packets for a while, and then the leader is killed.
 topology: { sites: [east, west, central], rtt: 40ms, leader: east }
-keys: { prefix: regions/, count: 256, preload: true, valueBytes: 256 }
+keys: { prefix: regions/, count: 256, preload: auto, valueBytes: 256 }
 phases:
   - { name: warm-up, open: { ratePerSecond: 300 }, duration: 1s, mix: { get-linearizable: 3, put: 1 }, measured: false }
   - { name: steady, open: { ratePerSecond: 300 }, duration: 20s, mix: { get-linearizable: 3, put: 1 } }

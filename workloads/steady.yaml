@@ -8,7 +8,7 @@ members: 3
 keys:
   prefix: faultline/steady/
   count: 512
-  preload: true
+  preload: auto
   distribution: zipfian
   valueBytes: 256
 

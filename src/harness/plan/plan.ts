@@ -16,7 +16,7 @@ import { refuseOtherKind } from "./file-kind.ts";
 import { validationErrorsOf } from "./issues.ts";
 import { isFields, type SchemaNode, schemaAt } from "./json-schema.ts";
 import { sequenceErrors } from "./phases.ts";
-import { preloadErrors } from "./preload.ts";
+import { preloadErrors, resolvedKeys } from "./preload.ts";
 import { fromStoredPlan, survivesStoring } from "./record.ts";
 import { type PlanKinds, planSchemas, pluginPaths } from "./schema.ts";
 import { type AppliedSetting, applySettings, settingAt } from "./settings.ts";
@@ -81,6 +81,7 @@ export function parsePlan(
   const { pluginFiles: plugins = [] } = kinds;
   const withoutChecks = {
     ...rest,
+    keys: resolvedKeys(rest.keys, rest),
     members: memberCount(rest.target, rest.members),
     ...(plugins.length === 0 ? {} : { plugins }),
     faults: plannedFaults(faults, rest.phases),

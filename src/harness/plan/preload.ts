@@ -2,14 +2,28 @@
 import { meanValueBytes } from "../model/data-set.ts";
 import { formatBytes, formatCount } from "../model/format.ts";
 import { PRELOAD_PHASE } from "../model/history.ts";
-import type { Plan } from "../model/plan.ts";
+import type { KeySpace, Plan } from "../model/plan.ts";
 import { quotaBytesOf } from "../model/quota.ts";
 import type { ValidationError } from "./text.ts";
 
 /** The checker keeps a model of every written key in memory. */
 export const PRELOADED_KEYS_MAX = 1_000_000;
 
-export function preloadErrors({ keys, phases, flags = {} }: Plan): readonly ValidationError[] {
+/** A plan's `keys` as written. */
+export type KeySettings = Omit<KeySpace, "preload"> & { readonly preload?: boolean | "auto" | undefined };
+
+/** Replaces `preload: auto` by whether the data set is within the limits of a preload. */
+export function resolvedKeys(keys: KeySettings, plan: Pick<Plan, "flags">): KeySpace {
+  if (keys.preload !== "auto") return keys as KeySpace;
+  const errors = preloadErrors({ ...plan, phases: [], keys: { ...keys, preload: true } });
+  return { ...keys, preload: errors.length === 0 };
+}
+
+export function preloadErrors({
+  keys,
+  phases,
+  flags = {},
+}: Pick<Plan, "keys" | "phases" | "flags">): readonly ValidationError[] {
   if (keys.preload !== true) return [];
   const errors: ValidationError[] = [];
   const namesake = phases.findIndex(({ name }) => name === PRELOAD_PHASE);

@@ -21,6 +21,7 @@ import { type FaultSpec, faultsSchema, type WrittenFault } from "./faults.ts";
 import { type JsonSchema, jsonSchemaOf } from "./json-schema.ts";
 import { envSchema } from "./member-env.ts";
 import { flagsSchema } from "./member-flags.ts";
+import type { KeySettings } from "./preload.ts";
 import { parseTarget, type TargetSpecs, targetForms, whyNotTarget } from "./target.ts";
 import { topologySchema } from "./topology.ts";
 import { type WorkloadSpec, workloadFields } from "./workloads.ts";
@@ -175,8 +176,10 @@ const keysSchema = z.strictObject({
     .describe("Number of keys that a `range` reads. Default: 1,000, or all keys if there are fewer.")
     .optional(),
   preload: z
-    .boolean()
-    .describe("Creates every key before the first phase, outside the metrics. At most 1,000,000 keys. Default: false.")
+    .union([z.boolean(), z.literal("auto")], "expected true, false or auto")
+    .describe(
+      "Creates every key before the first phase, outside the metrics. At most 1,000,000 keys that fit the quota; `auto` skips the preload of a larger data set. Default: false.",
+    )
     .optional(),
 });
 
@@ -286,7 +289,8 @@ const planSchema = (kinds: PlanKinds) =>
   });
 
 /** A plan file as parsed, before the seed, the checks and the faults' names and times are filled in. */
-type WrittenPlan = { [Key in keyof Plan as Exclude<Key, "seed" | "checks" | "faults">]: Plan[Key] } & {
+type WrittenPlan = { [Key in keyof Plan as Exclude<Key, "keys" | "seed" | "checks" | "faults">]: Plan[Key] } & {
+  readonly keys: KeySettings;
   readonly seed?: number | undefined;
   readonly checks?: readonly string[] | undefined;
   readonly faults: readonly WrittenFault[];

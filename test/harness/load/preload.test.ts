@@ -69,6 +69,12 @@ test("a preload gives up at once on a full store, and in time on a silent one", 
   assert.equal((await preload(() => "silence")).failure, "n1: no answer by the deadline");
 });
 
+test("`auto` preloads a data set only within the limits", () => {
+  assert.equal(planOf("preload: auto, count: 1000000").keys.preload, true);
+  assert.equal(planOf("preload: auto, count: 1000001").keys.preload, false);
+  assert.equal(planOf("preload: auto, count: 1000000, valueBytes: 3000").keys.preload, false);
+});
+
 test("the limits of a preload leave other plans alone", () => {
   assert.throws(() => planOf("preload: true, count: 1000001"), /at most 1,000,000/);
   assert.throws(() => planOf("preload: true, count: 1000000, valueBytes: 3000"), /exceed the quota/);

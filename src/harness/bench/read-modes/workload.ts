@@ -4,7 +4,7 @@ import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import { isIdle, type Phase, type Plan } from "../../model/plan.ts";
 import type { Topology } from "../../model/topology.ts";
 import { planText } from "../../plan/plan.ts";
-import { preloadErrors } from "../../plan/preload.ts";
+import { resolvedKeys } from "../../plan/preload.ts";
 import { readPlanText } from "../../plan/text.ts";
 import type { Registry } from "../../registry.ts";
 
@@ -48,8 +48,7 @@ export function workloadOf(plan: Plan, registry: Registry): Workload {
   const written = readPlanText(planText(plan, registry), plan.name).value as WrittenPlan;
   const { connectionsPerMember, deadlineMs, users, workers } = plan.clients;
   const [load] = plan.phases.toSorted((a, b) => b.durationMs - a.durationMs).flatMap(loadOf);
-  const canPreload = preloadErrors({ ...plan, phases: [], keys: { ...plan.keys, preload: true } }).length === 0;
-  const keys = { ...plan.keys, preload: plan.keys.preload ?? canPreload };
+  const keys = resolvedKeys({ ...plan.keys, preload: plan.keys.preload ?? "auto" }, plan);
   return {
     ...DEFAULT_WORKLOAD,
     ...load,
