@@ -1,6 +1,8 @@
 /** Extracts the metrics of each read mode from a run. They are stored in read-modes.json, so their names are fixed. */
 import type { Operations } from "../../history/operations.ts";
 import { wasSaturated } from "../../load/saturation.ts";
+import type { Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
 import type { PhaseComparison, Samples } from "../../model/samples.ts";
 import type { Service } from "./observations.ts";
 import { type Cluster, READ_MODES, type ReadMode, type Role, rolesOf, type Scenario } from "./options.ts";
@@ -15,7 +17,7 @@ interface Capacity {
    * was far below its highest throughput while the two alternated.
    */
   readonly comparison: PhaseComparison | null;
-  /** `mostPerSecond` is a lower bound: the load generator was saturated, or may have had too few readers. */
+  /** `mostPerSecond` is a lower bound: the host stalled, or the load generator was saturated or had too few readers. */
   readonly driverWasLimit: boolean;
   /** CPU per read at the highest throughput: user and system time of all members. */
   readonly cpuMicros: number | null;
@@ -28,6 +30,13 @@ export interface ModeMetrics extends Scenario, Capacity, Service {
 
 /** The latency at one offered rate. A percentile is null if it falls on a timeout or has too few samples. */
 export interface RatePoint extends Omit<SweepStep, "phase">, Pick<Service, "p50Ns" | "p99Ns"> {}
+
+/** The successes of a phase, from its first request to its last response. */
+interface PhaseRate extends Span {
+  readonly perSecond: number;
+}
+
+type PhaseRates = ReadonlyMap<string, PhaseRate>;
 
 /** A throughput is a maximum if twice as many readers raise it by less than this factor. */
 const PLATEAU = 1.1;
@@ -73,11 +82,16 @@ export function ratePointsOf(steps: readonly SweepStep[], { stretches = [] }: Sa
   });
 }
 
-function capacityOf(role: Role, mode: ReadMode, samples: Samples, rates: ReadonlyMap<string, number>): Capacity {
+function capacityOf(role: Role, mode: ReadMode, samples: Samples, rates: PhaseRates): Capacity {
   const { fewest, doubled, most, best } = levelsOf(role, mode, samples, rates);
   if (best.perSecond === 0) return NO_CAPACITY;
   // Timeouts hold the throughput down, so a level that has them does not show a plateau.
   const isPlateau = !most.hasErrors && most.perSecond < PLATEAU * Math.max(fewest.perSecond, doubled.perSecond);
+  // A stall may have held down any level, including the one that would have been the best.
+  const stalls = new SpanSet(samples.starvation ?? []);
+  const wasStalled = [fewest, doubled, most]
+    .flatMap(({ phase }) => rates.get(phase) ?? [])
+    .some(({ startNs, endNs }) => stalls.touches(startNs, endNs));
   const isComparable = READ_MODES.map((compared) => levelsOf(role, compared, samples, rates)).every(
     (levels) => levels.fewest.perSecond >= COMPARABLE_SHARE * levels.best.perSecond,
   );
@@ -85,13 +99,14 @@ function capacityOf(role: Role, mode: ReadMode, samples: Samples, rates: Readonl
   return {
     mostPerSecond: best.perSecond,
     comparison: isComparable ? comparison : null,
-    driverWasLimit: !isPlateau || [best, most].some(({ phase }) => wasSaturated(phase, samples.environment)),
+    driverWasLimit:
+      !isPlateau || wasStalled || [best, most].some(({ phase }) => wasSaturated(phase, samples.environment)),
     cpuMicros: best.cpuMicros,
   };
 }
 
 /** The result with each number of readers, and the best of them. */
-function levelsOf(role: Role, mode: ReadMode, samples: Samples, rates: ReadonlyMap<string, number>) {
+function levelsOf(role: Role, mode: ReadMode, samples: Samples, rates: PhaseRates) {
   const levelAt = (index: 0 | 1 | 2) => {
     const phase = capacityPhase(role, mode, READER_FACTORS[index]);
     const summary = samples.capacity.find((capacity) => capacity.phase === phase);
@@ -99,7 +114,7 @@ function levelsOf(role: Role, mode: ReadMode, samples: Samples, rates: ReadonlyM
     return {
       phase,
       // The first level runs in slices, each of which already lasts until its last response.
-      perSecond: (index === 0 ? reads?.perSecond : rates.get(phase)) ?? 0,
+      perSecond: (index === 0 ? reads?.perSecond : rates.get(phase)?.perSecond) ?? 0,
       hasErrors: reads === undefined || reads.failed + reads.unknown > 0,
       cpuMicros: summary?.serverCpuMicrosPerOperation ?? null,
     };
@@ -112,7 +127,7 @@ function levelsOf(role: Role, mode: ReadMode, samples: Samples, rates: ReadonlyM
  * Successes per second in each phase, up to its last response. A run's own throughput leaves out the reads in flight at
  * a phase's end. In a short phase that penalizes more readers, and would feign a plateau.
  */
-function ratesByPhase(operations: Operations): ReadonlyMap<string, number> {
+function ratesByPhase(operations: Operations): PhaseRates {
   const spans = new Map<string, { count: number; startNs: number; endNs: number }>();
   for (let row = 0; row < operations.length; row++) {
     if (!operations.isOk(row)) continue;
@@ -122,5 +137,10 @@ function ratesByPhase(operations: Operations): ReadonlyMap<string, number> {
     span.endNs = Math.max(span.endNs, operations.endNs.get(row));
     spans.set(phase, span);
   }
-  return new Map([...spans].map(([phase, { count, startNs, endNs }]) => [phase, (1e9 * count) / (endNs - startNs)]));
+  return new Map(
+    [...spans].map(([phase, { count, startNs, endNs }]) => [
+      phase,
+      { startNs, endNs, perSecond: (1e9 * count) / (endNs - startNs) },
+    ]),
+  );
 }

@@ -149,7 +149,9 @@ function partitionsOf(setup: ClusterSetup): readonly { readonly name: string; re
   if (members < 3) return [];
   const topology = ownTopology(setup);
   const sites = new Set(topology && memberNames(members).map((member) => siteOf(topology, member)));
-  if (sites.size > 1) return [...sites].map((site) => ({ name: site, isolate: { site } }));
+  // Of two sites, isolating either cuts the same links.
+  const isolated = sites.size === 2 ? [...sites].slice(0, 1) : [...sites];
+  if (sites.size > 1) return isolated.map((site) => ({ name: site, isolate: { site } }));
   return (setup.isDetailed ? ["leader", "follower"] : ["leader"]).map((role) => ({ name: role, isolate: role }));
 }
 

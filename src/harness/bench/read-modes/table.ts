@@ -6,7 +6,7 @@ import type { ModeMetrics } from "./metrics.ts";
 import { clusterText } from "./options.ts";
 
 export const THROUGHPUT_LEGEND =
-  "Each pair is linearizable / serializable. A maximum is a rate that twice as many readers did not raise by 10 %. ≥ marks a lower bound: they did, reads timed out, or the load generator was saturated. Latencies are at the fixed rate, not at the maximum.";
+  "Each pair is linearizable / serializable. A maximum is a rate that twice as many readers did not raise by 10 %. ≥ marks a lower bound: they did, reads timed out, the host was busy or stalled, or the load generator was saturated. Latencies are at the fixed rate, not at the maximum.";
 
 /** Shows both read modes in each cell, with a row for each cluster and role. */
 export function throughputTable(metrics: readonly ModeMetrics[]): TextBlock {

@@ -31,6 +31,8 @@ interface Store {
   readonly throughput?: (readers: number) => number;
   readonly saturatesGenerator?: boolean;
   readonly timesOut?: boolean;
+  /** The phase at whose start other programs take the CPU for 1 ms. */
+  readonly busyPhase?: string;
 }
 
 const MS = 1e6;
@@ -138,7 +140,7 @@ class ModelHistory {
 export function runOf(
   plan: Plan,
   exitCode: number,
-  { throughput = () => 5000, saturatesGenerator, timesOut }: Store,
+  { throughput = () => 5000, saturatesGenerator, timesOut, busyPhase }: Store,
 ): RecordedRun {
   const capacity = plan.phases.flatMap(({ name, loop }) => {
     if (loop.kind === "open") return [];
@@ -152,10 +154,14 @@ export function runOf(
   const machine = { cpu: "c", cores: 2, filesystem: "ext4", fsyncP99Ns: MS, node: "20", faultlineVersion: "1" };
   const environment = { ...machine, saturated: saturatesGenerator ? capacity : [] };
   const outcome = decideOutcome(["run"], [{ subject: "run", kind: kindOfExitCode(exitCode), summary: "ended" }]);
+  const history = new ModelHistory(plan, throughput);
+  const starvation = history.events
+    .filter((event) => event.kind === "phase-started" && event.phase === busyPhase)
+    .map(({ atNs }) => ({ startNs: atNs, endNs: atNs + MS, resource: "cpu", cause: "neighbours" }));
   return {
-    samples: { command: "faultline run x", capacity, stretches, environment },
+    samples: { command: "faultline run x", capacity, stretches, environment, starvation },
     verdict: { outcome, exitCode, headline: `ended with ${exitCode}` },
-    history: new ModelHistory(plan, throughput),
+    history,
     reportPath: "out/run/report.html",
   } as unknown as RecordedRun;
 }

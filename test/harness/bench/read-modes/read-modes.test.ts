@@ -1,0 +1,29 @@
+/** Which maxima of the read-modes benchmark a busy host puts in doubt, and which partitions a topology gets. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setupsOf } from "../../../../src/harness/bench/read-modes/options.ts";
+import { capacityPhase, planOf, READER_FACTORS, STEADY_PHASE } from "../../../../src/harness/bench/read-modes/plan.ts";
+import { workloadOf } from "../../../../src/harness/bench/read-modes/workload.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { CONFIG, measured, parsed } from "./fake-runs.ts";
+
+test("a busy host makes a lower bound of the throughput that was being measured, and of no other", async () => {
+  const lowerBounds = async (busyPhase: string): Promise<readonly string[]> => {
+    const { figures } = await measured({ isBrief: true }, [], { busyPhase });
+    return figures.filter(({ driverWasLimit }) => driverWasLimit).map(({ asked, mode }) => `${asked} ${mode}`);
+  };
+  for (const factor of READER_FACTORS)
+    assert.deepEqual(await lowerBounds(capacityPhase("follower", "linearizable", factor)), ["follower linearizable"]);
+  assert.deepEqual(await lowerBounds(STEADY_PHASE), []);
+});
+
+test("each site is cut off in turn, but two sites are parted only once", () => {
+  const faultsOf = (...sites: string[]): readonly string[] => {
+    const phases = [{ name: "day", open: { ratePerSecond: 300 }, duration: "1m", mix: { put: 1 } }];
+    const workload = workloadOf(parsed({ name: "mine", topology: { sites, rtt: "70ms" }, phases }), BUILT_IN);
+    const [setup] = setupsOf({ ...CONFIG, delaysMs: [], workload });
+    return parsed(planOf(setup)).faults.map(({ name }) => name);
+  };
+  assert.deepEqual(faultsOf("east", "west"), ["cut-east"]);
+  assert.deepEqual(faultsOf("east", "west", "north"), ["cut-east", "cut-west", "cut-north"]);
+});
