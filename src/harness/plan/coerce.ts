@@ -23,11 +23,12 @@ export function parseLeniently<Schema extends z.ZodType>(
   const value: unknown = structuredClone(given);
   let changed = false;
   for (const issue of first.error.issues.flatMap(narrowUnionIssue)) {
-    if (issue.code !== "invalid_type") continue;
+    const expected = expectedType(issue);
+    if (expected === null) continue;
     const key = issue.path.at(-1);
     const parent = issue.path.slice(0, -1).reduce((at, step) => (at as Container)[step], value) as Container;
     if (key === undefined) continue;
-    const coerced = coerce(issue.expected, parent[key], () => source(issue.path));
+    const coerced = coerce(expected, parent[key], () => source(issue.path));
     if (coerced === undefined) continue;
     if (coerced === null) delete parent[key];
     else parent[key] = coerced;
@@ -45,6 +46,12 @@ export function narrowUnionIssue(issue: z.core.$ZodIssue): readonly z.core.$ZodI
   const isOtherType = (one: z.core.$ZodIssue): boolean => one.code === "invalid_type" && one.path.length === 0;
   const chosen = issue.errors.find((issues) => !issues.some(isOtherType)) ?? issue.errors[0] ?? [];
   return chosen.flatMap((one) => narrowUnionIssue({ ...one, path: [...issue.path, ...one.path] }));
+}
+
+/** The type to which an issue's input may be coerced, if any. A choice that includes `true` takes `yes` for it. */
+function expectedType(issue: z.core.$ZodIssue): string | null {
+  if (issue.code === "invalid_type") return issue.expected;
+  return issue.code === "invalid_value" && issue.values.includes(true) ? "boolean" : null;
 }
 
 /** Returns the coerced value, null if the setting counts as omitted, or undefined if it cannot be coerced. */

@@ -176,7 +176,7 @@ const keysSchema = z.strictObject({
     .describe("Number of keys that a `range` reads. Default: 1,000, or all keys if there are fewer.")
     .optional(),
   preload: z
-    .union([z.boolean(), z.literal("auto")], "expected true, false or auto")
+    .literal([true, false, "auto"])
     .describe(
       "Creates every key before the first phase, outside the metrics. At most 1,000,000 keys that fit the quota; `auto` skips the preload of a larger data set. Default: false.",
     )

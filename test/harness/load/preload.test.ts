@@ -75,6 +75,12 @@ test("`auto` preloads a data set only within the limits", () => {
   assert.equal(planOf("preload: auto, count: 1000000, valueBytes: 3000").keys.preload, false);
 });
 
+test("`preload` takes the spellings of any other boolean, and an error names all its values", () => {
+  assert.equal(planOf("preload: yes").keys.preload, true);
+  assert.equal(planOf("preload: off").keys.preload, false);
+  assert.throws(() => planOf("preload: x"), /"x" is not one of true, false, auto$/);
+});
+
 test("the limits of a preload leave other plans alone", () => {
   assert.throws(() => planOf("preload: true, count: 1000001"), /at most 1,000,000/);
   assert.throws(() => planOf("preload: true, count: 1000000, valueBytes: 3000"), /exceed the quota/);
