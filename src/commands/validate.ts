@@ -5,7 +5,7 @@ import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench
 import { comparedPhase } from "../harness/bench/compare/load.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
 import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
-import { isDeclaredDisposable, isExternal, type Plan } from "../harness/model/plan.ts";
+import { isDeclaredDisposable, isExternal, type Plan, roleOf } from "../harness/model/plan.ts";
 import { fileKindsOf } from "../harness/plan/file-kind.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";
@@ -43,6 +43,8 @@ interface ValidatedPlan {
   /** The plan's thresholds or, for a suite's comparison entry, its regression limits. */
   readonly thresholds: readonly string[];
   readonly metrics: readonly { readonly name: string; readonly unit: MetricUnit }[];
+  /** What lets the plan run, but never pass. Absent if there is nothing. */
+  readonly warnings?: readonly string[];
 }
 
 export const VALIDATE: Command = defineCommand({
@@ -118,12 +120,24 @@ async function validateSuite(
 }
 
 function described(name: string, plan: Plan, more: readonly string[]): ValidatedPlan {
+  const thresholds = [...(plan.thresholds ?? []), ...more];
+  const warnings = leaderWarnings(plan, thresholds);
   return {
     name,
     checks: plan.checks,
-    thresholds: [...(plan.thresholds ?? []), ...more],
+    thresholds,
     metrics: listed(planMetrics(plan)),
+    ...(warnings.length === 0 ? {} : { warnings }),
   };
+}
+
+/** These are no errors, because the plan is still of use to commands that do not gate on its thresholds. */
+function leaderWarnings({ target }: Plan, thresholds: readonly string[]): readonly string[] {
+  const role = roleOf(target);
+  if (role?.hasLeader !== false) return [];
+  return thresholds
+    .filter((text) => text.trim().startsWith("cluster."))
+    .map((text) => `${text} is always INCONCLUSIVE, because ${role.name} has no leader`);
 }
 
 function listed(metrics: ReadonlyMap<string, MetricUnit>): ValidatedPlan["metrics"] {
@@ -136,10 +150,11 @@ function validatedText({ kind, name, plans }: Validated): string {
     lines.map((line, i) => `  ${(i === 0 ? title : "").padEnd(10)}  ${line}`);
   return [
     `${kind} ${name} has no errors`,
-    ...plans.flatMap(({ name, checks, thresholds, metrics }) => [
+    ...plans.flatMap(({ name, checks, thresholds, metrics, warnings = [] }) => [
       ...(kind === "suite" ? ["", name] : []),
       ...list("checks", checks.length === 0 ? [] : [checks.join(", ")]),
       ...list("thresholds", thresholds),
+      ...list("warnings", warnings),
       ...list("metrics", metricLines(metrics.map((one) => one.name))),
     ]),
     "",

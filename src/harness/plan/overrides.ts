@@ -61,6 +61,8 @@ export function withOverrides(plan: Plan, overrides: PlanOverrides, kinds: PlanK
     seed: overrides.seed ?? plan.seed,
   };
   const resized = overrides.scale === undefined ? overridden : withScale(overridden, overrides.scale, kinds, file);
+  // Another target may lack a member that a threshold names, and a run evaluates only the thresholds that it can read.
+  refuseInvalidThresholds(resized, `${file}, with overrides`);
   return withThresholds(resized, overrides.thresholds ?? [], "--threshold");
 }
 
@@ -76,9 +78,13 @@ export function withTarget(plan: Plan, target: Target, kinds: PlanKinds): Plan {
 /** Adds thresholds to the plan's own. `source` is only named in errors. Throws `PlanError`. */
 export function withThresholds(plan: Plan, thresholds: readonly string[], source: string): Plan {
   if (thresholds.length === 0) return plan;
-  const { errors } = readThresholds({ ...plan, thresholds });
-  if (errors.length > 0) throw new PlanError(errors.map(({ message }) => `${source}: ${message}`).join("\n"));
+  refuseInvalidThresholds({ ...plan, thresholds }, source);
   return { ...plan, thresholds: [...(plan.thresholds ?? []), ...thresholds] };
+}
+
+function refuseInvalidThresholds(plan: Plan, source: string): void {
+  const { errors } = readThresholds(plan);
+  if (errors.length > 0) throw new PlanError(errors.map(({ message }) => `${source}: ${message}`).join("\n"));
 }
 
 function upgradingTo(to: string, { faults }: Plan, file: string): Plan["faults"] {

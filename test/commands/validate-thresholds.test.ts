@@ -1,0 +1,23 @@
+/** Thresholds that a plan's own target can measure, but the one that replaces it cannot. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { validate } from "../../src/commands/validate.ts";
+
+async function warningsOf(plan: string, threshold: string, target: string) {
+  return (await validate(plan, { target, set: ["faults=[]", `thresholds=${threshold}`] })).plans[0]?.warnings;
+}
+
+test("a threshold on elections draws a warning on a store without a leader", async () => {
+  const threshold = "cluster.run.elections-without-fault < 1";
+  assert.deepEqual(await warningsOf("objects", threshold, "kine"), [
+    `${threshold} is always INCONCLUSIVE, because kine has no leader`,
+  ]);
+  assert.equal(await warningsOf("objects", threshold, "ts"), undefined);
+  assert.equal(await warningsOf("objects", "request.run.errors < 1%", "kine"), undefined);
+});
+
+test("a threshold on a member that the endpoints lack is refused instead of being left out", async () => {
+  const target = "endpoints=127.0.0.1:1,127.0.0.1:2";
+  await assert.rejects(warningsOf("steady", "put@n3.run.outage < 1s", target), /the members and sites are n1, n2$/);
+  await assert.doesNotReject(warningsOf("steady", "put@n2.run.outage < 1s", target));
+});
