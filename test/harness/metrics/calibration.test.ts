@@ -1,6 +1,7 @@
 /** Holds every measure against a simulated store whose true values are known by construction. No real time passes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { verdictLines } from "../../../src/commands/run/summary.ts";
 import { staleness, stalenessIn } from "../../../src/harness/checks/staleness.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
@@ -16,7 +17,9 @@ import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { worstPlaceTexts } from "../../../src/harness/report/text/places.ts";
+import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { samplesOfRun } from "../../../src/harness/run/evaluate/samples.ts";
+import { verdictOf } from "../reproduce/failures.ts";
 
 const MS = 1e6;
 const SECOND = 1e9;
@@ -45,6 +48,8 @@ interface Scenario {
   readonly serve?: (request: Request) => number | null;
   /** How late the load generator starts each put. */
   readonly lateNs?: number;
+  /** How long after its acknowledgement a watcher gets the event of each put. Default: there is no watcher. */
+  readonly watchLagNs?: number;
   /** A key that is read after each put of the key "written". During the cut, n2 serves its state from before it. */
   readonly reads?: string;
   readonly events?: readonly RunEvent[];
@@ -75,6 +80,7 @@ function historyOf({ serve = ({ dueNs }) => dueNs + MS, lateNs = 0, reads }: Sce
       dueNs + lateNs,
       OPERATIONS.put,
     );
+    operations.value.set(put, put);
     const endNs = serve({ index, member, dueNs });
     if (endNs === null) operations.fail(put, dueNs + MS, "failed", "no leader");
     else operations.complete(put, endNs, ++revision);
@@ -97,6 +103,17 @@ function historyOf({ serve = ({ dueNs }) => dueNs + MS, lateNs = 0, reads }: Sce
   return operations;
 }
 
+function watchEventsOf(operations: Operations, { watchLagNs }: Scenario): WatchEvents {
+  const events = new WatchEvents(operations.texts);
+  if (watchLagNs === undefined) return events;
+  const { member, endNs, key, value, revision } = operations;
+  for (let row = 0; row < operations.length; row++) {
+    const event = { key: key.get(row), value: value.get(row), revision: revision.get(row), version: row + 1 };
+    events.write(0, member.get(0), endNs.get(row) + watchLagNs, { kind: "put", ...event });
+  }
+  return events;
+}
+
 /** Evaluates the scenario with the code that evaluates a real run. */
 function simulate(scenario: Scenario) {
   const operations = historyOf(scenario);
@@ -111,7 +128,7 @@ function simulate(scenario: Scenario) {
     { atNs: END_NS, kind: "recovery-probed", startNs: END_NS, members: MEMBERS, failures: [], latency: { slowdowns } },
     ...(scenario.events ?? []),
   ].sort((a, b) => a.atNs - b.atNs);
-  const recorder = { operations, watchEvents: new WatchEvents(operations.texts), account: { entries: [] } };
+  const recorder = { operations, watchEvents: watchEventsOf(operations, scenario), account: { entries: [] } };
   const recorded = {
     plan: PLAN,
     registry: BUILT_IN,
@@ -129,6 +146,12 @@ const FALLS_BEHIND: Scenario = { serve: ({ index }) => (index + 1) * 10 * MS };
 const FROZEN: Scenario = { serve: ({ dueNs }) => (isCut(dueNs) ? CUT.endNs : dueNs) + MS };
 /** Latencies of 1 to 100 ms, each as often as the others. */
 const UNIFORM: Scenario = { serve: ({ index, dueNs }) => dueNs + ((index % 100) + 1) * MS };
+/** Puts start 10 ms late, and end 11 to 110 ms after they were due. Their events take another 20 ms. */
+const WATCHED: Scenario = {
+  serve: ({ index, dueNs }) => dueNs + ((index % 100) + 11) * MS,
+  lateNs: 10 * MS,
+  watchLagNs: 20 * MS,
+};
 const SLOW_FOR_GOOD: Scenario = { serve: ({ dueNs }) => dueNs + (dueNs < CUT.startNs ? 50 : 450) * MS };
 
 /** The member refuses requests during the cut, and for 2 s after it. */
@@ -209,9 +232,16 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
   percentile: [
     [UNIFORM, { "put.run.p50": 50 * MS, "put@west.run.p99": 99 * MS }],
     [FROZEN, { "put.cut.p90": 4.5 * SECOND }],
+    [WATCHED, { "watch.run.p50": 80 * MS, "watch.run.p99": 129 * MS, "watch-lag.cut.p50": 20 * MS }],
   ],
-  mean: [[UNIFORM, { "put.run.mean": 50.5 * MS }]],
-  max: [[FROZEN, { "put.steady.max": MS, "put.cut.max": 5 * SECOND }]],
+  mean: [
+    [UNIFORM, { "put.run.mean": 50.5 * MS }],
+    [WATCHED, { "watch.run.mean": 80.5 * MS, "watch-lag.run.mean": 20 * MS }],
+  ],
+  max: [
+    [FROZEN, { "put.steady.max": MS, "put.cut.max": 5 * SECOND }],
+    [WATCHED, { "watch.cut.max": 130 * MS, "watch-lag.run.max": 20 * MS }],
+  ],
   outage: [
     [FROZEN, { "put.cut.outage": 5 * SECOND }],
     [refusing("n2"), { "put.cut.outage": (2 * SECOND) / RATE, "put@west.cut.outage": 7 * SECOND }],
@@ -293,6 +323,15 @@ test("a value that the load generator may have set has a caveat", () => {
   assert.match(metrics.get("put@west.cut.p50")?.caveat ?? "", /scheduling delay/);
   assert.match(metrics.get("put.cut.throughput")?.caveat ?? "", /lower bound/);
   assert.ok([...simulate({ serve }).metrics.values()].every(({ caveat }) => caveat === undefined));
+});
+
+test("a threshold's line in the terminal has the caveat of its own metric", () => {
+  const { samples, verdict, metrics } = simulate(WATCHED);
+  const { thresholds } = readThresholds({ ...PLAN, thresholds: ["put.run.p50 < 1s", "put.run.errors < 1%"] });
+  const results = evaluateRunThresholds(thresholds, samples, verdict);
+  const text = verdictLines(gate(verdictOf({}), results, () => false, [...metrics.values()])).join("\n");
+  assert.match(text, /met: put\.run\.p50 .*\(n = 9,000\); the load generator's scheduling delay/);
+  assert.match(text, /met: put\.run\.errors .*\(n = 9,000\)$/m);
 });
 
 test("a cold interval has no warm CPU, and a warning if its cost is still falling", () => {

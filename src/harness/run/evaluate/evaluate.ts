@@ -20,6 +20,7 @@ import {
 } from "../../history/run-files.ts";
 import { LEASES } from "../../load/kinds/leases.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
+import { metricsOf } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import type { AppRecord } from "../../model/app-checks.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -171,6 +172,7 @@ function checkTables(
     amendVerdict(checked, [...faultWarnings(events), ...missWarnings(plan, samples), ...stabilityWarnings(stability)]),
     mayBeCutShort ? afterInterrupt(results, plan.phases, intervals) : results,
     (result) => isExplainedByStall(result, stability),
+    results.length === 0 ? [] : metricsOf(measured, checked),
   );
 }
 

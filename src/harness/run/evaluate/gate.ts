@@ -1,7 +1,7 @@
 /** Adds a run's thresholds to the verdict of its checks. */
 import { amendVerdict } from "../../checks/verdict.ts";
 import type { Interval } from "../../metrics/intervals.ts";
-import { measureOf, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
+import { type Metric, measureOf, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence } from "../../model/outcome.ts";
 import type { Phase } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -13,16 +13,17 @@ const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" }
 
 /**
  * Returns the verdict with the threshold results added and its outcome updated. A result that `isStalled` attributes to
- * the host is inconclusive.
+ * the host is inconclusive. `metrics` supply the caveats of the measured values.
  */
 export function gate(
   verdict: Verdict,
   results: readonly ThresholdResult[],
   isStalled: (result: ThresholdResult) => boolean = () => false,
+  metrics: readonly Metric[] = [],
 ): Verdict {
   if (results.length === 0) return verdict;
   const checked = results.map((result) => {
-    const evidence = thresholdEvidence(result);
+    const evidence = evidenceWithCaveat(result, metrics);
     if (!isStalled(result)) return { result, evidence };
     const reason = "the host stalled";
     return {
@@ -32,6 +33,13 @@ export function gate(
   });
   const evidence = checked.map((threshold) => threshold.evidence);
   return { ...amendVerdict(verdict, evidence), thresholds: checked.map(({ result }) => result) };
+}
+
+function evidenceWithCaveat(result: ThresholdResult, metrics: readonly Metric[]): Evidence {
+  const evidence = thresholdEvidence(result);
+  const caveat = metrics.find(({ name }) => name === standardName(result.figure))?.caveat;
+  if (caveat === undefined || result.value === null) return evidence;
+  return { ...evidence, summary: `${evidence.summary}; ${caveat}` };
 }
 
 /** Converts one threshold's result into evidence for an outcome. */
