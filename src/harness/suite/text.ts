@@ -1,17 +1,25 @@
 /** The progress line that is printed when a run of a suite ends. */
 import { EXIT } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
+import { headlineOf } from "../model/outcome.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { outcomeOfEntry } from "./outcome.ts";
 import { detectedBug } from "./schedule.ts";
 
 export function attemptText(attempt: Attempt): string {
-  const { plan, target, tookMs, headline, command } = attempt;
+  const { plan, target, tookMs, command } = attempt;
   const word = wordOf(attempt);
   // A run does not know the baseline thresholds, so its own headline may report a pass.
   const unnamed = word === "MISSED" && attempt.exitCode === EXIT.pass;
   const repeat = ["PASS", "FOUND", "KNOWN"].includes(word) ? "" : `\n         repeat: ${command}`;
-  return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${unnamed ? attempt.missed.join(", ") : headline}${repeat}`;
+  return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${unnamed ? attempt.missed.join(", ") : reasonOf(attempt)}${repeat}`;
+}
+
+/** A run does not know which failures the suite lists, so its own headline may name one that decides nothing. */
+function reasonOf(attempt: Attempt): string {
+  const { evidence, headline, missed } = attempt;
+  if (!evidence.some(({ kind }) => kind === "known")) return headline;
+  return headlineOf(outcomeOfEntry(lastingEvidence(attempt)), missed.join(", ") || headline);
 }
 
 function wordOf(attempt: Attempt): string {

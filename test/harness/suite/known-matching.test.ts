@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { ABOUT_RUN, about } from "../../../src/harness/model/outcome.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { withKnown } from "../../../src/harness/suite/known.ts";
+import { attemptText } from "../../../src/harness/suite/text.ts";
 import { CRASH, doubt, EXPIRY, OUTAGE, UNDECIDED, UNORDERED, WRONG_TTL } from "../reproduce/failures.ts";
 
 const RUN = { plan: "steady", target: "ts" };
@@ -96,4 +97,21 @@ test("missing data is excused only if every crash is listed, and an outage never
   assert.equal(kindsAfter("index 7 is out of range"), "known,warning,liveness");
   for (const other of ["index 8", "null pointer", null])
     assert.equal(kindsAfter("index 7", other), "crash,inconclusive,liveness");
+});
+
+test("a hunt's violation without a rule matches any entry of its check", () => {
+  const hunt = huntWith({ kind: "violation", check: "watch" });
+  assert.equal(kindsOf([ORDER_BUG], hunt), "known");
+  assert.equal(kindsOf([{ check: "lease" }], hunt), "violation");
+});
+
+test("the progress line names a known violation only if nothing else decided the run", () => {
+  const known = match([ORDER_BUG], runWith(UNORDERED));
+  const attempt = { ...RUN, tookMs: 1, exitCode: 2, headline: "Out of order", evidence: known, missed: [] };
+  assert.match(attemptText(attempt), /^KNOWN .*: Out of order$/);
+  assert.match(
+    attemptText({ ...attempt, evidence: [...known, doubt("check-threw")] }),
+    /^INCONCLUSIVE .*: check-threw\n/,
+  );
+  assert.match(attemptText({ ...attempt, missed: ["put.run.p50 < 1s"] }), /^MISSED .*: put\.run\.p50 < 1s\n/);
 });
