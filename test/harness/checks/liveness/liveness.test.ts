@@ -669,3 +669,11 @@ test("a stall explains requests that were dropped, or lost shortly before a new 
   const put = (second: number, _: string, i: number) => second >= 10 && second < 13 && i % 20 > 0 && DEADLINE_REASON;
   assert.equal(causeOf({ starvation, events, put }), "host-stall");
 });
+
+test("a shape that is rejected under deliberate overload does not refute a slow host", () => {
+  const phase = { loop: { kind: "closed", concurrency: 1000 } } as const;
+  const account = entries({ ...TIMED_OUT, workload: "mix", shape: "delete" });
+  const hung = { phase, account, starvation: stalled("neighbours") };
+  assert.equal(kindOf(hung), "liveness");
+  assert.equal(kindOf({ ...hung, put: between(20, 40, BACKPRESSURE) }), "inconclusive,planned-errors");
+});

@@ -214,3 +214,18 @@ test("a progress notification is due after three requests of each watch, in one 
       "pass",
     );
 });
+
+test("an election suspends a deadline from three election timeouts before its leader was seen", () => {
+  const kindWithLeaderAt = (second: number) => {
+    const events = [0, second].map((seen, term) => ({ atNs: seen * S, kind: "leader", member: "n1", term: term + 2 }));
+    return kindOf({ leases: aliveAt(10), events });
+  };
+  assert.deepEqual([11.9, 12.1].map(kindWithLeaderAt), ["pass", "liveness"]);
+});
+
+test("a watch without a stream id is not excused by a watch on a numbered stream", () => {
+  for (const stream of [0, 1]) {
+    const future = watcher("opened", 0, 900, { watcher: 1, stream });
+    assert.equal(kindOf(watching(future, watcher("opened", 0, 5), ...requests())), "liveness");
+  }
+});
