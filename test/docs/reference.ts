@@ -97,6 +97,18 @@ function waiverTables(): string {
 }
 
 const EXAMPLE_LIMITS = { ns: "50ms", share: "1%", "per-second": "1000/s", bytes: "512MiB", count: "2" } as const;
+/** For the measures that the example of their unit does not suit. */
+const OWN_LIMITS: Readonly<Record<string, string>> = {
+  outage: "3s",
+  staleness: "5s",
+  age: "5s",
+  cpu: "80us",
+  "warm-cpu": "80us",
+  "hit-rate": "99%",
+  recovery: "5s",
+  degradation: "300ms",
+  failover: "10s",
+};
 const RESTRICTIONS = {
   run: " Only for `run`.",
   "open loops": " Open loops only.",
@@ -116,7 +128,7 @@ function measureRow([name, { subjects, byPlace, definition, only, aggregation, b
     `${definition}${only === undefined ? "" : RESTRICTIONS[only]}`,
     aggregation,
     better,
-    `\`${EXAMPLE_LIMITS[unit]}\``,
+    `\`${OWN_LIMITS[name] ?? EXAMPLE_LIMITS[unit]}\``,
   ];
 }
 
