@@ -63,9 +63,9 @@ export function healthyPeriodOf(
 }
 
 /**
- * Checks the latest operations that started after `sinceNs` and went to `members`, by class and by member. Each class
- * or member with enough of them maps to its slowdown, or to null if it has none. A timeout counts with the time that it
- * took; other errors, and operations in flight, do not count.
+ * Checks the latest operations that started after `sinceNs` and went to `members`, by class, by member and by both.
+ * Each subject with enough of them maps to its slowdown, or to null if it has none. A timeout counts with the time that
+ * it took; other errors, and operations in flight, do not count.
  */
 export function recentSlowdowns(
   operations: Operations,
@@ -84,7 +84,9 @@ export function recentSlowdowns(
     if (hasLatency && mediansNs.has(classOf(row)) && members.includes(memberOf(row))) rows.push(row);
   }
   const slowdowns = new Map<string, Slowdown | null>();
-  for (const [subject, own] of [...groupBy(rows, classOf), ...groupBy(rows, memberOf)]) {
+  // A class that is slow on only some members may reach `SLOW_SHARE` neither in the class nor on any member.
+  const pairOf = (row: number): string => pairName(classOf(row), memberOf(row));
+  for (const [subject, own] of [...groupBy(rows, classOf), ...groupBy(rows, memberOf), ...groupBy(rows, pairOf)]) {
     if (own.length < SAMPLES_MIN) continue;
     const fromNs = startNs.get(own[0] as number) - RECENT_NS;
     const recent = own.filter((row, i) => i < SAMPLES_MIN || startNs.get(row) >= fromNs);
@@ -94,6 +96,23 @@ export function recentSlowdowns(
     slowdowns.set(subject, slow.length >= SLOW_SHARE * recent.length ? { subject, beforeNs, afterNs } : null);
   }
   return slowdowns;
+}
+
+/** Leaves out the slowdown of a class on one member if the whole class or the whole member is slow too. */
+export function broadestSlowdowns(
+  slowdowns: readonly Slowdown[],
+  members: readonly string[],
+  { mediansNs }: HealthyPeriod,
+): readonly Slowdown[] {
+  const subjects = new Set(slowdowns.map(({ subject }) => subject));
+  for (const name of mediansNs.keys())
+    for (const member of members)
+      if (subjects.has(name) || subjects.has(member)) subjects.delete(pairName(name, member));
+  return slowdowns.filter(({ subject }) => subjects.has(subject));
+}
+
+function pairName(name: OperationClass, member: string): string {
+  return `${name} on ${member}`;
 }
 
 /** The latency that the worst lasting slowdown adds, in nanoseconds: 0 without one, and null if it was not measured. */

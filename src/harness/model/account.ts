@@ -101,7 +101,7 @@ export interface RecoveryFailure {
 
 /** Requests that take far longer after the faults than before them. */
 export interface Slowdown {
-  /** The requests' operation class, or the member that they went to. */
+  /** The requests' operation class, the member that they went to, or both: "put on n2". */
   readonly subject: string;
   /** Their median latencies. */
   readonly beforeNs: number;

@@ -13,7 +13,7 @@ export interface Breakage {
 
 /**
  * Stores that serve every shape of request and are broken all the same. From the first leader change on, "stuck-keys"
- * refuses writes to the keys that were written before, and "slow" takes 600 ms longer for every KV request. "elects"
+ * refuses writes to the keys that were written before, and "slow" takes 600 ms longer for every write. "elects"
  * transfers leadership eight times, about once a second from the first write on.
  */
 export const AILMENTS = ["stuck-keys", "slow", "elects"] as const;

@@ -2,7 +2,7 @@
 import type { Clock } from "../../../env/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { LoadDriver } from "../../load/driver.ts";
-import { healthyPeriodOf, recentSlowdowns } from "../../metrics/degradation.ts";
+import { broadestSlowdowns, healthyPeriodOf, recentSlowdowns } from "../../metrics/degradation.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import type { LatencyAfterFaults } from "../../model/account.ts";
 import { DEGRADATION_METRIC } from "../../model/metric.ts";
@@ -60,5 +60,8 @@ export async function measureDegradation(
     });
   }
   if (slowdowns().length === 0 && !isComplete()) return null;
-  return { continuedNs: doubted.length > 0 ? journal.nowNs() - startNs : 0, slowdowns: slowdowns() };
+  return {
+    continuedNs: doubted.length > 0 ? journal.nowNs() - startNs : 0,
+    slowdowns: broadestSlowdowns(slowdowns(), members, healthy),
+  };
 }

@@ -70,6 +70,11 @@ test("a rare class or one member that stays slow is reported after the recovery 
   assert.deepEqual(await measure(({ member }) => (member === "n2" ? DEADLINE_MS : 5)), lasting("n2", DEADLINE_MS));
 });
 
+test("a class that stays slow on only some members is reported", async () => {
+  const { slowdowns } = await measure(({ kind, member }) => (kind === "delete" && member !== "n3" ? 605 : 5));
+  assert.deepEqual(slowdowns.map(({ subject }) => subject).sort(), ["delete on n1", "delete on n2"]);
+});
+
 test("a leader in another site explains three round trips, and no more", async () => {
   const plan = { topology: { rttMs: 10, links: { "east/west": 100 } } };
   assert.deepEqual(await measure(() => 415, { plan }), HEALTHY);
