@@ -16,12 +16,17 @@ export interface AppChecks {
   readonly verify?: readonly string[] | undefined;
 }
 
+/** The default time that a former holder has to step down, from when its successor appears or it resumes. */
+export const STEP_DOWN_MS = 2000;
+
 /** The lines with which an instance reports that it holds a lock or leadership. */
 export interface Leads {
   readonly from: LinePattern;
   readonly until?: LinePattern | undefined;
   /** The group or JSON field of a `from` line that has the fencing token. */
   readonly token?: string | undefined;
+  /** The group or JSON field that has the name of the lock, if there are several. */
+  readonly lock?: string | undefined;
   /** How long a former holder may go on. Default: the TTL after a revocation, otherwise 2 s. */
   readonly stepDownMs?: number | undefined;
   /** How long there may be no holder while no fault is active. */
@@ -55,9 +60,12 @@ type InstanceRecord = { readonly instance: string } & (
   /** `planned` is true if a fault ended the instance. */
   | { readonly kind: "exited"; readonly code: number | null; readonly signal: string | null; readonly planned: boolean }
   | { readonly kind: "lease-revoked"; readonly ttlMs: number }
-  /** A line that only the report uses, and the lines that begin and end a hold. */
-  | { readonly kind: "line" | "released"; readonly text: string }
-  | { readonly kind: "acquired"; readonly text: string; readonly token?: string }
+  /** A line that only the report uses. */
+  | { readonly kind: "line"; readonly text: string }
+  /** The line that begins a hold. `lock` is present if the plan tells several locks apart. */
+  | { readonly kind: "acquired"; readonly text: string; readonly token?: string; readonly lock?: string }
+  /** The line that ends the instance's hold of `lock`, or without it all of its holds. */
+  | { readonly kind: "released"; readonly text: string; readonly lock?: string }
   /** Output was discarded that a check may have needed. */
   | { readonly kind: "dropped" }
   /**

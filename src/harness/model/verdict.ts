@@ -81,6 +81,16 @@ interface ToleratedDefect {
   readonly summary: string;
 }
 
+/** What must happen in a run for a check of an application to prove something, and whether it did. */
+export interface Situation {
+  readonly app: string;
+  /** The behaviour that it puts to the test: "exclusion". */
+  readonly tests: string;
+  /** A noun phrase: "a second instance that asked for the lock". */
+  readonly needs: string;
+  readonly arose: boolean;
+}
+
 /** What tells one check's violations apart. */
 export type FindingKind = Pick<Finding, "rule" | "class">;
 
@@ -116,6 +126,8 @@ export interface CheckResult {
   readonly unchecked?: readonly string[];
   /** Sentences on what is allowed but risky. They do not affect the verdict. */
   readonly warnings?: readonly string[];
+  /** Only for the checks of applications. Absent in the verdicts of releases up to 4da1c54c. */
+  readonly situations?: readonly Situation[];
   /** The violations that named deviations of the store explain. They are not among `findings`. */
   readonly tolerated?: readonly ToleratedDefect[];
   readonly tookMs: number;

@@ -3,14 +3,13 @@
 import { failoversOf, faultTimes, type Hold, holdsOf } from "../../metrics/holds.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
-import { type AppRecord, type AppRecordOf, type Leads, recordsOfKind } from "../../model/app-checks.ts";
+import { type AppRecord, type AppRecordOf, type Leads, recordsOfKind, STEP_DOWN_MS } from "../../model/app-checks.ts";
 import { formatRoughDuration, formatTimestamp, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
 import { findingOf, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
 import { appCheck, exceeds, holdCount, holdDoubts, holdStep } from "./kind.ts";
 
-const STEP_DOWN_MS = 2000;
 const FENCING = "Guard what the holder writes with a fencing token";
 
 /**

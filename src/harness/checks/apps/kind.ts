@@ -5,14 +5,15 @@ import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { AppRecord } from "../../model/app-checks.ts";
 import type { App } from "../../model/apps.ts";
+import type { Doubt } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatTimestamp, plural } from "../../model/format.ts";
-import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
+import type { CheckResult, CounterexampleStep, Finding, Situation } from "../../model/verdict.ts";
 import { FINDINGS_SHOWN_MAX, Findings, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
 
 /** The evidence about one application. */
-interface AppHistory {
+export interface AppHistory {
   readonly app: App;
   /** In order of time. The last is `ended`. */
   readonly records: readonly AppRecord[];
@@ -21,12 +22,19 @@ interface AppHistory {
   readonly starvation: SpanSet;
 }
 
-interface AppReport {
+/** A situation that a check needs. If it did not arise, the check warns, or is INCONCLUSIVE if it `isRequired`. */
+export interface NeededSituation extends Omit<Situation, "app"> {
+  readonly isRequired?: boolean;
+}
+
+export interface AppReport {
   /** What was seen: "4 holds". */
   readonly summary: string;
   readonly checked: number;
   readonly findings?: readonly Finding[];
   readonly warnings?: readonly string[];
+  /** Leave out a situation of which the records cannot tell whether it arose. */
+  readonly situations?: readonly NeededSituation[];
   /** Why the check cannot pass. */
   readonly doubts?: readonly string[];
   /** The spans that would be violations if the host had not been starved in them. */
@@ -49,30 +57,63 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
     check({ events }, { apps }) {
       const { planned = [], records: all = [], starvation = [] } = apps ?? {};
       const findings = new Findings(events);
-      const reports = planned.filter(applies).map((app): AppReport => {
+      const reports = planned.filter(applies).map((app) => {
         const records = all.filter((record) => record.app === app.name);
         const report: AppReport =
           records.at(-1)?.kind === "ended"
             ? check({ app, records, events, starvation: new SpanSet(starvation) })
             : { summary: "nothing checked", checked: 0, doubts: ["its records are incomplete"] };
-        const { findings: found = [], doubts = [], starved = [] } = report;
-        const [doubt] = [...starved.map(starvedText), ...doubts];
-        for (const finding of found) findings.addFinding(finding);
-        const result = found[0] === undefined ? (doubt === undefined ? "" : `, but ${doubt}`) : `; ${found[0].text}`;
-        return { ...report, summary: `${app.name}: ${report.summary}${result}.` };
+        for (const finding of report.findings ?? []) findings.addFinding(finding);
+        return concluded(app.name, report);
       });
       const checked = reports.reduce((sum, report) => sum + report.checked, 0);
-      const isInDoubt = reports.some(({ doubts = [] }) => doubts.length > 0);
-      const wasStarved = reports.some(({ starved = [] }) => starved.length > 0);
+      const cause = CAUSES.find((candidate) => reports.some(({ doubt }) => doubt?.cause === candidate));
       const summary = reports.map((report) => report.summary).join(" ");
-      const warnings = reports.flatMap((report) => report.warnings ?? []).slice(0, FINDINGS_SHOWN_MAX);
+      const warnings = reports.flatMap((report) => report.warnings).slice(0, FINDINGS_SHOWN_MAX);
+      const situations = reports.flatMap((report) => report.situations);
       return {
-        ...findings.result(labels, checked, wasStarved ? "host-stall" : isInDoubt ? "missing-data" : "valid", summary),
+        ...findings.result(labels, checked, cause ?? "valid", summary),
         ...(reports.length > 0 ? { summary } : {}),
         ...(warnings.length > 0 ? { warnings } : {}),
+        ...(situations.length > 0 ? { situations } : {}),
       };
     },
   };
+}
+
+/** The causes of doubt, in the order in which they name a result. */
+const CAUSES = ["host-stall", "missing-data", "nothing-to-check"] as const;
+
+/** One application's part of a check's result. */
+interface Conclusion extends Required<Pick<CheckResult, "summary" | "warnings" | "situations">> {
+  readonly checked: number;
+  readonly doubt: Doubt | undefined;
+}
+
+function concluded(app: string, report: AppReport): Conclusion {
+  const { checked, findings: [finding] = [], warnings = [], situations = [], doubts = [], starved = [] } = report;
+  const missed = situations.filter(({ arose }) => !arose);
+  const [doubt] = [
+    ...starved.map((span): Doubt => ({ cause: "host-stall", text: starvedText(span) })),
+    ...doubts.map((text): Doubt => ({ cause: "missing-data", text })),
+    ...missed
+      .filter(({ isRequired }) => isRequired)
+      .map((situation): Doubt => ({ cause: "nothing-to-check", text: untestedText(situation) })),
+  ];
+  const caveat = finding === undefined ? (doubt === undefined ? "" : `, but ${doubt.text}`) : `; ${finding.text}`;
+  // Only a pass can be mistaken for proof of what was not tested.
+  const untested = caveat === "" ? missed.map((situation) => `${app}: ${untestedText(situation)}.`) : [];
+  return {
+    summary: `${app}: ${report.summary}${caveat}.`,
+    checked,
+    doubt,
+    warnings: [...untested, ...warnings],
+    situations: situations.map(({ tests, needs, arose }) => ({ app, tests, needs, arose })),
+  };
+}
+
+function untestedText({ tests, needs }: NeededSituation): string {
+  return `${tests} was not tested, which needs ${needs}`;
 }
 
 /** Why the holds do not tell the whole story. */

@@ -1,8 +1,8 @@
 /** Turns what the instances of one application do and print into a bounded list of records. */
 import type { AppChecks, AppRecord } from "../../model/app-checks.ts";
 import { clip } from "../../model/format.ts";
-import { type LineLimits, LineSplitter, matcherOf, scalarText } from "./lines.ts";
-import { detached, PrintedView } from "./view.ts";
+import { type Fields, type LineLimits, LineSplitter, matcherOf, scalarText } from "./lines.ts";
+import { detached, PrintedView, shortValue } from "./view.ts";
 
 export interface AppLimits extends LineLimits {
   /** Per application: the lines that begin or end a hold. */
@@ -32,14 +32,20 @@ interface Instance {
   readonly view: PrintedView | null;
   isRunning: boolean;
   isPaused: boolean;
-  /** Its open hold. */
-  holds: { readonly sinceNs: number; readonly token: string | undefined } | null;
+  /** Its open holds, by the name of the lock. An application's only lock has no name. */
+  readonly holds: Map<string | undefined, { readonly sinceNs: number; readonly token: string | undefined }>;
   droppedNs: number;
 }
 
 /** A line or a key as one line of bounded length, without control characters. */
 export function displayText(text: string): string {
   return detached(clip(text, TEXT_MAX_CHARACTERS).replace(/\p{Cc}/gu, " "));
+}
+
+/** The value of a line's group or field. A long one is shortened in a way that keeps different values apart. */
+function fieldText(fields: Fields, name: string | undefined): string | undefined {
+  const text = name === undefined ? undefined : scalarText(fields(name));
+  return text === undefined ? undefined : displayText(shortValue(text));
 }
 
 /** Lines are matched as they arrive, so a flood of other lines does not displace those that the checks need. */
@@ -67,8 +73,10 @@ export class AppRecorder {
 
   /** The instance that began its hold last, among those that are not frozen. */
   get holder(): string | null {
-    const holders = [...this.#instances].filter(([, { holds, isPaused }]) => holds !== null && !isPaused);
-    return holders.sort(([, a], [, b]) => (a.holds?.sinceNs ?? 0) - (b.holds?.sinceNs ?? 0)).at(-1)?.[0] ?? null;
+    const open = [...this.#instances].flatMap(([name, { holds, isPaused }]) =>
+      isPaused ? [] : [...holds.values()].map(({ sinceNs }) => ({ name, sinceNs })),
+    );
+    return open.sort((a, b) => a.sinceNs - b.sinceNs).at(-1)?.name ?? null;
   }
 
   /** When a hold last ended, or else when the application started. */
@@ -122,32 +130,40 @@ export class AppRecorder {
 
   /** Returns whether the line begins or ends a hold. A repeated line does neither. */
   #readHold(name: string, instance: Instance, line: string): boolean {
-    const isEnd = this.#until(line) !== null;
-    const fields = isEnd ? null : this.#from(line);
-    const field = this.#app.leads?.token;
-    const token = field === undefined ? undefined : scalarText(fields?.(field));
-    const isRepeated = instance.holds !== null && (token === undefined || token === instance.holds.token);
-    if (isEnd ? instance.holds === null : fields === null || isRepeated) return false;
+    const ending = this.#until(line);
+    const fields = ending ?? this.#from(line);
+    if (fields === null) return false;
+    const token = fieldText(fields, this.#app.leads?.token);
+    const lock = fieldText(fields, this.#app.leads?.lock);
+    const open = instance.holds.get(lock);
+    const endsNothing = lock === undefined ? instance.holds.size === 0 : open === undefined;
+    const beginsNothing = open !== undefined && (token === undefined || token === open.token);
+    if (ending === null ? beginsNothing : endsNothing) return false;
     if (this.#transitions++ >= this.#limits.transitions) {
       this.#drop(name, instance);
       return false;
     }
-    const text = displayText(line);
-    if (isEnd) this.#release(instance);
-    else instance.holds = { sinceNs: this.#nowNs(), token };
-    if (isEnd) this.add({ kind: "released", instance: name, text });
-    else this.add({ kind: "acquired", instance: name, text, ...(token ? { token: displayText(token) } : {}) });
+    const record = { instance: name, text: displayText(line), ...(lock === undefined ? {} : { lock }) };
+    if (ending === null) {
+      instance.holds.set(lock, { sinceNs: this.#nowNs(), token });
+      this.add({ kind: "acquired", ...record, ...(token ? { token } : {}) });
+    } else {
+      this.#release(instance, lock);
+      this.add({ kind: "released", ...record });
+    }
     return true;
   }
 
-  #release(instance: Instance): void {
-    if (instance.holds !== null) this.#lastHeldNs = this.#nowNs();
-    instance.holds = null;
+  /** Ends the instance's hold of `lock`, or without it all of its holds. */
+  #release({ holds }: Instance, lock?: string): void {
+    if (holds.size > 0) this.#lastHeldNs = this.#nowNs();
+    if (lock === undefined) holds.clear();
+    else holds.delete(lock);
   }
 
   #drop(name: string, instance: Instance): void {
     // One record a second marks a flood, but an open hold must always be ended by one.
-    if (instance.holds === null && this.#nowNs() - instance.droppedNs < 1e9) return;
+    if (instance.holds.size === 0 && this.#nowNs() - instance.droppedNs < 1e9) return;
     instance.droppedNs = this.#nowNs();
     this.#release(instance);
     this.add({ kind: "dropped", instance: name });
@@ -175,7 +191,7 @@ export class AppRecorder {
       view: view === undefined ? null : new PrintedView(view, this.#limits.viewKeys),
       isRunning: false,
       isPaused: false,
-      holds: null,
+      holds: new Map(),
       droppedNs: Number.NEGATIVE_INFINITY,
     };
     this.#instances.set(name, instance);

@@ -99,8 +99,9 @@ export const APP_RECORD: Format<AppRecord> = format(
     ofInstance.extend({ kind: z.enum(["started", "paused", "resumed", "dropped"]) }),
     ofInstance.extend({ kind: z.literal("exited"), ...exit }),
     ofInstance.extend({ kind: z.literal("lease-revoked"), ttlMs: number }),
-    ofInstance.extend({ kind: z.enum(["line", "released"]), text }),
-    ofInstance.extend({ kind: z.literal("acquired"), text, token: text.optional() }),
+    ofInstance.extend({ kind: z.literal("line"), text }),
+    ofInstance.extend({ kind: z.literal("released"), text, lock: text.optional() }),
+    ofInstance.extend({ kind: z.literal("acquired"), text, token: text.optional(), lock: text.optional() }),
     ofInstance.extend({
       kind: z.literal("compared"),
       startNs: number,

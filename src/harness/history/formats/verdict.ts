@@ -55,6 +55,7 @@ const check = z.object({
   notExercised: texts.optional(),
   unchecked: texts.optional(),
   warnings: texts.optional(),
+  situations: z.array(z.object({ app: text, tests: text, needs: text, arose: z.boolean() })).optional(),
   tolerated: z.array(z.object({ deviation: text, count: number, summary: text })).optional(),
   tookMs: number,
 });
