@@ -1,4 +1,5 @@
 /** What a plan expects of an application, and the evidence that a run records about it (apps.jsonl.gz). */
+import type { TrafficRecord } from "./app-traffic.ts";
 
 /** A regular expression for a plain line, or one for each named field of a JSON line. */
 export type LinePattern = string | Readonly<Record<string, string>>;
@@ -87,6 +88,7 @@ type InstanceRecord = { readonly instance: string } & (
 
 export type AppRecord = { readonly atNs: number; readonly app: string } & (
   | InstanceRecord
+  | TrafficRecord
   /** A change of one of the application's keys. A null value is a deletion. */
   | { readonly kind: "key"; readonly key: string; readonly value: string | null; readonly revision: number }
   /** The end of `verify`. `code` is null if it did not run to its end, and `output` then says why. */

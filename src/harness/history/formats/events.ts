@@ -1,6 +1,7 @@
 /** The formats of the lines of events.jsonl and apps.jsonl.gz. */
 import { z } from "zod";
 import type { AppRecord } from "../../model/app-checks.ts";
+import { END_CAUSES, TRAFFIC_KINDS } from "../../model/app-traffic.ts";
 import type { FaultMetric } from "../../model/events.ts";
 import type { StoredEvent } from "../stored-causes.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
@@ -87,6 +88,7 @@ export const EVENT: Format<StoredEvent> = format(
 
 const ofApp = event.extend({ app: text });
 const ofInstance = ofApp.extend({ instance: text });
+const ending = ofInstance.extend({ by: z.enum(END_CAUSES), earliestNs: number });
 const difference = z.object({
   key: text,
   viewed: text.nullable(),
@@ -111,6 +113,22 @@ export const APP_RECORD: Format<AppRecord> = format(
       differences: z.array(difference),
     }),
     ofInstance.extend({ kind: z.literal("not-compared"), reason: text }),
+    ofInstance.extend({ kind: z.enum(["tapped", "connected"]) }),
+    ofInstance.extend({ kind: z.literal("unobserved"), reason: text }),
+    ofInstance.extend({ kind: z.literal("contact"), traffic: z.enum(TRAFFIC_KINDS) }),
+    ofInstance.extend({ kind: z.literal("lease-granted"), lease: text, ttlMs: number }),
+    ending.extend({ kind: z.literal("lease-ended"), lease: text, ttlMs: number, renewedNs: number }),
+    ofInstance.extend({ kind: z.literal("asked"), key: text }),
+    ofInstance.extend({
+      kind: z.literal("key-owned"),
+      key: text,
+      lease: text.nullable(),
+      asked: z.boolean(),
+      revision: number.nullable(),
+    }),
+    ending.extend({ kind: z.literal("key-removed"), key: text, revision: number.nullable() }),
+    ofInstance.extend({ kind: z.literal("watch-opened"), watch: number, key: text, rangeEnd: text }),
+    ofInstance.extend({ kind: z.literal("watch-closed"), watch: number }),
     ofApp.extend({ kind: z.literal("key"), key: text, value: text.nullable(), revision: number }),
     ofApp.extend({ kind: z.literal("verified"), startNs: number, code: number.nullable(), output: text }),
     ofApp.extend({ kind: z.literal("ended"), omitted: number }),
