@@ -19,7 +19,16 @@ function file(path: string, text: string): string {
 const PHASES = "phases: [{ name: steady, open: { ratePerSecond: 40, arrivals: even }, duration: 1s, mix: { put: 1 } }]";
 // The plan has no `keys`, so that it tests the sync probe next to the default key prefix.
 const PLAN = file("plan.yaml", `name: short\nmembers: 1\n${PHASES}\n`);
-const SAFETY = file("safety.yaml", `name: safety\nmembers: 1\nkeys: { prefix: safety/ }\n${PHASES}\n`);
+// A closed loop has no rate to fit to the build. With a rate, a slow host would get one more capacity run on these
+// keys, and the builds below would break in that run instead of the safety run.
+const SAFETY = file(
+  "safety.yaml",
+  `name: safety
+members: 1
+keys: { prefix: safety/ }
+phases: [{ name: steady, closed: { concurrency: 12 }, duration: 500ms, mix: { put: 1 } }]
+`,
+);
 
 /**
  * Builds a package whose server runs `onPut`, a function body that may return a response, before each put. `once()` is
