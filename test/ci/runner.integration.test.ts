@@ -65,6 +65,16 @@ test("the summary has a command to paste for a case that failed or hung", () => 
   assert.match(stdout, /^hangs failed; see .*\n {2}its last case was: second$/m);
 });
 
+test("the summary quotes the error of a failed test", () => {
+  const failingTest = `echo 'require("node:test")("adds", () => { throw new Error("off by one"); })' >adds.cjs`;
+  const { stdout } = scriptWith({
+    "unit 1m": `${failingTest}; '${process.execPath}' --test --test-reporter=spec adds.cjs`,
+  }).run();
+  const summary = stdout.slice(stdout.indexOf("unit failed; see"));
+  assert.match(summary, /^ {2}\| ✖ adds .*\n {2}\| +Error: off by one$/m);
+  assert.doesNotMatch(summary, /^ {2}\| +at /m);
+});
+
 test("the summary counts skipped steps, parts and tests, with their reasons", () => {
   const skippedTest = `'${process.execPath}' --test-reporter=spec -e 'require("node:test")("x", { skip: "no Go" })'`;
   const { status, stdout } = scriptWith({
