@@ -8,7 +8,7 @@ import { faultline, Workspace } from "../support/faultline.ts";
 
 const EXAMPLES = JSON.stringify(resolve("workloads/apps"));
 const LEADS = String.raw`{ from: '^leading with token (?<token>\d+)', until: ^stepped down, token: token`;
-const VIEW = "{ prefix: orders/, snapshot: { event: ^loaded$ }, put: { event: ^put$ }";
+const VIEW = "{ prefix: orders/, writes: { key: 'orders/{n}' }, snapshot: { event: ^loaded$ }, put: { event: ^put$ }";
 /** The first fault waits until its instance has a watch, so the second phase finds all instances up. */
 const FAULTS = `
 phases: [{ name: first, duration: 2s }, { name: second, duration: 2s }]

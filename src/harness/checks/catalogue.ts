@@ -1,6 +1,7 @@
 /** The list of built-in checks. */
-import { APP_EXITS, APP_VERIFY } from "./apps/exits.ts";
+import { APP_EXITS } from "./apps/exits.ts";
 import { APP_EXCLUSION, APP_FAILOVER, APP_FENCING } from "./apps/holders.ts";
+import { APP_VERIFY } from "./apps/verify.ts";
 import { APP_VIEW } from "./apps/view.ts";
 import { AUTH } from "./auth.ts";
 import { CONVERGED } from "./converged.ts";

@@ -14,7 +14,17 @@ export type AppEvent = { readonly app: string; readonly instance: string } & (
   | { readonly kind: "paused" | "resumed" }
   /** A fault is about to revoke one of the instance's leases. */
   | { readonly kind: "lease-revoked"; readonly ttlMs: number }
+  /** The fault has compacted the history past the instance's watch. */
+  | { readonly kind: "watch-compacted"; readonly fault: string }
+  /** The instance's first connection to this member. */
+  | { readonly kind: "dialled"; readonly member: string }
 );
+
+/** For which instance a command runs. Its log is INSTANCE-PURPOSE.log, which each run replaces. */
+export interface CommandOptions {
+  readonly instance: string;
+  readonly purpose: string;
+}
 
 /** All applications of a plan. `withCluster` owns them, and nothing runs until `start`. */
 export interface Applications {
@@ -28,10 +38,15 @@ export interface Applications {
   /** The URLs through which only this instance reaches the initial members. */
   endpointsOf(instance: string): readonly string[];
   /**
-   * Runs a command as the application's first instance would be run, and kills it when `signal` aborts. Resolves with
-   * the end of its output, too. Rejects with an `EnvironmentError` if it cannot be started.
+   * Runs a command as one of the application's instances would be run, and kills it when `signal` aborts. Resolves with
+   * the last 4 MiB of its output, too. Rejects with an `EnvironmentError` if it cannot be started.
    */
-  run(app: string, argv: readonly string[], signal: AbortSignal): Promise<ProcessExit & { readonly output: string }>;
+  run(
+    app: string,
+    argv: readonly string[],
+    signal: AbortSignal,
+    options: CommandOptions,
+  ): Promise<ProcessExit & { readonly output: string }>;
   clusterOf(app: string): AppCluster;
 }
 
@@ -39,6 +54,7 @@ export interface Applications {
 export interface AppCluster extends LaunchedCluster {
   readonly app: App;
   holder(): string | null;
+  announceCompaction(instance: string, fault: string): void;
   trafficOf(instance: string): InstanceTraffic;
   /** The URL of the proxy on each of the instance's links, by member. */
   linkUrlsOf(instance: string): ReadonlyMap<string, string>;

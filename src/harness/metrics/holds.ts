@@ -56,8 +56,9 @@ export function pausesOf(records: readonly AppRecord[]): ReadonlyMap<string, rea
 }
 
 /** Each fault from its injection until it healed, which may be never. */
-export function faultTimes(events: readonly RunEvent[]): readonly (Span & Pick<FaultSpan, "members">)[] {
-  return faultSpans(events).map(({ members, fromNs, toNs }) => ({
+export function faultTimes(events: readonly RunEvent[]): readonly (Span & Pick<FaultSpan, "name" | "members">)[] {
+  return faultSpans(events).map(({ name, members, fromNs, toNs }) => ({
+    name,
     members,
     startNs: fromNs,
     endNs: toNs ?? Number.POSITIVE_INFINITY,

@@ -14,7 +14,39 @@ export interface AppChecks {
   readonly exits?: readonly number[] | undefined;
   /** For a job, which runs to an end: how long after the load each instance must have exited, in milliseconds. */
   readonly finishWithin?: number | undefined;
-  readonly verify?: readonly string[] | undefined;
+  /** A list is the command alone; see `verifyOf`. */
+  readonly verify?: readonly string[] | Verify | undefined;
+  readonly probe?: Probe | undefined;
+  readonly ready?: Ready | undefined;
+}
+
+/** A command that must exit with 0 after the load. */
+export interface Verify {
+  readonly command: readonly string[];
+  /** Whether it runs for each instance, rather than for the first. */
+  readonly each: boolean;
+  /** For how long it is repeated until it succeeds. Default: it runs once. */
+  readonly withinMs?: number | undefined;
+}
+
+/** An application's `verify` in its long form. */
+export function verifyOf({ verify }: AppChecks): Verify | undefined {
+  return verify === undefined || "command" in verify ? verify : { command: verify, each: false };
+}
+
+/** A command that prints an instance's state. `leads` and `view` then match its lines, and not the instance's own. */
+export interface Probe {
+  readonly command: readonly string[];
+  /** The pause between two probes of an instance. */
+  readonly everyMs: number;
+  readonly timeoutMs: number;
+}
+
+/** What the first phase waits for: either a `line` of each instance, or a `command` that exits with 0 for each. */
+export interface Ready {
+  readonly line?: LinePattern | undefined;
+  readonly command?: readonly string[] | undefined;
+  readonly withinMs: number;
 }
 
 /** The default time that a former holder has to step down, from when its successor appears or it resumes. */
@@ -45,6 +77,34 @@ export interface View {
   readonly snapshot?: LinePattern | undefined;
   /** How long after the load the view may differ from the store. */
   readonly withinMs: number;
+  /** How long a key may differ while no fault affects the instance. Default: a long lag is only a warning. */
+  readonly maxLagMs?: number | undefined;
+  readonly writes?: Writes | undefined;
+}
+
+/** The keys that faultline puts under a view's prefix. `{n}` in `key` and `value` counts the writes from 1. */
+export interface Writes {
+  readonly key: string;
+  readonly value: string;
+  readonly everyMs: number;
+  /** Whether some of the keys are deleted again. */
+  readonly deletes: boolean;
+}
+
+/** A time in which a view was `behind` a change of the store, or had `diverged` by a change that the store lacked. */
+export interface ViewLag {
+  readonly key: string;
+  readonly state: "behind" | "diverged";
+  readonly startNs: number;
+  readonly endNs: number;
+}
+
+/** When the store had changes that would have left an instance's view wrong if it had missed them. */
+export interface ViewChanges {
+  /** For each fault on the instance. */
+  readonly cuts: readonly { readonly fault: string; readonly during: boolean; readonly after: boolean }[];
+  /** After all faults of the run, and after the instance first reported its view. */
+  readonly afterAll: boolean;
 }
 
 /** A key on which a view and the store differed in every comparison. A null value means that the key is absent. */
@@ -81,7 +141,19 @@ type InstanceRecord = { readonly instance: string } & (
       readonly stale: number;
       readonly moving: number;
       readonly differences: readonly ViewDifference[];
+      /** Absent in the runs of releases up to 4da1c54c. */
+      readonly changes?: ViewChanges;
     }
+  /** The longest lag of the view that began in each second. Unless it `isComplete`, some were not measured. */
+  | { readonly kind: "lag-measured"; readonly lags: readonly ViewLag[]; readonly isComplete: boolean }
+  /** The instance's first connection to this member. */
+  | { readonly kind: "dialled"; readonly member: string }
+  /** The fault has compacted the history past the instance's watch. */
+  | { readonly kind: "watch-compacted"; readonly fault: string }
+  /** Precedes the end of a probed hold: the time from the end of its first probe to the start of its last. */
+  | { readonly kind: "hold-probed"; readonly startNs: number; readonly endNs: number; readonly lock?: string }
+  /** No probe of the instance succeeded in the whole run. */
+  | { readonly kind: "not-probed"; readonly reason: string }
   /** The instance was running at the end, but its view could not be compared. */
   | { readonly kind: "not-compared"; readonly reason: string }
 );
@@ -92,7 +164,14 @@ export type AppRecord = { readonly atNs: number; readonly app: string } & (
   /** A change of one of the application's keys. A null value is a deletion. */
   | { readonly kind: "key"; readonly key: string; readonly value: string | null; readonly revision: number }
   /** The end of `verify`. `code` is null if it did not run to its end, and `output` then says why. */
-  | { readonly kind: "verified"; readonly startNs: number; readonly code: number | null; readonly output: string }
+  | {
+      readonly kind: "verified";
+      readonly startNs: number;
+      readonly code: number | null;
+      readonly output: string;
+      /** The instance, if the command ran for each. */
+      readonly of?: string;
+    }
   /** The last record of an application. `omitted` counts the lines and key changes that the report lacks. */
   | { readonly kind: "ended"; readonly omitted: number }
 );

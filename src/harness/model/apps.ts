@@ -1,5 +1,5 @@
 /** The applications of a plan: programs of the user's that run against the cluster. */
-import type { AppChecks } from "./app-checks.ts";
+import { type AppChecks, verifyOf } from "./app-checks.ts";
 
 export const RESTART_POLICIES = ["always", "on-failure", "never"] as const;
 
@@ -27,6 +27,14 @@ export interface App extends AppChecks {
   readonly stopSignal: NodeJS.Signals;
   /** Whether the instances' endpoints are https. */
   readonly tls: boolean;
+  /** The files and folders, relative to `dir`, that a pack needs beside those that the commands name. */
+  readonly files?: readonly string[] | undefined;
+}
+
+/** Every command that the application has. */
+export function commandsOf(app: App): readonly (readonly string[])[] {
+  const commands = [app.command, app.prepare, app.ready?.command, app.probe?.command, verifyOf(app)?.command];
+  return commands.filter((command) => command !== undefined);
 }
 
 /** The names of an application's instances: worker-n1, worker-n2 and so on. */

@@ -51,6 +51,17 @@ const leads = z
 
 const keyLine = pattern.refine((line) => provides(line, "key"), "requires a group (?<key>...)");
 
+const writes = z
+  .strictObject({
+    key: text
+      .refine((key) => key.includes("{n}"), "requires {n}, because an overwritten key hides a missed change")
+      .describe("The key to put, with the prefix. `{n}` is the number of the write."),
+    value: z.string().max(TEXT_MAX_LENGTH).default("{n}").describe("The value, which may have `{n}` too."),
+    every: duration.prefault("200ms").describe("The pause between two writes."),
+    deletes: z.boolean().default(false).describe("Whether some of the keys are deleted again."),
+  })
+  .transform(({ every, ...rest }) => ({ ...rest, everyMs: every }));
+
 const view = z
   .strictObject({
     prefix: text.describe("The keys that each instance copies."),
@@ -60,9 +71,51 @@ const view = z
       .describe("A line that replaces the view with its JSON object `entries`, or empties it.")
       .optional(),
     within: duration.prefault("30s").describe("How long after the load the view may differ from the store."),
+    maxLag: duration
+      .describe("How long a key may differ while no fault affects the instance. Default: over 2s is a warning.")
+      .optional(),
+    writes: writes.describe("The keys that faultline writes under the prefix. Default: none.").optional(),
   })
   .refine(({ put, snapshot }) => put !== undefined || snapshot !== undefined, "requires `put` or `snapshot`")
-  .transform(({ within, ...lines }) => ({ ...lines, withinMs: within }));
+  .refine(({ prefix, writes }) => writes === undefined || writes.key.startsWith(prefix), {
+    path: ["writes", "key"],
+    message: "must start with `view.prefix`",
+  })
+  .transform(({ within, maxLag, ...lines }) => ({
+    ...lines,
+    withinMs: within,
+    ...(maxLag === undefined ? {} : { maxLagMs: maxLag }),
+  }));
+
+const probe = z
+  .strictObject({
+    command: commandLine.describe(
+      "Prints the state of an instance and exits with 0. It has that instance's placeholders.",
+    ),
+    every: duration.prefault("500ms").describe("The pause between two probes of an instance."),
+    timeout: duration.prefault("5s").describe("How long one probe may take."),
+  })
+  .transform(({ command, every, timeout }) => ({ command, everyMs: every, timeoutMs: timeout }));
+
+const ready = z
+  .strictObject({
+    line: pattern.describe("The line that an instance prints when it is ready.").optional(),
+    command: commandLine.describe("A command that is repeated for each instance until it exits with 0.").optional(),
+    within: duration.prefault("1m").describe("How long an instance may take."),
+  })
+  .refine(
+    ({ line, command }) => (line === undefined) !== (command === undefined),
+    "requires exactly one of `line` and `command`",
+  )
+  .transform(({ within, ...condition }) => ({ ...condition, withinMs: within }));
+
+const verify = z
+  .strictObject({
+    command: commandLine.describe("The program and its arguments, with placeholders."),
+    each: z.boolean().default(false).describe("Whether it runs for each instance, rather than for the first."),
+    within: duration.describe("For how long it is repeated until it exits with 0. Default: it runs once.").optional(),
+  })
+  .transform(({ within, ...rest }) => ({ ...rest, ...(within === undefined ? {} : { withinMs: within }) }));
 
 export const appCheckFields: {
   readonly [Key in keyof AppChecks]-?: z.ZodOptional<z.ZodType<NonNullable<AppChecks[Key]>>>;
@@ -80,7 +133,12 @@ export const appCheckFields: {
       "For a job such as a test suite: each instance must outlast the start of every fault, and exit this soon after the load.",
     )
     .optional(),
-  verify: commandLine
+  probe: probe
+    .describe("A repeated command whose lines `leads` and `view` match in place of the instance's.")
+    .optional(),
+  ready: ready.describe("What the first phase waits for. Default: it starts with the instances.").optional(),
+  verify: z
+    .union([commandLine, verify])
     .describe("A command that must exit with 0 within a minute. It runs after the load, while the instances are up.")
     .optional(),
 };

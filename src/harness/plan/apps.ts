@@ -1,5 +1,5 @@
 /** A plan's `apps`: their schema, their validation, and the consent that their commands need. */
-import { resolve } from "node:path";
+import { isAbsolute, resolve } from "node:path";
 import { z } from "zod";
 import { type App, RESTART_POLICIES } from "../model/apps.ts";
 import { isFileTarget, isIdle, MEMBERS_MAX, type Plan } from "../model/plan.ts";
@@ -19,6 +19,7 @@ import type { ValidationError } from "./text.ts";
 
 const APPS_MAX = 5;
 const PASSED_VARIABLES_MAX = 100;
+const FILES_MAX = 100;
 export const NO_LOOP = "requires exactly one of `open` (a rate) and `closed` (a concurrency)";
 
 const appFields = z.strictObject({
@@ -44,6 +45,11 @@ const appFields = z.strictObject({
     .describe("Whether an instance that exits without a fault is started again, after one second."),
   stopSignal,
   tls: z.boolean().default(false).describe("Serves the instances' endpoints over TLS, with the CA bundle `{cacert}`."),
+  files: z
+    .array(argument.min(1).refine((path) => !isAbsolute(path), "must be relative to `dir`"))
+    .max(FILES_MAX)
+    .describe("Files and folders that `pack` includes beside those that the commands name.")
+    .optional(),
   ...appCheckFields,
 });
 
@@ -57,9 +63,27 @@ export function appErrors({ apps = [], phases, target }: Plan): readonly Validat
     const errors: ValidationError[] = [];
     if ([...roles, ...apps.slice(0, i)].some(({ name }) => name === app.name))
       errors.push({ path: ["apps", i, "name"], message: `another application or a role is named "${app.name}"` });
-    for (const key of ["prepare", "passEnv", "image", "leads", "view", "exits", "verify"] as const)
+    for (const key of [
+      "prepare",
+      "passEnv",
+      "image",
+      "leads",
+      "view",
+      "exits",
+      "verify",
+      "probe",
+      "ready",
+      "files",
+    ] as const)
       if (app.command === undefined && app[key] !== undefined)
         errors.push({ path: ["apps", i, key], message: "requires `command`" });
+    if (app.probe !== undefined && app.leads === undefined && app.view === undefined)
+      errors.push({ path: ["apps", i, "probe"], message: "requires `leads` or `view`, which read its output" });
+    if (app.view?.writes?.deletes && (app.probe ?? app.view.delete ?? app.view.snapshot) === undefined)
+      errors.push({
+        path: ["apps", i, "view", "writes", "deletes"],
+        message: "requires `view.delete`, `view.snapshot` or `probe`, or the view could never lose a key",
+      });
     return errors;
   });
 }

@@ -1,8 +1,8 @@
 /** The files that an application's commands name, and which of them hold secrets. */
-import { existsSync, readFileSync, statSync } from "node:fs";
-import { basename, resolve } from "node:path";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
 import { parseEnv } from "node:util";
-import type { App } from "../model/apps.ts";
+import { type App, commandsOf } from "../model/apps.ts";
 import { isSystemError } from "../model/exit.ts";
 import { mentionsSecret, namedWord, secretsIn, secretsInConfiguration } from "./find.ts";
 
@@ -11,6 +11,10 @@ const ENV_FILE_OPTION = /env[-_]?file|dotenv/i;
 const ENV_FILE_MAX_BYTES = 2 ** 20;
 /** A larger file is data rather than configuration. */
 const CONFIGURATION_MAX_BYTES = 128 * 1024;
+/** The most files and folders that one entry of `files` is searched through. */
+export const LISTED_MAX = 1000;
+/** What tools create, and the recipient's tools would create again. */
+const GENERATED = [".git", "node_modules", "__pycache__", ".venv"];
 /** In a program, `token = next` assigns no secret. */
 export const PROGRAM: RegExp = /\.([cm]?[jt]sx?|py|go|rb|rs|java|kt|cs|php|pl|lua|clj|exs?|sh)$/;
 
@@ -23,18 +27,37 @@ interface NamedFile {
   readonly option: string;
 }
 
-/** The words of an application's commands, and the values of its variables, that are paths of existing files. */
-export function filesNamedBy({ dir, command = [], prepare = [], verify = [], env }: App): readonly NamedFile[] {
+/** The existing files that an application names: by a word of a command, by the value of a variable, or in `files`. */
+export function filesNamedBy(app: App): readonly NamedFile[] {
+  const { dir, env, files = [] } = app;
+  const listed = files.flatMap((written) => pathsUnder(dir, written) ?? []);
   const variables = Object.entries(env).map(([name, value]) =>
     value.startsWith("-") ? [value] : [`${name}=${value}`],
   );
-  return [command, prepare, verify, ...variables]
+  return [...commandsOf(app), ...variables]
     .flatMap((words) => words.map((word, i) => namedWord(word, words[i - 1])))
+    .concat(listed.map((written) => ["", written]))
     .map(([option, value]) => {
       const written = value.replace(/^\{dir\}\//, "");
       return { option, written, path: resolve(dir, written) };
     })
     .filter(({ path }) => existsSync(path) && statSync(path).isFile());
+}
+
+/**
+ * `written`, and if that is a folder everything in it, relative to `dir`. Null if there are more than `LISTED_MAX`.
+ * Links in a folder are left out, since they may lead anywhere.
+ */
+export function pathsUnder(dir: string, written: string): readonly string[] | null {
+  const paths = [written];
+  for (const path of paths) {
+    const folder = resolve(dir, path);
+    if (!existsSync(folder) || !statSync(folder).isDirectory()) continue;
+    for (const entry of readdirSync(folder, { withFileTypes: true }))
+      if (!entry.isSymbolicLink() && !GENERATED.includes(entry.name)) paths.push(join(path, entry.name));
+    if (paths.length > LISTED_MAX) return null;
+  }
+  return paths.sort();
 }
 
 export function isEnvFile(path: string, option: string): boolean {

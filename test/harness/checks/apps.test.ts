@@ -240,7 +240,7 @@ test("a job passes only if it has finished, and not before a fault began", () =>
 });
 
 test("verify passes only with 0, and a command that did not run is inconclusive", () => {
-  const app = { verify: ["true"] };
+  const app = { count: 3, verify: ["true"] };
   const ran = (code: number | null): Step[] => [[50, "", { kind: "verified", startNs: 49e9, code, output: "" }]];
   deepEqual(
     [ran(0), ran(1), ran(127), ran(null), []].map((steps) => verify(steps, { app })),

@@ -1,10 +1,10 @@
-/** The checks of exit codes: those of an application's instances, and that of its `verify` command. */
+/** Checks the exit codes of an application's instances. */
 
 import { faultTimes } from "../../metrics/holds.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
 import { type App, instanceNames } from "../../model/apps.ts";
-import { clip, formatTimestamp, plural } from "../../model/format.ts";
+import { formatTimestamp, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
 import { findingOf, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
@@ -12,8 +12,6 @@ import { appCheck, exitText } from "./kind.ts";
 
 /** A candidate may learn this long after a fault that the fault has cost it its session. */
 const AFTER_FAULT_NS = 30e9;
-/** A shell's codes for a command that cannot be run. */
-const NOT_RUN = [126, 127];
 
 export const APP_EXITS: CheckKind = appCheck({
   name: "app-exits",
@@ -68,27 +66,3 @@ function jobDoubts(app: App, records: readonly AppRecord[], faults: readonly Spa
   });
   return [...unfinished(app, records).map((name) => `${name} did not finish in time`), ...early];
 }
-
-export const APP_VERIFY: CheckKind = appCheck({
-  name: "app-verify",
-  label: "Verify command",
-  description: "An application's `verify` command exits with 0 after the load.",
-  requires: ["verify", ({ verify }) => verify !== undefined],
-  check({ records }) {
-    const [run] = recordsOfKind(records, "verified");
-    if (run === undefined)
-      return { summary: "nothing verified", checked: 0, doubts: ["the run ended before `verify`"] };
-    const { code, output, startNs, atNs } = run;
-    const last = clip(output.trim().split("\n").at(-1) ?? "", 300);
-    if (code === null || NOT_RUN.includes(code))
-      return { summary: "nothing verified", checked: 1, doubts: [`\`verify\` did not run to its end: ${last}`] };
-    const summary = `\`verify\` exited with code ${code}`;
-    if (code === 0) return { summary, checked: 1 };
-    const step = plainStep(run.app, { startNs, endNs: atNs }, "verify", `code ${code}: ${last}`);
-    return {
-      summary,
-      checked: 1,
-      findings: [findingOf({ class: "failed verification", text: `it printed "${last}"` }, step)],
-    };
-  },
-});

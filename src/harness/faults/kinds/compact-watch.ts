@@ -47,6 +47,7 @@ export const COMPACT_WATCH: FaultKind = instanceFault({
           await kv.put({ key: KEY });
           const { header } = await kv.deleteRange({ key: KEY });
           await kv.compact({ revision: header?.revision ?? 0, physical: true });
+          cluster.announceCompaction(instance, context.name);
         },
         verifyAtEnd: async () =>
           memberOf(cluster, instance)?.pid === pid

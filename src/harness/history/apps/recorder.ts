@@ -27,6 +27,20 @@ const TEXT_MAX_CHARACTERS = 300;
 
 type Unstamped<Record> = Record extends unknown ? Omit<Record, "atNs" | "app"> : never;
 
+/** How a command ended. `code` is null if it did not run to its end, and `output` then says why. */
+export interface CommandResult {
+  readonly startNs: number;
+  readonly code: number | null;
+  readonly output: string;
+}
+
+/** A hold that consecutive probes have shown, from the end of the first to the start of the last. */
+interface Sighting {
+  readonly token: string | undefined;
+  readonly startNs: number;
+  readonly endNs: number;
+}
+
 interface Instance {
   readonly splitter: LineSplitter;
   readonly view: PrintedView | null;
@@ -35,11 +49,26 @@ interface Instance {
   /** Its open holds, by the name of the lock. An application's only lock has no name. */
   readonly holds: Map<string | undefined, { readonly sinceNs: number; readonly token: string | undefined }>;
   droppedNs: number;
+  /** Whether it has printed `ready.line` since its start. */
+  isReady: boolean;
+  startedNs: number;
+  pausedNs: number;
+  /** What its last probe showed, by the name of the lock. */
+  readonly sightings: Map<string | undefined, Sighting>;
+  /** The lines of its last probe, or why that failed. */
+  probeLines: ReadonlySet<string>;
+  hasAnsweredProbe: boolean;
 }
 
 /** A line or a key as one line of bounded length, without control characters. */
 export function displayText(text: string): string {
   return detached(clip(text, TEXT_MAX_CHARACTERS).replace(/\p{Cc}/gu, " "));
+}
+
+/** Describes a command that did not exit with 0, as the predicate of a sentence. */
+export function failureText({ code, output }: CommandResult): string {
+  const last = displayText(output.trim().split("\n").at(-1) ?? "");
+  return `${code === null ? "did not finish" : `exited with code ${code}`}${last === "" ? "" : `: ${last}`}`;
 }
 
 /** The value of a line's group or field. A long one is shortened in a way that keeps different values apart. */
@@ -56,6 +85,7 @@ export class AppRecorder {
   readonly #limits: AppLimits;
   readonly #from: ReturnType<typeof matcherOf>;
   readonly #until: ReturnType<typeof matcherOf>;
+  readonly #ready: ReturnType<typeof matcherOf>;
   readonly #instances = new Map<string, Instance>();
   readonly #shown = new Map<string, { total: number; second: number; inSecond: number }>();
   #lastHeldNs = 0;
@@ -69,6 +99,7 @@ export class AppRecorder {
     this.#limits = limits;
     this.#from = matcherOf(app.leads?.from);
     this.#until = matcherOf(app.leads?.until);
+    this.#ready = matcherOf(app.ready?.line);
   }
 
   /** The instance that began its hold last, among those that are not frozen. */
@@ -91,17 +122,35 @@ export class AppRecorder {
     );
   }
 
+  /** Only for an application with `view`. */
+  viewOf(name: string): PrintedView {
+    return this.#instance(name).view as PrintedView;
+  }
+
+  isReady(name: string): boolean {
+    return this.#instance(name).isReady;
+  }
+
+  /** Whether the instance is running and not frozen. */
+  isActive(name: string): boolean {
+    const { isRunning, isPaused } = this.#instance(name);
+    return isRunning && !isPaused;
+  }
+
   /** Adds a record that is not a line. Does nothing after `end`. */
   add(record: Unstamped<AppRecord>): void {
     if (record.kind === "key" && !this.#mayShow("")) return;
     if (record.kind === "paused" || record.kind === "resumed")
       this.#instance(record.instance).isPaused = record.kind === "paused";
+    if (record.kind === "paused") this.#instance(record.instance).pausedNs = this.#nowNs();
     if (record.kind === "started" || record.kind === "exited") {
       const instance = this.#instance(record.instance);
       // An unfinished line may have been cut short, so it is shown but not matched.
       const rest = instance.splitter.rest();
       if (rest !== "") this.#show(record.instance, rest);
       Object.assign(instance, { isRunning: record.kind === "started", isPaused: false });
+      if (record.kind === "started") Object.assign(instance, { isReady: false, startedNs: this.#nowNs() });
+      this.#endSightings(record.instance, instance);
       this.#release(instance);
       instance.view?.restart(this.#nowNs());
     }
@@ -113,17 +162,44 @@ export class AppRecorder {
     const instance = this.#instance(name);
     const atNs = this.#nowNs();
     for (const line of instance.splitter.split(chunk, atNs)) {
-      if (line === null) {
-        if (instance.view !== null) instance.view.isIncomplete = true;
-        this.#drop(name, instance);
-        continue;
+      if (line !== null) instance.isReady ||= this.#ready(line) !== null;
+      if (this.#app.probe !== undefined) {
+        if (line !== null) this.#show(name, line);
+      } else if (line === null) this.#discard(name, instance);
+      else {
+        instance.view?.read(line, atNs);
+        if (!this.#readHold(name, instance, line)) this.#show(name, line);
       }
-      instance.view?.read(line, atNs);
-      if (!this.#readHold(name, instance, line)) this.#show(name, line);
     }
   }
 
+  /** Reads the result of a probe that has just ended. */
+  probed(name: string, result: CommandResult): void {
+    const instance = this.#instance(name);
+    const { startNs, code, output } = result;
+    // The answer may be that of a former process, and a frozen one cannot answer.
+    const isOutdated = !instance.isRunning || startNs < instance.startedNs;
+    if (this.#hasEnded || isOutdated || (code !== 0 && startNs <= instance.pausedNs)) return;
+    if (Buffer.byteLength(output) > this.#limits.lineBytes) {
+      this.#discard(name, instance);
+      return;
+    }
+    const lines = code === 0 ? output.split(/\r?\n/).filter((line) => line !== "") : [];
+    const shown = code === 0 ? lines : [failureText(result)];
+    for (const line of shown) if (!instance.probeLines.has(line)) this.#show(name, `probe: ${line}`);
+    instance.probeLines = new Set(shown);
+    instance.hasAnsweredProbe ||= code === 0;
+    if (code === 0) instance.view?.readProbe(lines, startNs, this.#nowNs());
+    this.#readProbedHolds(name, instance, lines, startNs);
+  }
+
   end(): void {
+    for (const [name, instance] of this.#app.probe === undefined ? [] : this.#instances) {
+      this.#endSightings(name, instance);
+      const [failure = "did not finish"] = instance.probeLines;
+      if (!instance.hasAnsweredProbe)
+        this.add({ kind: "not-probed", instance: name, reason: `answered no probe (the last ${failure})` });
+    }
     this.add({ kind: "ended", omitted: this.#omitted });
     this.#hasEnded = true;
   }
@@ -154,6 +230,47 @@ export class AppRecorder {
     return true;
   }
 
+  /** A hold begins with the second probe in a row that shows it, and ends with the first that does not. */
+  #readProbedHolds(name: string, instance: Instance, lines: readonly string[], startNs: number): void {
+    const shown = new Map<string | undefined, { readonly line: string; readonly token: string | undefined }>();
+    for (const line of lines) {
+      const fields = this.#until(line) === null ? this.#from(line) : null;
+      if (fields !== null)
+        shown.set(fieldText(fields, this.#app.leads?.lock), { line, token: fieldText(fields, this.#app.leads?.token) });
+    }
+    for (const [lock, { token }] of instance.sightings) {
+      if (shown.has(lock) && shown.get(lock)?.token === token) continue;
+      this.#endSightings(name, instance, [lock]);
+      if (!instance.holds.has(lock)) continue;
+      this.#release(instance, lock);
+      this.add({
+        kind: "released",
+        instance: name,
+        text: "a probe did not show it",
+        ...(lock === undefined ? {} : { lock }),
+      });
+    }
+    for (const [lock, { line, token }] of shown) {
+      const earlier = instance.sightings.get(lock);
+      instance.sightings.set(lock, { token, startNs: earlier?.startNs ?? this.#nowNs(), endNs: startNs });
+      if (earlier !== undefined) this.#readHold(name, instance, line);
+    }
+  }
+
+  /** Records for how long probes have shown the holds of `locks`, which are about to end. Default: all. */
+  #endSightings(
+    name: string,
+    { sightings, holds }: Instance,
+    locks: readonly (string | undefined)[] = [...sightings.keys()],
+  ): void {
+    for (const lock of locks) {
+      const { startNs, endNs } = sightings.get(lock) as Sighting;
+      sightings.delete(lock);
+      if (holds.has(lock))
+        this.add({ kind: "hold-probed", instance: name, startNs, endNs, ...(lock === undefined ? {} : { lock }) });
+    }
+  }
+
   /** Ends the instance's hold of `lock`, or without it all of its holds. */
   #release({ holds }: Instance, lock?: string): void {
     if (holds.size > 0) this.#lastHeldNs = this.#nowNs();
@@ -161,7 +278,13 @@ export class AppRecorder {
     else holds.delete(lock);
   }
 
+  #discard(name: string, instance: Instance): void {
+    if (instance.view !== null) instance.view.isIncomplete = true;
+    this.#drop(name, instance);
+  }
+
   #drop(name: string, instance: Instance): void {
+    this.#endSightings(name, instance);
     // One record a second marks a flood, but an open hold must always be ended by one.
     if (instance.holds.size === 0 && this.#nowNs() - instance.droppedNs < 1e9) return;
     instance.droppedNs = this.#nowNs();
@@ -185,14 +308,20 @@ export class AppRecorder {
   }
 
   #instance(name: string): Instance {
-    const { view } = this.#app;
+    const { view, probe } = this.#app;
     const instance = this.#instances.get(name) ?? {
       splitter: new LineSplitter(this.#limits),
-      view: view === undefined ? null : new PrintedView(view, this.#limits.viewKeys),
+      view: view === undefined ? null : new PrintedView(view, this.#limits.viewKeys, probe !== undefined),
       isRunning: false,
       isPaused: false,
       holds: new Map(),
       droppedNs: Number.NEGATIVE_INFINITY,
+      isReady: false,
+      startedNs: 0,
+      pausedNs: Number.NEGATIVE_INFINITY,
+      sightings: new Map(),
+      probeLines: new Set<string>(),
+      hasAnsweredProbe: false,
     };
     this.#instances.set(name, instance);
     return instance;

@@ -24,6 +24,20 @@ export function detached(text: string): string {
   return Buffer.from(text).toString();
 }
 
+/** Null if the view lacks the key, and undefined if the instance printed only the key. */
+export type ViewedValue = string | null | undefined;
+
+export function agrees(viewed: ViewedValue, stored: string | null): boolean {
+  return viewed === undefined ? stored !== null : viewed === stored;
+}
+
+export interface ViewListener {
+  /** The instance has reported its view. The `changed` keys had their former values until `unchangedUntilNs`. */
+  reported(changed: readonly string[], atNs: number, unchangedUntilNs: number): void;
+  /** The view is about to be lost with its process. */
+  ended(atNs: number): void;
+}
+
 /** Only the current state is kept, so the number of updates is not limited. */
 export class PrintedView {
   /** Whether any line has reported a key with the prefix. */
@@ -32,49 +46,61 @@ export class PrintedView {
   isIncomplete = false;
   /** When the instance last started. */
   startedNs = 0;
+  /** When it first reported its view after that. */
+  reportedNs: number | null = null;
+  /** Whether any line has reported a value, rather than only a key. */
+  hasValues = false;
+  listener: ViewListener | undefined;
+  /** When the last successful probe began. Null if the view is not probed. */
+  #probedNs: number | null;
+  /** The former values of the keys that the current line or probe has touched. */
+  readonly #touched = new Map<string, ViewedValue>();
   readonly #prefix: string;
   readonly #keysMax: number;
   readonly #match: Readonly<Record<"put" | "delete" | "snapshot", (line: string) => Fields | null>>;
   /** `value` is undefined if the instance printed only the key. */
   readonly #entries = new Map<string, { readonly value: string | undefined; readonly atNs: number }>();
 
-  constructor(view: View, keysMax: number) {
+  constructor(view: View, keysMax: number, isProbed = false) {
+    this.#probedNs = isProbed ? Number.NEGATIVE_INFINITY : null;
     this.#prefix = view.prefix;
     this.#keysMax = keysMax;
     this.#match = { put: matcherOf(view.put), delete: matcherOf(view.delete), snapshot: matcherOf(view.snapshot) };
   }
 
+  get(key: string): ViewedValue {
+    const entry = this.#entries.get(key);
+    return entry === undefined ? null : entry.value;
+  }
+
+  /** Until when the view is known to have been as it is. A probed one may have changed since its last probe began. */
+  knownUntilNs(nowNs: number): number {
+    return this.#probedNs ?? nowNs;
+  }
+
   read(line: string, atNs: number): void {
-    const snapshot = this.#match.snapshot(line);
-    if (snapshot !== null) {
-      this.#entries.clear();
-      const entries = objectOf(snapshot("entries") ?? {});
-      this.isIncomplete = entries === null;
-      for (const [key, value] of Object.entries(entries ?? {})) this.#put(key, value, atNs);
-      return;
-    }
-    const deleted = this.#match.delete(line);
-    const fields = deleted ?? this.#match.put(line);
-    if (fields === null) return;
-    const key = scalarText(fields("key"));
-    if (key === undefined) this.isIncomplete = true;
-    else if (deleted === null) this.#put(key, fields("value"), atNs);
-    else this.#entries.delete(key);
+    if (this.#apply(line, atNs)) this.#report(atNs);
+  }
+
+  /** Replaces the view with what a probe has printed. */
+  readProbe(lines: readonly string[], startNs: number, atNs: number): void {
+    this.#clear();
+    for (const line of lines) this.#apply(line, atNs);
+    this.#report(atNs);
+    this.#probedNs = startNs;
   }
 
   restart(atNs: number): void {
+    this.listener?.ended(atNs);
     this.startedNs = atNs;
+    this.reportedNs = null;
     this.#entries.clear();
     this.isIncomplete = false;
   }
 
   /** Those of `keys` (default: all) on which the view differs from the store. */
   differing(store: Listing, keys: Iterable<string> = new Set([...store.keys(), ...this.#entries.keys()])): string[] {
-    return [...keys].filter((key) => {
-      const [viewed, stored] = [this.#entries.get(key), store.get(key)];
-      if (viewed === undefined || stored === undefined) return viewed !== stored;
-      return viewed.value !== undefined && viewed.value !== stored.value;
-    });
+    return [...keys].filter((key) => !agrees(this.get(key), store.get(key)?.value ?? null));
   }
 
   /** Describes the first few of the differing `keys`. */
@@ -90,10 +116,53 @@ export class PrintedView {
     });
   }
 
+  /** Returns whether the line is about the view. */
+  #apply(line: string, atNs: number): boolean {
+    const snapshot = this.#match.snapshot(line);
+    if (snapshot !== null) {
+      this.#clear();
+      const entries = objectOf(snapshot("entries") ?? {});
+      this.isIncomplete = entries === null;
+      for (const [key, value] of Object.entries(entries ?? {})) this.#put(key, value, atNs);
+      return true;
+    }
+    const deleted = this.#match.delete(line);
+    const fields = deleted ?? this.#match.put(line);
+    if (fields === null) return false;
+    const key = scalarText(fields("key"));
+    if (key === undefined) this.isIncomplete = true;
+    else if (deleted === null) this.#put(key, fields("value"), atNs);
+    else this.#delete(key);
+    return key === undefined || key.startsWith(this.#prefix);
+  }
+
+  #report(atNs: number): void {
+    const changed = [...this.#touched].flatMap(([key, former]) => (this.get(key) === former ? [] : detached(key)));
+    this.#touched.clear();
+    this.reportedNs ??= atNs;
+    this.listener?.reported(changed, atNs, this.knownUntilNs(atNs));
+  }
+
+  #touch(key: string): void {
+    if (!this.#touched.has(key)) this.#touched.set(key, this.get(key));
+  }
+
+  #clear(): void {
+    for (const key of this.#entries.keys()) this.#delete(key);
+    this.isIncomplete = false;
+  }
+
+  #delete(key: string): void {
+    if (this.#entries.has(key)) this.#touch(key);
+    this.#entries.delete(key);
+  }
+
   #put(key: string, printed: unknown, atNs: number): void {
     if (!key.startsWith(this.#prefix)) return;
     this.hasReported = true;
+    this.#touch(key);
     const value = scalarText(printed);
+    this.hasValues ||= value !== undefined;
     // An object or a rounded integer cannot be compared with the stored text, and must not count as equal.
     const isUnreadable = value === undefined && printed !== undefined && printed !== null;
     if (

@@ -95,6 +95,11 @@ const difference = z.object({
   viewedNs: number.nullable(),
   stored: text.nullable(),
 });
+const viewLag = z.object({ key: text, state: z.enum(["behind", "diverged"]), startNs: number, endNs: number });
+const viewChanges = z.object({
+  cuts: z.array(z.object({ fault: text, during: z.boolean(), after: z.boolean() })),
+  afterAll: z.boolean(),
+});
 
 export const APP_RECORD: Format<AppRecord> = format(
   z.discriminatedUnion("kind", [
@@ -111,8 +116,13 @@ export const APP_RECORD: Format<AppRecord> = format(
       stale: number,
       moving: number,
       differences: z.array(difference),
+      changes: viewChanges.optional(),
     }),
-    ofInstance.extend({ kind: z.literal("not-compared"), reason: text }),
+    ofInstance.extend({ kind: z.literal("lag-measured"), lags: z.array(viewLag), isComplete: z.boolean() }),
+    ofInstance.extend({ kind: z.literal("dialled"), member: text }),
+    ofInstance.extend({ kind: z.literal("watch-compacted"), fault: text }),
+    ofInstance.extend({ kind: z.literal("hold-probed"), startNs: number, endNs: number, lock: text.optional() }),
+    ofInstance.extend({ kind: z.enum(["not-compared", "not-probed"]), reason: text }),
     ofInstance.extend({ kind: z.enum(["tapped", "connected"]) }),
     ofInstance.extend({ kind: z.literal("unobserved"), reason: text }),
     ofInstance.extend({ kind: z.literal("contact"), traffic: z.enum(TRAFFIC_KINDS) }),
@@ -130,7 +140,13 @@ export const APP_RECORD: Format<AppRecord> = format(
     ofInstance.extend({ kind: z.literal("watch-opened"), watch: number, key: text, rangeEnd: text }),
     ofInstance.extend({ kind: z.literal("watch-closed"), watch: number }),
     ofApp.extend({ kind: z.literal("key"), key: text, value: text.nullable(), revision: number }),
-    ofApp.extend({ kind: z.literal("verified"), startNs: number, code: number.nullable(), output: text }),
+    ofApp.extend({
+      kind: z.literal("verified"),
+      startNs: number,
+      code: number.nullable(),
+      output: text,
+      of: text.optional(),
+    }),
     ofApp.extend({ kind: z.literal("ended"), omitted: number }),
   ]),
 );

@@ -1,13 +1,21 @@
 /** Selects the files of a plan's applications that a pack embeds, and keeps secrets out of them. */
 import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
-import { readFileSync, realpathSync, statSync } from "node:fs";
-import { basename, dirname, isAbsolute, join, relative } from "node:path";
+import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import type { App } from "../../model/apps.ts";
 import { PLAN_MAX_BYTES } from "../../plan/text.ts";
 import { filesOfPlugin } from "../../plugins/files.ts";
 import { supplyLineOf } from "../../run/embedded-files.ts";
-import { filesNamedBy, isEnvFile, PROGRAM, secretsInFile, secretsInFilesOf } from "../../secrets/files.ts";
+import {
+  filesNamedBy,
+  isEnvFile,
+  LISTED_MAX,
+  PROGRAM,
+  pathsUnder,
+  secretsInFile,
+  secretsInFilesOf,
+} from "../../secrets/files.ts";
 import { mentionsSecret, PRIVATE_KEY } from "../../secrets/find.ts";
 import { addSecrets, redact } from "../../secrets/known.ts";
 
@@ -33,7 +41,7 @@ interface PackedApps {
   readonly supply: readonly string[];
 }
 
-/** Reads the files that the applications' commands name by relative paths, and those that scripts among them import. */
+/** Reads the files that the applications name by relative paths, and those that scripts among them import. */
 export function packApps(apps: readonly App[]): PackedApps {
   const all = apps.flatMap(filesOfApp);
   const places = [...apps.map(({ dir }) => dir), ...all.flatMap(({ path, text }) => (text === undefined ? path : []))];
@@ -57,10 +65,19 @@ export function packApps(apps: readonly App[]): PackedApps {
     })),
     files: Object.fromEntries(embedded.map(({ name, text }) => [join(folder, name), text])),
     supply: [
+      ...apps.flatMap(unpackedEntries),
       ...[...omitted].map(([path, reason]) => `${join(folder, nameOf(path))}, which ${reason}`),
       ...embedded.flatMap(({ name, text, original }) => (text === original ? [] : supplyLineOf(join(folder, name)))),
     ],
   };
+}
+
+/** A line for each entry of `files` of which nothing can be included. */
+function unpackedEntries({ name, dir, files = [] }: App): readonly string[] {
+  return files.flatMap((written) => {
+    if (!existsSync(resolve(dir, written))) return `${written} of ${name}, which was not found`;
+    return pathsUnder(dir, written) === null ? `${written} of ${name}, which has ${LISTED_MAX} entries or more` : [];
+  });
 }
 
 /** By path, the texts to embed and the reasons to omit the others. Adds the secrets of configuration files. */

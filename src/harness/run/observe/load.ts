@@ -150,7 +150,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
     context.opened?.(opened, live);
     if (plan.keys.preload === true) await preload(context, opened, live);
     display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
-    const realTimeNs = await runPhases(context, opened, controller, runs);
+    const realTimeNs = await runPhases(context, opened, controller, observer, runs);
     await driver.finish();
     const appRecords = await afterLoad(context, driver, observer, runs);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
@@ -191,12 +191,13 @@ async function runPhases(
   context: LoadContext,
   driver: LoadDriver,
   controller: FaultController | null,
+  observer: AppObserver | undefined,
   runs: PhaseRun[],
 ): Promise<number> {
   if (hasFailedPreload(context.journal.events)) return 0;
   if (context.session !== undefined) return await runSession(context, driver, controller);
   const { plan, signal } = context;
-  await context.apps?.start();
+  await observer?.start();
   // With workers, this thread does not send the operation mix.
   const priority = new GeneratorPriority(nodeClock, (plan.clients.workers ?? 1) === 1 ? hostScheduler() : null);
   try {

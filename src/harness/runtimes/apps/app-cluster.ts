@@ -1,9 +1,9 @@
 /** One application: a role on a host of its own on 127.0.0.1, whose links lead to the members' client proxies. */
-import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { makeSelfSigned } from "../../../env/node/self-signed.ts";
-import type { AppCluster, AppEvent } from "../../cluster/applications.ts";
+import type { AppCluster, AppEvent, CommandOptions } from "../../cluster/applications.ts";
 import { allMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
 import type { Host } from "../../cluster/host.ts";
 import { RoleCluster } from "../../cluster/launched-cluster.ts";
@@ -20,7 +20,6 @@ import { Gateway, type Listeners } from "./gateway.ts";
 import { appRole, CA_FILE, commandOf, type FoundApp, type InstanceValues, STORE } from "./role.ts";
 
 const LOG_MAX_BYTES = 64 * 2 ** 20;
-const OUTPUT_END_LENGTH = 4096;
 
 export type CreateHost = (options: LaunchOptions, network: LocalNetwork) => Host;
 
@@ -38,6 +37,8 @@ interface AppSite {
 interface InstanceState extends InstanceValues {
   readonly gateway: Gateway;
   loggedBytes: number;
+  /** Call when the instance opens a connection to a member. */
+  onDial(member: string): void;
 }
 
 /** The address of a member's client proxy. */
@@ -63,15 +64,19 @@ export async function createAppCluster(app: FoundApp, site: AppSite, createHost:
     const tls = app.tls ? certify(app, options.runDir) : null;
     for (const { name, linkPorts } of instances.filter((each) => each.role === role)) {
       const gateway = new Gateway(tls);
+      const onDial = dialReporter(site, app.name, name);
       const endpoints: string[] = [];
       for (const member of store.members) {
-        const port = await listeners.add((socket) => gateway.serve(socket, linkPorts.get(member.name) as number));
+        const port = await listeners.add((socket) => {
+          onDial(member.name);
+          gateway.serve(socket, linkPorts.get(member.name) as number);
+        });
         endpoints.push(`${app.tls ? "https" : "http"}://127.0.0.1:${port}`);
       }
       const own = new Map<string, number>();
       for (const key of new Set(app.placeholders)) if (key.startsWith("port.")) own.set(key, await ports.reserve());
       for (const port of own.values()) await ports.release(port);
-      states.set(name, { gateway, endpoints, ports: own, loggedBytes: 0 });
+      states.set(name, { gateway, endpoints, ports: own, loggedBytes: 0, onDial });
     }
     const host = createHost(options, { ports, instances, proxyPort: await ports.reserve(), failpoints: undefined });
     return new RunningApp(app, role, host, site, stateOf);
@@ -79,6 +84,15 @@ export async function createAppCluster(app: FoundApp, site: AppSite, createHost:
     await ports.close();
     throw error;
   }
+}
+
+/** Returns a function that reports the instance's first connection to each member. */
+function dialReporter(site: AppSite, app: string, instance: string): InstanceState["onDial"] {
+  const dialled = new Set<string>();
+  return (member) => {
+    if (!dialled.has(member)) site.emit({ app, instance, kind: "dialled", member });
+    dialled.add(member);
+  };
 }
 
 /** Makes the endpoints' certificate. Each instance gets it in its data directory, which its user and image can read. */
@@ -132,7 +146,6 @@ export class RunningApp extends RoleCluster<Host> implements AppCluster {
   readonly app: FoundApp;
   readonly stateOf: (instance: string) => InstanceState;
   readonly #site: AppSite;
-  #commands = 0;
 
   constructor(app: FoundApp, role: LaunchRole, host: Host, site: AppSite, stateOf: RunningApp["stateOf"]) {
     const stop = (): Promise<void> => this.stopMembers();
@@ -191,6 +204,10 @@ export class RunningApp extends RoleCluster<Host> implements AppCluster {
     this.#site.emit({ app: this.app.name, instance, kind: "lease-revoked", ttlMs });
   }
 
+  announceCompaction(instance: string, fault: string): void {
+    this.#site.emit({ app: this.app.name, instance, kind: "watch-compacted", fault });
+  }
+
   override async pause(instance: string): Promise<void> {
     await super.pause(instance);
     if (this.member(instance).supervisor.pid !== null)
@@ -203,11 +220,16 @@ export class RunningApp extends RoleCluster<Host> implements AppCluster {
   }
 
   /** See `Applications.run`. */
-  async run(argv: readonly string[], signal: AbortSignal): Promise<ProcessExit & { readonly output: string }> {
-    const member = this.member(`${this.namePrefix}n1`);
-    const logFile = this.logFile(`${this.namePrefix}command-${++this.#commands}`);
+  async run(
+    argv: readonly string[],
+    signal: AbortSignal,
+    { instance, purpose }: CommandOptions,
+  ): Promise<ProcessExit & { readonly output: string }> {
+    const member = this.member(instance);
+    const logFile = this.logFile(`${instance}-${purpose}`);
     signal.throwIfAborted();
+    rmSync(logFile, { force: true });
     const exit = await member.run(commandOf(this.app, argv, member, this.stateOf(member.name)), signal, true, logFile);
-    return { ...exit, output: readLogEnd(logFile).slice(-OUTPUT_END_LENGTH) };
+    return { ...exit, output: readLogEnd(logFile) };
   }
 }

@@ -3,7 +3,7 @@
  * instance's proxies, so each connection to them is routed by the process that has opened it.
  */
 import type { Socket } from "node:net";
-import type { AppEvent, Applications } from "../../cluster/applications.ts";
+import type { AppEvent, Applications, CommandOptions } from "../../cluster/applications.ts";
 import type { LaunchedCluster } from "../../cluster/cluster.ts";
 import { PROXY_NAME } from "../../cluster/host.ts";
 import { localUrl } from "../../cluster/proxies.ts";
@@ -104,8 +104,13 @@ export class AppDeployment implements Applications {
     return running.stateOf(instance).endpoints;
   }
 
-  run(app: string, argv: readonly string[], signal: AbortSignal): ReturnType<Applications["run"]> {
-    return this.clusterOf(app).run(argv, signal);
+  run(
+    app: string,
+    argv: readonly string[],
+    signal: AbortSignal,
+    options: CommandOptions,
+  ): ReturnType<Applications["run"]> {
+    return this.clusterOf(app).run(argv, signal, options);
   }
 
   clusterOf(name: string): RunningApp {
@@ -128,6 +133,7 @@ export class AppDeployment implements Applications {
     const caller = end === null ? undefined : this.#ownerOf(end);
     if (caller !== undefined) {
       const { running, name, linkPorts } = caller;
+      running.stateOf(name).onDial(member);
       running.trafficOf(name).serve(socket, linkPorts.get(member) as number);
       return;
     }

@@ -5,7 +5,7 @@ import { clientUser, PASSWORD } from "../../cluster/credentials.ts";
 import { exitText } from "../../cluster/ready.ts";
 import type { LaunchRole, RoleMember } from "../../cluster/roles/role.ts";
 import type { Command } from "../../cluster/supervisor.ts";
-import type { App } from "../../model/apps.ts";
+import { type App, commandsOf } from "../../model/apps.ts";
 import type { Plan } from "../../model/plan.ts";
 import { secretsInFilesOf } from "../../secrets/files.ts";
 import { addSecrets } from "../../secrets/known.ts";
@@ -40,11 +40,11 @@ export interface InstanceValues {
 
 /** Rejects with `TargetError`, or with the signal's reason. */
 export async function findApp(app: App, plan: Plan, context: ResolveContext): Promise<FoundApp> {
-  const { name, dir, path, command = [], prepare = [], verify = [], user } = app;
+  const { name, dir, path, command = [], prepare = [], user } = app;
   const owner = `application ${name}`;
   if (statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true && command.length > 0)
     throw new TargetError(`${owner}: ${dir} is not a folder`);
-  const texts = [...command, ...prepare, ...verify, ...Object.values(app.env)];
+  const texts = [...commandsOf(app).flat(), ...Object.values(app.env)];
   const placeholders = placeholdersIn(texts.map(sparingVariables));
   for (const placeholder of placeholders) {
     const reason = whyNoValue(placeholder, app, plan);
@@ -57,7 +57,8 @@ export async function findApp(app: App, plan: Plan, context: ResolveContext): Pr
   const search = { owner, folder: dir, path, environment: context.environment };
   const programOf = (written: string): string => (image === undefined ? findExecutable(written, search) : written);
   // `prepare` may create the program, so one with a placeholder is looked up when it is started.
-  for (const [program] of [command, prepare]) if (program?.includes("{") === false) programOf(program);
+  for (const [program] of [command, prepare, app.ready?.command ?? [], app.probe?.command ?? []])
+    if (program?.includes("{") === false) programOf(program);
   const ids = await accountOf(owner, user, context, plan.runtime);
   return {
     ...app,

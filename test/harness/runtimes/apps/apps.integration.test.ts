@@ -106,6 +106,7 @@ test("instances are restarted as the plan says, and their events are in order", 
       "held",
       ["sh", "-c", `name=own; echo {name} \${name}; exit 4`],
       AbortSignal.timeout(60_000),
+      { instance: "held-n1", purpose: "verify" },
     );
     assert.deepEqual(verified, { code: 4, signal: null, output: "held-n1 own\n" });
   });
