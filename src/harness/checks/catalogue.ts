@@ -1,6 +1,8 @@
 /** The list of built-in checks. */
 import { APP_EXITS } from "./apps/exits.ts";
-import { APP_EXCLUSION, APP_FAILOVER, APP_FENCING } from "./apps/holders.ts";
+import { APP_FAILOVER } from "./apps/failover.ts";
+import { APP_FENCING } from "./apps/fencing.ts";
+import { APP_EXCLUSION } from "./apps/holders.ts";
 import { APP_VERIFY } from "./apps/verify.ts";
 import { APP_VIEW } from "./apps/view.ts";
 import { AUTH } from "./auth.ts";

@@ -1,4 +1,4 @@
-/** Derives from the records of one application who held its lock or leadership when, and how long failovers took. */
+/** Derives from the records of one application who held its lock or leadership when. */
 
 import type { AppRecord, AppRecordOf } from "../model/app-checks.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -15,17 +15,22 @@ export interface Hold extends Span {
   readonly acting: readonly Span[];
 }
 
-/** The holds in order of their start. */
+/** The holds of all locks, in order of their start. */
 export function holdsOf(records: readonly AppRecord[]): readonly Hold[] {
   const holds: Hold[] = [];
-  const open = new Map<string, AppRecordOf<"acquired">>();
+  /** By instance, and then by lock. */
+  const open = new Map<string, Map<string | undefined, AppRecordOf<"acquired">>>();
   const pauses = pausesOf(records);
   const close = (instance: string, end: AppRecord): void => {
-    const acquired = open.get(instance);
-    if (acquired === undefined) return;
-    open.delete(instance);
-    const span = { startNs: acquired.atNs, endNs: end.atNs };
-    holds.push({ ...span, acquired, end, acting: new SpanSet(pauses.get(instance) ?? []).gapsIn(span) });
+    const own = open.get(instance);
+    const lock = "lock" in end ? end.lock : undefined;
+    const endsAll = lock === undefined && end.kind !== "acquired";
+    for (const acquired of endsAll ? (own?.values() ?? []) : [own?.get(lock)]) {
+      if (acquired === undefined) continue;
+      own?.delete(acquired.lock);
+      const span = { startNs: acquired.atNs, endNs: end.atNs };
+      holds.push({ ...span, acquired, end, acting: new SpanSet(pauses.get(instance) ?? []).gapsIn(span) });
+    }
   };
   for (const record of records) {
     if (record.kind === "ended") for (const instance of [...open.keys()]) close(instance, record);
@@ -36,7 +41,8 @@ export function holdsOf(records: readonly AppRecord[]): readonly Hold[] {
       record.kind === "acquired"
     )
       close(record.instance, record);
-    if (record.kind === "acquired") open.set(record.instance, record);
+    if (record.kind === "acquired")
+      open.set(record.instance, (open.get(record.instance) ?? new Map()).set(record.lock, record));
   }
   return holds.sort((a, b) => a.startNs - b.startNs);
 }
@@ -63,23 +69,4 @@ export function faultTimes(events: readonly RunEvent[]): readonly (Span & Pick<F
     startNs: fromNs,
     endNs: toNs ?? Number.POSITIVE_INFINITY,
   }));
-}
-
-/**
- * The duration of each failover in ns: until the next hold began, from the fault that cost the holder its hold, or
- * else from the end of that hold. Empty if output was dropped.
- */
-export function failoversOf(records: readonly AppRecord[], events: readonly RunEvent[]): readonly number[] {
-  if (records.some(({ kind }) => kind === "dropped")) return [];
-  const holds = holdsOf(records);
-  const faults = faultTimes(events);
-  return holds.slice(1).map((next, i) => {
-    const { startNs, endNs, acquired } = holds[i] as Hold;
-    const lostNs = Math.min(endNs, next.startNs);
-    const active = faults.filter(
-      (fault) => fault.startNs > startNs && fault.startNs <= lostNs && fault.endNs >= lostNs,
-    );
-    const cause = active.findLast(({ members }) => members.includes(acquired.instance)) ?? active.at(-1);
-    return next.startNs - (cause?.startNs ?? lostNs);
-  });
 }

@@ -30,7 +30,8 @@ export class SpanSet {
   gapsIn(span: Span): readonly Span[] {
     const gaps: Span[] = [];
     let startNs = span.startNs;
-    for (const taken of this.spans) {
+    for (let i = partitionPoint(this.spans, ({ endNs }) => endNs <= span.startNs); i < this.spans.length; i++) {
+      const taken = this.spans[i] as Span;
       if (taken.startNs >= span.endNs) break;
       if (taken.startNs > startNs) gaps.push({ startNs, endNs: taken.startNs });
       startNs = Math.max(startNs, taken.endNs);

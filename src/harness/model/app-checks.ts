@@ -60,10 +60,10 @@ export interface Leads {
   readonly token?: string | undefined;
   /** The group or JSON field that has the name of the lock, if there are several. */
   readonly lock?: string | undefined;
-  /** How long a former holder may go on. Default: the TTL after a revocation, otherwise 2 s. */
+  /** How long a former holder may go on. For the default, see checks/apps/step-down.ts. */
   readonly stepDownMs?: number | undefined;
-  /** How long there may be no holder while no fault is active. */
-  readonly withinMs: number;
+  /** How long there may be no holder while no fault is active. Default: the lease's TTL and 30 s. */
+  readonly withinMs?: number | undefined;
   /** How much later than the event its line may arrive. */
   readonly outputDelayMs: number;
 }

@@ -196,7 +196,9 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
   failover: {
     ...TIME,
     label: "failover",
-    definition: "The longest time that an application took to get a new holder of its lock or leadership.",
+    definition:
+      "The longest time that an application took to get a new holder of its lock or leadership. A lock that was idle between two holds had no failover.",
+    revision: 2,
     aggregation: "maximum",
     subjects: ["application"],
     only: "run",

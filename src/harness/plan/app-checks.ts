@@ -32,20 +32,33 @@ const leads = z
     ),
     until: pattern.describe("The line that ends a hold. An exit always does.").optional(),
     token: text.describe("The named group or JSON field of `from` that has the fencing token, an integer.").optional(),
-    stepDown: durationOrZero
-      .describe("How long a former holder may go on. Default: one TTL after a revocation, otherwise 2s.")
+    lock: text
+      .describe("The named group or JSON field of `from` and `until` that tells several locks apart.")
       .optional(),
-    within: duration.prefault("30s").describe("How long there may be no holder while no fault is active."),
+    stepDown: durationOrZero
+      .describe(
+        "How long a former holder may go on. Default: one TTL after a revocation, 2s after a fault, an expiry or the loss of its key, and otherwise none.",
+      )
+      .optional(),
+    within: duration
+      .describe(
+        "How long a lock that is not idle may have no holder while no fault is active. Default: its TTL plus 30s.",
+      )
+      .optional(),
     outputDelay: durationOrZero.prefault("500ms").describe("How long after the event its line may arrive."),
   })
   .refine(({ from, token }) => token === undefined || provides(from, token), {
     path: ["token"],
     message: "`from` has no group of this name; write (?<NAME>\\d+)",
   })
+  .refine(({ from, lock }) => lock === undefined || provides(from, lock), {
+    path: ["lock"],
+    message: "`from` has no group of this name; write (?<NAME>\\S+)",
+  })
   .transform(({ stepDown, within, outputDelay, ...lines }) => ({
     ...lines,
     ...(stepDown === undefined ? {} : { stepDownMs: stepDown }),
-    withinMs: within,
+    ...(within === undefined ? {} : { withinMs: within }),
     outputDelayMs: outputDelay,
   }));
 
@@ -126,7 +139,9 @@ export const appCheckFields: {
   exits: z
     .array(z.int().min(0).max(255))
     .max(256)
-    .describe("The codes with which an instance may exit. Default: 0, and with `leads` any up to 30s after a fault.")
+    .describe(
+      "The codes with which an instance may exit. Default: 0, and with `leads` any up to one TTL plus 30s after a fault.",
+    )
     .optional(),
   finishWithin: duration
     .describe(

@@ -2,6 +2,7 @@
 
 import { faultTimes } from "../../metrics/holds.ts";
 import type { Span } from "../../metrics/intervals.ts";
+import { longestTtlMs, recoveryMs } from "../../metrics/locks.ts";
 import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
 import { type App, instanceNames } from "../../model/apps.ts";
 import { formatTimestamp, plural } from "../../model/format.ts";
@@ -10,8 +11,6 @@ import { findingOf, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
 import { appCheck, exitText } from "./kind.ts";
 
-/** A candidate may learn this long after a fault that the fault has cost it its session. */
-const AFTER_FAULT_NS = 30e9;
 
 export const APP_EXITS: CheckKind = appCheck({
   name: "app-exits",
@@ -20,11 +19,13 @@ export const APP_EXITS: CheckKind = appCheck({
   requires: ["command", () => true],
   check({ app, records, events }) {
     const faults = faultTimes(events);
+    // A candidate may learn this long after a fault that the fault has cost it its session.
+    const recoveryNs = recoveryMs(longestTtlMs(records)) * 1e6;
     const isExpected = (code: number, atNs: number): boolean =>
       app.exits?.includes(code) ??
       (code === 0 ||
         (app.leads !== undefined &&
-          faults.some(({ startNs, endNs }) => startNs <= atNs && atNs <= endNs + AFTER_FAULT_NS)));
+          faults.some(({ startNs, endNs }) => startNs <= atNs && atNs <= endNs + recoveryNs)));
     const findings: Finding[] = [];
     const lastLines = new Map<string, AppRecord & { readonly text: string }>();
     let exits = 0;

@@ -2,9 +2,10 @@
 
 import type { Hold } from "../../metrics/holds.ts";
 import type { Span } from "../../metrics/intervals.ts";
+import type { Lock } from "../../metrics/locks.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { AppRecord } from "../../model/app-checks.ts";
-import type { App } from "../../model/apps.ts";
+import { type App, instanceNames } from "../../model/apps.ts";
 import type { Doubt } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatTimestamp, plural } from "../../model/format.ts";
@@ -18,6 +19,8 @@ export interface AppHistory {
   /** In order of time. The last is `ended`. */
   readonly records: readonly AppRecord[];
   readonly events: readonly RunEvent[];
+  /** The instances of all applications. A fault on anything else is a fault on the store. */
+  readonly instances: ReadonlySet<string>;
   /** The times in which the host was too busy for timing to prove anything. */
   readonly starvation: SpanSet;
 }
@@ -57,11 +60,12 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
     check({ events }, { apps }) {
       const { planned = [], records: all = [], starvation = [] } = apps ?? {};
       const findings = new Findings(events);
+      const instances = new Set(planned.flatMap(instanceNames));
       const reports = planned.filter(applies).map((app) => {
         const records = all.filter((record) => record.app === app.name);
         const report: AppReport =
           records.at(-1)?.kind === "ended"
-            ? check({ app, records, events, starvation: new SpanSet(starvation) })
+            ? check({ app, records, events, instances, starvation: new SpanSet(starvation) })
             : { summary: "nothing checked", checked: 0, doubts: ["its records are incomplete"] };
         for (const finding of report.findings ?? []) findings.addFinding(finding);
         return concluded(app.name, report);
@@ -121,6 +125,16 @@ export function holdDoubts(records: readonly AppRecord[], holds: readonly Hold[]
   const dropped = new Set(records.flatMap((record) => (record.kind === "dropped" ? record.instance : [])));
   if (dropped.size > 0) return [`output of ${[...dropped].join(", ")} exceeded the limits and was dropped`];
   return holds.length === 0 ? ["no line matched `leads.from`"] : [];
+}
+
+/** The records of a run in progress, as if it ended at `nowNs`. */
+export function endedAt(records: readonly AppRecord[], nowNs: number): readonly AppRecord[] {
+  return [...records, { kind: "ended", app: "", atNs: nowNs, omitted: 0 }];
+}
+
+/** What the lock's holder did: `led`, or `held "jobs"`. */
+export function ledText({ name }: Lock): string {
+  return name === undefined ? "led" : `held ${JSON.stringify(name)}`;
 }
 
 /** Whether `span` is longer than `limitNs`: certainly, only with the time in which the host was starved, or not. */

@@ -88,7 +88,6 @@ export class AppRecorder {
   readonly #ready: ReturnType<typeof matcherOf>;
   readonly #instances = new Map<string, Instance>();
   readonly #shown = new Map<string, { total: number; second: number; inSecond: number }>();
-  #lastHeldNs = 0;
   #transitions = 0;
   #omitted = 0;
   #hasEnded = false;
@@ -108,11 +107,6 @@ export class AppRecorder {
       isPaused ? [] : [...holds.values()].map(({ sinceNs }) => ({ name, sinceNs })),
     );
     return open.sort((a, b) => a.sinceNs - b.sinceNs).at(-1)?.name ?? null;
-  }
-
-  /** When a hold last ended, or else when the application started. */
-  get lastHeldNs(): number {
-    return this.#lastHeldNs || (this.records[0]?.atNs ?? 0);
   }
 
   /** The views of the running instances, by name. */
@@ -273,7 +267,6 @@ export class AppRecorder {
 
   /** Ends the instance's hold of `lock`, or without it all of its holds. */
   #release({ holds }: Instance, lock?: string): void {
-    if (holds.size > 0) this.#lastHeldNs = this.#nowNs();
     if (lock === undefined) holds.clear();
     else holds.delete(lock);
   }

@@ -4,8 +4,10 @@ import { groupBy } from "../../../base/group-by.ts";
 import { exitText } from "../../checks/apps/kind.ts";
 import { HistoryError, openHistory } from "../../history/reader.ts";
 import { historyOf, isUnfinished, RUN_FILES } from "../../history/run-files.ts";
+import { isLoss } from "../../metrics/claims.ts";
 import { holdsOf, pausesOf } from "../../metrics/holds.ts";
 import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
+import type { EndCause } from "../../model/app-traffic.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { clip, formatCount, formatTimestamp, plural } from "../../model/format.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -23,13 +25,32 @@ const KEYS = [
   { label: "output", colour: "var(--soft)" },
   { label: "key change", colour: "var(--series-2)" },
   { label: "plugin's entry", colour: "var(--series-5)" },
+  { label: "lost lease or key", colour: "var(--invalid)" },
 ];
-const [HOLDER, FROZEN, DOWN, OUTPUT, KEY_CHANGE, ENTRY] = [0, 1, 2, 3, 4, 5];
+const [HOLDER, FROZEN, DOWN, OUTPUT, KEY_CHANGE, ENTRY, LOSS] = [0, 1, 2, 3, 4, 5, 6];
 /** A lane has at most this many marks, and as many bars. */
 const MARKS_MAX = 250;
 const ENTRY_LANES_MAX = 12;
 const ROWS_MAX = 500;
 const ROWS_OPEN = 30;
+const UNLISTED: readonly AppRecord["kind"][] = [
+  "ended",
+  "tapped",
+  "connected",
+  "contact",
+  "lease-granted",
+  "asked",
+  "key-owned",
+  "watch-opened",
+  "watch-closed",
+];
+const END_TEXTS: Readonly<Record<EndCause, string>> = {
+  owner: "at its own request",
+  other: "at another instance's request",
+  fault: "through a fault",
+  expiry: "by expiry",
+  unknown: "for a reason that was not seen",
+};
 
 /** One mark for each slice of the run that has any events, with the text of the first. */
 class Marks {
@@ -92,8 +113,11 @@ function instanceLane(label: string, records: readonly AppRecord[], durationNs: 
   const output = new Marks(durationNs, OUTPUT);
   for (const record of records)
     if ("text" in record || record.kind === "dropped") output.add(record.atNs, recordText(record));
+  const losses = new Marks(durationNs, LOSS);
+  for (const loss of records.filter(isLoss)) losses.add(loss.atNs, recordText(loss));
+  const marks = [...output.spans, ...losses.spans].sort((a, b) => a.from - b.from);
   const longest = bars.sort((a, b) => b.to - b.from - (a.to - a.from)).slice(0, MARKS_MAX);
-  return { label, rows: [longest.sort((a, b) => a.from - b.from), output.spans] };
+  return { label, rows: [longest.sort((a, b) => a.from - b.from), marks] };
 }
 
 /** A lane for each name of a plugin's entries. Empty if the history cannot be read, which the checks report. */
@@ -123,9 +147,25 @@ export async function readEntryLanes(
   return [...lanes].map(([name, { spans }]) => ({ label: clip(name, 40), rows: [spans] }));
 }
 
+/** The situations that the checks needed, and whether each arose. Null if the verdict names none. */
+export function applicationSituations({ checks }: Verdict): Html | null {
+  const rows = checks.flatMap(({ situations = [] }) =>
+    situations.map(({ app, tests, needs, arose }) => [
+      app,
+      tests,
+      needs,
+      arose ? "yes" : html`<b class="caveat">no</b>`,
+    ]),
+  );
+  const columns = ["application", "to test", "the run needed", "arose"].map(
+    (title) => ({ title, kind: "text" }) as const,
+  );
+  return rows.length === 0 ? null : dataTable(columns, rows);
+}
+
 /** What the applications printed and did. Of a long list, the part nearest to their first violation is shown. */
 export function applicationOutput(records: readonly AppRecord[], { checks }: Verdict): Html | null {
-  const all = records.filter(({ kind }) => kind !== "ended");
+  const all = records.filter(isListed);
   if (all.length === 0) return null;
   const times = checks.flatMap(({ subject, findings }) =>
     subject === undefined ? [] : findings.flatMap(({ atNs }) => atNs ?? []),
@@ -148,6 +188,11 @@ export function applicationOutput(records: readonly AppRecord[], { checks }: Ver
   return html`${folded(rows, ROWS_OPEN, "events", (some) => dataTable(columns, some))}<p class="soft after">${notes.join(" ")}</p>`;
 }
 
+/** Routine traffic would crowd out the lines, since a short lock causes several records for each hold. */
+function isListed(record: AppRecord): boolean {
+  return "by" in record ? record.by !== "owner" : !UNLISTED.includes(record.kind);
+}
+
 function recordText(record: AppRecord): string {
   switch (record.kind) {
     case "line":
@@ -160,6 +205,12 @@ function recordText(record: AppRecord): string {
       return `${exitText(record)}${record.planned ? " (by a fault)" : ""}`;
     case "lease-revoked":
       return `a fault revokes its lease (TTL ${record.ttlMs / 1000} s)`;
+    case "lease-ended":
+      return `its lease ${record.lease} (TTL ${record.ttlMs / 1000} s) ended ${END_TEXTS[record.by]}`;
+    case "key-removed":
+      return `it lost its key ${record.key} ${END_TEXTS[record.by]}`;
+    case "unobserved":
+      return `some of its traffic is not recorded: ${record.reason}`;
     case "dropped":
       return "output was dropped";
     case "compared":

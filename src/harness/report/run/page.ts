@@ -9,7 +9,7 @@ import { reportPage, type Section } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
 import { plotGroup } from "../plot/figure.ts";
 import type { Lane } from "../plot/model.ts";
-import { applicationOutput } from "./applications.ts";
+import { applicationOutput, applicationSituations } from "./applications.ts";
 import { checksSection, hasNoCaveat } from "./checks-section.ts";
 import { distributionPlots } from "./distribution-plots.ts";
 import { faultEffects } from "./fault-effects.ts";
@@ -67,10 +67,10 @@ export function page(run: RunFiles): string {
   ];
   const memberCharts = plotGroup(axis, [...memberPlots(samples), watches.rate]);
   const latencyCharts = joined(plotGroup(axis, requests.latency), distributionPlots(samples));
-  const output = applicationOutput(run.appRecords ?? [], verdict);
+  const output = joined(applicationSituations(verdict), applicationOutput(run.appRecords ?? [], verdict));
   const folded = [
     fold("checks", "Checks", `${verdict.checks.length} passed`, isSettled ? checks.body : null),
-    fold("applications", "Applications", "what they printed and did", output),
+    fold("applications", "Applications", "what was tested, and what they printed and did", output),
     fold("members", "By member", "throughput, errors, latency and watch events", memberCharts),
     fold("distribution", "Latency", "medians, heat map and distribution", latencyCharts),
     fold("capacity", "Closed loop", "the highest throughput", plotGroup(axis, requests.closed)),

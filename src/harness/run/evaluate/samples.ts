@@ -4,7 +4,7 @@ import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
 import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
 import type { LoadDriver } from "../../load/driver.ts";
 import { saturationWarning } from "../../load/saturation.ts";
-import { failoversOf } from "../../metrics/holds.ts";
+import { failoversOf } from "../../metrics/locks.ts";
 import { placesOf } from "../../metrics/places.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";

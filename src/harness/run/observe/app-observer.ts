@@ -6,18 +6,22 @@ import { WatchError } from "../../../client/watch.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { unfinished } from "../../checks/apps/exits.ts";
+import { isAwaitingHolder, limitNs } from "../../checks/apps/failover.ts";
 import { isSteppingDown } from "../../checks/apps/holders.ts";
 import type { Applications } from "../../cluster/applications.ts";
 import { clientOptionsOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { AppRecorder, displayText } from "../../history/apps/recorder.ts";
 import type { AppRecord, Leads } from "../../model/app-checks.ts";
+import { longestTtlMs } from "../../metrics/locks.ts";
 import type { App } from "../../model/apps.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Journal } from "../journal.ts";
 import { Examiner } from "./apps/examiner.ts";
 
 const POLL_MS = 100;
+/** The application chooses its TTL, which must not keep a run from ending. */
+const AWAITED_TTL_MAX_MS = 300_000;
 
 interface Observed {
   readonly plan: Pick<Plan, "apps">;
@@ -74,13 +78,12 @@ export class AppObserver {
       const examiner = this.#examiners.get(app.name) as Examiner;
       await Promise.all([
         app.finishWithin !== undefined && this.#awaitExits(app, app.finishWithin, recorder),
-        app.leads && this.#awaitHolder(app.leads, recorder),
+        app.leads && this.#awaitHolders(app, app.leads, recorder),
         examiner.views?.finish(),
       ]);
       await examiner.verify();
-      if (app.leads !== undefined) await this.#awaitStepDown(app.leads, recorder);
       // The holder may have changed meanwhile.
-      if (app.leads !== undefined && recorder.holder === null) await this.#awaitHolder(app.leads, recorder);
+      if (app.leads !== undefined) await this.#awaitHolders(app, app.leads, recorder);
       await examiner.endProbes();
       recorder.end();
     });
@@ -115,20 +118,17 @@ export class AppObserver {
     await pollUntil(isOver, { clock: nodeClock, intervalMs: POLL_MS, timeoutMs, signal });
   }
 
-  /** Waits until there is a holder, or there has been none for longer than the limit. */
-  async #awaitHolder({ withinMs, outputDelayMs }: Leads, recorder: AppRecorder): Promise<void> {
+  /** Waits until each lock has one holder or is idle, or until its lack or excess of holders has become a violation. */
+  async #awaitHolders(app: App, leads: Leads, { records }: AppRecorder): Promise<void> {
     const { journal, signal } = this.#context;
-    const healedNs = journal.events.findLast(({ kind }) => kind === "fault-healed")?.atNs ?? 0;
-    const isOver = (): boolean =>
-      recorder.holder !== null ||
-      journal.nowNs() > Math.max(healedNs, recorder.lastHeldNs) + (withinMs + outputDelayMs + POLL_MS) * 1e6;
-    await pollUntil(isOver, { clock: nodeClock, intervalMs: POLL_MS, signal });
-  }
-
-  /** While two instances lead, waits until that is over or has become a violation, for at most `leads.within`. */
-  async #awaitStepDown(leads: Leads, { records }: AppRecorder): Promise<void> {
-    const { journal, signal } = this.#context;
-    const polling = { clock: nodeClock, intervalMs: POLL_MS, timeoutMs: leads.withinMs, signal };
-    await pollUntil(() => !isSteppingDown(leads, records, journal.nowNs()), polling);
+    const startNs = journal.nowNs();
+    const isSettled = (): boolean =>
+      !isSteppingDown(leads, records, journal.nowNs(), startNs) &&
+      !isAwaitingHolder(app, records, journal.events, journal.nowNs());
+    if (isSettled()) return;
+    journal.note(`waiting for ${app.name} to have one holder`);
+    const ttlMs = Math.min(longestTtlMs(records) ?? 0, AWAITED_TTL_MAX_MS);
+    const timeoutMs = limitNs(leads, ttlMs) / 1e6;
+    await pollUntil(isSettled, { clock: nodeClock, intervalMs: POLL_MS, timeoutMs, signal });
   }
 }
