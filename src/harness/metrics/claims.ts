@@ -82,8 +82,8 @@ export class Claims {
    */
   requestsFor(holds: readonly ClaimedHold[]): readonly (Span & { readonly instance: string })[] | null {
     const owned = holds.flatMap(({ claim }) => claim?.owned ?? []);
-    // A single hold may have been linked to an unrelated key, so the most frequent key decides.
-    const [key] = [...groupBy(owned, lockKey)].sort(([, a], [, b]) => b.length - a.length)[0] ?? [];
+    // A single hold may have been linked to an unrelated key, such as the instance's registration.
+    const [key] = [...groupBy(owned, lockKey)].find(([, same]) => same.length >= holds.length / 2) ?? [];
     if (key === undefined) return null;
     const holdsBy = groupBy(holds, ({ acquired }) => acquired.instance);
     const attempts = (this.#attempts.get(key) ?? []).map(({ instance, atNs }) => {

@@ -3,77 +3,21 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { isSteppingDown } from "../../../src/harness/checks/apps/holders.ts";
-import type { RunChecksOptions } from "../../../src/harness/checks/run-checks.ts";
-import { APP_LIMITS, type AppLimits, AppRecorder } from "../../../src/harness/history/apps/recorder.ts";
-import { failoversOf } from "../../../src/harness/metrics/holds.ts";
-import type { AppRecord, Leads } from "../../../src/harness/model/app-checks.ts";
-import type { App } from "../../../src/harness/model/apps.ts";
+import { failoversOf } from "../../../src/harness/metrics/locks.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
-import type { CheckResult } from "../../../src/harness/model/verdict.ts";
+import {
+  exit,
+  fault,
+  LEADS,
+  outcomes,
+  PAUSED,
+  RESUMED,
+  recorded,
+  resultOf,
+  revoked,
+  type Step,
+} from "./app-scenario.ts";
 import { checkSome } from "./check-one.ts";
-
-/** A time in seconds, an instance, and a line that it prints or something that happens to it. */
-type Step = readonly [seconds: number, instance: string, what: string | object];
-
-interface Scenario {
-  readonly app?: Partial<App>;
-  readonly leads?: Partial<Leads>;
-  readonly events?: readonly RunEvent[];
-  readonly starved?: readonly [from: number, to: number];
-  readonly limits?: Partial<AppLimits>;
-}
-
-const LEADS = {
-  from: "^leading ?(?<token>\\S*)",
-  until: "^down",
-  token: "token",
-  withinMs: 10_000,
-  outputDelayMs: 500,
-};
-const [PAUSED, RESUMED] = [{ kind: "paused" }, { kind: "resumed" }];
-const exit = (code: number | null, planned = false): object => ({
-  kind: "exited",
-  code,
-  signal: code === null ? "SIGSEGV" : null,
-  planned,
-});
-const revoked = (seconds: number): object => ({ kind: "lease-revoked", ttlMs: seconds * 1000 });
-const fault = (from: number, to: number, ...members: string[]): RunEvent[] => [
-  { atNs: from * 1e9, kind: "fault-injected", fault: `f${from}`, members, description: "" },
-  { atNs: to * 1e9, kind: "fault-healed", fault: `f${from}` },
-];
-
-/** Instances a, b and c start at 0 s, and the run ends at 60 s. */
-function recorded(steps: readonly Step[], scenario: Scenario = {}): NonNullable<RunChecksOptions["apps"]> {
-  const leads = { ...LEADS, ...scenario.leads };
-  const app = { name: "w", command: ["w"], restart: "always", leads, ...scenario.app } as App;
-  let nowNs = 0;
-  const recorder = new AppRecorder(app, () => nowNs, { ...APP_LIMITS, ...scenario.limits });
-  for (const instance of "abc") recorder.add({ kind: "started", instance });
-  for (const [seconds, instance, what] of steps) {
-    nowNs = seconds * 1e9;
-    if (typeof what === "string") recorder.output(instance, Buffer.from(`${what}\n`));
-    else recorder.add({ instance, ...what } as AppRecord);
-  }
-  nowNs = 60e9;
-  recorder.end();
-  const [from, to] = scenario.starved ?? [0, 0];
-  const starvation = [{ startNs: from * 1e9, endNs: to * 1e9, resource: "cpu" } as const];
-  return { planned: [app], records: recorder.records, starvation };
-}
-
-function resultOf(check: string, steps: readonly Step[], scenario: Scenario = {}): CheckResult {
-  const apps = recorded(steps, scenario);
-  return checkSome([check], { events: scenario.events ?? [] }, { apps }).checks[0] as CheckResult;
-}
-
-/** The class of the first finding, or else "warning" or the verdict. */
-function outcomes(check: string): (steps: readonly Step[], scenario?: Scenario) => string | undefined {
-  return (steps, scenario) => {
-    const { verdict, findings, warnings } = resultOf(check, steps, scenario);
-    return verdict === "invalid" ? findings[0]?.class : verdict === "valid" && warnings ? "warning" : verdict;
-  };
-}
 
 const [exclusion, failover, fencing, view, exits, verify] = [
   "exclusion",
@@ -87,11 +31,17 @@ type Outcome = ReturnType<typeof outcomes>;
 
 const A: Step = [1, "a", "leading 1"];
 const B: Step = [10, "b", "leading 2"];
+const CUT = { events: fault(5, 30, "a") };
 const down = (seconds: number, instance = "a"): Step => [seconds, instance, "down"];
 
-test("an overlap is nothing within the output delay, a warning within the time to step down, and then a violation", () => {
+test("under a fault, an overlap is nothing within the output delay, a warning within the time to step down, and then a violation", () => {
   deepEqual(
-    [9, 10.5, 10.6, 12.5, 12.6].map((at) => exclusion([A, B, down(at)].sort((x, y) => x[0] - y[0]))),
+    [9, 10.5, 10.6, 12.5, 12.6].map((at) =>
+      exclusion(
+        [A, B, down(at)].sort((x, y) => x[0] - y[0]),
+        CUT,
+      ),
+    ),
     ["valid", "valid", "warning", "warning", "two holders"],
   );
   equal(exclusion([A, B, down(15)], { leads: { stepDownMs: 5000 } }), "warning");
@@ -112,8 +62,8 @@ test("an overlap is nothing within the output delay, a warning within the time t
 test("a frozen instance is not acting, has time to step down when it resumes, and an exit ends a hold", () => {
   const frozen: Step[] = [A, [5, "a", PAUSED], B];
   equal(exclusion(frozen), "valid");
-  equal(exclusion([...frozen, [30, "a", RESUMED], down(32)]), "warning");
-  equal(exclusion([...frozen, [30, "a", RESUMED], down(33)]), "two holders");
+  equal(exclusion([...frozen, [30, "a", RESUMED], down(32)], CUT), "warning");
+  equal(exclusion([...frozen, [30, "a", RESUMED], down(33)], CUT), "two holders");
   equal(exclusion([A, [9, "a", exit(1)], [9.5, "a", { kind: "started" }], B]), "valid");
 });
 
@@ -159,13 +109,14 @@ test("records without their end are inconclusive", () => {
 });
 
 test("only the time without a fault counts against the limit of a failover", () => {
-  const next = (seconds: number): Step[] => [A, down(5), [seconds, "b", "leading 2"]];
+  const crash: Step = [5, "a", exit(1)];
+  const next = (seconds: number): Step[] => [A, crash, [seconds, "b", "leading 2"]];
   deepEqual([failover(next(15)), failover(next(16))], ["valid", "no holder"]);
   const events = fault(4, 30, "a");
   deepEqual([failover(next(40), { events }), failover(next(41), { events })], ["valid", "no holder"]);
-  equal(failover([A, down(5)]), "no holder");
+  equal(failover([A, crash]), "no holder");
   equal(failover([A, down(55)]), "unknown");
-  equal(failover([[40, "a", "leading 1"]]), "valid");
+  equal(failover([[40, "a", "leading 1"]]), "warning");
   const gone = [..."abc"].map((instance): Step => [5, instance, exit(1)]);
   equal(failover([A, ...gone], { app: { restart: "never" } }), "unknown");
   equal(failover([A, ...gone], { app: { restart: "never" }, events: fault(30, 35, "n1") }), "unknown");
@@ -290,6 +241,6 @@ test("the verdict names the application, unless the store failed", () => {
     ["crash", "inconclusive"],
   );
   match(store.headline, /^The store failed\. n1 crashed/);
-  const warned = checkSome(["app-exclusion"], {}, { apps: recorded([A, B, down(11)]) });
+  const warned = checkSome(["app-exclusion"], CUT, { apps: recorded([A, B, down(11)]) });
   deepEqual([warned.exitCode, warned.outcome.notes[0]?.kind], [0, "warning"]);
 });

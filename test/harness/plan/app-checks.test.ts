@@ -29,6 +29,7 @@ test("a pattern or a fault that could never work is refused", () => {
     ["leads: { from: '(' }", "", /leads\.from: Invalid regular expression/],
     ["leads: { from: { msg: '(' } }", "", /leads\.from\.msg: Invalid regular expression/],
     ["leads: { from: a, token: t }", "", /leads\.token: `from` has no group/],
+    ["leads: { from: a, lock: name }", "", /leads\.lock: `from` has no group/],
     ["view: { prefix: k, put: a }", "", /view\.put: requires a group/],
     ["view: { prefix: k }", "", /view: requires `put` or `snapshot`/],
     ["count: 1", "checks: [app-view]", /requires an application with `view`/],

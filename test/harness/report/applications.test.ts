@@ -1,12 +1,18 @@
 /** The lanes of applications and of plugins' entries. */
-import { deepEqual, ok } from "node:assert/strict";
+import { deepEqual, doesNotMatch, match, ok } from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { AppRecord } from "../../../src/harness/model/app-checks.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
-import { applicationLanes, readEntryLanes } from "../../../src/harness/report/run/applications.ts";
+import {
+  applicationLanes,
+  applicationOutput,
+  applicationSituations,
+  readEntryLanes,
+} from "../../../src/harness/report/run/applications.ts";
+import { recorded } from "../checks/app-scenario.ts";
 import { checkSome } from "../checks/check-one.ts";
 
 test("an instance's lane shows when it led, was frozen and was down, and a bounded number of its lines", () => {
@@ -33,6 +39,26 @@ test("an instance's lane shows when it led, was frozen and was down, and a bound
     ],
   );
   ok(lines.length > 100 && lines.length <= 250);
+});
+
+test("the section shows what was not tested and which keys were lost, but no routine traffic", () => {
+  const removed = { kind: "key-removed", revision: null, earliestNs: 0 };
+  const apps = recorded([
+    [1, "a", "leading 1"],
+    [2, "b", { kind: "asked", key: "routine" }],
+    [3, "b", { ...removed, key: "routine", by: "owner" }],
+    [4, "b", { ...removed, key: "<lock>", by: "expiry" }],
+  ]);
+  const verdict = checkSome(["app-failover"], {}, { apps });
+  match(applicationSituations(verdict)?.markup ?? "", /a holder that lost the lock.*>no</s);
+  const output = applicationOutput(apps.records, verdict)?.markup ?? "";
+  match(output, /it lost its key &lt;lock&gt; by expiry/);
+  doesNotMatch(output, /routine|asked/);
+  const { keys, lanes } = applicationLanes(apps.records, [], 60e9);
+  deepEqual(
+    lanes[1]?.rows.flat().map(({ key, from }) => [keys[key]?.label, from]),
+    [["lost lease or key", 4e9]],
+  );
 });
 
 test("a plugin's entries get a lane for each name", async (t) => {

@@ -11,7 +11,6 @@ import { findingOf, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
 import { appCheck, exitText } from "./kind.ts";
 
-
 export const APP_EXITS: CheckKind = appCheck({
   name: "app-exits",
   label: "Expected exits",
