@@ -6,9 +6,9 @@ import type { Method } from "../../base/codec.ts";
 import type { BodySink, Http1Response } from "../../grpc/http1.ts";
 import type { LocalCall, LocalCallOptions, LocalConnection } from "../../grpc/local-connection.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
+import { JsonError } from "../../proto/json-scanner.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
 import { jsonParts } from "./json-parts.ts";
-import { JsonError } from "./json-scanner.ts";
 
 export interface JsonCall extends Omit<LocalCallOptions, "step"> {
   readonly method: Method<unknown, unknown>;

@@ -8,12 +8,12 @@ import type { LocalConnection } from "../../grpc/local-connection.ts";
 import type { GrpcServer } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { parseTimeout } from "../../grpc/timeout.ts";
+import { methodAt } from "../../proto/gateway-paths.ts";
+import { eachFromJson, fromJson } from "../../proto/json.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
 import { KNOBS, type Knobs } from "../knobs.ts";
 import { textResponse } from "./endpoint.ts";
 import { callInJson, errorResponse } from "./gateway-call.ts";
-import { methodAt } from "./gateway-paths.ts";
-import { eachFromJson, fromJson } from "./json.ts";
 
 type AnyMethod = NonNullable<ReturnType<typeof methodAt>>;
 

@@ -4,8 +4,8 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { Pieces } from "../../base/codec.ts";
+import { base64Of, isOmitted, toJson, valueText } from "../../proto/json.ts";
 import { type FieldInfo, type MessageCodec, valueIn } from "../../proto/wire.ts";
-import { base64Of, isOmitted, toJson, valueText } from "./json.ts";
 
 const WIRE_VARINT = 0;
 const WIRE_LENGTH = 2;

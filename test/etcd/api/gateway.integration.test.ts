@@ -5,7 +5,6 @@ import { type TestContext, test } from "node:test";
 import type { Pieces } from "../../../src/base/codec.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { withGateway } from "../../../src/etcd/api/gateway.ts";
-import { toJson } from "../../../src/etcd/api/json.ts";
 import { GrpcServer, type GrpcServerOptions, type ServerStream } from "../../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import {
@@ -17,6 +16,7 @@ import {
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Event, KeyValue } from "../../../src/proto/gen/mvccpb.ts";
 import { KV, Lease, Watch } from "../../../src/proto/gen/rpc.ts";
+import { toJson } from "../../../src/proto/json.ts";
 import { DirectStream, errorTrace, turn } from "../../grpc/direct.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 

@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { eachFromJson, fromJson, toJson } from "../../../src/etcd/api/json.ts";
 import { jsonParts } from "../../../src/etcd/api/json-parts.ts";
-import { JsonError } from "../../../src/etcd/api/json-scanner.ts";
 import { KNOBS } from "../../../src/etcd/knobs.ts";
 import { PutRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
+import { eachFromJson, fromJson, toJson } from "../../../src/proto/json.ts";
+import { JsonError } from "../../../src/proto/json-scanner.ts";
 import type { FieldInfo, MessageCodec } from "../../../src/proto/wire.ts";
 import fc from "../../support/fast-check.ts";
 import { mutated, mutations, split } from "../../support/mutations.ts";

@@ -4,7 +4,6 @@ import { test } from "node:test";
 import type { Method } from "../../../../src/base/codec.ts";
 import { SILENT, type TraceFields } from "../../../../src/env/trace.ts";
 import { logAllRequests, logSlowRequests } from "../../../../src/etcd/api/interceptors/request-log.ts";
-import { fromJson } from "../../../../src/etcd/api/json.ts";
 import {
   AuthenticateRequest,
   PutRequest,
@@ -14,6 +13,7 @@ import {
   TxnResponse,
 } from "../../../../src/proto/gen/etcdserverpb.ts";
 import { Auth, KV, Watch } from "../../../../src/proto/gen/rpc.ts";
+import { fromJson } from "../../../../src/proto/json.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { callOf, hooksOf } from "./calls.ts";
 

@@ -1,6 +1,6 @@
 /** Maps the JSON gateway's URL paths to gRPC methods. */
-import type { Method } from "../../base/codec.ts";
-import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "../../proto/gen/rpc.ts";
+import type { Method } from "../base/codec.ts";
+import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "./gen/rpc.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: each method has different message types.
 type AnyMethod = Method<any, any>;

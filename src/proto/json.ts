@@ -2,9 +2,10 @@
  * Converts messages to and from JSON as etcd's gateway does: protobuf's standard mapping (protobuf.dev, "ProtoJSON
  * Format") with the field names of the .proto.
  */
-import { NESTING_MAX } from "../../proto/reader.ts";
-import { type FieldInfo, type MessageCodec, nameOfValue, valueIn } from "../../proto/wire.ts";
+
 import { JsonError, JsonScanner } from "./json-scanner.ts";
+import { NESTING_MAX } from "./reader.ts";
+import { type FieldInfo, type MessageCodec, nameOfValue, valueIn } from "./wire.ts";
 
 interface Schema {
   readonly fields: readonly FieldInfo[];

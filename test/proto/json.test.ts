@@ -1,11 +1,11 @@
 /** Tests the conversion between protobuf messages and JSON. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fromJson, toJson } from "../../../src/etcd/api/json.ts";
-import { JsonError } from "../../../src/etcd/api/json-scanner.ts";
-import * as etcdserverpb from "../../../src/proto/gen/etcdserverpb.ts";
-import { NESTING_MAX } from "../../../src/proto/reader.ts";
-import type { MessageCodec } from "../../../src/proto/wire.ts";
+import * as etcdserverpb from "../../src/proto/gen/etcdserverpb.ts";
+import { fromJson, toJson } from "../../src/proto/json.ts";
+import { JsonError } from "../../src/proto/json-scanner.ts";
+import { NESTING_MAX } from "../../src/proto/reader.ts";
+import type { MessageCodec } from "../../src/proto/wire.ts";
 import fc from "../../support/fast-check.ts";
 
 const { RangeRequest, TxnRequest, TxnResponse, LeaseGrantRequest } = etcdserverpb;
