@@ -6,7 +6,7 @@ import { fromJson, toJson } from "../../src/proto/json.ts";
 import { JsonError } from "../../src/proto/json-scanner.ts";
 import { NESTING_MAX } from "../../src/proto/reader.ts";
 import type { MessageCodec } from "../../src/proto/wire.ts";
-import fc from "../../support/fast-check.ts";
+import fc from "../support/fast-check.ts";
 
 const { RangeRequest, TxnRequest, TxnResponse, LeaseGrantRequest } = etcdserverpb;
 

@@ -1,6 +1,7 @@
 /** The interfaces of a plan's running applications, for the faults that act on them and for what observes them. */
 import type { ProcessExit } from "../host/managed-process.ts";
 import type { App } from "../model/apps.ts";
+import type { TrafficListener } from "../model/traffic-events.ts";
 import type { LaunchedCluster } from "./cluster.ts";
 
 /** What happens to an instance. Listeners get the events at once and in order. */
@@ -12,12 +13,10 @@ export type AppEvent = { readonly app: string; readonly instance: string } & (
   | ({ readonly kind: "exited"; readonly planned: boolean } & ProcessExit)
   /** The instance is frozen for at least the time between these two. */
   | { readonly kind: "paused" | "resumed" }
-  /** A fault is about to revoke one of the instance's leases. */
-  | { readonly kind: "lease-revoked"; readonly ttlMs: number }
+  /** A fault is about to revoke one of the instance's leases, whose id is in hexadecimal. */
+  | { readonly kind: "lease-revoked"; readonly ttlMs: number; readonly lease: string }
   /** The fault has compacted the history past the instance's watch. */
   | { readonly kind: "watch-compacted"; readonly fault: string }
-  /** The instance's first connection to this member. */
-  | { readonly kind: "dialled"; readonly member: string }
 );
 
 /** For which instance a command runs. Its log is INSTANCE-PURPOSE.log, which each run replaces. */
@@ -60,7 +59,7 @@ export interface AppCluster extends LaunchedCluster {
   linkUrlsOf(instance: string): ReadonlyMap<string, string>;
   /** Returns a function that says how the instance has reached a member past its proxies since now, or null. */
   watchBypass(instance: string): () => Promise<string | null>;
-  announceRevocation(instance: string, ttlMs: number): void;
+  announceRevocation(instance: string, lease: bigint, ttlMs: number): void;
 }
 
 export function isAppCluster(cluster: LaunchedCluster): cluster is AppCluster {
@@ -69,6 +68,8 @@ export function isAppCluster(cluster: LaunchedCluster): cluster is AppCluster {
 
 /** What one instance does with the members, as seen on its connections. */
 export interface InstanceTraffic {
+  /** Learns of each request and response before it is passed on. Default: nothing does. */
+  listener: TrafficListener;
   /** The number of its connections that are open, and that it has ever opened. */
   readonly open: number;
   readonly opened: number;

@@ -120,7 +120,7 @@ type InstanceRecord = { readonly instance: string } & (
   | { readonly kind: "started" | "paused" | "resumed" }
   /** `planned` is true if a fault ended the instance. */
   | { readonly kind: "exited"; readonly code: number | null; readonly signal: string | null; readonly planned: boolean }
-  | { readonly kind: "lease-revoked"; readonly ttlMs: number }
+  | { readonly kind: "lease-revoked"; readonly ttlMs: number; readonly lease?: string }
   /** A line that only the report uses. */
   | { readonly kind: "line"; readonly text: string }
   /** The line that begins a hold. `lock` is present if the plan tells several locks apart. */
@@ -146,8 +146,6 @@ type InstanceRecord = { readonly instance: string } & (
     }
   /** The longest lag of the view that began in each second. Unless it `isComplete`, some were not measured. */
   | { readonly kind: "lag-measured"; readonly lags: readonly ViewLag[]; readonly isComplete: boolean }
-  /** The instance's first connection to this member. */
-  | { readonly kind: "dialled"; readonly member: string }
   /** The fault has compacted the history past the instance's watch. */
   | { readonly kind: "watch-compacted"; readonly fault: string }
   /** Precedes the end of a probed hold: the time from the end of its first probe to the start of its last. */

@@ -3,7 +3,7 @@
  * Each record is a positive observation. The absence of one means something only if `whyUnobserved` returns null.
  */
 
-/** `lock` is what `asked` describes, and `other` is any other request for data, such as one of the v2 API. */
+/** `lock` is what `asked` describes, and `other` is any other request to the API except a login. */
 export const TRAFFIC_KINDS = ["read", "write", "lease", "watch", "lock", "other"] as const;
 export type TrafficKind = (typeof TRAFFIC_KINDS)[number];
 
@@ -26,8 +26,8 @@ export type TrafficRecord = { readonly instance: string } & (
   { readonly kind: "tapped" }
   /** Some of the instance's traffic, at any time of the run, is missing from the records. */
   | { readonly kind: "unobserved"; readonly reason: string }
-  /** The instance's first connection since its start, whether or not it reached a member. */
-  | { readonly kind: "connected" }
+  /** The instance's first connection for this member since its start, whether or not it got through. */
+  | { readonly kind: "connected"; readonly member: string }
   /** The first successful response to this kind of request since the instance's start. */
   | { readonly kind: "contact"; readonly traffic: TrafficKind }
   /** The first response that grants or renews this lease for the instance. */
@@ -41,7 +41,7 @@ export type TrafficRecord = { readonly instance: string } & (
     } & Ending)
   /**
    * The instance sent a Lock, a Campaign, or a transaction that puts `key` if it is absent or puts it with a lease on
-   * any condition. Repeated attempts are recorded once a second.
+   * a condition on that key. Repeated attempts are recorded once a second.
    */
   | { readonly kind: "asked"; readonly key: string }
   /**
@@ -55,7 +55,7 @@ export type TrafficRecord = { readonly instance: string } & (
       readonly asked: boolean;
       readonly revision: number | null;
     }
-  /** An owned key was deleted, or another instance took it over. `revision` is null unless a response told it. */
+  /** An owned key was deleted, not just overwritten. `revision` is null unless a response told it. */
   | ({ readonly kind: "key-removed"; readonly key: string; readonly revision: number | null } & Ending)
   /** A member confirmed a watch. `watch` is unique for the instance, and `rangeEnd` is as in etcd's API. */
   | { readonly kind: "watch-opened"; readonly watch: number; readonly key: string; readonly rangeEnd: string }

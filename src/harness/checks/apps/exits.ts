@@ -9,6 +9,7 @@ import { formatTimestamp, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
 import { findingOf, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
+import { instancesWithoutContact } from "./contact.ts";
 import { appCheck, exitText } from "./kind.ts";
 
 export const APP_EXITS: CheckKind = appCheck({
@@ -48,7 +49,8 @@ export const APP_EXITS: CheckKind = appCheck({
     const starts = recordsOfKind(records, "started").length;
     const summary = `${plural(starts, "start")}, ${plural(exits, "exit")} of its own`;
     const doubts = app.finishWithin === undefined ? [] : jobDoubts(app, records, faults);
-    return { summary, checked: starts, findings, doubts: starts === 0 ? ["no instance started"] : doubts };
+    const situations = instancesWithoutContact(records);
+    return { summary, checked: starts, findings, situations, doubts: starts === 0 ? ["no instance started"] : doubts };
   },
 });
 

@@ -12,6 +12,7 @@ import { formatTimestamp, plural } from "../../model/format.ts";
 import type { CheckResult, CounterexampleStep, Finding, Situation } from "../../model/verdict.ts";
 import { FINDINGS_SHOWN_MAX, Findings, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
+import { missedContact } from "./contact.ts";
 
 /** The evidence about one application. */
 export interface AppHistory {
@@ -68,7 +69,9 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
             ? check({ app, records, events, instances, starvation: new SpanSet(starvation) })
             : { summary: "nothing checked", checked: 0, doubts: ["its records are incomplete"] };
         for (const finding of report.findings ?? []) findings.addFinding(finding);
-        return concluded(app.name, report);
+        const others = planned.filter((other) => other !== app);
+        const situations = [...missedContact(records, events, others), ...(report.situations ?? [])];
+        return concluded(app.name, { ...report, situations });
       });
       const checked = reports.reduce((sum, report) => sum + report.checked, 0);
       const cause = CAUSES.find((candidate) => reports.some(({ doubt }) => doubt?.cause === candidate));

@@ -53,7 +53,7 @@ function lagsOutsideFaults(
   const faults = faultTimes(events).filter(
     ({ members }) => members.length === 0 || members.some((member) => !others.includes(member)),
   );
-  const dialled = recordsOfKind(records, "dialled").flatMap((record) =>
+  const dialled = recordsOfKind(records, "connected").flatMap((record) =>
     record.instance === instance ? record.member : [],
   );
   const unused: readonly string[] =

@@ -27,7 +27,7 @@ export const REVOKE_LEASE: FaultKind = instanceFault({
       for (const id of [...cluster.trafficOf(instance).leases]) {
         const { ttl, grantedTtl } = await lease.timeToLive({ id });
         if (ttl < 0) continue;
-        cluster.announceRevocation(instance, grantedTtl * 1000);
+        cluster.announceRevocation(instance, id, grantedTtl * 1000);
         await lease.revoke(id).then(
           () => revoked++,
           (error: unknown) => (messageOf(error).endsWith("requested lease not found") ? null : Promise.reject(error)),

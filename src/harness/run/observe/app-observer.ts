@@ -18,6 +18,7 @@ import type { App } from "../../model/apps.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Journal } from "../journal.ts";
 import { Examiner } from "./apps/examiner.ts";
+import { TrafficObserver } from "./apps/traffic.ts";
 
 const POLL_MS = 100;
 /** The application chooses its TTL, which must not keep a run from ending. */
@@ -39,6 +40,7 @@ export class AppObserver {
   readonly #examiners = new Map<string, Examiner>();
   /** It bypasses the proxies, so faults on links do not affect it. */
   readonly #etcd: Etcd;
+  readonly #traffic: TrafficObserver;
 
   constructor(context: Observed) {
     const { plan, apps, cluster, journal, prng } = context;
@@ -58,6 +60,7 @@ export class AppObserver {
       if (event.kind === "output") recorder?.output(event.instance, event.bytes);
       else recorder?.add(event);
     });
+    this.#traffic = new TrafficObserver(apps, this.#recorders, this.#etcd.client, journal.nowNs);
   }
 
   /** Starts the applications, and waits until they are ready. Rejects with an `EnvironmentError`. */
@@ -76,6 +79,7 @@ export class AppObserver {
     const finishing = (this.#context.plan.apps ?? []).map(async (app) => {
       const recorder = this.#recorders.get(app.name) as AppRecorder;
       const examiner = this.#examiners.get(app.name) as Examiner;
+      await this.#traffic.finish(app);
       await Promise.all([
         app.finishWithin !== undefined && this.#awaitExits(app, app.finishWithin, recorder),
         app.leads && this.#awaitHolders(app, app.leads, recorder),
@@ -93,6 +97,7 @@ export class AppObserver {
 
   async close(): Promise<void> {
     await Promise.all([...this.#examiners.values()].map((examiner) => examiner.close()));
+    this.#traffic.close();
     await this.#etcd.close();
   }
 

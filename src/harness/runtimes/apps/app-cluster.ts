@@ -36,9 +36,9 @@ interface AppSite {
 
 interface InstanceState extends InstanceValues {
   readonly gateway: Gateway;
+  /** For `verify` and its like: the same links through another gateway, so that their traffic is not the instance's. */
+  readonly commandEndpoints: readonly string[];
   loggedBytes: number;
-  /** Call when the instance opens a connection to a member. */
-  onDial(member: string): void;
 }
 
 /** The address of a member's client proxy. */
@@ -49,7 +49,7 @@ export function clientAddressOf({ members, spares }: LaunchedCluster, member: st
 
 /** Reserves the application's ports and opens its endpoints. Its host is yet to be opened, and must be closed. */
 export async function createAppCluster(app: FoundApp, site: AppSite, createHost: CreateHost): Promise<RunningApp> {
-  const { store, options, listeners } = site;
+  const { store, options } = site;
   const states = new Map<string, InstanceState>();
   const stateOf = (instance: string): InstanceState => states.get(instance) as InstanceState;
   const role = observed(appRole(app, stateOf), app, site, stateOf);
@@ -64,19 +64,12 @@ export async function createAppCluster(app: FoundApp, site: AppSite, createHost:
     const tls = app.tls ? certify(app, options.runDir) : null;
     for (const { name, linkPorts } of instances.filter((each) => each.role === role)) {
       const gateway = new Gateway(tls);
-      const onDial = dialReporter(site, app.name, name);
-      const endpoints: string[] = [];
-      for (const member of store.members) {
-        const port = await listeners.add((socket) => {
-          onDial(member.name);
-          gateway.serve(socket, linkPorts.get(member.name) as number);
-        });
-        endpoints.push(`${app.tls ? "https" : "http"}://127.0.0.1:${port}`);
-      }
+      const endpoints = await openEndpoints(app, site, gateway, linkPorts);
+      const commandEndpoints = await openEndpoints(app, site, new Gateway(tls), linkPorts);
       const own = new Map<string, number>();
       for (const key of new Set(app.placeholders)) if (key.startsWith("port.")) own.set(key, await ports.reserve());
       for (const port of own.values()) await ports.release(port);
-      states.set(name, { gateway, endpoints, ports: own, loggedBytes: 0, onDial });
+      states.set(name, { gateway, endpoints, commandEndpoints, ports: own, loggedBytes: 0 });
     }
     const host = createHost(options, { ports, instances, proxyPort: await ports.reserve(), failpoints: undefined });
     return new RunningApp(app, role, host, site, stateOf);
@@ -86,13 +79,19 @@ export async function createAppCluster(app: FoundApp, site: AppSite, createHost:
   }
 }
 
-/** Returns a function that reports the instance's first connection to each member. */
-function dialReporter(site: AppSite, app: string, instance: string): InstanceState["onDial"] {
-  const dialled = new Set<string>();
-  return (member) => {
-    if (!dialled.has(member)) site.emit({ app, instance, kind: "dialled", member });
-    dialled.add(member);
-  };
+/** Resolves with a URL for each member, which leads through the gateway to the proxy of the link to that member. */
+async function openEndpoints(
+  { tls }: FoundApp,
+  { store, listeners }: AppSite,
+  gateway: Gateway,
+  linkPorts: ReadonlyMap<string, number>,
+): Promise<readonly string[]> {
+  const endpoints: string[] = [];
+  for (const { name } of store.members) {
+    const port = await listeners.add((socket) => gateway.serve(socket, name, linkPorts.get(name) as number));
+    endpoints.push(`${tls ? "https" : "http"}://127.0.0.1:${port}`);
+  }
+  return endpoints;
 }
 
 /** Makes the endpoints' certificate. Each instance gets it in its data directory, which its user and image can read. */
@@ -200,8 +199,8 @@ export class RunningApp extends RoleCluster<Host> implements AppCluster {
     };
   }
 
-  announceRevocation(instance: string, ttlMs: number): void {
-    this.#site.emit({ app: this.app.name, instance, kind: "lease-revoked", ttlMs });
+  announceRevocation(instance: string, lease: bigint, ttlMs: number): void {
+    this.#site.emit({ app: this.app.name, instance, kind: "lease-revoked", lease: lease.toString(16), ttlMs });
   }
 
   announceCompaction(instance: string, fault: string): void {
@@ -229,7 +228,8 @@ export class RunningApp extends RoleCluster<Host> implements AppCluster {
     const logFile = this.logFile(`${instance}-${purpose}`);
     signal.throwIfAborted();
     rmSync(logFile, { force: true });
-    const exit = await member.run(commandOf(this.app, argv, member, this.stateOf(member.name)), signal, true, logFile);
+    const { commandEndpoints: endpoints, ports } = this.stateOf(member.name);
+    const exit = await member.run(commandOf(this.app, argv, member, { endpoints, ports }), signal, true, logFile);
     return { ...exit, output: readLogEnd(logFile) };
   }
 }

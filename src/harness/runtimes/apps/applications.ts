@@ -133,8 +133,7 @@ export class AppDeployment implements Applications {
     const caller = end === null ? undefined : this.#ownerOf(end);
     if (caller !== undefined) {
       const { running, name, linkPorts } = caller;
-      running.stateOf(name).onDial(member);
-      running.trafficOf(name).serve(socket, linkPorts.get(member) as number);
+      running.trafficOf(name).serve(socket, member, linkPorts.get(member) as number);
       return;
     }
     this.#strays.opened++;

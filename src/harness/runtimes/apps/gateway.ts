@@ -6,7 +6,8 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { type SecureContext, TLSSocket } from "node:tls";
 import type { InstanceTraffic } from "../../cluster/applications.ts";
-import { Tap } from "./tap.ts";
+import type { TrafficEvent, TrafficListener } from "../../model/traffic-events.ts";
+import { Tap } from "./tap/tap.ts";
 
 const HOST = "127.0.0.1";
 const CONNECTIONS_MAX = 4096;
@@ -62,9 +63,11 @@ function reset(socket: Socket): void {
 
 export class Gateway implements InstanceTraffic {
   opened = 0;
+  watches = 0;
+  listener: TrafficListener = () => undefined;
   readonly leases: Set<bigint> = new Set();
   readonly #tls: SecureContext | null;
-  readonly #taps = new Map<Socket, Tap>();
+  readonly #sockets = new Set<Socket>();
   /** The faults that wait for a response to lose. */
   readonly #waiting = new Set<(isLost: boolean) => void>();
 
@@ -73,19 +76,19 @@ export class Gateway implements InstanceTraffic {
   }
 
   get open(): number {
-    return this.#taps.size;
+    return this.#sockets.size;
   }
 
-  get watches(): number {
-    return [...this.#taps.values()].reduce((sum, { watches }) => sum + watches, 0);
-  }
-
-  /** Serves one of the instance's connections through the proxy at `port`. */
-  serve(raw: Socket, port: number): void {
-    const tap = new Tap({ leased: (id) => this.#leased(id), wrote: () => this.#wrote(raw) });
+  /** Serves one of the instance's connections to `member` through the proxy at `port`. */
+  serve(raw: Socket, member: string, port: number): void {
+    const tap = new Tap((event) => this.#read(event, raw));
     this.opened++;
-    this.#taps.set(raw, tap);
-    raw.once("close", () => this.#taps.delete(raw));
+    this.#sockets.add(raw);
+    this.listener({ kind: "connected", member });
+    raw.once("close", () => {
+      this.#sockets.delete(raw);
+      tap.close();
+    });
     const secureContext = this.#tls;
     if (secureContext === null) {
       relay(raw, raw, { host: HOST, port }, tap);
@@ -102,7 +105,7 @@ export class Gateway implements InstanceTraffic {
   }
 
   reset(): void {
-    for (const socket of this.#taps.keys()) reset(socket);
+    for (const socket of this.#sockets) reset(socket);
   }
 
   loseResponse(signal: AbortSignal): Promise<boolean> {
@@ -111,6 +114,14 @@ export class Gateway implements InstanceTraffic {
       this.#waiting.add(resolve);
       signal.addEventListener("abort", () => this.#waiting.delete(resolve) && resolve(false), { once: true });
     });
+  }
+
+  #read(event: TrafficEvent, socket: Socket): void {
+    if (event.kind === "leased") this.#leased(event.lease);
+    else if (event.kind === "wrote") this.#wrote(socket);
+    else if (event.kind === "watch-opened") this.watches++;
+    else if (event.kind === "watch-closed") this.watches--;
+    this.listener(event);
   }
 
   /** Keeps the leases that were used last. */

@@ -39,7 +39,8 @@ test("application faults hit only their instance, through TLS and authentication
     const left = (await store.lease.list()).leases.map(({ id }) => `lease ${id}`);
     assert.deepEqual(left, [output("a-n2").split("\n")[0]]);
     const revoked = events.filter(({ kind }) => kind === "lease-revoked");
-    assert.deepEqual(revoked, [{ app: "a", instance: "a-n1", kind: "lease-revoked", ttlMs: 600_000 }]);
+    const id = BigInt(/^lease (\d+)/.exec(output("a-n1"))?.[1] ?? "").toString(16);
+    assert.deepEqual(revoked, [{ app: "a", instance: "a-n1", kind: "lease-revoked", lease: id, ttlMs: 600_000 }]);
 
     assert.equal(await fault({ "compact-watch": first }), null);
     await printed("a-n1", "compacted");

@@ -1,0 +1,52 @@
+/** The situations that every check of an application needs: that it used the store, and did so in time for a fault. */
+import { faultTimes } from "../../metrics/holds.ts";
+import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
+import { whyUnobserved } from "../../model/app-traffic.ts";
+import { type App, instanceNames } from "../../model/apps.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { formatTimestamp } from "../../model/format.ts";
+import type { Situation } from "../../model/verdict.ts";
+
+type Missed = Omit<Situation, "app"> & { readonly isRequired: boolean };
+
+/**
+ * The situation for lack of which the run proves nothing about one application, if there is one. `others` are the
+ * plan's other applications, whose faults it cannot meet. Earlier releases did not record contact, so they lack none.
+ */
+export function missedContact(
+  records: readonly AppRecord[],
+  events: readonly RunEvent[],
+  others: readonly App[],
+): readonly Missed[] {
+  if (!records.some(({ kind }) => kind === "tapped")) return [];
+  const contacts = recordsOfKind(records, "contact");
+  const connections = recordsOfKind(records, "connected");
+  // A program may ask for the members' status long before it begins its work.
+  const first = contacts.find(({ traffic }) => traffic !== "other") ?? contacts[0];
+  if (first === undefined) {
+    const seen =
+      connections.length === 0 ? "no instance connected" : "its connections had none: check TLS and credentials";
+    const needs = `a request that is seen to succeed (${whyUnobserved(records) ?? seen})`;
+    return [{ tests: "its use of the store", needs, arose: false, isRequired: true }];
+  }
+  const foreign = others.flatMap(instanceNames);
+  const faults = faultTimes(events).filter(({ members }) => !members.some((name) => foreign.includes(name)));
+  // The fault itself may have held up the first response.
+  const hasMetFault = faults.some(
+    ({ startNs, endNs }) => first.atNs <= endNs || connections.some(({ atNs }) => startNs <= atNs && atNs <= endNs),
+  );
+  if (faults.length === 0 || hasMetFault) return [];
+  const needs = `contact with the store before the last fault ends (the first was at ${formatTimestamp(first.atNs)})`;
+  return [{ tests: "its behaviour under faults", needs, arose: false, isRequired: true }];
+}
+
+/** The instances that were never seen to use the store, although others were. A standby may be such an instance. */
+export function instancesWithoutContact(records: readonly AppRecord[]): readonly Missed[] {
+  const active = new Set(recordsOfKind(records, "contact").map(({ instance }) => instance));
+  const tapped = new Set(recordsOfKind(records, "tapped").map(({ instance }) => instance));
+  if (active.size === 0) return [];
+  const needs = "a request of that instance that is seen to succeed";
+  return [...tapped]
+    .filter((name) => !active.has(name))
+    .map((tests) => ({ tests, needs, arose: false, isRequired: false }));
+}
