@@ -64,14 +64,15 @@ export function healthyPeriodOf(
 
 /**
  * Checks the latest operations that started after `sinceNs` and went to `members`, by class, by member and by both.
- * Each subject with enough of them maps to its slowdown, or to null if it has none. A timeout counts with the time that
- * it took; other errors, and operations in flight, do not count.
+ * Each subject with `samplesMin` of them maps to its slowdown, or to null if it has none. A timeout counts with the
+ * time that it took; other errors, and operations in flight, do not count.
  */
 export function recentSlowdowns(
   operations: Operations,
   sinceNs: number,
   members: readonly string[],
   { mediansNs, marginNs }: HealthyPeriod,
+  samplesMin: number = SAMPLES_MIN,
 ): ReadonlyMap<string, Slowdown | null> {
   const { startNs, texts } = operations;
   const classOf = classesOf(operations);
@@ -87,7 +88,7 @@ export function recentSlowdowns(
   // A class that is slow on only some members may reach `SLOW_SHARE` neither in the class nor on any member.
   const pairOf = (row: number): string => pairName(classOf(row), memberOf(row));
   for (const [subject, own] of [...groupBy(rows, classOf), ...groupBy(rows, memberOf), ...groupBy(rows, pairOf)]) {
-    if (own.length < SAMPLES_MIN) continue;
+    if (own.length < samplesMin) continue;
     const fromNs = startNs.get(own[0] as number) - RECENT_NS;
     const recent = own.filter((row, i) => i < SAMPLES_MIN || startNs.get(row) >= fromNs);
     const slow = recent.filter((row) => latencyNs(operations, row) > SLOW_FACTOR * healthyNs(row) + marginNs);

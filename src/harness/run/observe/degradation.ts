@@ -46,7 +46,8 @@ export async function measureDegradation(
   const slowdowns = (): LatencyAfterFaults["slowdowns"] =>
     [...checked.values()].filter((slowdown) => slowdown !== null);
   const unchecked = isRequired ? [...healthy.mediansNs.keys()].filter((name) => !checked.has(name)) : [];
-  const doubted = [...slowdowns().map(({ subject }) => subject), ...unchecked];
+  const earlier = slowdowns();
+  const doubted = [...earlier.map(({ subject }) => subject), ...unchecked];
   const isComplete = (): boolean => checked.size > 0 && doubted.every((subject) => checked.has(subject));
   const startNs = journal.nowNs();
   if (doubted.length > 0) {
@@ -57,6 +58,12 @@ export async function measureDegradation(
         return slowdowns().length === 0 && isComplete();
       };
       await pollUntil(hasRecovered, { clock, intervalMs: CHECK_EVERY_MS, timeoutMs: recoveryMs, signal });
+      // A store can be too slow to yield enough samples. Its earlier slowdown stands unless the few contradict it.
+      const sparse = recentSlowdowns(operations, startNs, members, healthy, 1);
+      const standing = broadestSlowdowns(earlier, members, healthy).filter(
+        ({ subject }) => sparse.get(subject) !== null,
+      );
+      checked = new Map([...standing.map((slowdown) => [slowdown.subject, slowdown] as const), ...checked]);
     });
   }
   if (slowdowns().length === 0 && !isComplete()) return null;

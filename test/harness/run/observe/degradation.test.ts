@@ -16,14 +16,15 @@ const PLAN = { phases: [PHASE], faults: [{ name: "cut", phase: "p", atMs: 3000, 
 const THRESHOLDS = { thresholds: ["request.run.degradation < 300ms"] };
 const HEALTHY = { continuedNs: 0, slowdowns: [] };
 
-/** 100 requests a second for 10 s. They take 5 ms until the fault at 3 s, and then what `latencyMs` returns. */
+/** 100 requests a second for 10 s. They take 5 ms until the fault at 3 s, and then `latencyMs`, unless null. */
 async function measure(latencyMs, { plan = {}, healed = 5, isTrial = false } = {}) {
   const clock = new ManualClock();
   const addSecond = (operations: Operations, second: number): void => {
     for (let id = second * 100; id < (second + 1) * 100; id++) {
       const kind = id % 10 === 0 ? "delete" : "put";
       const member = MEMBERS[id % 3];
-      const ms = second < 3 ? 5 : latencyMs({ second, kind, member });
+      const ms = second < 3 ? 5 : latencyMs({ second, kind, member, id });
+      if (ms === null) continue;
       const response = { kind, revision: id + 2, deleted: 1 };
       const outcome = ms < DEADLINE_MS ? { kind: "ok", response } : { kind: "unknown", reason: DEADLINE_REASON };
       const times = { intendedNs: id * 1e7, startNs: id * 1e7, endNs: id * 1e7 + ms * 1e6 };
@@ -68,6 +69,20 @@ test("a rare class or one member that stays slow is reported after the recovery 
   });
   assert.deepEqual(await measure(({ kind }) => (kind === "delete" ? 116 : 5)), lasting("delete", 116));
   assert.deepEqual(await measure(({ member }) => (member === "n2" ? DEADLINE_MS : 5)), lasting("n2", DEADLINE_MS));
+});
+
+test("a slowdown stands if the continued load has too few samples, unless those are fast", async () => {
+  const withOneMoreDelete = (laterMs) =>
+    measure(({ second, kind, id }) => {
+      if (kind === "put") return 5;
+      if (second < 10) return 605;
+      return id === 1500 ? laterMs : null;
+    });
+  for (const laterMs of [605, null])
+    assert.deepEqual((await withOneMoreDelete(laterMs))?.slowdowns, [
+      { subject: "delete", beforeNs: 5e6, afterNs: 605e6 },
+    ]);
+  assert.equal(await withOneMoreDelete(5), null);
 });
 
 test("a class that stays slow on only some members is reported", async () => {
