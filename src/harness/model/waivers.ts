@@ -105,7 +105,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["threshold", "too-few-samples"],
     becomes: "host-stall",
     needs: "A stall of the host was measured, and the threshold is on `degradation` or `elections-without-fault`.",
-    limit: "Elections outside the stall and its recovery time still count, and so does degradation that outlasts them.",
+    limit:
+      "Elections outside the stall and its recovery time still count, and so does degradation that outlasts them. A missing measurement needs a stall that took up the time before the first fault, or after the load.",
   },
   "unsettled-cluster": {
     scope: "run",
@@ -127,7 +128,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["nothing-to-check", "missing-data", "fault-unverified"],
     becomes: "warning",
     needs: "A member crashed, and so could be neither faulted nor checked.",
-    limit: "Every crash of the run must be listed under `known`.",
+    limit:
+      "Every crash of the run must be listed under `known`. A fault that was unverified before the first crash still counts, and so do a load that had ended by then with nothing to check, and missing data if another member did not respond despite a quorum.",
   },
 
   "unlucky-seeds": {

@@ -1,6 +1,7 @@
 /** The result of one run within a suite run. The suite run's outcome and history are derived from these records. */
 
 import type { BuildIdentity } from "../model/build.ts";
+import type { DoubtCause } from "../model/doubts.ts";
 import { type Evidence, sourceName } from "../model/outcome.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import type { Anomaly, Failure } from "../reproduce/trials/failure.ts";
@@ -34,6 +35,8 @@ export interface Attempt {
   readonly failures?: readonly Failure[];
   /** The signature of each crash, or null for a crash without one. */
   readonly crashes: readonly (string | null)[];
+  /** The causes of doubt that the crashes do not explain. Absent without a crash, and in earlier releases. */
+  readonly doubtsBesideCrashes?: readonly DoubtCause[];
   /** Only for a hunt: its failures, by the subject of their evidence. */
   readonly causes?: Readonly<Record<string, Failure | Anomaly>>;
   /** Missed thresholds, as they were written. */

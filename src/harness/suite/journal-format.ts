@@ -4,6 +4,7 @@ import { type Format, fileName, format, number, text, texts, timestamp } from ".
 import { BUILD, EVIDENCE } from "../history/formats/shared.ts";
 import { HOST, SUITE_METRIC } from "../history/formats/suite-run.ts";
 import type { OwnerProcess } from "../host/owner.ts";
+import { DOUBT_CAUSES } from "../model/doubts.ts";
 import type { SuiteHost } from "../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
@@ -68,6 +69,7 @@ const attempt = z.object({
   rules: z.record(text, texts).optional(),
   failures: z.array(failure).optional(),
   crashes: z.array(text.nullable()).optional(),
+  doubtsBesideCrashes: z.array(z.enum(DOUBT_CAUSES)).optional(),
   causes: z.record(text, cause).optional(),
   missed: texts,
   missedBeyondTiming: texts.optional(),

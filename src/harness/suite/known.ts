@@ -55,7 +55,8 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
   return attempt.evidence.flatMap((evidence) => {
     if (evidence.kind === "violation") return matchViolation(evidence, attempt, entries, registry);
     if (evidence.kind === "crash") return asKnown(evidence, ofCrashes);
-    return ofCrashes.length > 0 ? waive("after-known-crash", evidence) : evidence;
+    const isUnrelated = attempt.doubtsBesideCrashes?.some((cause) => cause === evidence.cause);
+    return ofCrashes.length > 0 && !isUnrelated ? waive("after-known-crash", evidence) : evidence;
   });
 }
 
@@ -65,7 +66,8 @@ function coversFailure(entry: KnownFailure, found: Failure | Anomaly | undefined
   if (found?.kind === "liveness") return entry.check === LIVENESS;
   if (found?.kind !== "violation" || entry.check !== found.check) return false;
   const rules = rulesOfCheck(found.check, registry);
-  const hasRule = rules.length === 0 || found.rule === undefined || rulesCovered(entry, rules).includes(found.rule);
+  const possible = found.rule === undefined ? rules : [found.rule];
+  const hasRule = rules.length === 0 || possible.every((rule) => rulesCovered(entry, rules).includes(rule));
   return hasRule && entry.class?.includes(found.class ?? "") !== false;
 }
 

@@ -22,6 +22,7 @@ import { failuresOf, failureText } from "../reproduce/trials/failure.ts";
 import type { Interruption } from "../run/hooks.ts";
 import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type HuntReport, type RunReport, runChild } from "./child.ts";
+import { doubtsBesideCrashes } from "./crash-doubts.ts";
 import { trackedValues } from "./metrics.ts";
 import { expectedMs, type Job } from "./schedule.ts";
 import type { PlanSettings } from "./suite.ts";
@@ -137,7 +138,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunR
     broken: violated.map(({ check }) => check),
     rules: Object.fromEntries(violated.flatMap(({ check, rules }) => (rules === undefined ? [] : [[check, rules]]))),
     failures: failuresOf(typedVerdict(verdict)),
-    crashes: (verdict.crashed ?? []).length === 0 ? [] : crashesIn(join(folder, verdict.run)),
+    ...((verdict.crashed ?? []).length === 0 ? {} : crashesIn(join(folder, verdict.run))),
     missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
     ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),
     figures: trackedValues(job.entry, { figures, samples }),
@@ -153,8 +154,10 @@ function findingsOf({ outcome, kinds }: HuntReport): Partial<Attempt> {
 }
 
 /** Reads the crashes from the events, because the verdict lists each signature once and omits crashes without one. */
-function crashesIn(runFolder: string): Attempt["crashes"] {
-  return readEvents(runFolder).flatMap((event) =>
+function crashesIn(runFolder: string): Pick<Attempt, "crashes" | "doubtsBesideCrashes"> {
+  const events = readEvents(runFolder);
+  const crashes = events.flatMap((event) =>
     event.kind === "member-exited" && event.crashed ? [event.reason ?? null] : [],
   );
+  return { crashes, doubtsBesideCrashes: doubtsBesideCrashes(events) };
 }

@@ -99,9 +99,17 @@ test("missing data is excused only if every crash is listed, and an outage never
     assert.equal(kindsAfter("index 7", other), "crash,inconclusive,liveness");
 });
 
-test("a hunt's violation without a rule matches any entry of its check", () => {
+test("waiver after-known-crash stops at the doubts that the crash cannot have caused", () => {
+  const evidence = [doubt("missing-data"), doubt("fault-unverified")];
+  const attempt = { crashes: ["panic"], doubtsBesideCrashes: ["fault-unverified"], evidence };
+  assert.equal(kindsOf([{ crash: "panic" }], attempt), "warning,inconclusive");
+});
+
+test("a hunt's violation without a rule needs an entry that covers every rule of its check", () => {
   const hunt = huntWith({ kind: "violation", check: "watch" });
-  assert.equal(kindsOf([ORDER_BUG], hunt), "known");
+  assert.equal(kindsOf([ORDER_BUG], hunt), "violation");
+  assert.equal(kindsOf([{ check: "watch" }], hunt), "violation");
+  assert.equal(kindsOf([{ check: "lease" }], huntWith({ kind: "violation", check: "lease" })), "known");
   assert.equal(kindsOf([{ check: "lease" }], hunt), "violation");
 });
 

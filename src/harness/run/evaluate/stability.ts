@@ -6,7 +6,7 @@ import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
 import { Stalls } from "../../checks/liveness/stalls.ts";
 import { seconds } from "../../checks/liveness/texts.ts";
 import { countElections, electionsOf } from "../../metrics/elections.ts";
-import { timedPhases } from "../../metrics/intervals.ts";
+import { type Span, timedPhases } from "../../metrics/intervals.ts";
 import { meetsThreshold } from "../../metrics/thresholds.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatDuration, plural } from "../../model/format.ts";
@@ -58,8 +58,7 @@ export function isExplainedByStall(result: ThresholdResult, facts: StabilityFact
   const stalls = new Stalls(starvationOf(samples), recoveryNs);
   if (result.figure === DEGRADATION_METRIC) {
     const probe = events.find((event) => event.kind === "recovery-probed");
-    // A stall can prevent the measurement: it may cover the healthy period, or fail the probe.
-    if (probe?.latency === undefined) return stalls.touches(0, samples.durationNs);
+    if (probe?.latency === undefined) return comparedPeriods(facts).some((period) => stalls.explainsWait(period));
     const continued = { startNs: probe.atNs - probe.latency.continuedNs, endNs: probe.atNs };
     return meetsThreshold(result, 0) && stalls.explainsWait(continued);
   }
@@ -71,4 +70,15 @@ export function isExplainedByStall(result: ThresholdResult, facts: StabilityFact
     (atNs) => !disrupted.touches(atNs, atNs) && !stalls.touches(atNs, atNs),
   );
   return meetsThreshold(result, unexplained);
+}
+
+/** The periods whose requests a measurement of degradation needs: before the first fault, and after the load. */
+function comparedPeriods({ plan, events, samples }: StabilityFacts): readonly Span[] {
+  const loadStart = events.find(({ kind }) => kind === "phase-started");
+  const fault = events.find(({ kind }) => kind === "fault-injected");
+  if (loadStart === undefined || fault === undefined) return [];
+  const healthy = { startNs: loadStart.atNs, endNs: fault.atNs };
+  const loadEnd = events.find((event) => event.kind === "phase-ended" && event.phase === plan.phases.at(-1)?.name);
+  const endNs = events.find(({ kind }) => kind === "recovery-probed")?.atNs ?? samples.durationNs;
+  return loadEnd === undefined ? [healthy] : [healthy, { startNs: loadEnd.atNs, endNs }];
 }

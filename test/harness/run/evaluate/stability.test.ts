@@ -25,6 +25,7 @@ function evaluate({ elections = [], latency = { continuedNs: 0, slowdowns: [] },
     ...[0, ...elections, 51].map((second, term) => ({ atNs: second * S, kind: "leader", member: "n1", term })),
     { atNs: 50 * S, kind: "fault-injected", fault: "cut" },
     { atNs: 52 * S, kind: "fault-healed", fault: "cut" },
+    { atNs: 60 * S, kind: "phase-ended", phase: "p" },
     { atNs: 80 * S, kind: "recovery-probed", latency: latency ?? undefined },
   ].sort((a, b) => a.atNs - b.atNs);
   const samples = {
@@ -58,11 +59,13 @@ test("a miss that a stall explains is inconclusive, with the host as its cause",
   assert.equal(evaluate({ elections: EIGHT, stall: [4, 16] }).result, "INCONCLUSIVE host-stall");
   assert.equal(evaluate({ latency: SLOW, stall: [61, 80] }).result, "INCONCLUSIVE host-stall");
   assert.equal(evaluate({ latency: null, stall: [61, 80] }).result, "INCONCLUSIVE host-stall");
+  assert.equal(evaluate({ latency: null, stall: [0, 49] }).result, "INCONCLUSIVE host-stall");
   assert.equal(evaluate({ stall: [0, 80] }).result, "PASS");
 });
 
 test("waiver stalled-metric stops at what happened outside the stall and its recovery time", () => {
   assert.equal(evaluate({ elections: EIGHT, stall: [4, 14] }).result, "FAIL");
   assert.equal(evaluate({ latency: SLOW, stall: [30, 50] }).result, "FAIL");
-  assert.equal(evaluate({ latency: null }).result, "INCONCLUSIVE too-few-samples");
+  for (const stall of [null, [10, 11], [50, 58], [70, 71]])
+    assert.equal(evaluate({ latency: null, stall }).result, "INCONCLUSIVE too-few-samples");
 });
