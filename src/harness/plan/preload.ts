@@ -3,7 +3,7 @@ import { meanValueBytes } from "../model/data-set.ts";
 import { formatBytes, formatCount } from "../model/format.ts";
 import { PRELOAD_PHASE } from "../model/history.ts";
 import type { KeySpace, Plan } from "../model/plan.ts";
-import { quotaBytesOf } from "../model/quota.ts";
+import { quotaBytesOf, quotaSettingOf } from "../model/quota.ts";
 import type { ValidationError } from "./text.ts";
 
 /** The checker keeps a model of every written key in memory. */
@@ -19,18 +19,15 @@ export function resolvedKeys(keys: KeySettings, plan: Pick<Plan, "flags">): KeyS
   return { ...keys, preload: errors.length === 0 };
 }
 
-export function preloadErrors({
-  keys,
-  phases,
-  flags = {},
-}: Pick<Plan, "keys" | "phases" | "flags">): readonly ValidationError[] {
+export function preloadErrors(plan: Pick<Plan, "keys" | "phases" | "flags" | "env">): readonly ValidationError[] {
+  const { keys, phases } = plan;
   if (keys.preload !== true) return [];
   const errors: ValidationError[] = [];
   const namesake = phases.findIndex(({ name }) => name === PRELOAD_PHASE);
   if (namesake >= 0)
     errors.push({ path: ["phases", namesake, "name"], message: `"${PRELOAD_PHASE}" is reserved with keys.preload` });
   const bytes = Math.round(keys.count * meanValueBytes(keys));
-  const quotaBytes = quotaBytesOf(flags["quota-backend-bytes"]);
+  const quotaBytes = quotaBytesOf(quotaSettingOf(plan));
   if (keys.count > PRELOADED_KEYS_MAX) {
     const message = `must be at most ${formatCount(PRELOADED_KEYS_MAX)}, unless keys.preload is false`;
     errors.push({ path: ["keys", "count"], message });

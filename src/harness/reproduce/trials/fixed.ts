@@ -34,6 +34,7 @@ export interface FixedResult {
   /** The name of the failure that was looked for; null if the old build showed none. */
   readonly failure: string | null;
   readonly old: Rate;
+  /** The conclusive runs of the new build. One that only missed a threshold does not count as failed. */
   readonly new: Rate;
   /** The 95 % upper confidence bound on the new build's failure rate, from 0 to 1. Null unless `kind` is "fixed". */
   readonly hidden: number | null;
@@ -102,7 +103,10 @@ export async function testFix(options: FixedOptions): Promise<FixedResult> {
   };
 }
 
-/** An inconclusive run counts as one without the failure. That needs no waiver, since it only asks more of the fix. */
+/**
+ * An inconclusive run counts as one without the failure. That needs no waiver, since it cannot help the fix: it lowers
+ * a measured rate, and with a known rate it uses up one of the tries to reproduce the failure.
+ */
 async function runOld(options: FixedOptions): Promise<Reproduction> {
   const { oldRate, log } = options;
   const runsMax = oldRate === null ? OLD_RUNS : runsToReproduce(oldRate, ERROR_PROBABILITY);
@@ -148,10 +152,10 @@ async function runNew(failure: Failure, needed: number, options: FixedOptions): 
   const name = failureName(failure);
   const tally = new RunTally();
   let clean = 0;
-  const conclusion = (answer: Classification, text: string, failed = 0): Conclusion => ({
+  const conclusion = (answer: Classification, text: string, rate: Rate = { failed: 0, runs: clean }): Conclusion => ({
     answer,
     text,
-    rate: { failed, runs: clean + failed },
+    rate,
     evidence: summarizeSeries(evaluateSeries("unlucky-seeds", tally.runs)),
   });
   for (let number = 1; clean < needed; number++) {
@@ -163,10 +167,15 @@ async function runNew(failure: Failure, needed: number, options: FixedOptions): 
         ? `still fails (${name})`
         : `fails in another way (${failureName(first)})`;
       // Scripts rely on exit code 2 for a broken build, also if it crashes or hangs.
-      return conclusion({ kind: "violation" }, `the new build ${what}, in run ${number}`, 1);
+      return conclusion({ kind: "violation" }, `the new build ${what}, in run ${number}`, {
+        failed: 1,
+        runs: clean + 1,
+      });
     }
-    if (status === "FAIL")
-      return conclusion({ kind: "threshold" }, `the new build missed a threshold, in run ${number}`);
+    if (status === "FAIL") {
+      const text = `the new build missed a threshold, in run ${number}`;
+      return conclusion({ kind: "threshold" }, text, { failed: 0, runs: clean + 1 });
+    }
     if (status === "PASS") options.log(`run ${++clean} of ${needed} of the new build is clean`);
     const atBest = evaluateSeries("unlucky-seeds", [...tally.runs, { evidence: [], times: needed - clean }]);
     if (!atBest.isConclusive) {

@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { App } from "../../model/apps.ts";
 import type { Plan } from "../../model/plan.ts";
-import { quotaBytesOf } from "../../model/quota.ts";
+import { quotaBytesOf, quotaSettingOf } from "../../model/quota.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 
 /** The store and its settings, and what has no effect on the test. Every run has another seed anyway. */
@@ -29,7 +29,7 @@ export function changedTest(old: Plan, changed: Plan): string | null {
   if (lost !== undefined) return `check ${lost}`;
   if (changed.members < old.members) return "members";
   // A full store may reject writes, so a lower quota takes them out of the test.
-  const quotaOf = ({ flags }: Plan): number => quotaBytesOf(flags?.["quota-backend-bytes"]);
+  const quotaOf = (plan: Plan): number => quotaBytesOf(quotaSettingOf(plan));
   if (quotaOf(changed) < quotaOf(old)) return "quota";
   return (
     changedKey(old, changed, [...FREE_IN_PLAN, "checks", "members", "apps"]) ??

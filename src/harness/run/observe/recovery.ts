@@ -14,7 +14,7 @@ import type { ProbeResult, ProbeSettings } from "../../load/recovery/probe.ts";
 import { MIX, type RecoveryFailure, type ShapeTotal, WATCHERS } from "../../model/account.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
-import { mayReachQuota, quotaBytesOf } from "../../model/quota.ts";
+import { mayReachQuota, quotaBytesOf, quotaSettingOf } from "../../model/quota.ts";
 import type { Registry } from "../../registry.ts";
 import { ELECTION_TIMEOUT_MS } from "../../targets/command-line.ts";
 import type { Journal } from "../journal.ts";
@@ -47,7 +47,7 @@ export function recoveryMsOf(plan: Plan, registry: Registry): number {
  * `peakBytes` is the largest size of a database in the measured phases, if it is known.
  */
 export function hasQuota(plan: Plan, registry: Registry, peakBytes?: number): boolean {
-  const flag = memberFlags(plan, registry)["--quota-backend-bytes"];
+  const flag = memberFlags(plan, registry)["--quota-backend-bytes"] ?? quotaSettingOf(plan);
   const isEndMeasured = plan.phases.at(-1)?.measured !== false;
   return flag !== undefined && mayReachQuota(quotaBytesOf(flag), isEndMeasured ? peakBytes : undefined);
 }

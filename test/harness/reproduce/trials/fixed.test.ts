@@ -88,6 +88,7 @@ test("one check that throws or one missed threshold prevents a pass, and a crash
     results.map(({ kind, outcome }) => `${kind} ${outcome.exitCode}`),
     ["unknown 3", "unknown 3", "unknown 1", "broken 2"],
   );
+  assert.deepEqual(results[2]?.new, { failed: 0, runs: 1 });
 });
 
 test("the new side may change settings and commands, but not what is tested", () => {
@@ -113,6 +114,9 @@ test("the new side may change settings and commands, but not what is tested", ()
   assert.equal(changedTest(plan, { ...plan, target: lenient }), "rule against revision-gaps");
   const withQuota = (bytes) => changed({ flags: { "quota-backend-bytes": bytes } });
   assert.deepEqual([300_000, 0, -1, 8e9].map(withQuota), ["quota", null, null, null]);
+  const quotaInEnv = (bytes) => ({ env: { ETCD_QUOTA_BACKEND_BYTES: bytes } });
+  assert.deepEqual(["300000", 8e9].map(quotaInEnv).map(changed), ["quota", null]);
+  assert.equal(changedTest(planWith(quotaInEnv(8e9)), plan), "quota");
   assert.equal(changed({ faults: [] }), "faults");
   assert.equal(changed({ phases: [{ ...phase, open: { ratePerSecond: 1 } }] }), "phases");
   assert.equal(changed({ checks: ["linearizable"] }), `check ${planWith({}).checks[1]}`);
