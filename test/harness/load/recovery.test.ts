@@ -53,15 +53,17 @@ async function probe(serviceMs: number, options = {}, errorOf = (_key: string): 
 }
 
 test("a slow cluster gets no timeouts from the probe, even if that outlasts the recovery time", async () => {
-  const { failures, timeouts, seconds } = await probe(30);
-  assert.deepEqual([failures, timeouts], [[], 0]);
-  assert.ok(seconds > 20);
+  for (const serviceMs of [30, 100, 200]) {
+    const { failures, timeouts, seconds } = await probe(serviceMs);
+    assert.deepEqual([failures, timeouts], [[], 0], `${serviceMs} ms for each request`);
+    assert.ok(seconds > 20);
+  }
 });
 
 test("the probe backs off from a cluster that has become slower than it was", async () => {
-  const { failures, timeouts } = await probe(100, { servedPerSecond: 5000, isBrief: true });
+  const { failures, timeouts, mostInFlight } = await probe(100, { servedPerSecond: 5000, isBrief: true });
   assert.deepEqual(failures, []);
-  assert.ok(timeouts > 0);
+  assert.ok(timeouts > 0 && timeouts < 2 * mostInFlight, `${timeouts} timeouts, ${mostInFlight} in flight`);
 });
 
 test("a light load does not slow the probe of a fast cluster, whose concurrency is still bounded", async () => {

@@ -40,7 +40,7 @@ export class Throttle {
     this.#pauses = pauses;
     this.#quickMs = deadlineMs * QUICK_SHARE;
     this.#intervalMs = 1000 / Math.max(servedPerSecond, PER_SECOND_MIN);
-    this.#limit = Math.max(IN_FLIGHT_MIN, Math.floor(this.#quickMs / this.#intervalMs));
+    this.#limit = Math.max(IN_FLIGHT_MIN, Math.floor((servedPerSecond * this.#quickMs) / 1000));
     this.#pacedUntilMs = isPaced ? Number.POSITIVE_INFINITY : 0;
   }
 
