@@ -47,5 +47,6 @@ function refusalWarning(records: readonly WatcherRecord[]): Pick<CheckResult, "w
   const refusals = records.filter((record) => isRefusal(record) && record.reason.startsWith(CANCELED_PREFIX));
   const [first] = refusals;
   if (first === undefined) return {};
-  return { warnings: [`Watches were refused ${plural(refusals.length, "time")}: ${refusalText(first)}.`] };
+  // The history leaves out the retries that were refused too.
+  return { warnings: [`Watches were refused at least ${plural(refusals.length, "time")}: ${refusalText(first)}.`] };
 }

@@ -83,8 +83,8 @@ export class Watcher {
    * because of `watchFrom`).
    */
   #isRestarting = false;
-  /** Whether a refusal has been recorded since the last confirmed watch. */
-  #wasRefused = false;
+  /** The kinds of refusal that have been recorded since the last confirmed watch. */
+  readonly #refusals = new Set<"canceled" | "broken">();
   #keepsWatch = false;
   /** The start revision of the current watch. */
   #watchedFrom = 0;
@@ -246,7 +246,7 @@ export class Watcher {
     if (response.created && !response.canceled && this.#watchId === null) {
       this.#watchId = response.watchId;
       this.#open = true;
-      this.#wasRefused = false;
+      this.#refusals.clear();
       this.#nextRevision = startRevision;
       this.#watchedFrom = startRevision;
       this.#isRestarting = false;
@@ -323,14 +323,18 @@ export class Watcher {
   }
 
   /**
-   * Records only the first of consecutive refusals, since the retries would fill the history and the account has them
-   * all. One that claims a compaction makes the next watch skip revisions, so it is always recorded.
+   * Of consecutive refusals, records only the first cancellation and the first broken stream, since the retries would
+   * fill the history and the account has them all. One that claims a compaction makes the next watch skip revisions, so
+   * it is always recorded.
    */
   #refused(startRevision: number, reason: string, detail: WatcherDetail): void {
     const { recorder, watcher, nowNs } = this.#options;
     const isCompacted = detail.compactRevision !== undefined;
-    if (isCompacted || !this.#wasRefused) recorder.watcher(watcher, nowNs(), "refused", startRevision, reason, detail);
-    this.#wasRefused = !isCompacted;
+    const kind = reason.startsWith(CANCELED_PREFIX) ? "canceled" : "broken";
+    if (isCompacted || !this.#refusals.has(kind))
+      recorder.watcher(watcher, nowNs(), "refused", startRevision, reason, detail);
+    if (isCompacted) this.#refusals.clear();
+    else this.#refusals.add(kind);
   }
 
   #ended(reason: string, detail: WatcherDetail = {}): void {

@@ -382,7 +382,10 @@ test("a refusal excuses neither a watch that was open and silent, nor a false cl
 test("a watcher that catches up after a refusal passes with a warning", () => {
   const history = afterFirstEvent().opened(0, 3, 14).event(0, "a", "2", 3, 2, 31).event(0, "a", null, 4, 0, 51);
   const { verdict, warnings } = afterWait(history, notice("closed", 12, DENIED));
-  deepEqual([verdict, warnings], ["valid", [`Watches were refused 1 time: n0 refused watcher 0 (${DENIED}).`]]);
+  deepEqual(
+    [verdict, warnings],
+    ["valid", [`Watches were refused at least 1 time: n0 refused watcher 0 (${DENIED}).`]],
+  );
 });
 
 test("only Go etcd may omit a prev_kv, and only once the cancellation is sent", () => {

@@ -339,9 +339,10 @@ test("after a disconnect, clients and watchers reconnect to their member and mis
   });
 });
 
-test("a watcher records the first of several refusals, and keeps trying", async () => {
+test("a watcher records the first of several refusals of each kind, and keeps trying", async () => {
   await withDriver(async ({ driver, server }) => {
     await until(() => opened(driver).length === MEMBERS);
+    server.brokenWatches = 2;
     server.refusals = 3;
     [...server.streams][0]?.end();
     await until(() => opened(driver).length === MEMBERS + 1);
@@ -350,6 +351,7 @@ test("a watcher records the first of several refusals, and keeps trying", async 
       later.map(({ what, reason }) => [what, reason]),
       [
         ["closed", "ended by the member"],
+        ["refused", "ended by the member"],
         ["refused", "canceled: full"],
         ["opened", ""],
       ],

@@ -43,6 +43,8 @@ export class TinyServer {
   dropsEvents = false;
   /** The number of new watches that are still to be refused. */
   refusals = 0;
+  /** The number of new watches whose streams are still to be ended, before any is refused. */
+  brokenWatches = 0;
   /** Injected bug: range responses omit this key. */
   omitted: string | null = null;
   /** Every watch stream that is open. */
@@ -189,6 +191,11 @@ export class TinyServer {
       message: ({ requestUnion }) => {
         if (requestUnion?.kind !== "createRequest") return;
         const { key, rangeEnd, startRevision: from, prevKv } = requestUnion.value;
+        if (this.brokenWatches > 0) {
+          this.brokenWatches--;
+          stream.end();
+          return;
+        }
         if (this.refusals > 0) {
           this.refusals--;
           stream.send(
