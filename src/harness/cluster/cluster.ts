@@ -93,7 +93,7 @@ export interface Cluster {
   readonly tls?: TlsOptions | undefined;
   /**
    * The leader named by the member with the highest term. Resolves with null if no member knows a leader. Calls
-   * `onLeaderless` for each member that knows none, as soon as it responds.
+   * `onLeaderless` for each member that knows none, as soon as it tells its term, which may be after the result.
    */
   leader(
     onLeaderless?: (member: string, term: number) => void,

@@ -24,7 +24,9 @@ export abstract class ProbedCluster {
   ): Promise<{ readonly member: string; readonly term: number } | null> {
     const statuses = await this.#probeAll(async (probe, name) => {
       const status = await this.#status(probe, name);
-      if (status?.leaderId === 0n) onLeaderless?.(name, (await probe.currentTerm()) ?? status.term);
+      // Waiting for this term would delay the news of a leader that the other members have elected.
+      if (status?.leaderId === 0n && onLeaderless !== undefined)
+        void probe.currentTerm().then((term) => onLeaderless(name, term ?? status.term));
       return status;
     });
     let newest: MemberStatus | null = null;

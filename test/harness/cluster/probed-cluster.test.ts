@@ -1,6 +1,7 @@
 /** Polling the members of a cluster for their leader and term. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { Prng } from "../../../src/base/prng.ts";
 import { MemberHttp } from "../../../src/harness/cluster/member-http.ts";
 import { MemberProbe } from "../../../src/harness/cluster/probe.ts";
@@ -22,5 +23,13 @@ for (const [variables, expected] of [
     const cluster = new OneMember(new Map([["n1", "http://127.0.0.1:1"]]), new Prng(1), {});
     const terms: number[] = [];
     assert.equal(await cluster.leader((_member, term) => terms.push(term)), null);
+    await setImmediate();
     assert.deepEqual(terms, [expected]);
   });
+
+test("the poll does not wait for a candidate's term", async (t) => {
+  t.mock.method(MemberProbe.prototype, "status", async () => ({ memberId: 1n, leaderId: 0n, term: 2 }));
+  t.mock.method(MemberHttp.prototype, "request", () => new Promise(() => undefined));
+  const cluster = new OneMember(new Map([["n1", "http://127.0.0.1:1"]]), new Prng(1), {});
+  assert.equal(await Promise.race([cluster.leader(() => undefined), setImmediate("waiting")]), null);
+});

@@ -23,7 +23,7 @@ export async function watchLeaders({ cluster, nowNs, record, signal }: LeaderWat
   let knownTerm = 0;
   let electionTerm = 0;
   const onLeaderless = (member: string, term: number): void => {
-    if (knownTerm === 0 || term <= Math.max(knownTerm, electionTerm)) return;
+    if (signal.aborted || knownTerm === 0 || term <= Math.max(knownTerm, electionTerm)) return;
     electionTerm = term;
     record({ atNs: nowNs(), kind: "election", member, term });
   };
