@@ -3,12 +3,12 @@
  * the licences of the packages in it, and does the same for testcontainers. A bundle is rebuilt only if one of its
  * inputs has changed.
  */
-import { createHash } from "node:crypto";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { positionsFile } from "../env/node/source-positions.ts";
 import { replaceFile, writeCodeCache } from "./code-cache.ts";
+import { incrementalUpdate } from "./incremental.ts";
 import { positionTable } from "./position-table.ts";
 import { bundleFile, cacheFile, PROGRAMS, type Program } from "./run.ts";
 
@@ -169,31 +169,7 @@ function licences(inputs: readonly string[]): string {
   return `${sections.join("\n\n")}\n`;
 }
 
-function digestOf(sources: readonly string[]): string {
-  const hash = createHash("sha256");
-  for (const source of [...COMMON_INPUTS, ...sources]) {
-    const path = join(ROOT, source);
-    hash.update(`${source}\0`).update(existsSync(path) ? readFileSync(path) : "");
-  }
-  return hash.digest("hex");
-}
-
-/** Calls `write`, which returns its inputs, unless all `outputs` exist and no input has changed since the last call. */
-async function update(
-  name: string,
-  outputs: readonly string[],
-  write: () => Promise<readonly string[]>,
-): Promise<void> {
-  // Outside dist/src, so that it is not packed.
-  const record = join(ROOT, "dist", `.${name}.bundleinfo`);
-  if ([record, ...outputs].every(existsSync)) {
-    const { sources, digest } = JSON.parse(readFileSync(record, "utf8"));
-    if (digest === digestOf(sources)) return;
-  }
-  const sources = (await write()).filter((input) => input.startsWith("src/"));
-  replaceFile(record, JSON.stringify({ sources, digest: digestOf(sources) }));
-}
-
+const update = incrementalUpdate(ROOT, COMMON_INPUTS);
 await Promise.all([
   ...PROGRAMS.map((program) =>
     update(program, [bundleFile(program), cacheFile(bundleFile(program))], () => writeBundle(program)),

@@ -1,0 +1,23 @@
+/** When a bundle is rebuilt. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { incrementalUpdate } from "../../src/bundle/incremental.ts";
+
+test("a source that is edited during a build is bundled by the next one, and then no more", async (t) => {
+  const root = mkdtempSync(join(tmpdir(), "faultline-build-"));
+  t.after(() => rmSync(root, { recursive: true }));
+  for (const folder of ["src/store", "dist"]) mkdirSync(join(root, folder), { recursive: true });
+  const source = "src/store/main.ts";
+  writeFileSync(join(root, source), "original");
+  const bundled: string[] = [];
+  for (let build = 0; build < 3; build++)
+    await incrementalUpdate(root, [])("store", [], async () => {
+      bundled.push(readFileSync(join(root, source), "utf8"));
+      writeFileSync(join(root, source), "edited");
+      return [source];
+    });
+  assert.deepEqual(bundled, ["original", "edited"]);
+});
