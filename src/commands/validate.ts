@@ -10,8 +10,8 @@ import { fileKindsOf } from "../harness/plan/file-kind.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";
 import { accessOf } from "../harness/run/launch/access.ts";
-import { refuseFlags, refuseTargets } from "../harness/run/launch/extra-targets.ts";
-import { refuseOutsideProfile } from "../harness/run/launch/requirements.ts";
+import { refuseFlags } from "../harness/run/launch/extra-targets.ts";
+import { refuseImpossible } from "../harness/run/launch/possible.ts";
 import { findPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
 import { loadSuite } from "../harness/suite/load.ts";
 import { LISTS } from "../harness/suite/schema.ts";
@@ -85,11 +85,10 @@ export async function validate(argument: string, options: Options): Promise<Vali
 async function validatePlan(file: string, text: string, options: Options): Promise<Validated> {
   const overrides = { target: options.target, set: options.set, seed: 0, thresholdFile: options.thresholds };
   const { plan, registry } = await loadPlanFile(file, { ...overrides, ...(await pluginsOf(options)), text });
-  refuseOutsideProfile(plan, registry);
+  refuseImpossible({ plan, registry });
   // Validation sends no requests, so remote endpoints do not need the user's confirmation here.
   const disposable = isDeclaredDisposable(plan.target) ? plan.target.name : undefined;
   if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true, disposable });
-  else refuseTargets(plan, registry, plan.target);
   await refuseFlags(plan, registry);
   return { kind: "plan", name: plan.name, plans: [described(plan.name, plan, [])] };
 }
@@ -106,7 +105,7 @@ async function validateSuite(
     ...(await pluginsOf(options)),
     ...(options.target === undefined ? {} : { target: [options.target] }),
     ...(options.thresholds === undefined ? {} : { thresholds: options.thresholds }),
-    ...(lacksBaseline ? { against: "ts" } : {}),
+    ...(lacksBaseline ? { against: "ts", isAgainstUnknown: true } : {}),
   };
   const { name, entries } = await loadSuite(file, overrides, text);
   for (const { plan, registry } of entries) await refuseFlags(plan, registry);

@@ -13,11 +13,11 @@ import {
   diskNeeds,
   memberFlags,
   otherTargets,
-  refuseBuilds,
   spareCount,
   usesFailpoints,
   usesInstruments,
 } from "../harness/run/launch/extra-targets.ts";
+import { refuseImpossible } from "../harness/run/launch/possible.ts";
 import { clusterPlanText } from "../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText } from "../harness/run/plan-file.ts";
 import { type HeldCluster, holdCluster } from "./hold.ts";
@@ -164,7 +164,7 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
     const { kind } = planned.fault;
     if (!isDeepStrictEqual(launchNeedsOf(extended), launchNeedsOf(launched)))
       throw new PlanError(`inject: ${kind} affects how members are started; list it in launchCluster's prepareFor`);
-    refuseBuilds(extended.plan, registry, held.session.cluster.builds);
+    refuseImpossible({ ...extended, found: held.session.cluster.builds, withoutLoad: true });
     return { ...planned, name: `${kind}-${++injections}` };
   };
   return testCluster({ ...held, stop: () => held.stop().finally(release) }, plan, clients);

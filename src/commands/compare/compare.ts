@@ -8,10 +8,10 @@ import { loadComparedPlan, prepareComparison } from "../../harness/bench/compare
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../../harness/bench/compare/schedule.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import { withTarget } from "../../harness/plan/overrides.ts";
-import { whyNotOnRoles } from "../../harness/plan/roles.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { Registry } from "../../harness/registry.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { whyImpossible } from "../../harness/run/launch/possible.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
@@ -78,9 +78,10 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       commandText(["run", folder, "--target", target, ...line.words(PLUGIN_OPTIONS)]),
     version: faultlineVersion(),
   };
-  // A safety plan that a target file rules out would otherwise be refused only after the capacity run.
+  // A safety plan that a target rules out would otherwise be refused only after the capacity run.
   for (const { target } of [request.a, request.b]) {
-    const reason = whyNotOnRoles(withTarget(request.safety, target, request.registry), request.registry.faults);
+    const plan = withTarget(request.safety, target, request.registry);
+    const reason = whyImpossible({ plan, registry: request.registry });
     if (reason !== null)
       throw new CommandError(`safety plan ${request.safety.name}: ${reason}; choose another with --safety-plan`);
   }

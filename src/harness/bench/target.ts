@@ -2,6 +2,7 @@
 import { isExternal } from "../model/plan.ts";
 import { unlessInterrupted } from "../run/hooks.ts";
 import type { Access } from "../run/launch/launch.ts";
+import { refuseImpossible } from "../run/launch/possible.ts";
 import { runtimeOfPlan } from "../run/launch/prepare.ts";
 import type { LoadedPlan } from "../run/plan-file.ts";
 import type { SeriesContext } from "../run/series/series.ts";
@@ -23,6 +24,7 @@ export async function findTargets(
   const log = (text: string): void => progress.log(text);
   for (const { plan, registry } of plans) {
     const { target } = plan;
+    refuseImpossible({ plan, registry, withoutLoad: true });
     if (isExternal(target) || plan.runtime === "kubernetes") continue;
     const options = { plan, registry, target, reportsDir, keep: false, environment, log, signal: interruption.signal };
     await unlessInterrupted(runtimeOfPlan(options), interruption, "the load started");

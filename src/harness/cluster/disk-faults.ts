@@ -1,4 +1,4 @@
-/** The interface through which faults act on the members' disks, in every runtime. */
+/** The interface through which faults act on the members' disks, and which disk faults each runtime can inject. */
 import type { Prng } from "../../base/prng.ts";
 import type { ServerBuild } from "../targets/target.ts";
 
@@ -65,4 +65,28 @@ export function whyUnsupported({ capabilities }: ServerBuild, fault: DiskFaultTy
   if (capabilities.includes("disk-hooks")) return null;
   if (fault === "forgetful") return "only this package's etcd-ts can drop unsynced writes: use the power-loss fault";
   return fault === "slow" && !capabilities.includes("disk-throttling") ? "this target's syncs cannot be delayed" : null;
+}
+
+export const NO_POWER_LOSS_IN_CONTAINERS = "Docker volumes cannot lose power: run without --runtime docker";
+export const NO_CORRUPTION_IN_CONTAINERS =
+  "a stopped container's files are not accessible: run without --runtime docker";
+
+/** Returns why containers of this build cannot have the disk fault, or null if they can. */
+export function whyNotInContainers(build: ServerBuild, fault: DiskFaultType): string | null {
+  if (fault === "power-loss") return NO_POWER_LOSS_IN_CONTAINERS;
+  if (fault === "corrupt") return NO_CORRUPTION_IN_CONTAINERS;
+  if (fault === "full" || build.capabilities.includes("disk-hooks")) return whyUnsupported(build, fault);
+  const instead = fault === "forgetful" ? ", and use the power-loss fault" : "";
+  return `in containers only etcd-ts supports it: run without --runtime docker${instead}`;
+}
+
+export const NO_POWER_LOSS_IN_PODS = "a pod's volume cannot lose power: use --runtime process";
+
+/** Returns why pods of this build cannot have the disk fault, or null if they can. */
+export function whyNotInPods(build: ServerBuild, fault: DiskFaultType): string | null {
+  if (fault === "power-loss") return NO_POWER_LOSS_IN_PODS;
+  const needsHooks = fault === "slow" || fault === "forgetful";
+  if (needsHooks && !build.capabilities.includes("disk-hooks"))
+    return "in pods only etcd-ts supports it: use --runtime process";
+  return whyUnsupported(build, fault);
 }

@@ -34,6 +34,8 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   usesFailpoints?(settings: Partial<Settings>): boolean;
   /** Whether the fault needs `cluster.instruments`. `settings` may be empty, as for `memberFlags`. */
   usesInstruments?(settings: Partial<Settings>): boolean;
+  /** Whether the fault needs what Shopify's Toxiproxy lacks. `settings` may be empty, as for `memberFlags`. */
+  usesEmbeddedProxy?(settings: Partial<Settings>): boolean;
   /** Called before the run. Returns why the fault is impossible with these builds, or null if it is possible. */
   refuse?(settings: Settings, builds: ClusterBuilds): string | null;
   /**

@@ -44,11 +44,6 @@ export function withOverrides(plan: Plan, overrides: PlanOverrides, kinds: PlanK
   const members = isExternal(target) ? target.endpoints.length : memberCount(target, plan.members);
   const runtime = overrides.runtime ?? plan.runtime;
   const proxy = overrides.proxy ?? plan.proxy;
-  if (plan.apps !== undefined && (runtime === "kubernetes" || isExternal(target)))
-    throw new PlanError(`${file}: apps need a cluster that faultline launches with the runtime process or docker`);
-  const limited = Object.values(plan.resources).some((limit) => limit !== null);
-  if (limited && runtime === "process" && !isExternal(target))
-    throw new PlanError(`${file}: resources are container limits; run this plan with --runtime docker`);
   if (plan.topology !== undefined && isExternal(target))
     throw new PlanError(`${file}: topology: ${NO_TOPOLOGY_OUTSIDE}`);
   const faults = overrides.upgradeTo === undefined ? plan.faults : upgradingTo(overrides.upgradeTo, plan, file);

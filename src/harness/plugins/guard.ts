@@ -71,6 +71,7 @@ export function guardFault(kind: FaultKind): FaultKind {
     "spares",
     "usesFailpoints",
     "usesInstruments",
+    "usesEmbeddedProxy",
     "refuse",
     "refuseRole",
   ] as const;

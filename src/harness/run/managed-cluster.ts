@@ -20,6 +20,7 @@ import { RunError } from "./error.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { type Interruption, unlessInterrupted } from "./hooks.ts";
 import type { SystemUnderTest } from "./launch/launch.ts";
+import { refuseImpossible } from "./launch/possible.ts";
 import { type PlanRuntimeOptions, runtimeOfPlan } from "./launch/prepare.ts";
 import { withCluster } from "./launch/with-cluster.ts";
 import { Filler } from "./observe/filler.ts";
@@ -55,6 +56,7 @@ export async function withManagedCluster<Result>(
   const plan = { ...given.plan, clients: { ...given.plan.clients, users: 0 } };
   const options = { ...given, plan, target, signal: interruption.signal };
   checkReportsDir(reportsDir);
+  refuseImpossible({ ...options, withoutLoad: true });
   const runtime = await unlessInterrupted(runtimeOfPlan(options), interruption, "the cluster was up");
   const folder = join(reportsDir, makeRunFolder(reportsDir, `up-${seed}`, new Date()));
   options.log(`launching ${plural(members, "member")} of ${runtime.label}`);

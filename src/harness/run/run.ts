@@ -42,8 +42,9 @@ import { throwIfInterrupted, unlessForced } from "./hooks.ts";
 import { Journal } from "./journal.ts";
 import type { Connection, SystemUnderTest } from "./launch/launch.ts";
 import type { Runtime } from "./launch/model.ts";
+import { refuseImpossible } from "./launch/possible.ts";
 import { runtimeOfPlan } from "./launch/prepare.ts";
-import { partsRequiring, refuseOutsideProfile } from "./launch/requirements.ts";
+import { partsRequiring } from "./launch/requirements.ts";
 import { withCluster } from "./launch/with-cluster.ts";
 import { HistoryLog } from "./observe/history-log.ts";
 import { type LoadResult, runLoad } from "./observe/load.ts";
@@ -97,7 +98,8 @@ class Run {
     const journal = this.#journal;
     addSecretsOfPlan(plan);
     checkReportsDir(reportsDir);
-    refuseOutsideProfile(plan, registry);
+    // A load pod's plan has been accepted on the user's machine, which has the target file.
+    if (inPod === undefined) refuseImpossible({ plan, registry, profile });
     if (profile) requireProfiledPhase(plan.phases);
     const runtime = isExternal(plan.target) ? await this.#sweepOnly() : await this.#findRuntime(plan.target);
     const run = inPod?.run ?? makeRunFolder(reportsDir, `${plan.name}-${plan.seed}`, journal.startedAt);

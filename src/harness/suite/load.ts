@@ -13,7 +13,7 @@ import type { Registry } from "../registry.ts";
 import { EMPTY_PLAN } from "../reproduce/hunt/ground.ts";
 import { exitCodeOfError } from "../run/error.ts";
 import { accessOf } from "../run/launch/access.ts";
-import { refuseOutsideProfile } from "../run/launch/requirements.ts";
+import { refuseImpossible } from "../run/launch/possible.ts";
 import {
   findPlan,
   type LoadedPlan,
@@ -33,6 +33,8 @@ export interface LoadSuiteOptions extends Pick<PlanFileOptions, "trust"> {
   readonly registry: Registry;
   readonly target?: readonly string[];
   readonly against?: string;
+  /** Whether `against` is only a placeholder, so that upgrades cannot be checked against it. Default: false. */
+  readonly isAgainstUnknown?: boolean;
   /** The time budget in milliseconds. */
   readonly budget?: number;
   /** A file with more thresholds. */
@@ -113,13 +115,15 @@ async function load(
   const loaded = await read({
     registry: options.registry,
     trust: options.trust,
-    target: isUpgrade && against !== null ? against : target,
+    target: isUpgrade && against !== null && options.isAgainstUnknown !== true ? against : target,
     upgradeTo: isUpgrade ? target : undefined,
     seed: 0,
     set,
     scale: scaleOf(scale),
   });
   accessOf(loaded, {});
-  refuseOutsideProfile(loaded.plan, loaded.registry);
+  // A hunt draws its own faults, and a comparison injects none.
+  const faults = part === "hunts" || part === "compare" ? [] : loaded.plan.faults;
+  refuseImpossible({ ...loaded, plan: { ...loaded.plan, faults } });
   return loaded;
 }

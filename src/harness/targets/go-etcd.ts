@@ -104,6 +104,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       knownIssues: knownIssuesOf(version),
       variations: { ...(minor >= 5 && { assertions: { ETCD_VERIFY: "all" } }), flags: variedFlags(minor, patch) },
       image: (context, builder) => findImage(target, context, builder),
+      hasLocalImage: source.kind === "binary" || suffixOf(target) !== "",
     };
   },
 };

@@ -152,6 +152,8 @@ export interface ServerBuild extends HasTraits {
   readonly role?: Role;
   /** Finds or builds the image for containers and pods. Default: none, so the target runs only as processes. */
   image?(context: ResolveContext, builder: ImageBuilder): ContainerImage | Promise<ContainerImage>;
+  /** Whether `image` is always built on this machine, so that pods cannot pull it. Default: false. */
+  readonly hasLocalImage?: boolean;
 }
 
 /** A target that is ready to start. */

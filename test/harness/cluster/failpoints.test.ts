@@ -2,11 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemberFailpoints } from "../../../src/harness/cluster/failpoints.ts";
-import type { LaunchedTarget } from "../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { formatTarget, readTarget } from "../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { refuseSetup, refuseTargets } from "../../../src/harness/run/launch/extra-targets.ts";
+import { refuseImpossible } from "../../../src/harness/run/launch/possible.ts";
 import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
 import { crashSignature } from "../../../src/harness/targets/crash-signature.ts";
 
@@ -62,8 +61,7 @@ test("a failpoint that cannot fire is refused before anything is built", () => {
     const phases = "phases: [{ name: p, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1 } }]";
     const text = `{ name: p, ${keys}, ${phases}, faults: [{ failpoint: { ${settings} }, phase: p }, ${more}] }`;
     const plan = parsePlan(text, "p", () => 1, BUILT_IN);
-    refuseTargets(plan, BUILT_IN, plan.target as LaunchedTarget);
-    refuseSetup(plan, BUILT_IN, plan.target as LaunchedTarget);
+    refuseImpossible({ plan, registry: BUILT_IN });
   };
   const withPoints = "target: etcd@3.7.5+failpoints";
   prepare(withPoints);

@@ -9,7 +9,7 @@ import type { Progress } from "../../run/hooks.ts";
 import { memberFlags } from "../../run/launch/extra-targets.ts";
 import { findRuntime } from "../../run/launch/find-runtime.ts";
 import type { Runtime } from "../../run/launch/model.ts";
-import { refuseOutsideProfile } from "../../run/launch/requirements.ts";
+import { refuseImpossible } from "../../run/launch/possible.ts";
 import { withCluster } from "../../run/launch/with-cluster.ts";
 import type { RunResult } from "../../run/options.ts";
 import { runPlan } from "../../run-plan.ts";
@@ -38,11 +38,12 @@ export async function findBuild(
   named: NamedTarget,
   options: Pick<CompareOptions, "registry" | "plan" | "environment" | "reportsDir" | "progress" | "interruption">,
 ): Promise<ResolvedBuild> {
-  const { plan, environment, reportsDir, progress, interruption } = options;
+  const { plan, registry, environment, reportsDir, progress, interruption } = options;
   const log = (text: string): void => progress.log(text);
-  refuseOutsideProfile(withTarget(plan, named.target, options.registry), options.registry);
-  const launch = { ...plan, target: named.target, flags: memberFlags(plan, options.registry), keep: false };
-  const request = { ...launch, registry: options.registry, environment, log, signal: interruption.signal };
+  // A comparison applies only the plan's load.
+  refuseImpossible({ plan: { ...withTarget(plan, named.target, registry), faults: [] }, registry });
+  const launch = { ...plan, target: named.target, flags: memberFlags(plan, registry), keep: false };
+  const request = { ...launch, registry, environment, log, signal: interruption.signal };
   return { ...named, runtime: await findRuntime(request, reportsDir) };
 }
 

@@ -145,6 +145,11 @@ export function whyNoDiskFault(build: ServerBuild, fault: DiskFaultType): string
   return fault === "slow" && !build.capabilities.includes("disk-hooks") ? whyNoThrottle() : null;
 }
 
+/** Returns why a role's containers cannot have the disk fault, or null. A full disk needs a loop device too. */
+export function whyNoRoleDiskFault(build: ServerBuild, fault: DiskFaultType): string | null {
+  return whyNoDiskFault(build, fault === "full" ? "power-loss" : fault);
+}
+
 const HOST_CHECKS = new Map<() => string | null, string | null>();
 
 /** Runs each check of the host once: checks spawn programs synchronously, and a nemesis calls them during the load. */

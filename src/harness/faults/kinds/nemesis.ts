@@ -73,6 +73,8 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
       Math.max(0, ...eligible.filter((kind) => weightOf(kind, kinds) > 0).map(({ spares }) => spares?.({}) ?? 0)),
     usesFailpoints: ({ kinds }) => eligible.some((kind) => weightOf(kind, kinds) > 0 && kind.usesFailpoints?.({})),
     usesInstruments: ({ kinds }) => eligible.some((kind) => weightOf(kind, kinds) > 0 && kind.usesInstruments?.({})),
+    usesEmbeddedProxy: ({ kinds }) =>
+      among(kinds).some((kind) => weightOf(kind, kinds) > 0 && kind.usesEmbeddedProxy?.({})),
     refuse({ kinds }, builds) {
       const fault = randomFault(among(kinds), kinds, { members: Number.POSITIVE_INFINITY, builds }, new Prng(1));
       return typeof fault === "string" ? fault : null;

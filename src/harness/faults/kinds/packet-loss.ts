@@ -48,6 +48,7 @@ export const PACKET_LOSS: FaultKind<PacketLoss> = {
     "Imitates [packet loss](#latency-and-loss): a connection stalls until TCP would have sent the data again.",
   settings,
   onlyDelays: true,
+  usesEmbeddedProxy: () => true,
   refuseRole: whyNoSuchLink,
   ranges: {
     durationMs: [2000, 9000],
@@ -57,7 +58,6 @@ export const PACKET_LOSS: FaultKind<PacketLoss> = {
   validate: (loss, plan) => selectionErrors(selectionOf(loss), plan),
   async inject(loss, context) {
     const { name, toxiproxy, topology, metric } = context;
-    if ((await toxiproxy.traffic()) === null) throw new Error("it needs --proxy embedded");
     const { links, members, text } = await selectLinks(selectionOf(loss), context);
     const toxics = links.map(({ proxy, stream, from, to }) => {
       const rttMs = topology === undefined ? 0 : rttMsBetween(topology, from, to);

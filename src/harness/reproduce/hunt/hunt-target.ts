@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { namedPrng } from "../../../base/named-prng.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
-import { whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
+import { whyNoDiskFault, whyNoRoleDiskFault } from "../../cluster/disks/process-disks.ts";
 import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { isFileTarget, type LaunchedTarget, type Plan } from "../../model/plan.ts";
@@ -13,6 +13,7 @@ import { planText } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { unlessInterrupted } from "../../run/hooks.ts";
+import { refuseImpossible } from "../../run/launch/possible.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { describeTarget, findProgram } from "../../targets/resolve.ts";
 import type { Program } from "../../targets/target.ts";
@@ -152,10 +153,17 @@ async function groundOn(request: HuntRequest, registry: Registry, context: Serie
     unlessInterrupted(findProgram(one, registry.targets, options), interruption, "the first run");
   if (upgrade !== undefined && isFileTarget(target))
     throw new RunError("--upgrade-to: a target file cannot be upgraded", "usage");
+  if (base !== undefined) refuseImpossible({ plan: { ...base, faults: [] }, registry, withoutLoad: true });
   const initial = isFileTarget(target) ? describeTarget(target, registry.targets) : await find(target);
   const other = upgrade === undefined ? undefined : { target: upgrade.text, build: await find(upgrade.target) };
   const whyNot = other === undefined ? null : whyNoUpgrade(initial, other.build, false);
   if (whyNot !== null) throw new RunError(`--upgrade-to: ${whyNot}`, "usage");
-  const builds = { initial, others: new Map(), whyNoDiskFault: (type: DiskFaultType) => whyNoDiskFault(initial, type) };
+  const runtime = base?.runtime ?? "process";
+  // This host's limits apply only to data that is in the run folder.
+  const whyNotOnHost = (type: DiskFaultType): string | null => {
+    if (runtime === "process") return whyNoDiskFault(initial, type);
+    return runtime === "docker" && isFileTarget(target) ? whyNoRoleDiskFault(initial, type) : null;
+  };
+  const builds = { initial, others: new Map(), whyNoDiskFault: whyNotOnHost };
   return groundOf({ registry, target, builds, base, other, includeKnownBugs });
 }

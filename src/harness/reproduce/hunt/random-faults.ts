@@ -1,5 +1,6 @@
 /** Schedules the faults of a random plan: a few kinds, each repeated throughout the load, so that they overlap. */
 import type { Prng } from "../../../base/prng.ts";
+import type { ClusterBuilds } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { KILL } from "../../faults/kinds/kill.ts";
 import { byName, randomSettings } from "../../faults/random-settings.ts";
@@ -7,7 +8,7 @@ import { isFileTarget, NEEDS_SNAPSHOT, type Plan, roleOf, SNAPSHOT } from "../..
 import type { Role } from "../../model/roles.ts";
 import { fewestMembers } from "../../plan/faults.ts";
 import type { Draw } from "../../plan/ranges.ts";
-import { whyNotOnRole } from "../../plan/roles.ts";
+import { whyImpossible } from "../../run/launch/possible.ts";
 import { FAULT_PHASE, type Ground, QUIET_PHASE, type Written } from "./ground.ts";
 import type { Upgrade } from "./server-setup.ts";
 
@@ -22,6 +23,8 @@ interface ScheduleOptions {
   readonly ground: Ground;
   /** The plan without faults. */
   readonly plan: Plan;
+  /** The target's build, and the one that `upgrade` leads to. */
+  readonly found: ClusterBuilds;
   readonly prng: Prng;
   readonly drawFor: (plan: Plan, members?: number) => Draw;
   readonly phaseMs: number;
@@ -160,24 +163,20 @@ class Schedule {
     return null;
   }
 
-  /** Returns null if the kind, the role or the builds reject these settings. */
+  /** Returns null if these settings are invalid, or impossible in the plan. */
   #accept(kind: FaultKind, written: object, role: Role | undefined): Drawn | null {
-    const { ground, plan, upgrade } = this.#options;
+    const { ground, plan, found } = this.#options;
     const { success, data: settings } = kind.settings.safeParse(written);
     if (!success) return null;
     const members = role?.count ?? plan.members;
-    const builds = {
-      ...ground.builds,
-      initial: { ...ground.builds.initial, ...(role && { role }) },
-      others: new Map(upgrade === undefined ? [] : [[upgrade.target, upgrade.build]]),
-    };
+    const named = role === undefined || role === roleOf(plan.target) ? {} : { role: role?.name };
+    const fault = { kind: kind.name, ...(settings as object) };
+    const faults = [{ name: kind.name, fault, phase: FAULT_PHASE, atMs: 0, durationMs: 0, ...named }];
     const isRejected =
       fewestMembers(kind, settings, role) > members ||
       (members < 3 && Object.values(written).includes("minority")) ||
-      (role !== undefined && whyNotOnRole({ kind: kind.name, ...(settings as object) }, role, [kind]) !== null) ||
       (kind.validate?.(settings, { ...plan, members }) ?? []).length > 0 ||
-      (kind.refuse?.(settings, builds) ?? null) !== null;
-    const named = role === undefined || role === roleOf(plan.target) ? {} : { role: role?.name };
+      whyImpossible({ plan: { ...plan, faults }, registry: ground.registry, found, withoutLoad: true }) !== null;
     return isRejected ? null : { entry: { [kind.name]: written, ...named }, settings };
   }
 }

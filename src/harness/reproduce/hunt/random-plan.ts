@@ -14,7 +14,7 @@ import { Draw } from "../../plan/ranges.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { PluginError } from "../../plugins/error.ts";
 import { RunError } from "../../run/error.ts";
-import { refuseSetup } from "../../run/launch/extra-targets.ts";
+import { refuseImpossible } from "../../run/launch/possible.ts";
 import { FAULT_PHASE, type Ground, QUIET_PHASE, type Written } from "./ground.ts";
 import { randomFaults } from "./random-faults.ts";
 import { randomSetup, upgradeOf } from "./server-setup.ts";
@@ -61,15 +61,15 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
   const upgrade = upgradeOf(draw, ground);
   const baseMs = start.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
   const phaseMs = upgrade?.durationMs ?? Math.max(draw.integer(6000, 9000), Math.min(baseMs, PHASE_MAX_MS));
-  const builds = [ground.builds.initial, ...(upgrade === undefined ? [] : [upgrade.build])];
-  const { peerTls, ...setup } = randomSetup(draw, builds, seed);
+  const found = { ...ground.builds, others: new Map(upgrade === undefined ? [] : [[upgrade.target, upgrade.build]]) };
+  const { peerTls, ...setup } = randomSetup(draw, [found.initial, ...found.others.values()], seed);
   const load = randomLoad(draw, phaseMs);
   // Faults and short deadlines are meant to cause errors, so any rate of them is allowed. Members must still recover.
   const drawn = { name, members, ...setup, ...load, thresholds: ["request.run.errors <= 100%"] };
   const bare = overridden(drawn, kept);
   const loaded = { ...randomWorkloads(drawFor(read(bare)), ground, prng), ...bare };
   const plan = read(loaded);
-  const { faults, kinds } = randomFaults({ ground, plan, prng, drawFor, phaseMs, upgrade });
+  const { faults, kinds } = randomFaults({ ground, plan, found, prng, drawFor, phaseMs, upgrade });
   // Members write their self-signed certificates into the data directory, and Go etcd does not sync them.
   const hasTls = peerTls && kinds.every(({ diskNeeds }) => diskNeeds === undefined);
   // Such a fault may outlast its phase, and what a snapshot did to a member shows only under load.
@@ -80,7 +80,7 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
       : [phase],
   );
   const whole = read({ ...(hasTls && { peerTls }), ...loaded, phases, faults });
-  refuseSetup(whole, registry, target);
+  refuseImpossible({ plan: whole, registry, found });
   return whole;
 }
 

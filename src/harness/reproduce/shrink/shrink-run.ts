@@ -15,6 +15,7 @@ import { parsePlan, planText, validatePlan } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { makeFolder } from "../../run/folder.ts";
+import { refuseImpossible, whyImpossible } from "../../run/launch/possible.ts";
 import { type Failure, failureName, failureText, includesFailure } from "../trials/failure.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../trials/runner.ts";
 import { RunTally, summarizeSeries } from "../trials/tally.ts";
@@ -57,6 +58,7 @@ export async function shrinkRun(
   const { series, options } = trials;
   if (wanted !== undefined) validateWanted(wanted, options.registry);
   addQuotedSecrets(source);
+  refuseImpossible({ plan, registry: options.registry });
   const original = recordedFailure(source, wanted) ?? (await firstFailure(plan, trials, wanted));
   if (series.isInterrupted) return null;
   if (original === null)
@@ -167,6 +169,7 @@ export function searchOptionsOf(
         if (error instanceof PlanError) return null;
         throw error;
       }
+      if (whyImpossible({ plan, registry }) !== null) return null;
       return text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).length;
     },
   };

@@ -21,7 +21,7 @@ export interface ShrinkOptions extends PlanBasics {
   readonly seen: Sighting | null;
   /** Runs a plan once with a new seed. Resolves with null unless the run has the failure. */
   readonly run: (plan: Plan, label: string) => Promise<Sighting | null>;
-  /** The number of lines of a plan's file. Null if the plan is not valid. */
+  /** The number of lines of a plan's file. Null if the plan is invalid or impossible. */
   readonly linesOf: (plan: Plan) => number | null;
   /** The checks that a plan gets by default. */
   readonly checksOf: (plan: Plan) => readonly string[];

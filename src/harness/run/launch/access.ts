@@ -7,7 +7,6 @@ import { type TlsOptions, tlsStreams } from "../../../env/node/streams-tls.ts";
 import { CAPABILITIES } from "../../model/capabilities.ts";
 import { isDeclaredDisposable, isExternal, isFileTarget, type Target } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
-import { whyNotOnRoles } from "../../plan/roles.ts";
 import { addSecrets } from "../../secrets/known.ts";
 import { parseEndpoints } from "../../targets/endpoints.ts";
 import type { LoadedPlan } from "../plan-file.ts";
@@ -97,7 +96,7 @@ export function tlsOf(options: Pick<AccessOptions, "cacert" | "cert" | "key">): 
 
 /**
  * Whether the target file declares its cluster disposable and the user has confirmed that by the cluster's name. Throws
- * `PlanError` if only one of the two holds and it matters, or if the cluster cannot have the plan's faults.
+ * `PlanError` if only one of the two holds and it matters.
  */
 function isConfirmedDisposable({ plan, registry }: LoadedPlan, { disposable: confirmed }: AccessOptions): boolean {
   const { target } = plan;
@@ -113,10 +112,6 @@ function isConfirmedDisposable({ plan, registry }: LoadedPlan, { disposable: con
   if (confirmed === undefined) throw new PlanError(`${uses}; to confirm, add --disposable ${target.name}`);
   if (confirmed !== target.name)
     throw new PlanError(`--disposable ${confirmed}: ${target.source} describes the cluster ${target.name}`);
-  const impossible = parts.includes("clients.users")
-    ? "clients.users needs a cluster that faultline launches; log in with --user"
-    : whyNotOnRoles(plan, registry.faults);
-  if (impossible !== null) throw new PlanError(impossible);
   return true;
 }
 

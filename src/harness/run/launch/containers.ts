@@ -2,21 +2,21 @@
 
 import { join } from "node:path";
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
+import { whyNotInContainers } from "../../cluster/disk-faults.ts";
+import { whyNoRoleDiskFault } from "../../cluster/disks/process-disks.ts";
 import { proxyProgram } from "../../faults/network/proxy-program.ts";
 import { RUN_FILES } from "../../history/run-files.ts";
 import { inspectEnvironment, inspectMachine, storageEnvironment } from "../../host/environment.ts";
 import { type FileTarget, isFileTarget } from "../../model/plan.ts";
-import { formatTarget } from "../../plan/target.ts";
 import type { CreateHost } from "../../runtimes/apps/app-cluster.ts";
 import { sweepEngine } from "../../runtimes/docker/cleanup.ts";
-import { whyNoDiskFault } from "../../runtimes/docker/disks.ts";
 import { connectEngine, type Engine } from "../../runtimes/docker/engine/engine.ts";
 import { findMemberImage, findProxyImage, requireImage } from "../../runtimes/docker/images/images.ts";
-import { ContainerHost, launchOnHostNetwork, whyNoRoleDiskFault } from "../../runtimes/docker/local-host.ts";
+import { ContainerHost, launchOnHostNetwork } from "../../runtimes/docker/local-host.ts";
 import { launchInContainers } from "../../runtimes/docker/star-host.ts";
 import { buildHash } from "../../targets/build-hash.ts";
 import { findRoles } from "../../targets/file/programs.ts";
-import { describeFound, describeTarget, findServers, withHash } from "../../targets/resolve.ts";
+import { describeFound, findServers, withHash } from "../../targets/resolve.ts";
 import { TargetError } from "../../targets/target.ts";
 import type { Runtime, RuntimeOptions } from "./model.ts";
 
@@ -25,9 +25,6 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
   if (isFileTarget(options.target)) return await findRoleContainers(options.target, options);
   const { log, signal, disks } = options;
   const kinds = options.registry.targets;
-  for (const target of [options.target, ...(options.others?.values() ?? [])])
-    if (describeTarget(target, kinds).image === undefined)
-      throw new TargetError(`${formatTarget(target, kinds)} has no container image: run it without --runtime docker`);
   const engine = await connectEngine(options.environment);
   for (const line of await sweepEngine(engine)) log(line);
   const { dockerode, environment } = engine;
@@ -46,7 +43,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
   return {
     label: target.label,
     identity: target.identity,
-    builds: { initial: target, others, whyNoDiskFault: (fault) => whyNoDiskFault(target, fault) },
+    builds: { initial: target, others, whyNoDiskFault: (fault) => whyNotInContainers(target, fault) },
     launch: async (runDir, seed, extras) => {
       const cluster = await launchInContainers({ ...launchOptions, ...extras, runDir, seed });
       const machine = { ...inspectMachine(), ...(await cluster.host.storage()) };
@@ -57,10 +54,8 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
 
 /** Prepares a target file's roles, whose containers share this host's network with a proxy that is a process. */
 async function findRoleContainers(file: FileTarget, options: RuntimeOptions): Promise<Runtime> {
-  const { log, signal, resources, environment } = options;
+  const { log, signal, environment } = options;
   const { roles, ...found } = await findRoles(file, { environment, log, signal }, "docker");
-  if (resources.dataMegabytes !== null)
-    throw new TargetError("resources.dataMegabytes does not apply to a target file, whose data is in the run folder");
   const engine = await connectLocalEngine("a target file's", environment);
   for (const line of await sweepEngine(engine)) log(line);
   const imageIds: string[] = [];

@@ -1,14 +1,12 @@
-/** Collects what a plan's faults need from the cluster at launch, and refuses faults that the target cannot support. */
+/** Collects what a plan's faults need from the cluster at launch, and has the target check the resulting flags. */
 
-import type { ClusterBuilds } from "../../cluster/cluster.ts";
 import type { DiskNeeds } from "../../cluster/disk-faults.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { SHORT_LOG_FLAGS } from "../../faults/members/behind.ts";
 import { mergeDiskNeeds, mergeFlags } from "../../faults/members/requirements.ts";
 import { type CommandFailure, runCommand } from "../../host/exec.ts";
-import { isExternal, type LaunchedTarget, NEEDS_SNAPSHOT, type Plan, roleOf } from "../../model/plan.ts";
-import { whyNotOnRoles } from "../../plan/roles.ts";
-import { formatTarget, readLaunchedTarget } from "../../plan/target.ts";
+import { isExternal, type LaunchedTarget, NEEDS_SNAPSHOT, type Plan } from "../../model/plan.ts";
+import { readLaunchedTarget } from "../../plan/target.ts";
 import type { Registry } from "../../registry.ts";
 import { formatFlags } from "../../targets/command-line.ts";
 import { refusedFlag } from "../../targets/crash-signature.ts";
@@ -56,27 +54,6 @@ export function usesInstruments({ faults }: Plan, registry: Registry): boolean {
   return faults.some(({ fault }) => kindOf(fault.kind, registry)?.usesInstruments?.(fault) === true);
 }
 
-/** Throws `RunError` if the runtime or a build lacks the failpoints, instruments or peer TLS that the plan needs. */
-export function refuseSetup(plan: Plan, registry: Registry, target: LaunchedTarget): void {
-  if (plan.runtime !== "process" && usesFailpoints(plan, registry))
-    throw new RunError("failpoints are served on 127.0.0.1 only: run this plan with --runtime process", "usage");
-  if (plan.runtime !== "process" && usesInstruments(plan, registry))
-    throw new RunError("faults on clocks and lock sites need --runtime process", "usage");
-  if (plan.peerTls !== true) return;
-  if (plan.runtime !== "process") throw new RunError("peerTls: run this plan with --runtime process", "usage");
-  for (const one of [target, ...otherTargets(plan, registry).values()])
-    if (!describeTarget(one, registry.targets).capabilities.includes("peer-tls"))
-      throw new RunError(`peerTls: ${formatTarget(one, registry.targets)} does not support it`, "usage");
-}
-
-/** Applies `refuseBuilds` to what is known of the targets before anything is found or built. */
-export function refuseTargets(plan: Plan, registry: Registry, target: LaunchedTarget): void {
-  const others = new Map(
-    [...otherTargets(plan, registry)].map(([name, one]) => [name, describeTarget(one, registry.targets)]),
-  );
-  refuseBuilds(plan, registry, { initial: describeTarget(target, registry.targets), others });
-}
-
 /** Rejects with `RunError` if the target can tell without a cluster that it lacks one of the plan's flags. */
 export async function refuseFlags(plan: Plan, registry: Registry): Promise<void> {
   if (isExternal(plan.target) || Object.keys(plan.flags ?? {}).length === 0) return;
@@ -90,25 +67,6 @@ export async function refuseFlags(plan: Plan, registry: Registry): Promise<void>
   );
 }
 
-/** Throws `RunError` if one of the plan's faults is impossible with these builds. */
-export function refuseBuilds(plan: Plan, registry: Registry, builds: ClusterBuilds): void {
-  const impossible = whyNotOnRoles(plan, registry.faults);
-  if (impossible !== null) throw new RunError(impossible, "usage");
-  for (const { name, fault, role: roleName } of plan.faults) {
-    const role = roleOf(plan.target, roleName);
-    const affected = role === undefined ? builds : { ...builds, initial: { ...builds.initial, role } };
-    const reason = kindOf(fault.kind, registry)?.refuse?.(fault, affected) ?? null;
-    if (reason !== null) throw new RunError(`fault ${name}: ${reason}`, "usage");
-  }
-}
-
-/** Throws `RunError` unless every build that the plan runs can be profiled. */
-export function refuseProfiling(plan: Plan, registry: Registry, target: LaunchedTarget): void {
-  for (const one of [target, ...otherTargets(plan, registry).values()])
-    if (!describeTarget(one, registry.targets).capabilities.includes("cpu-profiles"))
-      throw new RunError(`--profile: ${formatTarget(one, registry.targets)} does not serve CPU profiles`, "usage");
-}
-
-function kindOf(name: string, registry: Registry): FaultKind | undefined {
+export function kindOf(name: string, registry: Registry): FaultKind | undefined {
   return registry.faults.find((kind) => kind.name === name);
 }

@@ -1,20 +1,10 @@
 /** Resolves everything needed to launch a plan's cluster, including the member settings that its faults require. */
 import { makeLogins } from "../../cluster/credentials.ts";
 import type { LoadedPlan } from "../plan-file.ts";
-import {
-  diskNeeds,
-  memberFlags,
-  otherTargets,
-  refuseBuilds,
-  refuseProfiling,
-  refuseSetup,
-  refuseTargets,
-  spareCount,
-  usesFailpoints,
-  usesInstruments,
-} from "./extra-targets.ts";
+import { diskNeeds, memberFlags, otherTargets, spareCount, usesFailpoints, usesInstruments } from "./extra-targets.ts";
 import { findRuntime } from "./find-runtime.ts";
 import type { Runtime, RuntimeOptions } from "./model.ts";
+import { refuseImpossible } from "./possible.ts";
 
 export interface PlanRuntimeOptions
   extends LoadedPlan,
@@ -28,25 +18,22 @@ export interface PlanRuntimeOptions
 }
 
 /**
- * Resolves the runtime without launching anything. Rejects with `RunError` if the target does not support one of the
- * faults, and with the errors of `findRuntime`.
+ * Resolves the runtime of a plan that `refuseImpossible` has accepted, without launching anything. Rejects with
+ * `RunError` if the builds that it finds or this host rule out one of the faults, and with the errors of `findRuntime`.
  */
 export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtime> {
   const wanted = runtimeOptionsOf(options);
   const runtime = await (options.findRuntime ?? findRuntime)(wanted, options.reportsDir);
-  refuseBuilds(options.plan, options.registry, runtime.builds);
+  refuseImpossible({ ...options, found: runtime.builds, withoutLoad: true });
   if (options.plan.apps === undefined) return runtime;
   // Imported lazily, because most plans have no applications.
   const { withApps } = await import("./apps.ts");
   return await withApps(runtime, options.plan, wanted);
 }
 
-/** What the plan asks of its runtime. Throws `RunError` if its targets are already known not to support that. */
+/** What the plan asks of its runtime. */
 export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
   const { plan, registry, target, keep, environment, log, signal, profile = false } = options;
-  refuseTargets(plan, registry, target);
-  refuseSetup(plan, registry, target);
-  if (profile) refuseProfiling(plan, registry, target);
   const { users = 0 } = plan.clients;
   return {
     ...plan,

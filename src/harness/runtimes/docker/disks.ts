@@ -1,7 +1,10 @@
 /** Disk faults for members that run as containers. */
-import { type DiskFaultType, type MemberDisks, whyUnsupported } from "../../cluster/disk-faults.ts";
+import {
+  type MemberDisks,
+  NO_CORRUPTION_IN_CONTAINERS,
+  NO_POWER_LOSS_IN_CONTAINERS,
+} from "../../cluster/disk-faults.ts";
 import { DiskHooks } from "../../cluster/disks/disk-hooks.ts";
-import type { ServerBuild } from "../../targets/target.ts";
 import { type Engine, engineErrorText } from "./engine/engine.ts";
 
 /** The mount point of the disk hooks' volume, in the members' containers and in the proxy's. */
@@ -57,11 +60,11 @@ export class DockerDisks extends DiskHooks implements MemberDisks {
   }
 
   async cutPower(): Promise<never> {
-    throw new Error(NO_POWER_LOSS);
+    throw new Error(NO_POWER_LOSS_IN_CONTAINERS);
   }
 
   async corrupt(): Promise<never> {
-    throw new Error(NO_CORRUPTION);
+    throw new Error(NO_CORRUPTION_IN_CONTAINERS);
   }
 }
 
@@ -82,16 +85,4 @@ function runIn({ client, dockerode }: Engine, proxyContainer: string): DiskComma
 /** The mount point of a member's data volume in the proxy's container. */
 export function proxyMountPoint(member: string): string {
   return `/held/${member}`;
-}
-
-const NO_POWER_LOSS = "Docker volumes cannot lose power: run without --runtime docker";
-const NO_CORRUPTION = "a stopped container's files are not accessible: run without --runtime docker";
-
-/** Returns why containers of this build cannot have the disk fault, or null if they can. */
-export function whyNoDiskFault(build: ServerBuild, fault: DiskFaultType): string | null {
-  if (fault === "power-loss") return NO_POWER_LOSS;
-  if (fault === "corrupt") return NO_CORRUPTION;
-  if (fault === "full" || build.capabilities.includes("disk-hooks")) return whyUnsupported(build, fault);
-  const instead = fault === "forgetful" ? ", and use the power-loss fault" : "";
-  return `in containers only etcd-ts supports it: run without --runtime docker${instead}`;
 }

@@ -8,7 +8,7 @@ import type Dockerode from "dockerode";
 import { LaunchError, type LaunchedCluster } from "../../cluster/cluster.ts";
 import { launchOn } from "../../cluster/deployment.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
-import { type DiskWriter, whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
+import { type DiskWriter, whyNoRoleDiskFault } from "../../cluster/disks/process-disks.ts";
 import type { Slot } from "../../cluster/host.ts";
 import { memberLogFile } from "../../cluster/paths.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
@@ -17,7 +17,6 @@ import { deviceOf, devicePath } from "../../host/device.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { descendantsOf, signalEach } from "../../host/pid.ts";
 import type { Resources } from "../../model/plan.ts";
-import type { ServerBuild } from "../../targets/target.ts";
 import { type LaunchOptions, LocalHost, type LocalNetwork, withLocalNetwork } from "../process/local-host.ts";
 import { removeCluster, removeIfKilled, removeLater } from "./cleanup.ts";
 import { commonHostConfig } from "./container.ts";
@@ -27,11 +26,6 @@ import { labelsOf, newOwner, type Owner } from "./labels.ts";
 import { flushed, LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
 import { DATA_DIR } from "./topology.ts";
-
-/** Returns why a role's containers cannot have the disk fault, or null. A full disk needs a loop device too. */
-export function whyNoRoleDiskFault(build: ServerBuild, fault: DiskFaultType): string | null {
-  return whyNoDiskFault(build, fault === "full" ? "power-loss" : fault);
-}
 
 interface ContainerOptions extends LaunchOptions {
   readonly engine: Engine;

@@ -8,7 +8,7 @@ import { assert } from "../../../base/assert.ts";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import { LaunchError } from "../../cluster/cluster.ts";
 import { launchOn } from "../../cluster/deployment.ts";
-import type { DiskFaultType } from "../../cluster/disk-faults.ts";
+import { type DiskFaultType, whyNotInContainers } from "../../cluster/disk-faults.ts";
 import { ClusterEvents, HELPER_GRACE_MS, type Host, PROXY_NAME, type Slot } from "../../cluster/host.ts";
 import type { RoleCluster } from "../../cluster/launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
@@ -24,7 +24,7 @@ import { describeLogTail } from "../../targets/crash-signature.ts";
 import { removeCluster, removeIfKilled, removeLater } from "./cleanup.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
 import { type DieEventWatch, watchDieEvents } from "./die-events.ts";
-import { DockerDisks, whyNoDiskFault } from "./disks.ts";
+import { DockerDisks } from "./disks.ts";
 import { type EngineContainer, engineErrorText, isLocal, withTimeout } from "./engine/engine.ts";
 import { ClusterLayout, type DockerLaunchOptions } from "./layout.ts";
 import { flushed, LogFile } from "./log-file.ts";
@@ -70,7 +70,7 @@ class StarHost implements Host {
   }
 
   whyNoDiskFault(fault: DiskFaultType): string | null {
-    return whyNoDiskFault(this.#options.target, fault);
+    return whyNotInContainers(this.#options.target, fault);
   }
 
   createSlot({ name }: Instance): Slot {

@@ -37,7 +37,7 @@ export interface FoundRole extends RoleDescription {
 }
 
 /**
- * Finds or builds every program of the target. In containers the images have the programs, and every role needs one.
+ * Finds or builds every program of the target. In containers the images have the programs.
  * Rejects with `TargetError`, or with the signal's reason.
  */
 export async function findRoles(
@@ -51,10 +51,6 @@ export async function findRoles(
   const roles: FoundRole[] = [];
   for (const [index, role] of described.entries()) {
     const programs = new Map<string, string>();
-    if (runtime !== "process" && role.image === undefined)
-      throw new TargetError(
-        `${target.source}: role ${role.name} has no \`image\`: add one, or run it without --runtime ${runtime}`,
-      );
     for (const [, [written = ""]] of commandsOf(role)) {
       const program = expand(written, values);
       const inImage = RELEASE.exec(program)?.[1] ?? program;

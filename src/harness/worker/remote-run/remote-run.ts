@@ -12,9 +12,8 @@ import { BUILT_IN, type Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
-import { refuseBuilds } from "../../run/launch/extra-targets.ts";
+import { refuseImpossible } from "../../run/launch/possible.ts";
 import { runtimeOptionsOf } from "../../run/launch/prepare.ts";
-import { refuseOutsideProfile } from "../../run/launch/requirements.ts";
 import { requireProfiledPhase } from "../../run/observe/profiler.ts";
 import type { RunOptions, RunResult } from "../../run/options.ts";
 import { hashOfToken } from "../../runtimes/kubernetes/agent/protocol.ts";
@@ -78,13 +77,13 @@ export class RemoteRun {
     const log = (text: string): void => progress.log(text);
     // Everything that can be refused is refused before the cluster is contacted.
     checkReportsDir(reportsDir);
-    refuseOutsideProfile(plan, registry);
+    refuseImpossible({ plan, registry, profile });
     if (profile === true) requireProfiledPhase(plan.phases);
     const wanted = runtimeOptionsOf({ ...options, target: this.#target, log, signal });
     const settings = kubernetesSettings(options.kubernetes ?? {}, environment);
     const context = { environment, log, signal, diskHooks: wanted.disks?.injectable === true };
     const servers = await findImageServers(wanted, settings.image, context);
-    refuseBuilds(plan, registry, buildsOf(wanted, servers));
+    refuseImpossible({ plan, registry, found: buildsOf(wanted, servers) });
     const inputs = await inputsOf(registry);
     const { pods } = await layoutOf(servers, plan.members, wanted.spares ?? 0);
 

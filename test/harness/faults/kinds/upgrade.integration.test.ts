@@ -8,7 +8,8 @@ import { downgradeVersion, whyNoUpgrade } from "../../../../src/harness/faults/m
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { otherTargets, refuseBuilds } from "../../../../src/harness/run/launch/extra-targets.ts";
+import { otherTargets } from "../../../../src/harness/run/launch/extra-targets.ts";
+import { refuseImpossible } from "../../../../src/harness/run/launch/possible.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { describeTarget } from "../../../../src/harness/targets/resolve.ts";
 import type { Program, ServerBuild } from "../../../../src/harness/targets/target.ts";
@@ -58,7 +59,8 @@ checks: [converged]
     [...builds].map(([name, { dataFormat, version }]) => [name, dataFormat, version]),
     [["etcd@3.7.3", "Go etcd", "3.7.3"]],
   );
-  const refused = (own: ServerBuild): void => refuseBuilds(plan, BUILT_IN, { initial: own, others: builds });
+  const refused = (own: ServerBuild): void =>
+    refuseImpossible({ plan, registry: BUILT_IN, found: { initial: own, others: builds } });
   assert.throws(
     () => refused(etcd("3.5.9")),
     /^RunError: fault upgrade-etcd-3-7-3: cannot go from 3\.5\.9 to 3\.7\.3: .*one minor version at a time$/,

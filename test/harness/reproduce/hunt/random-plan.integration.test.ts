@@ -6,7 +6,7 @@ import { hasStep } from "../../../../src/harness/load/api/plan.ts";
 import { API } from "../../../../src/harness/load/kinds/api.ts";
 import { LEASES } from "../../../../src/harness/load/kinds/leases.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
-import type { LaunchedTarget, Plan } from "../../../../src/harness/model/plan.ts";
+import type { Plan } from "../../../../src/harness/model/plan.ts";
 import { hasOperation } from "../../../../src/harness/plan/checks.ts";
 import { parsePlan, planText } from "../../../../src/harness/plan/plan.ts";
 import type { Draw } from "../../../../src/harness/plan/ranges.ts";
@@ -15,9 +15,9 @@ import { PluginError } from "../../../../src/harness/plugins/error.ts";
 import { withPlugin } from "../../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { Findings } from "../../../../src/harness/reproduce/hunt/findings.ts";
+import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
 import { nextPlan } from "../../../../src/harness/reproduce/hunt/hunt-target.ts";
-import { refuseTargets } from "../../../../src/harness/run/launch/extra-targets.ts";
-import { refuseOutsideProfile } from "../../../../src/harness/run/launch/requirements.ts";
+import { refuseImpossible } from "../../../../src/harness/run/launch/possible.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
 import { buildOf } from "../../cluster/programs.ts";
 import { UNORDERED } from "../failures.ts";
@@ -64,8 +64,7 @@ test("each target accepts its plans, which can be repeated without consent", asy
     "grpc-proxy",
   ])
     for (const plan of plansFor(target, 12)) {
-      refuseTargets(plan, BUILT_IN, plan.target as LaunchedTarget);
-      refuseOutsideProfile(plan, BUILT_IN);
+      refuseImpossible({ plan, registry: BUILT_IN });
       assert.deepEqual((await loadPlanText(planText(plan, BUILT_IN), "saved", ".", {})).plan, plan);
     }
   assert.ok(plansFor("kine", 30).every(({ clients }) => typeof clients.watchFrom !== "number"));
@@ -157,4 +156,12 @@ test("plugins take part with their ranges or their schema, unless settings canno
     () => plansFor("ts", 5, { registry: withPlugin(BUILT_IN, { faults: [broken] }, "plugin") }),
     PluginError,
   );
+});
+
+test("a hunt draws only the faults that the base plan's runtime and proxy can inject", () => {
+  const impossible = ["power-loss", "corrupt", "disk", "packet-loss", "failpoint", "clock"];
+  const base = parsePlan(EMPTY_PLAN, "base", () => 1, BUILT_IN, { set: ["runtime=docker", "proxy=toxiproxy"] });
+  const faults = BUILT_IN.faults.filter(({ name }) => [...impossible, "kill"].includes(name));
+  const plans = plansFor("ts", 20, { base, registry: { ...BUILT_IN, faults } });
+  assert.deepEqual(new Set(plans.flatMap((plan) => plan.faults.map(({ fault }) => fault.kind))), new Set(["kill"]));
 });

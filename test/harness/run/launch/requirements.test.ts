@@ -5,8 +5,7 @@ import type { LaunchedTarget, Plan } from "../../../../src/harness/model/plan.ts
 import { withOverrides } from "../../../../src/harness/plan/overrides.ts";
 import { parsePlan, planText } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { refuseTargets } from "../../../../src/harness/run/launch/extra-targets.ts";
-import { refuseOutsideProfile } from "../../../../src/harness/run/launch/requirements.ts";
+import { refuseImpossible } from "../../../../src/harness/run/launch/possible.ts";
 
 const KINE = "endpoints=127.0.0.1:2379+no-key-version+kubernetes";
 const LAUNCHED: LaunchedTarget = { kind: "ts", traits: { profile: "kubernetes", deviations: [] } };
@@ -26,7 +25,8 @@ test("endpoints take a profile and deviations, which survive in plan.json and pl
 });
 
 test("a plan that needs more than the profile is refused, with the parts that do", () => {
-  const refuse = (mix: string, more?: string) => () => refuseOutsideProfile(planOf(mix, more), BUILT_IN);
+  const refuse = (mix: string, more?: string) => () =>
+    refuseImpossible({ plan: planOf(mix, more), registry: BUILT_IN });
   doesNotThrow(refuse("update: 1, remove: 1, range: 1, connect: 1, get-linearizable: 1, put: 0"));
   throws(refuse("put: 1, get-serializable: 1"), /uses get-serializable, put, which the target's profile kubernetes/);
   throws(refuse("update: 1", "api: {}\nclients: { users: 1 }"), /uses api, clients\.users, which/);
@@ -36,7 +36,7 @@ test("a plan that needs more than the profile is refused, with the parts that do
 
 test("faults that need the whole API are refused under the profile kubernetes", () => {
   const refuse = (fault: string) => () =>
-    refuseTargets(planOf("update: 1", `faults: [{ ${fault}, phase: a }]`, LAUNCHED), BUILT_IN, LAUNCHED);
+    refuseImpossible({ plan: planOf("update: 1", `faults: [{ ${fault}, phase: a }]`, LAUNCHED), registry: BUILT_IN });
   doesNotThrow(refuse("kill: { member: n1 }"));
   for (const fault of ["defragment: {}", "nemesis: { kinds: { compact: 1 } }"])
     throws(refuse(fault), /needs the whole etcd API, and the target has the profile kubernetes/);

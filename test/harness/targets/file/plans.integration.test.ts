@@ -5,11 +5,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import type { FileTarget, LaunchedTarget } from "../../../../src/harness/model/plan.ts";
+import type { FileTarget } from "../../../../src/harness/model/plan.ts";
 import { planText } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type AccessOptions, accessOf } from "../../../../src/harness/run/launch/access.ts";
-import { refuseTargets } from "../../../../src/harness/run/launch/extra-targets.ts";
+import { refuseImpossible } from "../../../../src/harness/run/launch/possible.ts";
 import { loadPlanText, type PlanFileOptions } from "../../../../src/harness/run/plan-file.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { descriptionOf } from "../../../../src/harness/targets/file/kind.ts";
@@ -83,7 +83,7 @@ test("a fault that a role cannot have is refused with the reason", async () => {
   const refusal = async (target: string, fault: string): Promise<string> => {
     try {
       const plan = await load(`faults: [{ ${fault}, phase: s }]`, { target });
-      refuseTargets(plan, BUILT_IN, plan.target as LaunchedTarget);
+      refuseImpossible({ plan, registry: BUILT_IN });
       return "possible";
     } catch (error) {
       return (error as Error).message;
@@ -111,7 +111,10 @@ test("faults reach a running cluster only if its file declares it disposable and
   const access = async (declared: string, settings: string, options: AccessOptions) => {
     const members = ["1", "2", "3"].map((port) => `{ endpoint: "127.0.0.1:${port}" }`).join(", ");
     writeFileSync(lab, `name: lab\n${declared}\nmembers: [${members}]\ncommands: { stop: [a], start: [b] }`);
-    return accessOf({ plan: await load(settings, { target: lab, trust: true }), registry: BUILT_IN }, options);
+    const loaded = { plan: await load(settings, { target: lab, trust: true }), registry: BUILT_IN };
+    const granted = accessOf(loaded, options);
+    refuseImpossible(loaded);
+    return granted;
   };
   const fault = (text: string): string => `faults: [{ ${text}, phase: s }]`;
   const [yes, confirmed, stop] = ["disposable: true", { disposable: "lab" }, fault("stop: { member: leader }")];

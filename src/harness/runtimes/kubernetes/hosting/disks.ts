@@ -1,9 +1,13 @@
 /** Disk faults for members that run in pods. */
 import type { Prng } from "../../../../base/prng.ts";
-import type { Corruption, CorruptionSite, MemberDisks } from "../../../cluster/disk-faults.ts";
+import {
+  type Corruption,
+  type CorruptionSite,
+  type MemberDisks,
+  NO_POWER_LOSS_IN_PODS,
+} from "../../../cluster/disk-faults.ts";
 import { DiskHooks } from "../../../cluster/disks/disk-hooks.ts";
 import type { AgentConnection } from "../agent/connection.ts";
-import { NO_POWER_LOSS } from "./servers.ts";
 
 export class PodDisks extends DiskHooks implements MemberDisks {
   readonly #agentOf: (member: string) => AgentConnection;
@@ -40,6 +44,6 @@ export class PodDisks extends DiskHooks implements MemberDisks {
   }
 
   async cutPower(): Promise<never> {
-    throw new Error(NO_POWER_LOSS);
+    throw new Error(NO_POWER_LOSS_IN_PODS);
   }
 }

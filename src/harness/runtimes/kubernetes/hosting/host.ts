@@ -3,7 +3,7 @@
 import { authority } from "../../../../base/authority.ts";
 import { LaunchError, type LaunchedCluster } from "../../../cluster/cluster.ts";
 import { launchOn } from "../../../cluster/deployment.ts";
-import type { DiskFaultType } from "../../../cluster/disk-faults.ts";
+import { type DiskFaultType, whyNotInPods } from "../../../cluster/disk-faults.ts";
 import { DISK_HOOKS_VARIABLE, hookFileName } from "../../../cluster/disks/disk-hooks.ts";
 import { ClusterEvents, HELPER_GRACE_MS, type Host, PROXY_NAME, type Slot } from "../../../cluster/host.ts";
 import type { ClusterOptions } from "../../../cluster/options.ts";
@@ -22,7 +22,6 @@ import { IMAGE_ROOT } from "../pods/spec.ts";
 import { PodDisks } from "./disks.ts";
 import { AGENT_PORT, type MemberPod, type Placement, PROXY_API_PORT, routedPorts } from "./layout.ts";
 import { AgentPod } from "./pod.ts";
-import { whyNoDiskFault } from "./servers.ts";
 import { PodSlot } from "./slot.ts";
 
 const ROUTE_TIMEOUT_MS = 500;
@@ -101,7 +100,7 @@ class PodHost implements Host {
   }
 
   whyNoDiskFault(fault: DiskFaultType): string | null {
-    return whyNoDiskFault(this.#options.target, fault);
+    return whyNotInPods(this.#options.target, fault);
   }
 
   async logTail(name: string): Promise<string> {

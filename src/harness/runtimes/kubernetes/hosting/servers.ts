@@ -1,13 +1,12 @@
-/** Finds the images and commands of a plan's targets, on the user's machine, and refuses what pods cannot run. */
+/** Finds the images and commands of a plan's targets, on the user's machine. */
 
+import { assert } from "../../../../base/assert.ts";
 import { MEMBER_NODE_OPTIONS, nodeCommand } from "../../../../base/node-options.ts";
 import type { ClusterBuilds } from "../../../cluster/cluster.ts";
-import { type DiskFaultType, whyUnsupported } from "../../../cluster/disk-faults.ts";
-import { NEWEST_ETCD } from "../../../model/newest-etcd.ts";
-import { isFileTarget, type LaunchedTarget, type ProxyChoice, type Target } from "../../../model/plan.ts";
+import { whyNotInPods } from "../../../cluster/disk-faults.ts";
+import { isFileTarget, type LaunchedTarget, type Target } from "../../../model/plan.ts";
 import { formatTarget } from "../../../plan/target.ts";
 import { buildHash } from "../../../targets/build-hash.ts";
-import { uses } from "../../../targets/file/parse.ts";
 import { type FoundRole, findRoles } from "../../../targets/file/programs.ts";
 import { OFFICIAL_PROGRAM, officialImage } from "../../../targets/go-etcd-image.ts";
 import { describeFound, describeTarget, findServers } from "../../../targets/resolve.ts";
@@ -15,7 +14,6 @@ import {
   type BuildName,
   type Program,
   type ResolveContext,
-  type ServerBuild,
   TargetError,
   type TargetKind,
 } from "../../../targets/target.ts";
@@ -46,7 +44,6 @@ interface WantedServers {
   readonly registry: { readonly targets: readonly TargetKind<Target>[] };
   readonly target: LaunchedTarget;
   readonly others?: ReadonlyMap<string, LaunchedTarget>;
-  readonly proxy: ProxyChoice;
 }
 
 interface PodBuilds extends ClusterBuilds {
@@ -60,13 +57,8 @@ export async function findImageServers(
   ownImage: string,
   context: ResolveContext,
 ): Promise<FoundServers> {
-  if (wanted.proxy === "toxiproxy")
-    throw new TargetError("on Kubernetes only the embedded proxy is available: use --proxy embedded");
   if (isFileTarget(wanted.target)) {
     const { roles, ...name } = await findRoles(wanted.target, context, "kubernetes");
-    const local = roles.find((role) => uses(role, "dir"));
-    if (local !== undefined)
-      throw new TargetError(`role ${local.name} uses {dir}, which pods cannot read: put those files into its image`);
     const stored = roles.map((role) => ({ ...role, programs: [...role.programs], values: [...role.values] }));
     return { target: { ...name, image: "", command: [] }, others: [], roles: stored };
   }
@@ -95,11 +87,10 @@ async function findImageServer(
       return officialImage(version, context.environment);
     },
     fromBinary() {
-      const advice = `use a release, such as etcd@${NEWEST_ETCD}, or a target file with an image`;
-      throw new TargetError(`${name} is a program on this machine, and pods need an image: ${advice}`);
+      throw new TargetError(`the image of ${name} is built on this machine, and pods cannot pull it`);
     },
   });
-  if (found === undefined) throw new TargetError(`${name} has no container image: run it without --runtime kubernetes`);
+  assert(found !== undefined, "targets without an image have been refused", { target: target.kind });
   const { entrypoint = known, args = [], ...server } = found;
   if (entrypoint === undefined)
     throw new TargetError(`the image of ${name} does not say its \`entrypoint\`, which --runtime kubernetes needs`);
@@ -122,7 +113,7 @@ export function buildsOf(wanted: WantedServers, found: FoundServers): PodBuilds 
   const others = found.others.map(
     ([key, server]) => [key, describe(wanted.others?.get(key) as LaunchedTarget, server)] as const,
   );
-  return { initial, others: new Map(others), whyNoDiskFault: (fault) => whyNoDiskFault(initial, fault) };
+  return { initial, others: new Map(others), whyNoDiskFault: (fault) => whyNotInPods(initial, fault) };
 }
 
 /** Nodes pull their own images, so neither a tag nor a file on this machine says what runs. Only a digest does. */
@@ -131,15 +122,4 @@ function withPinnedHash(program: Program, images: readonly string[]): Program {
   const digests = images.flatMap((image) => image.split("@")[1] ?? []);
   const isPinned = digests.length === images.length;
   return { ...program, identity: isPinned ? { ...identity, hash: buildHash("digest", digests) } : identity };
-}
-
-export const NO_POWER_LOSS = "a pod's volume cannot lose power: use --runtime process";
-
-/** Returns why pods of this build cannot have the disk fault, or null if they can. */
-export function whyNoDiskFault(build: ServerBuild, fault: DiskFaultType): string | null {
-  if (fault === "power-loss") return NO_POWER_LOSS;
-  const needsHooks = fault === "slow" || fault === "forgetful";
-  if (needsHooks && !build.capabilities.includes("disk-hooks"))
-    return "in pods only etcd-ts supports it: use --runtime process";
-  return whyUnsupported(build, fault);
 }

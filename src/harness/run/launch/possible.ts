@@ -1,0 +1,179 @@
+/**
+ * Decides whether a plan is possible with its target, runtime and proxy. Everything that validates, runs, draws or
+ * shrinks a plan asks here, so that none of them accepts what another refuses.
+ */
+import type { ClusterBuilds } from "../../cluster/cluster.ts";
+import { type DiskFaultType, whyNotInContainers, whyNotInPods, whyUnsupported } from "../../cluster/disk-faults.ts";
+import type { FaultKind } from "../../faults/fault.ts";
+import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
+import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
+import {
+  type Fault,
+  type FileTarget,
+  isDeclaredDisposable,
+  isExternal,
+  isFileTarget,
+  type LaunchedTarget,
+  type Plan,
+  roleOf,
+} from "../../model/plan.ts";
+import { traitsOf } from "../../model/store-traits.ts";
+import { checkErrors } from "../../plan/checks.ts";
+import { whyNotOnRoles } from "../../plan/roles.ts";
+import { formatTarget } from "../../plan/target.ts";
+import { descriptionOf } from "../../targets/file/kind.ts";
+import { uses } from "../../targets/file/parse.ts";
+import { describeTarget } from "../../targets/resolve.ts";
+import type { ServerBuild } from "../../targets/target.ts";
+import { RunError } from "../error.ts";
+import type { LoadedPlan } from "../plan-file.ts";
+import { kindOf, otherTargets } from "./extra-targets.ts";
+import { partsRequiring } from "./requirements.ts";
+
+/** A plan, and how it is to be used. */
+interface PlanUse extends LoadedPlan {
+  /**
+   * The builds, once their programs or images have been found. They add their versions, and what this host's disks
+   * allow. Without them, the answer is the same on every machine.
+   */
+  readonly found?: ClusterBuilds;
+  /** Whether the members must serve CPU profiles. Default: false. */
+  readonly profile?: boolean | undefined;
+  /** Only the cluster and its faults matter, as for `faultline up`, which sends no load. */
+  readonly withoutLoad?: true;
+}
+
+/**
+ * Returns why the plan can never run, in one line, or null if nothing rules it out. It starts and contacts nothing.
+ * Throws `TargetError` if a target file has changed since the plan was loaded.
+ */
+export function whyImpossible(use: PlanUse): string | null {
+  const { plan, registry } = use;
+  const { target } = plan;
+  if (plan.apps !== undefined && (plan.runtime === "kubernetes" || isExternal(target)))
+    return "apps need a cluster that faultline launches with the runtime process or docker";
+  const outsideProfile = use.withoutLoad ? null : whyOutsideProfile(use);
+  if (isExternal(target)) return outsideProfile ?? whyNotOnExternal(use);
+  return (
+    outsideProfile ??
+    whyNotOnRoles(plan, registry.faults) ??
+    whyNotInRuntime(plan) ??
+    whyNoFault(target, use) ??
+    firstReason([target, ...otherTargets(plan, registry).values()], (launched) => whyNotOnTarget(launched, use))
+  );
+}
+
+/** Throws the reason of `whyImpossible` as a `RunError`. */
+export function refuseImpossible(use: PlanUse): void {
+  const reason = whyImpossible(use);
+  if (reason !== null) throw new RunError(reason, "usage");
+}
+
+/** Covers the load and the checks. Faults declare the profile that they need. */
+function whyOutsideProfile({ plan, registry }: LoadedPlan): string | null {
+  const { profile } = traitsOf(plan.target);
+  if (profile === "etcd") return null;
+  const parts = [
+    ...partsRequiring("etcd-api", plan, registry),
+    ...checkErrors(plan, registry).map(({ path }) => `the check ${plan.checks[path[1] as number]}`),
+  ];
+  if (parts.length === 0) return null;
+  const offered = OPERATION_CLASSES.filter((name) => !OPERATIONS[name].requires.includes("etcd-api"));
+  return `plan ${plan.name} uses ${parts.join(", ")}, which the target's profile ${profile} does not offer; use the operations ${offered.join(", ")}, or try the plan objects`;
+}
+
+/** Whether an external cluster may be disturbed at all is a matter of consent, which `accessOf` decides. */
+function whyNotOnExternal({ plan, registry }: LoadedPlan): string | null {
+  if (!isDeclaredDisposable(plan.target)) return null;
+  if ((plan.clients.users ?? 0) > 0) return "clients.users needs a cluster that faultline launches; log in with --user";
+  return whyNotOnRoles(plan, registry.faults);
+}
+
+function whyNotInRuntime({ runtime, proxy, target, resources, peerTls }: Plan): string | null {
+  if (runtime === "process") {
+    const isLimited = Object.values(resources).some((limit) => limit !== null);
+    return isLimited ? "resources are container limits; run this plan with --runtime docker" : null;
+  }
+  if (peerTls === true) return "peerTls: run this plan with --runtime process";
+  if (runtime === "kubernetes" && proxy === "toxiproxy")
+    return "on Kubernetes only the embedded proxy is available: use --proxy embedded";
+  if (runtime === "docker" && isFileTarget(target) && resources.dataMegabytes !== null)
+    return "resources.dataMegabytes does not apply to a target file, whose data is in the run folder";
+  return null;
+}
+
+function whyNotOnTarget(target: LaunchedTarget, { plan, registry, profile, found }: PlanUse): string | null {
+  const name = formatTarget(target, registry.targets);
+  const { capabilities, image, hasLocalImage } = describeTarget(target, registry.targets);
+  if (plan.peerTls === true && !capabilities.includes("peer-tls")) return `peerTls: ${name} does not support it`;
+  if (profile === true && !capabilities.includes("cpu-profiles"))
+    return `--profile: ${name} does not serve CPU profiles`;
+  // A load pod is given the images that were found, and cannot read the target file that names them.
+  if (plan.runtime === "process" || found !== undefined) return null;
+  if (isFileTarget(target)) return whyNoRoleImages(target, plan);
+  if (image === undefined) return `${name} has no container image: run it without --runtime ${plan.runtime}`;
+  if (plan.runtime === "kubernetes" && hasLocalImage === true)
+    return `${name} is a program on this machine, and pods need an image: use a release, such as etcd@${NEWEST_ETCD}, or a target file with an image`;
+  return null;
+}
+
+function whyNoRoleImages(target: FileTarget, { runtime }: Plan): string | null {
+  return firstReason(descriptionOf(target).roles, (role) => {
+    if (role.image === undefined)
+      return `${target.source}: role ${role.name} has no \`image\`: add one, or run it without --runtime ${runtime}`;
+    if (runtime === "kubernetes" && uses(role, "dir"))
+      return `role ${role.name} uses {dir}, which pods cannot read: put those files into its image`;
+    return null;
+  });
+}
+
+function whyNoFault(target: LaunchedTarget, use: PlanUse): string | null {
+  const { plan, registry, found } = use;
+  const { initial, others } = found ?? describeBuilds(target, use);
+  const whyNoDiskFault = (type: DiskFaultType): string | null =>
+    whyNotOnRuntimeDisks(plan, initial, type) ?? found?.whyNoDiskFault?.(type) ?? null;
+  return firstReason(plan.faults, ({ name, fault, role: roleName }) => {
+    const kind = kindOf(fault.kind, registry);
+    if (kind === undefined) return null;
+    const role = roleOf(target, roleName);
+    const builds = { initial: { ...initial, ...(role && { role }) }, others, whyNoDiskFault };
+    const reason = kind.refuse?.(fault, builds) ?? whyNoSetup(kind, fault, plan);
+    return reason === null ? null : `fault ${name}: ${reason}`;
+  });
+}
+
+function describeBuilds(target: LaunchedTarget, { plan, registry }: LoadedPlan): ClusterBuilds {
+  const others = [...otherTargets(plan, registry)];
+  return {
+    initial: describeTarget(target, registry.targets),
+    others: new Map(others.map(([name, other]) => [name, describeTarget(other, registry.targets)])),
+  };
+}
+
+/** Compares what the fault declares that it uses with what the runtime and the proxy have. */
+function whyNoSetup(kind: FaultKind, fault: Fault, plan: Plan): string | null {
+  if (plan.runtime !== "process" && kind.usesFailpoints?.(fault) === true)
+    return "failpoints are served on 127.0.0.1 only: run this plan with --runtime process";
+  if (plan.runtime !== "process" && kind.usesInstruments?.(fault) === true)
+    return "faults on clocks and lock sites need --runtime process";
+  if (plan.proxy !== "toxiproxy") return null;
+  if (kind.usesEmbeddedProxy?.(fault) === true) return "Shopify's Toxiproxy cannot inject it: use --proxy embedded";
+  const { megabytes, injectable } = kind.diskNeeds?.(fault) ?? {};
+  if (usesVolumes(plan) && (megabytes !== undefined || injectable === true))
+    return "disks are controlled from the proxy's container, and Shopify's image cannot do that: use --proxy embedded";
+  return null;
+}
+
+function whyNotOnRuntimeDisks(plan: Plan, build: ServerBuild, type: DiskFaultType): string | null {
+  if (plan.runtime === "kubernetes") return whyNotInPods(build, type);
+  return usesVolumes(plan) ? whyNotInContainers(build, type) : whyUnsupported(build, type);
+}
+
+/** A target file's containers keep their data in the run folder instead, as processes do. */
+function usesVolumes({ runtime, target }: Plan): boolean {
+  return runtime === "docker" && !isFileTarget(target);
+}
+
+function firstReason<Item>(items: readonly Item[], whyNot: (item: Item) => string | null): string | null {
+  return items.map(whyNot).find((reason) => reason !== null) ?? null;
+}

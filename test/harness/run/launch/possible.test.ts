@@ -1,0 +1,81 @@
+/** Validation, runs, suites and shrinking agree on which plans are impossible. */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { validate } from "../../../../src/commands/validate.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { searchOptionsOf } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
+import { whyImpossible } from "../../../../src/harness/run/launch/possible.ts";
+import { loadPlanFile, loadPlanText } from "../../../../src/harness/run/plan-file.ts";
+import { runPlan } from "../../../../src/harness/run-plan.ts";
+import { buildOf } from "../../cluster/programs.ts";
+import { temporaryDirectory } from "../../cluster/support.ts";
+import { FakeContext } from "../series/series-context.ts";
+
+const PHASES = "phases: [{ name: p, open: { ratePerSecond: 1 }, duration: 5s, mix: { update: 1 } }]";
+const DOCKER = "runtime: docker";
+const PODS = "runtime: kubernetes";
+const SHOPIFY = "proxy: toxiproxy";
+const fault = (settings: string): string => `faults: [{ ${settings}, phase: p }]`;
+const planText = (lines: readonly string[]): string => ["name: p", PHASES, ...lines].join("\n");
+const load = (...lines: readonly string[]) => loadPlanText(planText(lines), "p", ".", {});
+const POWER_LOSS = fault("power-loss: { member: all }");
+
+/** Each plan is possible without any one of its lines. */
+const IMPOSSIBLE: readonly (readonly [RegExp, ...string[]])[] = [
+  [/clocks and lock sites need --runtime process/, DOCKER, fault("clock: { member: n1, rate: 2 }")],
+  [/Docker volumes cannot lose power/, DOCKER, POWER_LOSS],
+  [/a pod's volume cannot lose power/, PODS, POWER_LOSS],
+  [/peerTls: run this plan with --runtime process/, DOCKER, "peerTls: true"],
+  [/Shopify's Toxiproxy cannot/, SHOPIFY, fault("packet-loss: { between: members, percent: 2 }")],
+  [/Shopify's Toxiproxy cannot/, SHOPIFY, fault("nemesis: { kinds: { kill: 9, packet-loss: 1 } }")],
+  [/Shopify's image cannot/, DOCKER, SHOPIFY, fault("disk: { member: n1, is: full }")],
+  [/Shopify's image cannot/, DOCKER, SHOPIFY, fault("disk: { member: n1, is: slow }")],
+  [/in containers only etcd-ts/, DOCKER, "target: etcd", fault("disk: { member: n1, is: slow }")],
+  [/can drop unsynced writes/, "target: etcd", fault("disk: { member: n1, is: lossy }")],
+  [/role kine has no `image`/, DOCKER, "target: kine"],
+  [/etcd is a program on this machine/, PODS, "target: etcd"],
+  [/only the embedded proxy/, PODS, SHOPIFY],
+  [/apps need a cluster/, PODS, "apps: [{ name: a }]"],
+  [/resources are container limits/, "resources: { cpus: 1 }"],
+];
+
+for (const [reason, ...lines] of IMPOSSIBLE)
+  test(`refused everywhere: ${lines.join(", ")}`, async (t) => {
+    const folder = temporaryDirectory(t);
+    const file = join(folder, "plan.yaml");
+    writeFileSync(file, planText(lines));
+    const refusal = { message: reason, kind: "usage" };
+    await assert.rejects(validate(file, {}), refusal);
+
+    const loaded = await loadPlanFile(file);
+    const options = { ...new FakeContext(), ...loaded, reportsDir: folder, keep: false, command: () => "" };
+    await assert.rejects(runPlan(options), refusal);
+    assert.equal(searchOptionsOf(BUILT_IN).linesOf(loaded.plan), null);
+
+    const suite = join(folder, "suite.yaml");
+    const target = lines.find((line) => line.startsWith("target: "))?.split(" ")[1] ?? "ts";
+    writeFileSync(suite, `{ name: s, budget: 1h, targets: [${target}], plans: [plan.yaml] }`);
+    await assert.rejects(validate(suite, {}), reason);
+
+    for (const index of lines.keys()) assert.equal(whyImpossible(await load(...lines.toSpliced(index, 1))), null);
+  });
+
+test("a nemesis that does not list packet loss works with Shopify's proxy", async () => {
+  assert.equal(whyImpossible(await load(SHOPIFY, fault("nemesis: {}"))), null);
+});
+
+test("the limits of the host apply once the builds are found", async () => {
+  const found = { initial: buildOf("ts"), others: new Map(), whyNoDiskFault: () => "no root" };
+  assert.match(whyImpossible({ ...(await load(POWER_LOSS)), found }) ?? "", /power loss: no root$/);
+});
+
+test("a suite's upgrades are checked against its baseline, but only if it names one", async (t) => {
+  const file = join(temporaryDirectory(t), "suite.yaml");
+  const suite = "name: s\nbudget: 1h\ntargets: [etcd@3.7.5]\nupgrades: [upgrade]";
+  writeFileSync(file, suite);
+  await validate(file, {});
+  writeFileSync(file, `${suite}\nagainst: etcd@3.5.9`);
+  await assert.rejects(validate(file, {}), /one minor version at a time/);
+});
