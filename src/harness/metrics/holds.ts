@@ -11,7 +11,7 @@ export interface Hold extends Span {
   readonly acquired: AppRecordOf<"acquired">;
   /** The record that ended it: a line, an exit, dropped output or the end of the run. */
   readonly end: AppRecord;
-  /** Its parts in which the instance was not frozen. */
+  /** Its parts in which the instance was not frozen. Of a probed hold, only those up to the last probe. */
   readonly acting: readonly Span[];
 }
 
@@ -20,6 +20,7 @@ export function holdsOf(records: readonly AppRecord[]): readonly Hold[] {
   const holds: Hold[] = [];
   /** By instance, and then by lock. */
   const open = new Map<string, Map<string | undefined, AppRecordOf<"acquired">>>();
+  const probed = new Map<AppRecord | undefined, Span>();
   const pauses = pausesOf(records);
   const close = (instance: string, end: AppRecord): void => {
     const own = open.get(instance);
@@ -28,11 +29,13 @@ export function holdsOf(records: readonly AppRecord[]): readonly Hold[] {
     for (const acquired of endsAll ? (own?.values() ?? []) : [own?.get(lock)]) {
       if (acquired === undefined) continue;
       own?.delete(acquired.lock);
-      const span = { startNs: acquired.atNs, endNs: end.atNs };
-      holds.push({ ...span, acquired, end, acting: new SpanSet(pauses.get(instance) ?? []).gapsIn(span) });
+      const shown = probed.get(acquired) ?? { startNs: acquired.atNs, endNs: end.atNs };
+      const acting = new SpanSet(pauses.get(instance) ?? []).gapsIn(shown);
+      holds.push({ startNs: shown.startNs, endNs: end.atNs, acquired, end, acting });
     }
   };
   for (const record of records) {
+    if (record.kind === "hold-probed") probed.set(open.get(record.instance)?.get(record.lock), record);
     if (record.kind === "ended") for (const instance of [...open.keys()]) close(instance, record);
     if (
       record.kind === "released" ||
@@ -45,6 +48,11 @@ export function holdsOf(records: readonly AppRecord[]): readonly Hold[] {
       open.set(record.instance, (open.get(record.instance) ?? new Map()).set(record.lock, record));
   }
   return holds.sort((a, b) => a.startNs - b.startNs);
+}
+
+/** Whether a failed probe ended the hold, so that what the instance then did is unknown. */
+export function endsUnseen({ end }: Hold): boolean {
+  return end.kind === "released" && end.probeFailed === true;
 }
 
 /** The times in which each instance was frozen. */

@@ -5,7 +5,7 @@ import { type AppRecord, recordsOfKind } from "../model/app-checks.ts";
 import { whyUnobserved } from "../model/app-traffic.ts";
 import type { RunEvent } from "../model/events.ts";
 import { type ClaimedHold, Claims, lossNs } from "./claims.ts";
-import { faultTimes, holdsOf } from "./holds.ts";
+import { endsUnseen, faultTimes, holdsOf } from "./holds.ts";
 import type { Span } from "./intervals.ts";
 import { SpanSet } from "./span-set.ts";
 
@@ -47,7 +47,7 @@ export function locksOf(records: readonly AppRecord[], events: readonly RunEvent
     const requests = claims.requestsFor(claimed);
     const holds = claimed.map((hold) => ({
       ...hold,
-      isVoluntary: endsByItself(hold) && !faults.some((fault) => disturbs(fault, hold, ttlMs)),
+      isVoluntary: endsByItself(hold) && !endsUnseen(hold) && !faults.some((fault) => disturbs(fault, hold, ttlMs)),
     }));
     const contenders = new Set(
       [...printed.map(({ acquired }) => acquired), ...(requests ?? [])].map(({ instance }) => instance),

@@ -126,7 +126,7 @@ type InstanceRecord = { readonly instance: string } & (
   /** The line that begins a hold. `lock` is present if the plan tells several locks apart. */
   | { readonly kind: "acquired"; readonly text: string; readonly token?: string; readonly lock?: string }
   /** The line that ends the instance's hold of `lock`, or without it all of its holds. */
-  | { readonly kind: "released"; readonly text: string; readonly lock?: string }
+  | { readonly kind: "released"; readonly text: string; readonly lock?: string; readonly probeFailed?: true }
   /** Output was discarded that a check may have needed. */
   | { readonly kind: "dropped" }
   /**

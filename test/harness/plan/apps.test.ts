@@ -23,6 +23,20 @@ test("a plan with an application and an idle phase comes back from plan.json and
     assert.deepEqual((await loadPlanText(text, "stored", "/reports/run", { trust: true })).plan, plan);
 });
 
+test("the commands that examine an application come back from a stored plan, and need consent", async () => {
+  const commands = {
+    ready: { command: ["ready"], within: "5s" },
+    probe: { command: ["probe"], every: "1s", timeout: "2s" },
+    verify: { command: ["verify"], each: true, within: "3s" },
+  };
+  const view = { prefix: "k", snapshot: "all", maxLag: "4s", writes: { key: "k{n}", every: "1s" } };
+  const { plan, registry } = await load({ apps: [{ ...WORKER, ...commands, view }] });
+  for (const text of [JSON.stringify(plan), planText(plan, registry)])
+    assert.deepEqual((await loadPlanText(text, "stored", "/reports/run", { trust: true })).plan, plan);
+  for (const [key, value] of Object.entries(commands))
+    await assert.rejects(load({ apps: [{ name: "client", [key]: value }] }, {}), /requires `command`/);
+});
+
 test("an application's command needs consent, and its endpoints alone do not", async () => {
   await assert.rejects(load({}, {}), /runs the commands of worker .* add --trust/);
   assert.equal((await load({ apps: [{ name: "client" }] }, {})).plan.apps?.length, 1);

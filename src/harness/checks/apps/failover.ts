@@ -47,7 +47,7 @@ export const APP_FAILOVER: CheckKind = appCheck({
     const starved: Span[] = [];
     for (const vacancy of vacanciesOf(app, locks, records, events)) {
       const { lock, last, startNs, endNs } = vacancy;
-      const allowedNs = limitNs(leads, lock.ttlMs);
+      const allowedNs = limitNs(app, lock.ttlMs);
       const isLate = exceeds(vacancy, allowedNs, starvation);
       if (isLate === "no") {
         if (vacancy.isPending) doubts.push("the run ended without a holder");
@@ -73,20 +73,21 @@ export function isAwaitingHolder(
   events: readonly RunEvent[],
   nowNs: number,
 ): boolean {
-  const leads = app.leads as Leads;
   const records = endedAt(recorded, nowNs);
   const locks = locksOf(records, events);
   if (locks.length > 0)
     return vacanciesOf(app, locks, records, events).some(
-      ({ isPending, startNs, lock }) => isPending && nowNs - startNs <= limitNs(leads, lock.ttlMs),
+      ({ isPending, startNs, lock }) => isPending && nowNs - startNs <= limitNs(app, lock.ttlMs),
     );
   const sinceNs = (events.findLast(({ kind }) => kind === "fault-healed") ?? records[0])?.atNs ?? 0;
-  return desertedNs(app, records) === null && nowNs - sinceNs <= limitNs(leads, longestTtlMs(records));
+  return desertedNs(app, records) === null && nowNs - sinceNs <= limitNs(app, longestTtlMs(records));
 }
 
 /** How long a lock whose leases have this TTL may appear to have no holder, in ns. */
-export function limitNs({ withinMs, outputDelayMs }: Leads, ttlMs: number | null): number {
-  return ((withinMs ?? recoveryMs(ttlMs)) + outputDelayMs) * 1e6;
+export function limitNs({ leads, probe }: App, ttlMs: number | null): number {
+  const { withinMs, outputDelayMs } = leads as Leads;
+  // A new holder may wait for a whole pause until a probe finds it.
+  return ((withinMs ?? recoveryMs(ttlMs)) + outputDelayMs + (probe?.everyMs ?? 0)) * 1e6;
 }
 
 function limitText({ withinMs }: Leads, { ttlMs }: Lock): string {

@@ -2,6 +2,7 @@
 
 import { groupBy } from "../../../base/group-by.ts";
 import { lossNs } from "../../metrics/claims.ts";
+import { endsUnseen } from "../../metrics/holds.ts";
 import { lengthOf, type Span } from "../../metrics/intervals.ts";
 import { type Lock, type LockHold, locksOf } from "../../metrics/locks.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
@@ -57,7 +58,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
           findings.push(findingOf({ class: "two holders", text, atNs }, holdStep(former), holdStep(next)));
         } else if (isLate === "starved") starved.push(overlap);
         else if (reason === null) doubts.push(`${both}, and whether a lease had ended is unknown: ${whyUnknown}`);
-        else if (endNs === records.at(-1)?.atNs) doubts.push(`${both} until the end, within ${allowed}`);
+        else if (isOpenAtEnd(overlap)) doubts.push(`${both} until the end, within ${allowed}`);
         else warnings.push(`${both}, within ${allowed} ${REASON_TEXTS[reason]}. ${FENCING}.`);
       }
       doubts.push(...sharingDoubts(lock, unexplained));
@@ -84,6 +85,11 @@ export function isSteppingDown(
       ({ former, next, startNs }) =>
         nowNs - startNs <= stepDownNs(leads, startNs, [former, next]) + leads.outputDelayMs * 1e6,
     );
+}
+
+/** A probed hold counts only up to its last probe, so the time of the end does not tell this. */
+function isOpenAtEnd({ former, next }: Overlap): boolean {
+  return former.end.kind === "ended" && next.end.kind === "ended";
 }
 
 function* overlapsOf({ holds }: Lock): Generator<Overlap> {
@@ -133,7 +139,7 @@ function sharingDoubts(lock: Lock, overlaps: readonly Overlap[]): readonly strin
 /** Only the traffic shows that these situations did not arise, so they are left out where it may be incomplete. */
 function situationsOf(locks: readonly Lock[]): readonly NeededSituation[] {
   const wasContended = locks.some(({ contenders }) => contenders.size > 1);
-  const wasLost = locks.some(({ holds }) => holds.some(hadToStepDown));
+  const wasLost = locks.some(({ holds }) => holds.some((hold) => hadToStepDown(hold) && !endsUnseen(hold)));
   return [
     { tests: "exclusion", needs: "a second instance that asked for the lock", arose: wasContended },
     { tests: "stepping down", needs: "a running holder whose lease ended", arose: wasLost },

@@ -4,7 +4,7 @@ import type { Hold } from "../../metrics/holds.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { Lock } from "../../metrics/locks.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
-import type { AppRecord } from "../../model/app-checks.ts";
+import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
 import { type App, instanceNames } from "../../model/apps.ts";
 import type { Doubt } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -127,6 +127,8 @@ function untestedText({ tests, needs }: NeededSituation): string {
 export function holdDoubts(records: readonly AppRecord[], holds: readonly Hold[]): string[] {
   const dropped = new Set(records.flatMap((record) => (record.kind === "dropped" ? record.instance : [])));
   if (dropped.size > 0) return [`output of ${[...dropped].join(", ")} exceeded the limits and was dropped`];
+  const unseen = recordsOfKind(records, "not-probed").map(({ instance, reason }) => `${instance} ${reason}`);
+  if (unseen.length > 0) return unseen;
   return holds.length === 0 ? ["no line matched `leads.from`"] : [];
 }
 

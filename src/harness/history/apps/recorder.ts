@@ -184,7 +184,7 @@ export class AppRecorder {
     instance.probeLines = new Set(shown);
     instance.hasAnsweredProbe ||= code === 0;
     if (code === 0) instance.view?.readProbe(lines, startNs, this.#nowNs());
-    this.#readProbedHolds(name, instance, lines, startNs);
+    this.#readProbedHolds(name, instance, lines, result);
   }
 
   end(): void {
@@ -225,7 +225,7 @@ export class AppRecorder {
   }
 
   /** A hold begins with the second probe in a row that shows it, and ends with the first that does not. */
-  #readProbedHolds(name: string, instance: Instance, lines: readonly string[], startNs: number): void {
+  #readProbedHolds(name: string, instance: Instance, lines: readonly string[], { startNs, code }: CommandResult): void {
     const shown = new Map<string | undefined, { readonly line: string; readonly token: string | undefined }>();
     for (const line of lines) {
       const fields = this.#until(line) === null ? this.#from(line) : null;
@@ -240,7 +240,7 @@ export class AppRecorder {
       this.add({
         kind: "released",
         instance: name,
-        text: "a probe did not show it",
+        ...(code === 0 ? { text: "a probe did not show it" } : { text: "a probe failed", probeFailed: true }),
         ...(lock === undefined ? {} : { lock }),
       });
     }

@@ -107,7 +107,12 @@ export const APP_RECORD: Format<AppRecord> = format(
     ofInstance.extend({ kind: z.literal("exited"), ...exit }),
     ofInstance.extend({ kind: z.literal("lease-revoked"), ttlMs: number, lease: text.optional() }),
     ofInstance.extend({ kind: z.literal("line"), text }),
-    ofInstance.extend({ kind: z.literal("released"), text, lock: text.optional() }),
+    ofInstance.extend({
+      kind: z.literal("released"),
+      text,
+      lock: text.optional(),
+      probeFailed: z.literal(true).optional(),
+    }),
     ofInstance.extend({ kind: z.literal("acquired"), text, token: text.optional(), lock: text.optional() }),
     ofInstance.extend({
       kind: z.literal("compared"),

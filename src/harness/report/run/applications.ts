@@ -43,6 +43,8 @@ const UNLISTED: readonly AppRecord["kind"][] = [
   "key-owned",
   "watch-opened",
   "watch-closed",
+  "hold-probed",
+  "lag-measured",
 ];
 const END_TEXTS: Readonly<Record<EndCause, string>> = {
   owner: "at its own request",
@@ -215,10 +217,13 @@ function recordText(record: AppRecord): string {
       return "output was dropped";
     case "compared":
       return `its view differs from the store's ${plural(record.keys, "key")} in ${formatCount(record.stale + record.moving)}`;
+    case "watch-compacted":
+      return "a fault has compacted the history past its watch";
     case "not-compared":
+    case "not-probed":
       return record.reason;
     case "verified":
-      return `verify ${record.code === null ? "did not finish" : `exited with code ${record.code}`}: ${record.output}`;
+      return `verify${record.of === undefined ? "" : ` for ${record.of}`} ${record.code === null ? "did not finish" : `exited with code ${record.code}`}: ${record.output}`;
     default:
       return record.kind;
   }

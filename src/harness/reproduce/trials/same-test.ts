@@ -15,6 +15,7 @@ const FREE_IN_APP: readonly (keyof App)[] = [
   "command",
   "prepare",
   "dir",
+  "files",
   "env",
   "passEnv",
   "path",

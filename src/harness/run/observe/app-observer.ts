@@ -133,7 +133,7 @@ export class AppObserver {
     if (isSettled()) return;
     journal.note(`waiting for ${app.name} to have one holder`);
     const ttlMs = Math.min(longestTtlMs(records) ?? 0, AWAITED_TTL_MAX_MS);
-    const timeoutMs = limitNs(leads, ttlMs) / 1e6;
+    const timeoutMs = limitNs(app, ttlMs) / 1e6;
     await pollUntil(isSettled, { clock: nodeClock, intervalMs: POLL_MS, timeoutMs, signal });
   }
 }

@@ -159,3 +159,23 @@ test("a stored run's redactions apply to its pack, and damaged ones stop it", as
   writeFileSync(join(run, "redactions.json"), '{"format":1,"quoted":["cut');
   await assert.rejects(pack(), /redactions.json is damaged/);
 });
+
+test("a pack has the entries of `files` and the scripts of all commands, and names what it cannot include", async (t) => {
+  const keys = "files: [go.mod, lib, gone, many], ready: { command: [./ready] }, verify: { command: [./verify] }";
+  const many = Array.from({ length: 1000 }, (_, i) => `many/${i}`);
+  const names = ["go.mod", "lib/a/b.py", "lib/.env", "lib/node_modules/c", "ready", "verify", ...many];
+  const files = Object.fromEntries(names.map((name) => [`src/app/${name}`, ""]));
+  const { logged } = await packed(t, true, PLAN.replace("prepare: [./set-up]", keys), files);
+  assert.deepEqual(
+    logged.map((line) => line.replace(/files-\w+\//, "")),
+    [
+      "included ready",
+      "included verify",
+      "included go.mod",
+      "included lib/a/b.py",
+      "the recipient must supply gone of w, which was not found",
+      "the recipient must supply many of w, which has 1000 entries or more",
+      "the recipient must supply lib/.env, which is a .env file",
+    ],
+  );
+});

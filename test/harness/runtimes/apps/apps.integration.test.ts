@@ -103,6 +103,10 @@ test("instances are restarted as the plan says, and their events are in order", 
     await eventually(() => story("held").length === 7);
     assert.deepEqual(story("held").slice(2), ["paused", "resumed", "SIGKILL true", "started", "output"]);
 
+    await rig.apps.run("held", ["echo", "earlier"], AbortSignal.timeout(60_000), {
+      instance: "held-n1",
+      purpose: "verify",
+    });
     const verified = await rig.apps.run(
       "held",
       ["sh", "-c", `name=own; echo {name} \${name}; exit 4`],

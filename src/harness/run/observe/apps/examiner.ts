@@ -23,8 +23,9 @@ export class Examiner {
   async start(): Promise<void> {
     const { probe, ready } = this.#context.app;
     if (probe !== undefined) this.#probing = probeUntil(this.#context, probe, this.#probesEnded.signal);
-    if (ready !== undefined) await awaitReady(this.#context, ready);
+    // An instance may need keys to get ready.
     this.views?.startWriting();
+    if (ready !== undefined) await awaitReady(this.#context, ready);
   }
 
   async verify(): Promise<void> {
