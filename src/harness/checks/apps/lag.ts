@@ -18,8 +18,8 @@ const WARNING_MS = 2000;
 /** The summary is empty, or continues that of the check. */
 export function lagReport(history: AppHistory): Required<Omit<AppReport, "checked" | "situations">> {
   const { app, records, starvation } = history;
-  const limitMs = app.view?.maxLagMs;
-  const limitNs = (limitMs ?? WARNING_MS) * 1e6;
+  const maxLagMs = app.view?.maxLagMs;
+  const limitNs = (maxLagMs ?? WARNING_MS) * 1e6;
   const findings: Finding[] = [];
   const warnings: string[] = [];
   const doubts: string[] = [];
@@ -31,7 +31,7 @@ export function lagReport(history: AppHistory): Required<Omit<AppReport, "checke
     const late = lags.find((lag) => exceeds(lag, limitNs, starvation) === "yes");
     if (lags[0] !== undefined) longestNs = Math.max(longestNs, lengthNs(lags[0]));
     const partial = `${instance} had its lag measured for only part of the run`;
-    if (limitMs === undefined) {
+    if (maxLagMs === undefined) {
       if (late !== undefined) warnings.push(`${lagText(instance, late)}. Set \`view.maxLag\` to limit that.`);
       if (!isComplete) warnings.push(`${partial}.`);
     } else {
