@@ -29,6 +29,11 @@ export interface CommandOptions {
 export interface Applications {
   /** Names the instance that currently holds what the application's instances compete for. Default: none does. */
   holderOf: (app: string) => string | null;
+  /**
+   * Resolves when a fault on `instances` that began at `sinceNs` has lasted `until: lease-expired`. Rejects with the
+   * reason if it cannot. The run's observer sets this and `holderOf`.
+   */
+  outlastLease: (app: string, instances: readonly string[], sinceNs: number, signal: AbortSignal) => Promise<void>;
   onEvent(listener: (event: AppEvent) => void): void;
   /** Prepares and starts all instances, once, unless the run is interrupted. Rejects with an `EnvironmentError`. */
   start(): Promise<void>;

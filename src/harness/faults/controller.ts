@@ -1,9 +1,10 @@
 /** Schedules the faults of each phase around that phase's load. */
 import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
+import { assert } from "../../base/assert.ts";
 import { newLeaderAfterNs } from "../model/election-cause.ts";
 import type { RunEvent } from "../model/events.ts";
-import { NEEDS_SNAPSHOT, type Phase, type PlannedFault } from "../model/plan.ts";
+import { LEASE_EXPIRED, NEEDS_SNAPSHOT, type Phase, type PlannedFault } from "../model/plan.ts";
 import { type FaultResult, Injection, type InjectionOptions } from "./injection.ts";
 import { leaveBehind } from "./members/behind.ts";
 import { Triggers } from "./triggers.ts";
@@ -65,9 +66,15 @@ export class FaultController {
     if (after !== undefined) await this.#triggers.next(after, until);
     await sleep(atMs, until);
     if (until.aborted) return this.#missed(name, after, signal);
+    const sinceNs = this.#options.nowNs();
     const injection = await this.begin(planned, signal);
     if (planned.until === undefined) await sleep(durationMs, until);
     else if (planned.until === NEEDS_SNAPSHOT) await injection.lastUntil(leaveBehind);
+    else if (planned.until === LEASE_EXPIRED)
+      await injection.lastUntil(async (instances, { apps }) => {
+        assert(apps !== undefined, "a validated plan has the applications that its faults name", { name });
+        await apps.outlastLease(planned.fault["app"] as string, instances, sinceNs, signal);
+      });
     else await injection.lastUntil(() => this.#fired(planned.until as string, durationMs, until));
     return await injection.end(over);
   }

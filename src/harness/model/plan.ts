@@ -287,7 +287,7 @@ export interface PlannedFault {
    * The trigger that the fault waits for: one of FAULT_TRIGGERS, or the name of another fault, which must heal first.
    */
   readonly after?: string | undefined;
-  /** Heals the fault as soon as this holds. `durationMs` is then a limit, which `NEEDS_SNAPSHOT` may outlast. */
+  /** Heals the fault once this holds. `durationMs` is then a limit, except for `NEEDS_SNAPSHOT` and `LEASE_EXPIRED`. */
   readonly until?: FaultCondition | undefined;
   /** The role of a target file that the fault affects. Default: the one that serves the clients. */
   readonly role?: string | undefined;
@@ -300,7 +300,9 @@ export const SNAPSHOT = "snapshot";
 export const FAULT_TRIGGERS: readonly string[] = [LEADER_CHANGE, SNAPSHOT];
 /** Fault condition: the other members have appended more entries than they keep for the affected ones. */
 export const NEEDS_SNAPSHOT = "needs-snapshot";
-export const FAULT_CONDITIONS = ["leader-change", "snapshot", "needs-snapshot"] as const;
+/** Fault condition: the affected instance's lease has ended, and its application has had time to react. */
+export const LEASE_EXPIRED = "lease-expired";
+export const FAULT_CONDITIONS = ["leader-change", "snapshot", "needs-snapshot", "lease-expired"] as const;
 export type FaultCondition = (typeof FAULT_CONDITIONS)[number];
 
 /** A fault: the name of its kind (see faults/) and its parsed settings. */

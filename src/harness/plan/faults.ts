@@ -5,7 +5,9 @@ import { type MaybeNamed, withNames } from "../model/fault-names.ts";
 import {
   FAULT_CONDITIONS,
   FAULT_TRIGGERS,
+  type Fault,
   LEADER_CHANGE,
+  LEASE_EXPIRED,
   NEEDS_SNAPSHOT,
   type Phase,
   type Plan,
@@ -57,6 +59,8 @@ export interface FaultSpec<Settings = unknown> {
   readonly targetCommands?: readonly Action[];
   /** The fault slows links down, but stops no member and cuts none off. */
   readonly onlyDelays?: true;
+  /** On an application's instance, the fault makes its leases end, so it can last `until: lease-expired`. */
+  readonly endsLeases?: true;
   /** For needs that depend on the settings: returns why they are impossible on a target file's role, or null. */
   refuseRole?(settings: Settings, role: Role): string | null;
   /** The smallest cluster that the fault can be injected into. Default: 1. */
@@ -106,7 +110,7 @@ const commonKeys = z.strictObject({
   until: z
     .enum(FAULT_CONDITIONS)
     .describe(
-      `Heal as soon as this happens, which it must within \`duration\`. For \`${NEEDS_SNAPSHOT}\`, the other members append entries until they have compacted those that the affected ones lack, however long that takes.`,
+      `Heal as soon as this happens, which it must within \`duration\`. For \`${NEEDS_SNAPSHOT}\`, the other members append entries until they have compacted those that the affected ones lack, however long that takes. \`${LEASE_EXPIRED}\` also outlasts \`duration\`: it waits until the lease of an application's instance has ended, a successor has had time to appear, and the time to step down has passed.`,
     )
     .optional(),
 });
@@ -173,6 +177,8 @@ export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly V
     const unknown = triggerError(planned, faults);
     if (unknown !== null) errors.push({ path: ["faults", i, "after"], message: unknown });
     const kind = kinds.find((each) => each.name === fault.kind);
+    const endless = planned.until === LEASE_EXPIRED ? leaseExpiryError(fault, plan, kinds) : null;
+    if (endless !== null) errors.push({ path: ["faults", i, "until"], message: endless });
     const role = roleOf(plan.target, planned.role);
     const members = role?.count ?? plan.members;
     const fewest = Math.max(fewestMembers(kind, fault, role), planned.until === NEEDS_SNAPSHOT ? 3 : 1);
@@ -187,6 +193,14 @@ export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly V
 /** The smallest cluster for a fault. The limits keep a quorum, which a role without peers does not have. */
 export function fewestMembers(kind: FaultSpec | undefined, settings: unknown, role: Role | undefined): number {
   return role?.hasPeers === false ? 1 : (kind?.minMembers?.(settings) ?? 1);
+}
+
+function leaseExpiryError({ kind, app }: Fault, { apps = [] }: Plan, kinds: readonly FaultSpec[]): string | null {
+  const able = kinds.filter(({ endsLeases }) => endsLeases).map(({ name }) => name);
+  if (!able.includes(kind)) return `\`${LEASE_EXPIRED}\` requires a fault that ends a lease: ${able.join(", ")}`;
+  if (app === undefined || apps.some(({ name, command }) => name === app && command === undefined))
+    return `\`${LEASE_EXPIRED}\` requires the fault's \`app\` to name an application with a \`command\``;
+  return null;
 }
 
 function triggerError({ name, phase, after }: PlannedFault, faults: readonly PlannedFault[]): string | null {

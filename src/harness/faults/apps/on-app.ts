@@ -76,7 +76,8 @@ export async function onUsedLinks(cluster: AppCluster, inject: () => Promise<Act
   };
 }
 
-interface InstanceFault extends Pick<FaultKind, "name" | "description" | "compacts" | "clusterNeeds" | "appRanges"> {
+interface InstanceFault
+  extends Pick<FaultKind, "name" | "description" | "compacts" | "clusterNeeds" | "endsLeases" | "appRanges"> {
   /** `store` is the context in which the members are the cluster. */
   inject(instance: string, context: AppContext, store: FaultContext): Promise<Omit<ActiveFault, "members">>;
 }

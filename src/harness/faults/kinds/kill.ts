@@ -18,6 +18,7 @@ export const KILL: FaultKind<TakeDownSettings> = {
     member: wordMemberOrSite([...MEMBER_ROLES, "all"], true).describe(someMembers.description ?? ""),
   }),
   targetCommands: ["kill"],
+  endsLeases: true,
   appRanges: {
     weight: 15,
     durationMs: [500, 10_000],

@@ -57,6 +57,7 @@ export const PARTITION: FaultKind<Partition> = {
   settings,
   targetCommands: ["isolate"],
   refuseRole,
+  endsLeases: true,
   appRanges: {
     weight: 40,
     durationMs: PAST_A_LEASE,

@@ -18,6 +18,7 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
   description: "Freezes a member's process (SIGSTOP). Its connections stay open and its clock keeps running.",
   settings: z.strictObject({ app: optionalApp, member: oneMemberOrInstance }),
   targetCommands: ["pause"],
+  endsLeases: true,
   appRanges: { weight: 20, durationMs: PAST_A_LEASE, settings: (draw) => drawInstance(draw) },
   ranges: { weight: 7, durationMs: [500, 6000], until: ({ member }) => conditionsWithout(member) },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),

@@ -13,6 +13,7 @@ export const REVOKE_LEASE: FaultKind = instanceFault({
   description:
     "Revokes the leases that an application's instance has granted or renewed. It notices at its next keepalive.",
   clusterNeeds: ["etcd-profile"],
+  endsLeases: true,
   appRanges: {
     weight: 25,
     durationMs: PAST_A_LEASE,

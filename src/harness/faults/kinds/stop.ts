@@ -15,6 +15,7 @@ export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
     "Stops a member gracefully (SIGTERM), as for host maintenance, and restarts it on its data directory when the fault ends.",
   settings: z.strictObject({ app: optionalApp, member: oneMemberOrInstance }),
   targetCommands: ["stop"],
+  endsLeases: true,
   appRanges: { weight: 5, durationMs: ONCE, repeats: 2, settings: (draw) => drawInstance(draw) },
   ranges: { weight: 0.5, durationMs: [10, 2000], repeats: 2 },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),

@@ -18,6 +18,7 @@ import type { App } from "../../model/apps.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Journal } from "../journal.ts";
 import { Examiner } from "./apps/examiner.ts";
+import { outlastLease } from "./apps/lease-expiry.ts";
 import { TrafficObserver } from "./apps/traffic.ts";
 
 const POLL_MS = 100;
@@ -55,6 +56,12 @@ export class AppObserver {
       if (prefix !== undefined) void this.#watchKeys(app, prefix, recorder);
     }
     apps.holderOf = (app) => this.#recorders.get(app)?.holder ?? null;
+    apps.outlastLease = (name, instances, sinceNs, signal) => {
+      const { app } = apps.clusterOf(name);
+      const { records } = this.#recorders.get(name) as AppRecorder;
+      const note = (text: string): void => journal.note(text);
+      return outlastLease({ app, records, instances, sinceNs, signal, note, clock: nodeClock, nowNs: journal.nowNs });
+    };
     apps.onEvent(({ app, ...event }) => {
       const recorder = this.#recorders.get(app);
       if (event.kind === "output") recorder?.output(event.instance, event.bytes);

@@ -34,6 +34,9 @@ test("a fault must name an instance that exists, and that has what the fault act
     [{ partition: { app: "worker", isolate: ["n1", "n3"] } }, /partition\.isolate: must select an instance/],
     [{ "revoke-lease": { app: "worker", member: "n3" } }, /member: must select an instance/],
     [{ latency: { between: "clients", member: "holder", delay: "5ms" } }, /latency\.member: requires `app`/],
+    [{ kill: { member: "n1" }, until: "lease-expired" }, /until: .* to name an application/],
+    [{ partition: { app: "client", isolate: "n1" }, until: "lease-expired" }, /until: .* with a `command`/],
+    [{ "lose-response": { app: "worker" }, until: "lease-expired" }, /until: .* a fault that ends a lease: partition/],
     [{ stop: { member: "random" } }, /stop\.member: requires `app`/],
   ];
   for (const [fault, message] of refused) assert.throws(() => planWith(fault), message);

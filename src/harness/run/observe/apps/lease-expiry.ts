@@ -1,0 +1,117 @@
+/** Decides from an application's live records how long a fault with `until: lease-expired` lasts. */
+import type { Clock } from "../../../../env/clock.ts";
+import { pollUntil } from "../../../../env/poll.ts";
+import { limitNs } from "../../../checks/apps/failover.ts";
+import { isSteppingDown } from "../../../checks/apps/holders.ts";
+import { endedAt } from "../../../checks/apps/kind.ts";
+import { type Hold, holdsOf } from "../../../metrics/holds.ts";
+import { longestTtlMs, recoveryMs } from "../../../metrics/locks.ts";
+import {
+  type AppRecord,
+  type AppRecordOf,
+  type Leads,
+  recordsOfKind,
+  STEP_DOWN_MS,
+} from "../../../model/app-checks.ts";
+import { whyUnobserved } from "../../../model/app-traffic.ts";
+import type { App } from "../../../model/apps.ts";
+
+const POLL_MS = 250;
+/** How much longer a holder that has not stepped down in time stays cut off, so that its lateness is beyond doubt. */
+const MARGIN_MS = 2000;
+
+interface LeaseFault {
+  readonly app: App;
+  /** The application's records, which grow meanwhile. */
+  readonly records: readonly AppRecord[];
+  readonly instances: readonly string[];
+  /** When the injection began. */
+  readonly sinceNs: number;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  nowNs(): number;
+  note(text: string): void;
+}
+
+/**
+ * Call once the fault is in place. Resolves when the instances' leases have ended, a successor has had time to appear,
+ * and the time to step down has passed. Rejects with the reason if the fault does not create that situation.
+ */
+export async function outlastLease(fault: LeaseFault): Promise<void> {
+  const { app, records, instances, sinceNs } = fault;
+  const subject = instances.join(", ");
+  const leases = leasesAtStake(fault);
+  const ttlMs = longestTtlMs(leases);
+  const failure = (text: string): Error => new Error([text, whyUnobserved(records) ?? []].flat().join("; "));
+  if (ttlMs === null) throw failure(`${subject} was not seen to have a lease that could expire`);
+  const lost = holdsNow(fault).filter(
+    ({ acquired, endNs }) => instances.includes(acquired.instance) && endNs >= sinceNs,
+  );
+  fault.note(`waiting for the lease of ${subject} to end (TTL ${ttlMs / 1000} s)`);
+  const ids = new Set(leases.map(({ lease }) => lease));
+  const ends = (): readonly AppRecordOf<"lease-ended">[] =>
+    recordsOfKind(records, "lease-ended").filter(({ lease, atNs }) => ids.has(lease) && atNs >= sinceNs);
+  // A new leader of the store gives each lease its full TTL again.
+  const timeoutMs = ttlMs + recoveryMs(ttlMs);
+  if (!(await waitFor(fault, () => new Set(ends().map(({ lease }) => lease)).size === ids.size, timeoutMs)))
+    throw failure(`the lease of ${subject} (TTL ${ttlMs / 1000} s) was not seen to end within ${timeoutMs / 1000} s`);
+  const wasStopped = recordsOfKind(records, "exited").some(
+    ({ instance, planned, atNs }) => planned && instances.includes(instance) && atNs >= sinceNs,
+  );
+  if (!wasStopped && ends().every(({ by }) => by === "owner"))
+    throw new Error(`${subject} revoked its lease before that could expire`);
+  if (app.leads !== undefined && lost.length > 0) await outlastHolds(fault, app.leads, lost, ttlMs);
+}
+
+/** The leases that a fault has revoked; else those of the instances' locks, of their other keys, or all of theirs. */
+function leasesAtStake({ records, instances, sinceNs }: LeaseFault): readonly AppRecordOf<"lease-granted">[] {
+  const leases = new Map<string, AppRecordOf<"lease-granted">>();
+  const keys = new Map<string, AppRecordOf<"key-owned">>();
+  const revoked: AppRecordOf<"lease-revoked">[] = [];
+  for (const record of records) {
+    if (!("instance" in record) || !instances.includes(record.instance)) continue;
+    const isBefore = record.atNs < sinceNs;
+    if (record.kind === "lease-granted") leases.set(record.lease, record);
+    else if (record.kind === "lease-ended" && isBefore) leases.delete(record.lease);
+    else if (record.kind === "key-owned") keys.set(record.key, record);
+    else if (record.kind === "key-removed" && isBefore) keys.delete(record.key);
+    else if (record.kind === "lease-revoked" && !isBefore) revoked.push(record);
+  }
+  const owned = [...keys.values()];
+  const choices = [revoked, owned.filter(({ asked }) => asked), owned].map((users) =>
+    users.flatMap(({ lease }) => leases.get(lease ?? "") ?? []),
+  );
+  return choices.find((choice) => choice.length > 0) ?? [...leases.values()];
+}
+
+async function outlastHolds(fault: LeaseFault, leads: Leads, lost: readonly Hold[], ttlMs: number): Promise<void> {
+  const { app, records, instances, nowNs } = fault;
+  const isStillHeld = (): boolean =>
+    holdsNow(fault).some(
+      ({ acquired, end }) => end.kind === "ended" && lost.some((hold) => hold.acquired === acquired),
+    );
+  const succeeded = (): readonly Hold[] => {
+    const holds = holdsNow(fault);
+    return lost.filter(({ acquired: { lock }, startNs }) =>
+      holds.some((next) => next.acquired.lock === lock && next.startNs > startNs),
+    );
+  };
+  if (instances.length < app.count)
+    await waitFor(fault, () => succeeded().length === lost.length, limitNs(app, ttlMs) / 1e6);
+  const succeededNs = nowNs();
+  await waitFor(fault, () => false, (leads.stepDownMs ?? STEP_DOWN_MS) + leads.outputDelayMs);
+  // A revocation allows more time than that.
+  await waitFor(fault, () => !isSteppingDown(leads, records, nowNs(), succeededNs), recoveryMs(ttlMs));
+  // A probed hold counts only between two probes.
+  const hasSteppedDown = await waitFor(fault, () => !isStillHeld(), MARGIN_MS + 2 * (app.probe?.everyMs ?? 0));
+  if (!hasSteppedDown && succeeded().length === 0)
+    throw new Error(`${instances.join(", ")} had not stepped down after its lease ended, but no successor appeared`);
+}
+
+function holdsNow({ records, nowNs }: LeaseFault): readonly Hold[] {
+  return holdsOf(endedAt(records, nowNs()));
+}
+
+async function waitFor({ clock, signal }: LeaseFault, condition: () => boolean, timeoutMs: number): Promise<boolean> {
+  return (await pollUntil(condition, { clock, intervalMs: POLL_MS, timeoutMs, signal })) !== null;
+}
