@@ -9,6 +9,7 @@ import { readFindings, type StoredFindings, writeFindings } from "../harness/rep
 import type { FailureGroup } from "../harness/reproduce/hunt/hunt.ts";
 import {
   huntTarget,
+  isRepeatedBySeed,
   PLAN_NAME_PREFIX,
   savedPlanFile,
   type TargetHuntResult,
@@ -114,10 +115,9 @@ function reproductionLines(
 ): readonly string[] {
   const { target, plan: base, set, upgradeTo, includeKnownBugs } = OPTIONS;
   const choices = line.words({ target, plan: base, set, upgradeTo, includeKnownBugs });
-  // A redrawn plan depends on the runs before it, so only its saved plan repeats it. And a seed can give
-  // another plan here than in a pod, which may lack the privileges for disk faults.
+  // A seed can give another plan here than in a pod, which may lack the privileges for disk faults.
   const args =
-    !isInPods && plan.name.startsWith(PLAN_NAME_PREFIX)
+    !isInPods && isRepeatedBySeed(plan)
       ? ["hunt", ...choices, "--seed", plan.name.slice(PLAN_NAME_PREFIX.length), "--plans", "1"]
       : ["run", folder === "" ? savedPlanFile(out, plan) : folder];
   return [

@@ -42,6 +42,7 @@ export type WaiverName =
   | "replaced-runs"
   | "rate-probe"
   | "partial-run"
+  | "failed-control"
   | "ended-early"
   | "measured-again"
   | "exempt-row"

@@ -155,6 +155,13 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs: "The store served a hunt's random plan, whose faults overlap and whose load may not exercise every check.",
     limit: `At most ${WAIVER_LIMITS.partialShare * 100} % of the run's faults are unverified, and no check is idle in more than that share of its runs.`,
   },
+  "failed-control": {
+    scope: "series",
+    covers: ["violation"],
+    becomes: "missing-data",
+    needs: "`verify` failed on a plan that `hunt` or `shrink` generated, and did not pass on that plan without faults.",
+    limit: "It covers only `verify`, and not if the original plan fails `verify` without faults too.",
+  },
   "ended-early": {
     scope: "series",
     covers: [...TOO_LITTLE_PROVEN, "unsettled", "no-result"],

@@ -1,5 +1,6 @@
 /** How a kind of fault or workload declares the settings with which `faultline hunt` uses it. */
 import type { Prng } from "../../base/prng.ts";
+import type { TrafficKind } from "../model/app-traffic.ts";
 import type { KnownIssue } from "../model/known-issues.ts";
 import type { FaultCondition, Plan } from "../model/plan.ts";
 
@@ -26,6 +27,14 @@ export interface FaultRanges<Settings = unknown> extends Ranges {
   readonly isAlone?: true;
 }
 
+/** What an application's proxies saw in a run without faults. */
+export interface SeenTraffic {
+  /** Which instances sent each kind of request. A kind that none sent is absent. */
+  readonly senders: Readonly<Partial<Record<TrafficKind, "all" | "holder" | "some">>>;
+  /** The longest TTL of its leases, or 0 if it had none. */
+  readonly ttlMs: number;
+}
+
 interface DrawContext {
   /** The plan so far, without faults. */
   readonly plan: Plan;
@@ -34,6 +43,7 @@ interface DrawContext {
   /** The size of the plan's load, from 0 for the lightest to 1 for the heaviest. */
   readonly scale: number;
   readonly avoided: readonly KnownIssue[];
+  readonly traffic?: ReadonlyMap<string, SeenTraffic> | undefined;
 }
 
 /** How far the position of a scaled number may be from the plan's scale. */
@@ -105,6 +115,11 @@ export class Draw {
   /** Whether plans must leave out what triggers this bug of the target. */
   avoids(issue: KnownIssue): boolean {
     return this.#context.avoided.includes(issue);
+  }
+
+  /** Undefined if the traffic of this application is unknown. */
+  trafficOf(app: string): SeenTraffic | undefined {
+    return this.#context.traffic?.get(app);
   }
 
   /** Mirrored at the ends, so that positions stay uniform over all plans. Below 1. */

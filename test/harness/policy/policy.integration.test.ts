@@ -60,6 +60,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "unlucky-seeds": { from: UNLUCKY, to: "warning" },
   "generated-plans": { from: UNTUNED, to: "warning" },
   "partial-run": { from: ["fault-unverified", "nothing-to-check"], to: "warning" },
+  "failed-control": { from: ["violation"], to: "missing-data" },
   "ended-early": { from: [...UNLUCKY, "unsettled", "no-result"], to: "warning" },
   "measured-again": { from: ["threshold"], to: "warning" },
   "replaced-runs": { from: REPLACEABLE, to: "warning" },

@@ -1,4 +1,6 @@
 /** What the faults' `appRanges` share. Together their weights exceed those on members about three to one. */
+
+import type { TrafficKind } from "../../model/app-traffic.ts";
 import type { App } from "../../model/apps.ts";
 import type { Draw } from "../../plan/ranges.ts";
 
@@ -12,11 +14,29 @@ export const hasView = (app: App): boolean => app.view !== undefined;
 export const hasProcess = ({ command }: App): boolean => command !== undefined;
 
 /** Draws an application that `fits`, and one of its instances as the setting `key`. Null if none fits. */
-export function drawInstance(draw: Draw, fits: (app: App) => boolean = hasProcess, key = "member"): object | null {
+export function drawInstance(
+  draw: Draw,
+  fits: (app: App) => boolean = hasProcess,
+  key = "member",
+): { readonly app: string } | null {
   const apps = (draw.plan.apps ?? []).filter((app) => hasProcess(app) && fits(app));
   if (apps.length === 0) return null;
   const app = draw.pick(apps);
   return { app: app.name, [key]: leads(app) && draw.chance(0.75) ? "holder" : "random" };
+}
+
+/**
+ * Like `drawInstance`, for a fault that has no effect unless the instance sends this kind of request. `isLikely` decides
+ * for an application whose traffic is unknown.
+ */
+export function drawSender(draw: Draw, kind: TrafficKind, isLikely: (app: App) => boolean = hasProcess): object | null {
+  const chosen = drawInstance(draw, (app) => {
+    const traffic = draw.trafficOf(app.name);
+    return traffic === undefined ? isLikely(app) : kind in traffic.senders;
+  });
+  if (chosen === null) return null;
+  const senders = draw.trafficOf(chosen.app)?.senders[kind] ?? "all";
+  return senders === "all" ? chosen : { ...chosen, member: senders === "holder" ? "holder" : "random" };
 }
 
 export function withSettings(chosen: object | null, more: object): object | null {

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { memberOf } from "../../cluster/cluster.ts";
 import { waitFor } from "../apps/instances.ts";
 import { instanceFault, onUsedLinks } from "../apps/on-app.ts";
-import { drawInstance, hasView, leads, ONCE } from "../apps/ranges.ts";
+import { drawSender, hasView, leads, ONCE } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { Operator } from "../members/operator.ts";
 import { Cut } from "../network/cut.ts";
@@ -22,7 +22,7 @@ export const COMPACT_WATCH: FaultKind = instanceFault({
     weight: 25,
     durationMs: ONCE,
     // An application that only leads may have no watch, and a fault without effect makes a run inconclusive.
-    settings: (draw) => drawInstance(draw, (app) => hasView(app) || !leads(app)),
+    settings: (draw) => drawSender(draw, "watch", (app) => hasView(app) || !leads(app)),
   },
   async inject(instance, context, store) {
     const { cluster, interrupted } = context;

@@ -1,14 +1,14 @@
 /** The fault `lose-response`: a write commits, but its client gets an error. A blind retry applies it twice. */
 
 import { instanceFault } from "../apps/on-app.ts";
-import { drawInstance } from "../apps/ranges.ts";
+import { drawSender } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 
 export const LOSE_RESPONSE: FaultKind = instanceFault({
   name: "lose-response",
   description:
     "Lets the next put, delete or writing transaction of an application's instance commit, and resets the connection in place of the response.",
-  appRanges: { weight: 5, durationMs: [2000, 6000], repeats: 2, settings: (draw) => drawInstance(draw) },
+  appRanges: { weight: 5, durationMs: [2000, 6000], repeats: 2, settings: (draw) => drawSender(draw, "write") },
   async inject(instance, { cluster, log, name }) {
     let isLost = false;
     return {

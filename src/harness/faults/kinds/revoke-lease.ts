@@ -4,7 +4,7 @@ import { messageOf } from "../../../client/errors.ts";
 import { plural } from "../../model/format.ts";
 import { waitFor } from "../apps/instances.ts";
 import { instanceFault } from "../apps/on-app.ts";
-import { drawInstance, hasView, leads, PAST_A_LEASE } from "../apps/ranges.ts";
+import { drawSender, hasView, leads, PAST_A_LEASE } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { Operator } from "../members/operator.ts";
 
@@ -18,7 +18,7 @@ export const REVOKE_LEASE: FaultKind = instanceFault({
     weight: 25,
     durationMs: PAST_A_LEASE,
     // An application that only keeps a view may have no lease, and a fault without effect makes a run inconclusive.
-    settings: (draw) => drawInstance(draw, (app) => leads(app) || !hasView(app)),
+    settings: (draw) => drawSender(draw, "lease", (app) => leads(app) || !hasView(app)),
   },
   async inject(instance, { cluster, metric, interrupted }, store) {
     const operator = new Operator(store);

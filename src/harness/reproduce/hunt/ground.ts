@@ -6,6 +6,7 @@ import { randomSettings } from "../../faults/random-settings.ts";
 import type { KnownIssue } from "../../model/known-issues.ts";
 import type { Plan, Target } from "../../model/plan.ts";
 import { parsePlan, planText } from "../../plan/plan.ts";
+import type { SeenTraffic } from "../../plan/ranges.ts";
 import { formatTarget } from "../../plan/target.ts";
 import type { Registry } from "../../registry.ts";
 import type { ServerBuild } from "../../targets/target.ts";
@@ -19,6 +20,8 @@ export interface GroundOptions {
   readonly builds: ClusterBuilds;
   /** The plan whose cluster, workloads and applications all plans keep. Default: none. */
   readonly base?: Plan | undefined;
+  /** The traffic of its applications, by name. Default: unknown. */
+  readonly traffic?: ReadonlyMap<string, SeenTraffic> | undefined;
   /** A second build, and how the user wrote it. Some plans upgrade to it. Default: none. */
   readonly other?: { readonly target: string; readonly build: ServerBuild } | undefined;
   /** Whether plans may use the features that trigger the builds' known bugs. Default: false. */
@@ -37,7 +40,9 @@ export interface Ground extends GroundOptions, Pick<Registry, "faults" | "worklo
 
 /** The phase in which faults are injected. */
 export const FAULT_PHASE = "steady";
-/** The last phase, almost without load. A restart in it meets the state that maintenance and the last write left. */
+/** The range of its duration, and how far a base plan lengthens it. */
+export const PHASE_MS = { low: 6000, high: 9000, max: 60_000 } as const;
+/** A later phase, almost without load. A restart in it meets the state that maintenance and the last write left. */
 export const QUIET_PHASE = "quiet";
 
 /** A plan that every target can run. */

@@ -7,6 +7,7 @@ import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { whyNoDiskFault, whyNoRoleDiskFault } from "../../cluster/disks/process-disks.ts";
 import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
+import { readAppRecords } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { isFileTarget, type LaunchedTarget, type Plan } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
@@ -19,16 +20,18 @@ import { describeTarget, findProgram } from "../../targets/resolve.ts";
 import type { Program } from "../../targets/target.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
+import { Controls, isOfVerify } from "../trials/controls.ts";
 import { type Failure, failureText } from "../trials/failure.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
+import { baselinePlan, trafficIn } from "./baseline.ts";
 import { Findings, type StoredFindings } from "./findings.ts";
 import { type Ground, groundOf } from "./ground.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
 import { randomPlan } from "./random-plan.ts";
 import { statesOf } from "./states.ts";
 
-/** The name of a plan that its seed alone determines is this prefix followed by the seed. */
+/** The name of a plan that was not redrawn is this prefix followed by the seed. */
 export const PLAN_NAME_PREFIX = "drawn-";
 const REDRAWS_MAX = 10;
 const SHRINK_RUNS_MAX = 200;
@@ -75,6 +78,11 @@ export interface TargetHuntResult extends HuntResult {
   readonly states: readonly string[];
 }
 
+/** A redrawn plan also depends on the runs before it, and one with applications on the traffic of the baseline. */
+export function isRepeatedBySeed({ name, apps }: Plan): boolean {
+  return name.startsWith(PLAN_NAME_PREFIX) && apps === undefined;
+}
+
 /** Where a plan that its seed does not repeat is saved if its run ended without a folder. */
 export function savedPlanFile(reportsDir: string, { name }: Plan): string {
   return join(reportsDir, `${name}.yaml`);
@@ -98,6 +106,9 @@ export async function huntTarget(
   const trials = new TrialRunner(series, options);
   const run = (plan: Plan, what: string, observe?: (events: readonly RunEvent[]) => void): Promise<TrialRecord> =>
     trials.run(plan, `${what}, ${Math.max(0, Math.ceil(series.leftMs / 60_000))} min left`, observe);
+  const { baseline, traffic } = await runBaseline(request, trials);
+  const failedBaseline = baseline?.failures.some(isOfVerify) ? baseline.plan : undefined;
+  const controls = new Controls((control) => trials.runControl(control));
   const findings = new Findings(registry, request.findings);
   const states = new Set<string>();
   const shrink = async (found: TrialRecord, failure: Failure, budgetMs: number): Promise<ShrunkPlan | null> => {
@@ -112,18 +123,21 @@ export async function huntTarget(
   };
   const result = await hunt(series, {
     plansMax,
+    baseline,
     findings,
     isQuiet: observer !== undefined,
     run: async (index) => {
       let events: readonly RunEvent[] = [];
-      const record = await run(nextPlan(seed + index * seedStep, ground, findings), `plan ${index + 1}`, (all) => {
+      const drawn = nextPlan(seed + index * seedStep, { ...ground, traffic }, findings);
+      const ran = await run(drawn, `plan ${index + 1}`, (all) => {
         events = all;
       });
+      const record = await controls.confirm(ran, failedBaseline);
       const { plan, folder, anomalies } = record;
       const fresh = [...statesOf(plan, events)].filter((state) => !states.has(state));
       for (const state of fresh) states.add(state);
       observer?.ran(record, fresh);
-      if (folder === "" && anomalies.length > 0 && !plan.name.startsWith(PLAN_NAME_PREFIX))
+      if (folder === "" && anomalies.length > 0 && !isRepeatedBySeed(plan))
         replaceFile(savedPlanFile(options.reportsDir, plan), planText(plan, registry));
       return record;
     },
@@ -134,6 +148,24 @@ export async function huntTarget(
     },
   });
   return { ...result, states: [...states].sort() };
+}
+
+/** Runs nothing unless the base plan has applications. */
+async function runBaseline(
+  { base, seed }: HuntRequest,
+  trials: TrialRunner,
+): Promise<Pick<Ground, "traffic"> & { readonly baseline?: TrialRecord }> {
+  const plan = base === undefined ? null : baselinePlan({ ...base, seed }, trials.options.registry);
+  if (plan === null) return {};
+  let traffic: Ground["traffic"];
+  const baseline = await trials.runSeeded(plan, "baseline without faults", (_, folder) => {
+    traffic = trafficIn(plan, readAppRecords(folder, plan));
+  });
+  for (const { name } of plan.apps ?? []) {
+    const kinds = Object.keys(traffic?.get(name)?.senders ?? {});
+    trials.series.context.progress.log(`the requests of ${name} without faults: ${kinds.join(", ") || "unknown"}`);
+  }
+  return { baseline, traffic };
 }
 
 /** The seed's own plan, or another if that is likely to fail in a way that is known already. */

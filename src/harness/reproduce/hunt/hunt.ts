@@ -11,6 +11,8 @@ import type { Findings } from "./findings.ts";
 
 interface HuntOptions {
   readonly plansMax: number;
+  /** A run without faults that came before the random plans. It counts as a plan only if it failed. Default: none. */
+  readonly baseline?: TrialRecord | undefined;
   /** Generates and runs the plan with this index, counted from 0. */
   readonly run: (index: number) => Promise<TrialRecord>;
   /** Shrinks a violation or a crash, and returns null if it did not recur. Null if nothing is to be shrunk. */
@@ -145,19 +147,20 @@ function foundIn({ failures, anomalies }: TrialRecord): readonly (Failure | Anom
 
 /** Runs random plans, groups the failed runs, and shrinks those with a new failure. Rejects as `options.run` does. */
 export async function hunt(series: Series, options: HuntOptions): Promise<HuntResult> {
-  const { findings, shrink, isQuiet = false } = options;
+  const { baseline, findings, shrink, isQuiet = false } = options;
   const tally = new HuntTally(findings, (text) => (isQuiet ? undefined : series.context.progress.log(text)));
   const due = (): readonly ShrinkableGroup[] => (shrink === null ? [] : dueForShrinking(tally.result.kinds));
   const reserveMs = (): number => Math.min(due().length * SHRINK_MS, series.budgetMs * SHRINKING_SHARE);
   const steps = series.steps(options.plansMax, reserveMs);
-  const runPlan = async (index: number): Promise<void> => {
-    const one = await options.run(index);
-    if (!tally.add(one, series.elapsedMs) && foundIn(one).length > 0) options.discard(one);
+  const count = (record: TrialRecord): void => {
+    if (!tally.add(record, series.elapsedMs) && foundIn(record).length > 0) options.discard(record);
     options.counted?.();
   };
+  if (baseline?.status === "FAIL") count(baseline);
+  else if (baseline !== undefined) options.discard(baseline);
   await series.sideBySide(() => {
     const step = steps.next();
-    return step.done === true ? null : runPlan(step.value);
+    return step.done === true ? null : options.run(step.value).then(count);
   });
   const shrunk = new Map<FailureGroup, ShrunkPlan | null>();
   for (const [i, group] of due().entries()) {

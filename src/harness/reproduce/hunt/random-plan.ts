@@ -15,7 +15,9 @@ import { formatTarget } from "../../plan/target.ts";
 import { PluginError } from "../../plugins/error.ts";
 import { RunError } from "../../run/error.ts";
 import { refuseImpossible } from "../../run/launch/possible.ts";
-import { FAULT_PHASE, type Ground, QUIET_PHASE, type Written } from "./ground.ts";
+import { loadMsOf } from "../shrink/schedule.ts";
+import { hasVerify } from "../trials/controls.ts";
+import { FAULT_PHASE, type Ground, PHASE_MS, QUIET_PHASE, type Written } from "./ground.ts";
 import { randomFaults } from "./random-faults.ts";
 import { randomSetup, upgradeOf } from "./server-setup.ts";
 
@@ -26,8 +28,6 @@ const WORKLOAD_SHARE = 0.2;
 /** What all members together write per second, and what one list returns, at most: a small host must keep up. */
 const WRITTEN_BYTES_MAX = 12_000_000;
 const LISTED_BYTES_MAX = 2_000_000;
-/** A base plan lengthens the faults' phase up to this. */
-const PHASE_MAX_MS = 60_000;
 /** Long enough for a member to reconnect, to receive a snapshot, and to apply the writes after it. */
 const CATCH_UP_MS = 2500;
 /** More revisions than any plan writes, so a watch that starts this far ahead must receive nothing. */
@@ -46,7 +46,7 @@ export function randomPlan(seed: number, name: string, ground: Ground, prng: Prn
 }
 
 function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): Plan {
-  const { registry, target, start, kept, avoided } = ground;
+  const { registry, target, start, kept, avoided, traffic } = ground;
   const read = (written: Written): Plan => ({
     ...parsePlan(JSON.stringify(written), name, () => seed, registry, {
       retarget: () => formatTarget(target, registry.targets),
@@ -55,12 +55,14 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
   });
   // Light loads are cheaper, so they get more plans. A heavy one would take the CPU from the applications.
   const scale = prng.float() ** 1.5 * (start.apps === undefined ? 1 : 0.4);
-  const drawFor = (plan: Plan, members = plan.members): Draw => new Draw(prng, { plan, members, scale, avoided });
+  const drawFor = (plan: Plan, members = plan.members): Draw =>
+    new Draw(prng, { plan, members, scale, avoided, traffic });
   const members = ground.base?.members ?? memberCount(target, prng.pick([1, 1, 3, 3, 3, 3, 3, 3, 3, 5]));
   const draw = drawFor(start, members);
   const upgrade = upgradeOf(draw, ground);
-  const baseMs = start.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
-  const phaseMs = upgrade?.durationMs ?? Math.max(draw.integer(6000, 9000), Math.min(baseMs, PHASE_MAX_MS));
+  const baseMs = loadMsOf(start);
+  const phaseMs =
+    upgrade?.durationMs ?? Math.max(draw.integer(PHASE_MS.low, PHASE_MS.high), Math.min(baseMs, PHASE_MS.max));
   const found = { ...ground.builds, others: new Map(upgrade === undefined ? [] : [[upgrade.target, upgrade.build]]) };
   const { peerTls, ...setup } = randomSetup(draw, [found.initial, ...found.others.values()], seed);
   const load = randomLoad(draw, phaseMs);
@@ -79,6 +81,8 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
       ? [phase, { ...phase, name: "catch-up", duration: `${CATCH_UP_MS}ms` }]
       : [phase],
   );
+  // Faults may hold an application up for as long as they last, and `verify` expects the work of the whole base plan.
+  if (hasVerify(start)) phases.push({ name: "finish", duration: `${baseMs}ms` });
   const whole = read({ ...(hasTls && { peerTls }), ...loaded, phases, faults });
   refuseImpossible({ plan: whole, registry, found });
   return whole;

@@ -48,6 +48,19 @@ export function stretched(plan: Plan, times: number): Plan {
   };
 }
 
+/** The planned duration of all phases. */
+export function loadMsOf({ phases }: Plan): number {
+  return phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
+}
+
+/** Lengthens the last phase, but none of its faults, so that the load lasts at least `loadMs`. */
+export function lengthenedTo(plan: Plan, loadMs: number): Plan {
+  const last = plan.phases.at(-1);
+  const missingMs = loadMs - loadMsOf(plan);
+  if (last === undefined || missingMs <= 0) return plan;
+  return { ...plan, phases: plan.phases.with(-1, { ...last, durationMs: last.durationMs + missingMs }) };
+}
+
 export function spansPhase({ phase, atMs, durationMs }: PlannedFault, { phases }: Plan): boolean {
   return atMs === 0 && durationMs === phases.find(({ name }) => name === phase)?.durationMs;
 }

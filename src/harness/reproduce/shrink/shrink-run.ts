@@ -16,6 +16,7 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { makeFolder } from "../../run/folder.ts";
 import { refuseImpossible, whyImpossible } from "../../run/launch/possible.ts";
+import { Controls, isOfVerify } from "../trials/controls.ts";
 import { type Failure, failureName, failureText, includesFailure } from "../trials/failure.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../trials/runner.ts";
 import { RunTally, summarizeSeries } from "../trials/tally.ts";
@@ -24,6 +25,7 @@ import { rateText, type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "./shr
 import { readSighting } from "./sighting.ts";
 import type { Sighting } from "./steps.ts";
 import { stockPlan, stockText, tryOnStock } from "./stock.ts";
+import { respectingVerify } from "./verify.ts";
 
 /** The name of the smaller plan in the folder of the original run. */
 export const SHRUNK_FILE = "shrunk.yaml";
@@ -86,8 +88,10 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
   const trials = new TrialRunner(series, { ...options, reportsDir: folder, endsAt: endingAt(failure), noPage: true });
   const kept = new KeptRuns(failure);
   const tally = new RunTally();
+  const controls = new Controls((control) => trials.runControl(control));
   const run = async (candidate: Plan, label: string): Promise<TrialRecord & { sighting: Sighting | null }> => {
-    const record = await trials.run(candidate, label);
+    const ran = await trials.run(candidate, label);
+    const record = isOfVerify(failure) ? await controls.confirm(ran, plan) : ran;
     const hasFailed = includesFailure(record.failures, failure);
     // A run with the failure has answered the question, whatever else it left open.
     if (!series.isInterrupted) tally.add(hasFailed ? [] : record.evidence);
@@ -97,7 +101,7 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
   };
   const share = stockPlan(plan, registry) === null ? 1 : 1 - STOCK_SHARE;
   try {
-    const shrunk = await shrinkPlan(series, {
+    const search = respectingVerify({
       ...request,
       budgetMs: share * Math.min(request.budgetMs ?? Infinity, series.leftMs),
       ...searchOptionsOf(registry),
@@ -105,6 +109,7 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
       seen,
       run: async (candidate, label) => (await run(candidate, label)).sighting,
     });
+    const shrunk = await shrinkPlan(series, search);
     const doubt = doubtOfSearch(tally.runs);
     if (doubt !== null) series.context.progress.log(doubt);
     const onStock = shrunk && stockPlan(shrunk.plan, registry);

@@ -8,7 +8,7 @@ import { formatDuration, plural } from "../../model/format.ts";
 import type { Plan, PlannedFault } from "../../model/plan.ts";
 import type { Series } from "../../run/series/series.ts";
 import type { Rate } from "../../stats/binomial.ts";
-import { cutAfter, repeated, stretched } from "./schedule.ts";
+import { cutAfter, loadMsOf, repeated, stretched } from "./schedule.ts";
 import { type PlanBasics, withOnlyCheck } from "./simplifications.ts";
 import { type Sighting, STAGES, type Stage, type Step, single, without } from "./steps.ts";
 import type { StockResult } from "./stock.ts";
@@ -23,6 +23,8 @@ export interface ShrinkOptions extends PlanBasics {
   readonly run: (plan: Plan, label: string) => Promise<Sighting | null>;
   /** The number of lines of a plan's file. Null if the plan is invalid or impossible. */
   readonly linesOf: (plan: Plan) => number | null;
+  /** Restores in each candidate what the search must not take away. Default: nothing. */
+  readonly adjust?: (plan: Plan) => Plan;
   /** The checks that a plan gets by default. */
   readonly checksOf: (plan: Plan) => readonly string[];
   readonly runsMax: number;
@@ -145,7 +147,8 @@ class Shrinker {
     return this.#accepted.at(-1)?.candidate ?? this.#candidateOf(this.#options.plan);
   }
 
-  #candidateOf(plan: Plan): Candidate {
+  #candidateOf(proposed: Plan): Candidate {
+    const plan = this.#options.adjust?.(proposed) ?? proposed;
     const key = JSON.stringify(plan);
     const known = this.#candidates.get(key);
     if (known !== undefined) return known;
@@ -346,7 +349,7 @@ class Shrinker {
   /** Such as "step 2 of 13, faults (14 lines, 6.00 s of load; run 9, at most 12 min left)". */
   #progressText(): string {
     const { plan, lines } = this.#current;
-    const loadMs = plan.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
+    const loadMs = loadMsOf(plan);
     const spentMs = this.#series.elapsedMs - this.#startMs;
     const runMs = this.#endedRuns === 0 ? loadMs : spentMs / this.#endedRuns;
     const leftMs = Math.min(this.#budgetMs - spentMs, (this.#options.runsMax - this.#runs) * runMs);

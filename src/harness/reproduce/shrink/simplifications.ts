@@ -207,7 +207,8 @@ export function amountsOf(plan: Plan, workloads: readonly string[]): readonly Am
     ...workloads.flatMap((name) =>
       WORKLOAD_SIZES.flatMap((setting) => (sizeOf(plan, name, setting) === null ? [] : [ofLoad(name, setting)])),
     ),
-    ...(plan.apps ?? []).map(ofApp),
+    // A `verify` command may expect the work of every instance.
+    ...(plan.apps ?? []).filter(({ verify }) => verify === undefined).map(ofApp),
     ofClients("connections", "connectionsPerMember", 1),
     // Watchers and keys are reduced only to their defaults: a smaller value would add a line to the plan file.
     ofClients("watchers", "watchersPerMember", 1),

@@ -11,7 +11,7 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import type { Series } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
-import { type Failure, failuresOf, includesFailure } from "./failure.ts";
+import { type Failure, failuresOf, failureText, includesFailure } from "./failure.ts";
 import { type TrialRecord, trialOf } from "./trial.ts";
 
 export interface TrialOptions {
@@ -25,6 +25,8 @@ export interface TrialOptions {
   /** Skips the HTML reports of failed runs too. Default: false. */
   readonly noPage?: boolean;
 }
+
+type Observer = (events: readonly RunEvent[], folder: string) => void;
 
 /** Gives each run the next seed of the series, and keeps only the folders of runs with a failure or an anomaly. */
 export class TrialRunner {
@@ -47,14 +49,25 @@ export class TrialRunner {
    * Rejects with `RunError` if the first run of the series cannot start, and after a second signal. Any other run that
    * cannot start counts as inconclusive.
    */
-  async run(
-    planned: Plan,
-    label = `run ${this.series.runs + 1}`,
-    observe?: (events: readonly RunEvent[]) => void,
-  ): Promise<TrialRecord> {
+  async run(planned: Plan, label = `run ${this.series.runs + 1}`, observe?: Observer): Promise<TrialRecord> {
+    return await this.runSeeded({ ...planned, seed: this.series.nextSeed() }, label, observe);
+  }
+
+  /** Runs a plan of `Controls`. Its folder is kept only if a member crashed. Rejects as `run` does. */
+  async runControl(plan: Plan): Promise<TrialRecord> {
+    const label = `${plan.name} without faults`;
+    const record = await this.runSeeded(plan, label);
+    const { failures, folder } = record;
+    const crash = failures.find(({ kind }) => kind === "crash");
+    if (crash !== undefined) this.series.context.progress.log(`${label}: ${failureText(crash)}: ${folder}`);
+    else if (folder !== "") rmSync(folder, { recursive: true, force: true });
+    return record;
+  }
+
+  /** Like `run`, but with the plan's own seed, so that an extra run does not shift the seeds of the others. */
+  async runSeeded(plan: Plan, label: string, observe?: Observer): Promise<TrialRecord> {
     const { series } = this;
     const { registry, reportsDir, pluginArguments = [], endsAt = () => true, noPage = false } = this.options;
-    const plan = { ...planned, seed: series.nextSeed() };
     const command = (folder: string): string => shellLine("faultline", ["run", folder, ...pluginArguments]);
     const trial = { endsAt: (event: RunEvent): boolean => crashOf(event).some(endsAt) };
     const options = { plan, registry, command, reportsDir, trial, noPage, recordsSnapshots: observe !== undefined };
@@ -75,7 +88,7 @@ export class TrialRunner {
     // Read as `recordedFailures` reads it, so that a new run and a recorded one name a failure alike.
     const verdict = readVerdict(folder);
     const events = readEvents(folder);
-    observe?.(events);
+    observe?.(events, folder);
     const record = { plan, folder, ...trialOf(verdict, events, series.isInterrupted || events.some(trial.endsAt)) };
     if (record.status !== "FAIL" && record.anomalies.length === 0) rmSync(folder, { recursive: true, force: true });
     return record;

@@ -8,9 +8,10 @@ import { DEFAULT_KEYS, type Plan } from "../../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { loadMsOf } from "../../../../src/harness/reproduce/shrink/schedule.ts";
 import { shrunkText } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
 import { EXPIRY } from "../failures.ts";
-import { loadMsOf, SEARCH, simulateShrinking } from "./simulated.ts";
+import { SEARCH, simulateShrinking } from "./simulated.ts";
 
 const TEXT = `
 name: hurt
@@ -199,4 +200,34 @@ test("applications and their instances are reduced, and so is an idle phase", as
   const { plan: small } = await shrunkOn(fails, { plan: from, check: null });
   const left = small.apps?.map(({ name, count }) => `${count} of ${name}`);
   assert.deepEqual([left, small.faults, loadMsOf(small)], [["2 of worker"], [], 1000]);
+});
+
+const COUNTER = `apps: [{ name: feeder, command: [a], count: 2 }, { name: counter, command: [b], count: 3, verify: [c] }]
+phases: [{ name: p, duration: 20s }, { name: rest, duration: 10s }]
+faults:
+  - { pause: { app: counter, member: random }, phase: p, at: 1s, duration: 1s }
+  - { lose-response: { app: counter }, phase: p, at: 5s, duration: 3s }`;
+const losesResponse = ({ faults }: Plan): boolean => faults.some(({ fault }) => fault.kind === "lose-response");
+
+test("a failure of verify keeps the applications and their time, without which a correct one fails too", async () => {
+  const from = planOf(COUNTER);
+  const isUnfinished = (tried: Plan): boolean =>
+    loadMsOf(tried) < 30_000 || tried.apps?.map(({ count }) => count).join() !== "2,3";
+  const fails = (tried: Plan): number => Number(losesResponse(tried) || isUnfinished(tried));
+  const { plan: small } = await shrunkOn(fails, { plan: from, check: "app-verify" });
+  assert.deepEqual([small.apps, loadMsOf(small), small.members], [from.apps, 30_000, 1]);
+  assert.deepEqual(
+    small.faults.map(({ fault, atMs, durationMs }) => [fault.kind, atMs, durationMs]),
+    [["lose-response", 0, 500]],
+  );
+});
+
+test("another failure gets a shorter plan, which keeps the count and does not check verify", async () => {
+  const fails = (tried: Plan): number => Number(losesResponse(tried));
+  const { plan: small } = await shrunkOn(fails, { plan: planOf(COUNTER), check: "app-exits" });
+  assert.deepEqual([small.apps?.map(({ count }) => count), loadMsOf(small)], [[3], 1500]);
+  assert.deepEqual(
+    small.checks.filter((name) => name.startsWith("app-")),
+    ["app-exits"],
+  );
 });

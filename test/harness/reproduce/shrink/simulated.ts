@@ -2,9 +2,11 @@
 import { Prng } from "../../../../src/base/prng.ts";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { loadMsOf } from "../../../../src/harness/reproduce/shrink/schedule.ts";
 import { type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "../../../../src/harness/reproduce/shrink/shrink.ts";
 import { searchOptionsOf } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
 import type { Sighting } from "../../../../src/harness/reproduce/shrink/steps.ts";
+import { respectingVerify } from "../../../../src/harness/reproduce/shrink/verify.ts";
 import { Series } from "../../../../src/harness/run/series/series.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
 
@@ -20,10 +22,6 @@ interface Simulation extends Partial<ShrinkOptions> {
   readonly sighting?: (plan: Plan) => Partial<Sighting>;
 }
 
-export function loadMsOf({ phases }: Plan): number {
-  return phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
-}
-
 /** `tried` has the plan of each run. */
 export async function simulateShrinking(
   probability: (plan: Plan, context: FakeContext) => number,
@@ -32,7 +30,7 @@ export async function simulateShrinking(
   const [prng, context, tried] = [new Prng(seed), new FakeContext(), [] as Plan[]];
   context.spare = 1;
   const seenIn = (plan: Plan): Sighting => ({ moment: null, pinned: plan, ...sighting(plan) });
-  const shrunk = await shrinkPlan(new Series(context, { lanesMax }), {
+  const search = respectingVerify({
     ...SEARCH,
     check: "linearizable",
     seen: seenIn(options.plan),
@@ -44,5 +42,6 @@ export async function simulateShrinking(
     },
     ...options,
   });
+  const shrunk = await shrinkPlan(new Series(context, { lanesMax }), search);
   return { shrunk, context, tried };
 }

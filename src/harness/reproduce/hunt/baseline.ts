@@ -1,0 +1,42 @@
+/** The run without faults with which a hunt starts, to learn how the applications of its plan use the store. */
+import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
+import { type TrafficKind, whyUnobserved } from "../../model/app-traffic.ts";
+import { IDLE, type Plan } from "../../model/plan.ts";
+import { defaultChecks } from "../../plan/checks.ts";
+import type { SeenTraffic } from "../../plan/ranges.ts";
+import type { Registry } from "../../registry.ts";
+import { loadMsOf } from "../shrink/schedule.ts";
+import { hasVerify } from "../trials/controls.ts";
+import { FAULT_PHASE, PHASE_MS } from "./ground.ts";
+
+/** Null if `base` runs no application. */
+export function baselinePlan(base: Plan, registry: Registry): Plan | null {
+  if (!base.apps?.some(({ command }) => command !== undefined)) return null;
+  // Traffic that starts later than this would not meet a drawn fault.
+  const durationMs = Math.min(Math.max(loadMsOf(base), PHASE_MS.low), PHASE_MS.max);
+  const phases = hasVerify(base) ? base.phases : [{ name: FAULT_PHASE, ...IDLE, durationMs, measured: true }];
+  const plan = { ...base, name: "baseline", phases, faults: [], thresholds: [] };
+  return { ...plan, checks: defaultChecks(plan, registry) };
+}
+
+/** By application. One that made no contact, or whose traffic was not all seen, is left out. */
+export function trafficIn({ apps = [] }: Plan, records: readonly AppRecord[]): ReadonlyMap<string, SeenTraffic> {
+  const seen = new Map<string, SeenTraffic>();
+  for (const { name, count } of apps) {
+    const own = records.filter(({ app }) => app === name);
+    const contacts = recordsOfKind(own, "contact");
+    if (contacts.length === 0 || whyUnobserved(own) !== null) continue;
+    const holders = new Set(recordsOfKind(own, "acquired").map(({ instance }) => instance));
+    const sendersOf = (kind: TrafficKind): SeenTraffic["senders"][TrafficKind] => {
+      const instances = new Set(contacts.filter(({ traffic }) => traffic === kind).map(({ instance }) => instance));
+      if (instances.size === count) return "all";
+      return [...instances].every((instance) => holders.has(instance)) ? "holder" : "some";
+    };
+    const kinds = [...new Set(contacts.map(({ traffic }) => traffic))].sort();
+    seen.set(name, {
+      senders: Object.fromEntries(kinds.map((kind) => [kind, sendersOf(kind)])),
+      ttlMs: recordsOfKind(own, "lease-granted").reduce((longest, { ttlMs }) => Math.max(longest, ttlMs), 0),
+    });
+  }
+  return seen;
+}

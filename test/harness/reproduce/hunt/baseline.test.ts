@@ -1,0 +1,91 @@
+/** What a hunt learns from its baseline, and which plans it then draws for an application. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { AppRecord } from "../../../../src/harness/model/app-checks.ts";
+import type { Plan, PlannedFault } from "../../../../src/harness/model/plan.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import type { SeenTraffic } from "../../../../src/harness/plan/ranges.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { baselinePlan, trafficIn } from "../../../../src/harness/reproduce/hunt/baseline.ts";
+import { Findings } from "../../../../src/harness/reproduce/hunt/findings.ts";
+import { hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
+import { loadMsOf } from "../../../../src/harness/reproduce/shrink/schedule.ts";
+import { trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
+import { Series } from "../../../../src/harness/run/series/series.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
+import { VALID, verdictOf } from "../failures.ts";
+import { plansFor } from "./grounds.ts";
+
+function planWith(settings: string): Plan {
+  const text = `name: p
+members: 1
+apps: [{ name: app, command: [a], count: 2, ${settings} }]
+phases: [{ name: p, duration: 5m }]
+faults: [{ kill: { app: app, member: n1 }, phase: p }]`;
+  return parsePlan(text, "p", () => 1, BUILT_IN);
+}
+
+const ELECTION = planWith("leads: { from: leading }");
+
+/** The faults of these kinds that hunts draw for `ELECTION`. */
+function drawnFaults(kinds: readonly string[], seen: SeenTraffic): readonly PlannedFault[] {
+  const faults = BUILT_IN.faults.filter(({ name }) => [...kinds, "kill"].includes(name));
+  const options = { base: ELECTION, registry: { ...BUILT_IN, faults }, traffic: new Map([["app", seen]]) };
+  return plansFor("ts", 10, options).flatMap((plan) => plan.faults.filter(({ fault }) => kinds.includes(fault.kind)));
+}
+
+test("traffic says who sent what, and is unknown without contact or if some of it was missed", () => {
+  const record = (member: string, fields: object) =>
+    ({ app: "app", instance: `app-${member}`, atNs: 0, ...fields }) as AppRecord;
+  const records = [
+    record("n1", { kind: "tapped" }),
+    record("n1", { kind: "acquired" }),
+    record("n1", { kind: "lease-granted", ttlMs: 60_000 }),
+    ...["lease", "write", "write"].map((traffic) => record("n1", { kind: "contact", traffic })),
+    ...["lease", "watch"].map((traffic) => record("n2", { kind: "contact", traffic })),
+  ];
+  const senders = { lease: "all", watch: "some", write: "holder" };
+  assert.deepEqual(trafficIn(ELECTION, records).get("app"), { senders, ttlMs: 60_000 });
+  assert.equal(trafficIn(ELECTION, records.slice(0, 1)).size, 0);
+  assert.equal(trafficIn(ELECTION, [...records, record("n2", { kind: "unobserved", reason: "v2" })]).size, 0);
+});
+
+test("faults on leases, watches and writes follow the traffic, whatever the application's checks suggest", () => {
+  const targetsFor = (senders: SeenTraffic["senders"]): ReadonlySet<string> => {
+    const faults = drawnFaults(["revoke-lease", "compact-watch", "lose-response"], { senders, ttlMs: 0 });
+    return new Set(faults.map(({ fault }) => `${fault.kind} ${fault["member"]}`));
+  };
+  assert.deepEqual(targetsFor({ watch: "some" }), new Set(["compact-watch random"]));
+  assert.deepEqual(
+    targetsFor({ lease: "holder", write: "holder" }),
+    new Set(["revoke-lease holder", "lose-response holder"]),
+  );
+});
+
+test("with verify, the baseline and each plan give the application its whole time without faults", () => {
+  const base = planWith("verify: [b]");
+  const baseline = baselinePlan(base, BUILT_IN);
+  assert.deepEqual([baseline?.phases, baseline?.faults], [base.phases, []]);
+  for (const { apps, phases, faults } of plansFor("ts", 3, { base })) {
+    const last = phases.at(-1);
+    assert.deepEqual([apps, last?.durationMs], [base.apps, 300_000]);
+    assert.ok(faults.every(({ phase }) => phase !== last?.name));
+  }
+  assert.equal(loadMsOf(baselinePlan(ELECTION, BUILT_IN) as Plan), 60_000);
+});
+
+test("a baseline's failure is reported, and its pass does not count for the hunt", async () => {
+  const countsAfter = async (verdict: "valid" | "invalid"): Promise<readonly number[]> => {
+    const { plans, passed, failed } = await hunt(new Series(new FakeContext()), {
+      baseline: { plan: ELECTION, folder: "run", ...trialOf(verdictOf({ checks: [{ ...VALID, verdict }] }), []) },
+      plansMax: 0,
+      findings: new Findings(BUILT_IN),
+      run: () => assert.fail("no plan is wanted"),
+      shrink: null,
+      discard: () => undefined,
+    });
+    return [plans, passed, failed];
+  };
+  assert.deepEqual(await countsAfter("valid"), [0, 0, 0]);
+  assert.deepEqual(await countsAfter("invalid"), [1, 0, 1]);
+});
