@@ -57,8 +57,9 @@ ${FAULTS}
     "app-exits": "unexpected exit",
     "app-verify": "failed verification",
   });
-  const { headline, silentPhases } = readVerdict(folder);
+  const { headline, silentPhases, checks } = readVerdict(folder);
   deepEqual(silentPhases, []);
+  ok(checks.some(({ situations }) => situations?.some(({ tests, arose }) => tests === "stepping down" && arose)));
   ok(headline.startsWith("The application failed: "), headline);
   deepEqual(
     readSamples(folder).failovers?.map(({ app }) => app),

@@ -206,6 +206,17 @@ test("the default limit of a failover follows the TTL of the lock's lease, and t
   );
 });
 
+test("without a TTL, the default limit fails only an application that was seen to have no lease", () => {
+  const steps = tapped([
+    [1, A, "leading"],
+    [2, A, exit(1)],
+  ]);
+  const leaseless = steps.filter(([, , what]) => typeof what === "string" || !("ttlMs" in what));
+  equal(resultOf("app-failover", leaseless, DEFAULT_LIMIT).verdict, "invalid");
+  const unobserved: Step = [3, A, { kind: "unobserved", reason: "it uses the v2 API" }];
+  equal(resultOf("app-failover", [...leaseless, unobserved], DEFAULT_LIMIT).verdict, "unknown");
+});
+
 test("a lock that its holder released is idle, until an instance asks for it", () => {
   const done = holds(1, 2, A, "lock/694d7a1b2c3d4e01");
   equal(failover(done), "valid");

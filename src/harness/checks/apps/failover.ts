@@ -6,6 +6,7 @@ import type { Span } from "../../metrics/intervals.ts";
 import { failoversOf, type Lock, type LockHold, locksOf, longestTtlMs, recoveryMs } from "../../metrics/locks.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { AppRecord, Leads } from "../../model/app-checks.ts";
+import { whyUnobserved } from "../../model/app-traffic.ts";
 import type { App } from "../../model/apps.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatRoughDuration, formatTimestamp, plural } from "../../model/format.ts";
@@ -37,7 +38,11 @@ export const APP_FAILOVER: CheckKind = appCheck({
     const holds = locks.flatMap((lock) => lock.holds);
     const failovers = failoversOf(records, events);
     const longest = failovers.length === 0 ? "" : `, the longest in ${formatRoughDuration(Math.max(...failovers))}`;
-    const report = { summary: `${plural(failovers.length, "failover")}${longest}`, checked: holds.length };
+    const arose = locks.some(hasLostHolder);
+    const report = {
+      summary: `${plural(failovers.length, arose ? "failover" : "handover")}${longest}`,
+      checked: holds.length,
+    };
     const doubts = holdDoubts(records, holds);
     if (doubts.length > 0) return { ...report, doubts };
     // An exit on lost leadership is correct, so after the last one it is the plan that leaves no candidate.
@@ -55,13 +60,15 @@ export const APP_FAILOVER: CheckKind = appCheck({
       }
       const text = `no instance ${ledText(lock)} for ${formatRoughDuration(endNs - startNs)} from ${formatTimestamp(startNs)} with no fault active (${limitText(leads, lock)})`;
       if (!vacancy.needsHolder) doubts.push(`${text}, and the records do not tell whether its work was done`);
+      else if (leads.withinMs === undefined && lock.ttlMs === null && whyUnobserved(records) !== null)
+        doubts.push(`${text}, and its TTL was not seen; set \`leads.within\``);
       else if (isLate === "starved") starved.push(vacancy);
       else {
         const none = plainStep(app.name, vacancy, "holder", "none");
         findings.push(findingOf({ class: "no holder", text, atNs: startNs + allowedNs }, none, holdStep(last)));
       }
     }
-    const situations = [{ tests: "failover", needs: "a holder that lost the lock", arose: locks.some(hasLostHolder) }];
+    const situations = [{ tests: "failover", needs: "a holder that lost the lock", arose }];
     return { ...report, findings, doubts, starved, situations };
   },
 });

@@ -131,14 +131,14 @@ export class AppObserver {
   }
 
   /** Waits until each lock has one holder or is idle, or until its lack or excess of holders has become a violation. */
-  async #awaitHolders(app: App, leads: Leads, { records }: AppRecorder): Promise<void> {
+  async #awaitHolders(app: App, leads: Leads, { records, holder }: AppRecorder): Promise<void> {
     const { journal, signal } = this.#context;
     const startNs = journal.nowNs();
     const isSettled = (): boolean =>
       !isSteppingDown(leads, records, journal.nowNs(), startNs) &&
       !isAwaitingHolder(app, records, journal.events, journal.nowNs());
     if (isSettled()) return;
-    journal.note(`waiting for ${app.name} to have one holder`);
+    if (holder === null) journal.note(`waiting for ${app.name} to have a holder`);
     const ttlMs = Math.min(longestTtlMs(records) ?? 0, AWAITED_TTL_MAX_MS);
     const timeoutMs = limitNs(app, ttlMs) / 1e6;
     await pollUntil(isSettled, { clock: nodeClock, intervalMs: POLL_MS, timeoutMs, signal });
