@@ -15,7 +15,7 @@ const ATTEMPT_NS = 3e9;
 const WAITER_ID = /\/[\da-f-]{8,}$/i;
 
 /** A key that an instance asked for and got. In a wait queue, each waiter has one. */
-export interface Claim {
+interface Claim {
   readonly owned: AppRecordOf<"key-owned">;
   removed?: AppRecordOf<"key-removed">;
 }

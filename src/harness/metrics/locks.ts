@@ -13,7 +13,7 @@ import { SpanSet } from "./span-set.ts";
 const RECOVERY_MARGIN_MS = 30_000;
 
 export interface LockHold extends ClaimedHold {
-  /** The holder released by itself: with its lease and key intact, outside any fault and its recovery. */
+  /** The holder released voluntarily: with its lease and key intact, outside any fault and its recovery. */
   readonly isVoluntary: boolean;
 }
 
@@ -47,7 +47,7 @@ export function locksOf(records: readonly AppRecord[], events: readonly RunEvent
     const requests = claims.requestsFor(claimed);
     const holds = claimed.map((hold) => ({
       ...hold,
-      isVoluntary: endsByItself(hold) && !endsUnseen(hold) && !faults.some((fault) => disturbs(fault, hold, ttlMs)),
+      isVoluntary: endsWithoutLoss(hold) && !endsUnseen(hold) && !faults.some((fault) => disturbs(fault, hold, ttlMs)),
     }));
     const contenders = new Set(
       [...printed.map(({ acquired }) => acquired), ...(requests ?? [])].map(({ instance }) => instance),
@@ -63,7 +63,7 @@ export function locksOf(records: readonly AppRecord[], events: readonly RunEvent
   });
 }
 
-function endsByItself({ end, endNs, losses }: ClaimedHold): boolean {
+function endsWithoutLoss({ end, endNs, losses }: ClaimedHold): boolean {
   const isOrderly = end.kind === "released" || (end.kind === "exited" && end.code === 0 && !end.planned);
   return isOrderly && losses.every((loss) => lossNs(loss) > endNs);
 }

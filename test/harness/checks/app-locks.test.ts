@@ -122,7 +122,7 @@ test("an overlap whose reason may be missing from the records is inconclusive, u
   equal(exclusion(overlap(10.7), { endsAt: 10.8 }), "unknown");
 });
 
-test("records without traffic, as of release 4da1c54c, are judged by their lines and faults", () => {
+test("records without traffic, as of release 4da1c54c, are checked by their lines and faults", () => {
   const lines = (steps: Step[]): Step[] => tapped(steps).filter(([, , what]) => typeof what === "string");
   const verdicts = (check: string, steps: Step[]): string[] =>
     [[], fault(6, 20, A)].map((events) => resultOf(check, lines(steps), { events }).verdict);
@@ -132,7 +132,7 @@ test("records without traffic, as of release 4da1c54c, are judged by their lines
   deepEqual([verdict, warnings], ["valid", undefined]);
 });
 
-test("a lock that excludes nobody never passes, however short its holds are and whatever fault is active", () => {
+test("a lock that excludes no instance never passes, however short its holds are and whatever fault is active", () => {
   const ownKeys = (length: number): Step[] =>
     rounds(length + 0.01, (at) =>
       [A, B, C].flatMap((name, i) => holds(at + i / 10, at + i / 10 + length, name, `lock/${name}`)),

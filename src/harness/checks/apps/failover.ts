@@ -114,8 +114,8 @@ function vacanciesOf(
   // A new leader of the store renews every lease, so a limit that follows the TTL starts again.
   const renewals = app.leads?.withinMs === undefined ? events.filter(({ kind }) => kind === "leader") : [];
   const excused = [...faultTimes(events), ...renewals.map(({ atNs }) => ({ startNs: atNs, endNs: atNs }))];
-  // An application that never releases by itself holds a leadership, which always needs a holder.
-  const isLeadership = !locks.some(releasesByItself);
+  // An application that never releases voluntarily holds a leadership, which always needs a holder.
+  const isLeadership = !locks.some(hasVoluntaryRelease);
   return locks.flatMap((lock) => {
     const { holds, demand, isObserved } = lock;
     // The time before the first holder is the application's startup.
@@ -134,13 +134,13 @@ function vacanciesOf(
   });
 }
 
-function releasesByItself({ holds }: Lock): boolean {
+function hasVoluntaryRelease({ holds }: Lock): boolean {
   return holds.some(({ isVoluntary }) => isVoluntary);
 }
 
-/** A short lock is also released during faults that cost its holder nothing, so there a release is no sign of a loss. */
+/** A short lock is also released during faults that cost its holder nothing, so its releases prove no loss. */
 function hasLostHolder(lock: Lock): boolean {
-  const endings = releasesByItself(lock) ? ["exited"] : ["exited", "released"];
+  const endings = hasVoluntaryRelease(lock) ? ["exited"] : ["exited", "released"];
   return lock.holds.some(
     ({ isVoluntary, losses, end }) => !isVoluntary && (losses.length > 0 || endings.includes(end.kind)),
   );

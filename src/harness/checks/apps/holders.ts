@@ -108,8 +108,8 @@ function* overlapsOf({ holds }: Lock): Generator<Overlap> {
 }
 
 /**
- * Whether an overlap is no sign of a lock that excludes nobody. Such a lock also runs under faults, and its holders may
- * remove each other's keys, so those reasons do not suffice where the records would show a lease that ended.
+ * Whether an overlap is no sign of a broken lock. A broken lock also runs under faults, and its holders may remove each
+ * other's keys, so those reasons do not suffice where the records would show a lease that ended.
  */
 function isExplained(overlap: Overlap, reason: Reason | null, allowedNs: number, { isObserved }: Lock): boolean {
   const { former, next, startNs, endNs } = overlap;
