@@ -5,7 +5,7 @@
 
 const LINE_MAX_LENGTH = 64 * 1024;
 
-export interface Http1Sink {
+interface Http1Sink {
   /** Receives the request line or status line. Returns whether a body may follow. */
   begin(line: string): boolean;
   body(text: string): void;
