@@ -1,4 +1,6 @@
 /** The run without faults with which a hunt starts, to learn how the applications of its plan use the store. */
+
+import { longestTtlMs } from "../../metrics/locks.ts";
 import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
 import { type TrafficKind, whyUnobserved } from "../../model/app-traffic.ts";
 import { IDLE, type Plan } from "../../model/plan.ts";
@@ -35,7 +37,7 @@ export function trafficIn({ apps = [] }: Plan, records: readonly AppRecord[]): R
     const kinds = [...new Set(contacts.map(({ traffic }) => traffic))].sort();
     seen.set(name, {
       senders: Object.fromEntries(kinds.map((kind) => [kind, sendersOf(kind)])),
-      ttlMs: recordsOfKind(own, "lease-granted").reduce((longest, { ttlMs }) => Math.max(longest, ttlMs), 0),
+      ttlMs: longestTtlMs(own) ?? 0,
     });
   }
   return seen;

@@ -1,10 +1,11 @@
 /** Schedules the faults of a random plan: a few kinds, each repeated throughout the load, so that they overlap. */
 import type { Prng } from "../../../base/prng.ts";
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
+import { hasExpiringLease } from "../../faults/apps/ranges.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { KILL } from "../../faults/kinds/kill.ts";
 import { byName, randomSettings } from "../../faults/random-settings.ts";
-import { isFileTarget, NEEDS_SNAPSHOT, type Plan, roleOf, SNAPSHOT } from "../../model/plan.ts";
+import { isFileTarget, LEASE_EXPIRED, NEEDS_SNAPSHOT, type Plan, roleOf, SNAPSHOT } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
 import { fewestMembers } from "../../plan/faults.ts";
 import type { Draw } from "../../plan/ranges.ts";
@@ -16,6 +17,8 @@ const DURATION_MS = [100, 5000] as const;
 const REPEATS = 8;
 /** The share of plans that have a background fault of weight 1, and the highest share that any has. */
 const BACKGROUND_SHARE = { each: 0.07, max: 0.8 } as const;
+/** How often a fault that can outlast a lease does so. The shorter ones test that the holder stays. */
+const LEASE_EXPIRY_SHARE = 0.7;
 /** How often settings are drawn before a kind is taken not to apply. */
 const TRIES = 10;
 
@@ -101,6 +104,12 @@ class Schedule {
       this.faults.push({ ...first.entry, phase: FAULT_PHASE });
       return true;
     }
+    if (this.#mayOutlastLease(kind, first) && draw.chance(LEASE_EXPIRY_SHARE)) {
+      // By then the instances have their leases, and the successors are waiting.
+      const at = draw.duration(Math.ceil(phaseMs / 2), phaseMs - 500);
+      this.faults.push({ ...first.entry, phase: FAULT_PHASE, at, until: LEASE_EXPIRED });
+      return true;
+    }
     const isSame = draw.chance(0.3);
     let atMs = (upgrade?.mixedFromMs ?? 0) + draw.integer(200, 1500);
     for (let turn = 0; turn < repeats && atMs + (turn === 0 ? 0 : range[0]) < phaseMs; turn++) {
@@ -134,6 +143,12 @@ class Schedule {
     const drawn = this.#accept(KILL, { member: "all" }, roleOf(this.#options.plan.target));
     if (drawn !== null)
       this.faults.push({ ...drawn.entry, phase: QUIET_PHASE, at: this.#draw.duration(100, 800), duration: "10ms" });
+  }
+
+  /** A plan has at most one such fault, since a second could keep the successor away for just as long. */
+  #mayOutlastLease({ endsLeases }: FaultKind, { settings }: Drawn): boolean {
+    const isFirst = this.faults.every(({ until }) => until !== LEASE_EXPIRED);
+    return endsLeases === true && isFirst && hasExpiringLease(this.#draw, settings as object);
   }
 
   #conditionOf(kind: FaultKind, settings: unknown): string | undefined {

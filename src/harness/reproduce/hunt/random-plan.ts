@@ -6,7 +6,7 @@ import { namedPrng } from "../../../base/named-prng.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { randomSettings } from "../../faults/random-settings.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
-import { isFileTarget, memberCount, NEEDS_SNAPSHOT, type Plan, roleOf } from "../../model/plan.ts";
+import { isFileTarget, LEASE_EXPIRED, memberCount, NEEDS_SNAPSHOT, type Plan, roleOf } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { PlanError } from "../../plan/error.ts";
 import { parsePlan } from "../../plan/plan.ts";
@@ -74,8 +74,8 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
   const { faults, kinds } = randomFaults({ ground, plan, found, prng, drawFor, phaseMs, upgrade });
   // Members write their self-signed certificates into the data directory, and Go etcd does not sync them.
   const hasTls = peerTls && kinds.every(({ diskNeeds }) => diskNeeds === undefined);
-  // Such a fault may outlast its phase, and what a snapshot did to a member shows only under load.
-  const catchesUp = faults.some(({ until }) => until === NEEDS_SNAPSHOT);
+  // Such a fault may outlast its phase, and what it did shows only once the member or instance is back at work.
+  const catchesUp = faults.some(({ until }) => until === NEEDS_SNAPSHOT || until === LEASE_EXPIRED);
   const phases = load.phases.flatMap((phase) =>
     catchesUp && phase["name"] === FAULT_PHASE
       ? [phase, { ...phase, name: "catch-up", duration: `${CATCH_UP_MS}ms` }]

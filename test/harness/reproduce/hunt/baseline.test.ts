@@ -62,6 +62,17 @@ test("faults on leases, watches and writes follow the traffic, whatever the appl
   );
 });
 
+test("some faults last until the lease has expired, but only on an instance with a lease of at most two minutes", () => {
+  const awaitedFor = (seen: SeenTraffic): readonly unknown[] => {
+    const faults = drawnFaults(["pause"], seen).filter(({ fault }) => fault["app"] !== undefined);
+    assert.ok(faults.some(({ until }) => until === undefined));
+    return [...new Set(faults.filter(({ until }) => until === "lease-expired").map(({ fault }) => fault["member"]))];
+  };
+  assert.deepEqual(awaitedFor({ senders: { lease: "holder" }, ttlMs: 120_000 }), ["holder"]);
+  assert.deepEqual(awaitedFor({ senders: { lease: "all" }, ttlMs: 121_000 }), []);
+  assert.deepEqual(awaitedFor({ senders: { write: "all" }, ttlMs: 0 }), []);
+});
+
 test("with verify, the baseline and each plan give the application its whole time without faults", () => {
   const base = planWith("verify: [b]");
   const baseline = baselinePlan(base, BUILT_IN);
