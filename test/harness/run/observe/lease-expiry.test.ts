@@ -80,8 +80,11 @@ test("an instance's own revocation counts only if the fault has stopped it", asy
   equal(await healsAt([...HOLDER, ended(1, "owner"), at(1, "exited", { planned: true }), successor(2)]), 4.5);
 });
 
-test("without a successor, it is verified only if the holder has stepped down", async () => {
-  equal(await healsAt([...HOLDER, ended(60), at(60, "released")]), 153);
+test("without a successor, it is verified only if the holder has stepped down and had no standby", async () => {
+  const steppedDown = [...HOLDER, ended(60), at(60, "released")];
+  equal(await healsAt(steppedDown, { count: 1 }), 62.5);
+  equal(await healsAt([...steppedDown, successor(150)]), 152.5);
+  await rejects(healsAt([...steppedDown, successor(154)]), /no other instance took over/);
   await rejects(healsAt([...HOLDER, ended(60)]), /no successor appeared/);
   await rejects(healsAt([...HOLDER, ended(60)], { count: 1 }), /no successor appeared/);
 });

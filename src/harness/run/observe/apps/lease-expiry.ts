@@ -96,16 +96,20 @@ async function outlastHolds(fault: LeaseFault, leads: Leads, lost: readonly Hold
       holds.some((next) => next.acquired.lock === lock && next.startNs > startNs),
     );
   };
-  if (instances.length < app.count)
-    await waitFor(fault, () => succeeded().length === lost.length, limitNs(app, ttlMs) / 1e6);
+  const hasStandby = instances.length < app.count;
+  if (hasStandby) await waitFor(fault, () => succeeded().length === lost.length, limitNs(app, ttlMs) / 1e6);
   const succeededNs = nowNs();
   await waitFor(fault, () => false, (leads.stepDownMs ?? STEP_DOWN_MS) + leads.outputDelayMs);
   // A revocation allows more time than that.
   await waitFor(fault, () => !isSteppingDown(leads, records, nowNs(), succeededNs), recoveryMs(ttlMs));
   // A probed hold counts only between two probes.
   const hasSteppedDown = await waitFor(fault, () => !isStillHeld(), MARGIN_MS + 2 * (app.probe?.everyMs ?? 0));
-  if (!hasSteppedDown && succeeded().length === 0)
-    throw new Error(`${instances.join(", ")} had not stepped down after its lease ended, but no successor appeared`);
+  if (succeeded().length > 0) return;
+  const subject = instances.join(", ");
+  if (!hasSteppedDown)
+    throw new Error(`${subject} had not stepped down after its lease ended, but no successor appeared`);
+  // The checks excuse a vacancy during a fault, and the former holder may end it as soon as that heals.
+  if (hasStandby) throw new Error(`no other instance took over after the lease of ${subject} had ended`);
 }
 
 function holdsNow({ records, nowNs }: LeaseFault): readonly Hold[] {
