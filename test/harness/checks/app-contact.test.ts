@@ -9,7 +9,7 @@ const contact = (seconds: number, traffic = "read") => ({ kind: "contact", traff
 const connected = (seconds: number) => ({ kind: "connected", member: "n1", atNs: seconds * 1e9 });
 
 /** Checks the application a, in a run with a fault on `member` from 2 s to 4 s. */
-function checked(seen: readonly object[], member = "n1"): CheckResult {
+function checked(seen: readonly object[], member = "n1", settings: object = {}): CheckResult {
   const all = [{ kind: "started" }, ...seen, { kind: "ended", atNs: 9e9 }];
   const records = all.map((record) => ({ app: "a", instance: "a-n1", atNs: 0, ...record }));
   const events = [
@@ -17,7 +17,7 @@ function checked(seen: readonly object[], member = "n1"): CheckResult {
     { kind: "fault-healed", fault: "f", atNs: 4e9 },
   ];
   const planned = [
-    { name: "a", command: ["a"], count: 2 },
+    { name: "a", command: ["a"], count: 2, ...settings },
     { name: "b", count: 1 },
   ];
   return APP_EXITS.check({ events } as never, { apps: { planned, records } } as never) as CheckResult;
@@ -46,6 +46,23 @@ test("contact must come before the last fault ends, unless a fault may have held
   equal(checked([TAPPED, contact(5)], "b-n1").verdict, "valid");
   equal(checked([TAPPED, connected(5), contact(5)]).verdict, "unknown");
   equal(checked([TAPPED, connected(1), contact(1, "other"), contact(5)]).verdict, "unknown");
+});
+
+const ofOther = (...seen: object[]) => seen.map((record) => ({ ...record, app: "b", instance: "b-n1" }));
+
+test("an application that never connects passes with a warning beside one that met the faults", () => {
+  const { verdict, warnings } = checked([TAPPED, ...ofOther(TAPPED, contact(1))]);
+  equal(verdict, "valid");
+  match(warnings?.[0] ?? "", /^a: its use of the store was not tested/);
+  equal(checked([TAPPED, ...ofOther(TAPPED)]).verdict, "unknown");
+  equal(checked([TAPPED, ...ofOther(TAPPED, contact(5))]).verdict, "unknown");
+});
+
+test("another application's contact does not cover one that connected, leads or has a view", () => {
+  const seen = [TAPPED, ...ofOther(TAPPED, contact(1))];
+  equal(checked([...seen, connected(1)]).verdict, "unknown");
+  equal(checked([...seen, connected(5), contact(5)]).verdict, "unknown");
+  for (const settings of [{ leads: {} }, { view: {} }]) equal(checked(seen, "n1", settings).verdict, "unknown");
 });
 
 test("a single instance without contact is a warning", () => {

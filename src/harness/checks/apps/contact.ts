@@ -9,15 +9,29 @@ import type { Situation } from "../../model/verdict.ts";
 
 type Missed = Omit<Situation, "app"> & { readonly isRequired: boolean };
 
+/** The evidence about all applications of a run. */
+interface RunOfApps {
+  readonly planned: readonly App[];
+  readonly records: readonly AppRecord[];
+  readonly events: readonly RunEvent[];
+}
+
 /**
- * The situation for lack of which the run proves nothing about one application, if there is one. `others` are the
- * plan's other applications, whose faults it cannot meet. Earlier releases did not record contact, so they lack none.
+ * The contact that one application lacks, if any. A sidecar, or a client of the application under test, never connects
+ * to the store. The contact of another application is then enough, and its own lack is only a warning.
  */
-export function missedContact(
-  records: readonly AppRecord[],
-  events: readonly RunEvent[],
-  others: readonly App[],
-): readonly Missed[] {
+export function missedContact(app: App, run: RunOfApps): readonly Missed[] {
+  const has = ({ name }: App, kind: AppRecord["kind"]): boolean =>
+    run.records.some((record) => record.app === name && record.kind === kind);
+  const needsStore = app.leads !== undefined || app.view !== undefined || has(app, "connected");
+  const isCovered =
+    !needsStore && run.planned.some((other) => has(other, "contact") && missedOwnContact(other, run).length === 0);
+  return missedOwnContact(app, run).map((missed) => ({ ...missed, isRequired: !isCovered }));
+}
+
+/** Earlier releases did not record contact, so their runs lack none. */
+function missedOwnContact(app: App, { planned, records: all, events }: RunOfApps): readonly Omit<Situation, "app">[] {
+  const records = all.filter((record) => record.app === app.name);
   if (!records.some(({ kind }) => kind === "tapped")) return [];
   const contacts = recordsOfKind(records, "contact");
   const connections = recordsOfKind(records, "connected");
@@ -27,9 +41,9 @@ export function missedContact(
     const seen =
       connections.length === 0 ? "no instance connected" : "its connections had none: check TLS and credentials";
     const needs = `a request that is seen to succeed (${whyUnobserved(records) ?? seen})`;
-    return [{ tests: "its use of the store", needs, arose: false, isRequired: true }];
+    return [{ tests: "its use of the store", needs, arose: false }];
   }
-  const foreign = others.flatMap(instanceNames);
+  const foreign = planned.filter((other) => other !== app).flatMap(instanceNames);
   const faults = faultTimes(events).filter(({ members }) => !members.some((name) => foreign.includes(name)));
   // The fault itself may have held up the first response.
   const hasMetFault = faults.some(
@@ -37,7 +51,7 @@ export function missedContact(
   );
   if (faults.length === 0 || hasMetFault) return [];
   const needs = `contact with the store before the last fault ends (the first was at ${formatTimestamp(first.atNs)})`;
-  return [{ tests: "its behaviour under faults", needs, arose: false, isRequired: true }];
+  return [{ tests: "its behaviour under faults", needs, arose: false }];
 }
 
 /** The instances that were never seen to use the store, although others were. A standby may be such an instance. */

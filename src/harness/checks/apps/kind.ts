@@ -69,8 +69,7 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
             ? check({ app, records, events, instances, starvation: new SpanSet(starvation) })
             : { summary: "nothing checked", checked: 0, doubts: ["its records are incomplete"] };
         for (const finding of report.findings ?? []) findings.addFinding(finding);
-        const others = planned.filter((other) => other !== app);
-        const situations = [...missedContact(records, events, others), ...(report.situations ?? [])];
+        const situations = [...missedContact(app, { planned, records: all, events }), ...(report.situations ?? [])];
         return concluded(app.name, { ...report, situations });
       });
       const checked = reports.reduce((sum, report) => sum + report.checked, 0);

@@ -21,13 +21,14 @@ export function baselinePlan(base: Plan, registry: Registry): Plan | null {
   return { ...plan, checks: defaultChecks(plan, registry) };
 }
 
-/** By application. One that made no contact, or whose traffic was not all seen, is left out. */
+/** By application. One whose traffic was not all seen is left out, and so are all if none made contact. */
 export function trafficIn({ apps = [] }: Plan, records: readonly AppRecord[]): ReadonlyMap<string, SeenTraffic> {
   const seen = new Map<string, SeenTraffic>();
+  if (!records.some(({ kind }) => kind === "contact")) return seen;
   for (const { name, count } of apps) {
     const own = records.filter(({ app }) => app === name);
     const contacts = recordsOfKind(own, "contact");
-    if (contacts.length === 0 || whyUnobserved(own) !== null) continue;
+    if (whyUnobserved(own) !== null) continue;
     const holders = new Set(recordsOfKind(own, "acquired").map(({ instance }) => instance));
     const sendersOf = (kind: TrafficKind): SeenTraffic["senders"][TrafficKind] => {
       const instances = new Set(contacts.filter(({ traffic }) => traffic === kind).map(({ instance }) => instance));

@@ -162,8 +162,9 @@ async function runBaseline(
     traffic = trafficIn(plan, readAppRecords(folder, plan));
   });
   for (const { name } of plan.apps ?? []) {
-    const kinds = Object.keys(traffic?.get(name)?.senders ?? {});
-    trials.series.context.progress.log(`the requests of ${name} without faults: ${kinds.join(", ") || "unknown"}`);
+    const senders = traffic?.get(name)?.senders;
+    const kinds = senders === undefined ? "unknown" : Object.keys(senders).join(", ") || "none";
+    trials.series.context.progress.log(`the requests of ${name} without faults: ${kinds}`);
   }
   return { baseline, traffic };
 }

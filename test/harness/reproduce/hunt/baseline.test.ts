@@ -46,6 +46,8 @@ test("traffic says who sent what, and is unknown without contact or if some of i
   ];
   const senders = { lease: "all", watch: "some", write: "holder" };
   assert.deepEqual(trafficIn(ELECTION, records).get("app"), { senders, ttlMs: 60_000 });
+  const asSidecar = [record("n1", { kind: "tapped" }), record("n1", { app: "other", kind: "contact" })];
+  assert.deepEqual(trafficIn(ELECTION, asSidecar).get("app"), { senders: {}, ttlMs: 0 });
   assert.equal(trafficIn(ELECTION, records.slice(0, 1)).size, 0);
   assert.equal(trafficIn(ELECTION, [...records, record("n2", { kind: "unobserved", reason: "v2" })]).size, 0);
 });

@@ -9,7 +9,14 @@ import { readVerdict } from "../../../../src/harness/history/run-files.ts";
 import { Workspace } from "../../../support/faultline.ts";
 
 const APP = fileURLToPath(new URL("../../runtimes/apps/app.js", import.meta.url));
-const ETCDCTL = fileURLToPath(new URL("../../../../src/etcdctl/main.js", import.meta.url));
+/** Logs in and takes a lease through the JSON gateway. Unlike etcdctl, it has no deadline that a slow host could miss. */
+const GRANT = `
+const [name, password] = process.env.ETCDCTL_USER.split(":");
+const post = (path, body, headers) =>
+  fetch(process.env.ETCD_ENDPOINTS + path, { method: "POST", body: JSON.stringify(body), headers });
+const login = await (await post("/v3/auth/authenticate", { name, password })).json();
+const response = await post("/v3/lease/grant", { TTL: 60 }, { Authorization: login.token });
+process.exit(response.ok ? 0 : 1);`;
 
 test("a fault lasts until the lease has ended, and the requests of `verify` are not contact", async (t) => {
   const plan = {
@@ -19,7 +26,7 @@ test("a fault lasts until the lease has ended, and the requests of `verify` are 
     clients: { users: 1 },
     apps: [
       { name: "user", command: [process.execPath, APP], tls: true, ready: { line: "^watching" } },
-      { name: "idle", command: ["sleep", "600"], verify: [process.execPath, ETCDCTL, "lease", "grant", "60"] },
+      { name: "idle", command: ["sleep", "600"], verify: [process.execPath, "--input-type=module", "--eval", GRANT] },
     ],
     phases: [{ name: "steady", duration: "200ms" }],
     faults: [{ "revoke-lease": { app: "user" }, phase: "steady", until: "lease-expired" }],
@@ -41,6 +48,6 @@ test("a fault lasts until the lease has ended, and the requests of `verify` are 
     .map(({ instance, traffic, by, reason }) => `${instance} ${traffic ?? by ?? reason}`);
   deepEqual(facts, ["user-n1 lease", "user-n1 watch", "user-n1 fault"]);
   const verified = readVerdict(folder).checks.find(({ check }) => check === "app-verify");
-  equal(verified?.verdict, "unknown");
-  match(verified.summary, /code 0.*no instance connected/);
+  equal(verified?.verdict, "valid");
+  match(verified.warnings?.join() ?? "", /idle: .*no instance connected/);
 });
