@@ -1,5 +1,6 @@
 /** The Prometheus metrics at GET /metrics, under the names that Shopify's server uses. */
-import { collectDefaultMetrics, Registry } from "prom-client";
+import { createRequire } from "node:module";
+import type { Registry } from "prom-client";
 import type { Direction } from "./toxic.ts";
 
 /** The labels of the byte counters, in the order in which Shopify's server prints them. */
@@ -24,8 +25,10 @@ export class Metrics {
   constructor(wanted: { readonly proxy: boolean; readonly runtime: boolean }) {
     this.#received = wanted.proxy ? new Map() : null;
     if (wanted.runtime) {
-      this.#runtime = new Registry();
-      collectDefaultMetrics({ register: this.#runtime });
+      // Every launch of a cluster waits for its proxy, and this package takes longer to load than all the rest.
+      const prometheus: typeof import("prom-client") = createRequire(import.meta.url)("prom-client");
+      this.#runtime = new prometheus.Registry();
+      prometheus.collectDefaultMetrics({ register: this.#runtime });
     }
   }
 

@@ -32,7 +32,8 @@ export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology">
 export function planMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): ReadonlyMap<string, MetricUnit> {
   const known = new Map<string, MetricUnit>();
   const intervals = plannedIntervals(plan);
-  for (const { name: where, phase } of [...intervals, ...intervals.map((one) => ({ ...one, name: WHOLE_RUN }))]) {
+  const phases = [...new Set(intervals.map(({ phase }) => phase))];
+  for (const { name: where, phase } of [...intervals, ...phases.map((phase) => ({ name: WHOLE_RUN, phase }))]) {
     for (const [what, subject] of subjectsOf(phase))
       for (const [measure, unit] of measuresOf(subject, phase)) known.set(`${what}.${where}.${measure}`, unit);
   }

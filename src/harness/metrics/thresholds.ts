@@ -15,7 +15,7 @@ import {
 import type { Plan } from "../model/plan.ts";
 import type { LatencySummary, RequestSummary, Samples } from "../model/samples.ts";
 import type { Threshold, ThresholdResult } from "../model/threshold.ts";
-import { knownMetrics, type MeasuredPlan, unitOf } from "./known.ts";
+import { knownMetrics, type MeasuredPlan, planMetrics, unitOf } from "./known.ts";
 import { metricsOf, type Staleness } from "./metrics.ts";
 import { latenciesOf, rankOf, samplesNeeded } from "./percentiles.ts";
 
@@ -34,7 +34,9 @@ export function readThresholds(plan: MeasuredPlan & Pick<Plan, "thresholds">): {
 } {
   const { thresholds: texts = [] } = plan;
   if (texts.length === 0) return { thresholds: [], errors: [] };
-  const known = knownMetrics(plan);
+  // Listing the metrics of every member and site would take most of the time that it takes to read a plan.
+  const overall = planMetrics(plan);
+  const known = texts.some((text) => typeof parseThreshold(text, overall) === "string") ? knownMetrics(plan) : overall;
   const read = texts.map((text) => parseThreshold(text, known));
   return {
     thresholds: read.filter((one) => typeof one !== "string"),
