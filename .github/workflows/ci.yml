@@ -35,4 +35,4 @@ jobs:
           # The release whose standard library instrumented builds rewrite.
           go-version: "1.26"
           cache: false
-      - run: bash .ci/run test integration e2e plans
+      - run: bash .ci/run test integration e2e plans differential
