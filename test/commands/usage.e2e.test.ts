@@ -6,6 +6,7 @@ import { closeSync, cpSync, existsSync, mkdirSync, openSync, writeFileSync } fro
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { FAULTLINE, Faultline, faultline, SMALL_PLAN, Workspace } from "../support/faultline.ts";
+import { faultlineInProcess } from "../support/in-process.ts";
 
 const place = new Workspace();
 after(() => place.remove());
@@ -30,8 +31,8 @@ test("an unknown flag, command or seed gives a one-line error and exit code 64",
     [["run", place.plan, "--members", "8"], /^faultline: .*--members.*expected 1 to 7 members/],
     [["bench", "read-modes", "--delays", "5ms"], /^faultline: .*--delays.*list of milliseconds, each from 0 to 100/],
     [
-      ["bench", "read-modes", "--targets", "ts,endpoints=a"],
-      /^faultline: .*--targets.*"endpoints=a" is an external cluster/,
+      ["bench", "read-modes", "--targets", "ts,endpoints=127.0.0.1:1"],
+      /^faultline: .*--targets.*"endpoints=127\.0\.0\.1:1" is an external cluster/,
     ],
     [
       ["run", place.plan, "--repeat", "1.5"],
@@ -49,7 +50,10 @@ test("an unknown flag, command or seed gives a one-line error and exit code 64",
       /^faultline: .*--runs.*the number of runs must be an integer from 1 to 10000/,
     ],
     [["shrink", place.plan, "--target", "mutant:skipsync"], /^faultline: .*there is no mutant "skipsync"; the nearest/],
-    [["fixed", place.plan, "--old", "ts", "--new", "endpoints=a"], /^faultline: .*--new.*is an external cluster/],
+    [
+      ["fixed", place.plan, "--old", "ts", "--new", "endpoints=127.0.0.1:1"],
+      /^faultline: .*--new.*is an external cluster/,
+    ],
     [["shrink", place.plan, "--check", "wach"], /^--check wach: expected crash or one of the checks/],
     [["shrink", place.plan, "--promise", "wach"], /^--check wach: expected crash or one of the checks/],
     [["shrink", place.plan, "--check", "watch", "--promise", "watch"], /--promise.*cannot be used with.*--check/],
@@ -57,7 +61,7 @@ test("an unknown flag, command or seed gives a one-line error and exit code 64",
     [["fixed", place.plan, "--old", "ts"], /^faultline: name both builds with --old and --new/],
     [["schema", "verdict"], /^faultline: unknown schema "verdict"; expected one of: plan, suite/],
   ] as const) {
-    const { code, stdout, stderr } = await faultline(...args);
+    const { code, stdout, stderr } = await faultlineInProcess(...args);
     assert.equal(code, 64, stderr);
     assert.match(stderr, line);
     assert.equal(stderr.trimEnd().split("\n").length, 1, stderr);

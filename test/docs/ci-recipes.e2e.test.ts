@@ -4,7 +4,17 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, test } from "node:test";
@@ -65,12 +75,17 @@ function project(name: string, files: Readonly<Record<string, string>>): string 
   return folder;
 }
 
-/** Copies the sources without any build output, as a runner downloads an action, and returns the action's path. */
+/** Copies the sources without packages or programs, as a runner downloads an action, and returns the action's path. */
 function actionPath(): string {
   const root = join(scratch, "action");
-  if (!existsSync(root))
+  if (!existsSync(root)) {
     for (const file of execFileSync("git", ["ls-files", "-z"], { encoding: "utf8" }).split("\0").slice(0, -1))
       cpSync(file, join(root, file));
+    // The compiler's cache spares the action a second type check of the same sources. It must still bundle them.
+    const filter = (path: string): boolean => !/\.bundle\.|\.map$/.test(path);
+    for (const path of ["dist/src", "dist/.tsbuildinfo"]) cpSync(path, join(root, path), { recursive: true, filter });
+    chmodSync(join(root, "dist/src/main.js"), 0o644);
+  }
   return join(root, ACTION);
 }
 

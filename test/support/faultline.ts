@@ -29,7 +29,7 @@ export class Faultline {
   #changed: () => void = () => undefined;
 
   constructor(args: readonly string[], nodeArgs: readonly string[] = []) {
-    this.process = spawn(process.execPath, [...nodeArgs, "--enable-source-maps", FAULTLINE, ...args], {
+    this.process = spawn(process.execPath, [...nodeArgs, FAULTLINE, ...args], {
       stdio: ["ignore", "pipe", "pipe"],
       // Extra root certificates would slow the start of the command and of every member.
       env: { ...process.env, NO_COLOR: "1", NODE_EXTRA_CA_CERTS: undefined },

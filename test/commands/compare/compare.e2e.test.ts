@@ -6,7 +6,8 @@ import { after, test } from "node:test";
 import type { Comparison } from "../../../src/harness/bench/compare/comparison.ts";
 import { COMPARISON_FILES } from "../../../src/harness/bench/compare/document.ts";
 import { countsFlushes } from "../../../src/harness/bench/compare/flushes.ts";
-import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
+import { Faultline, Workspace } from "../../support/faultline.ts";
+import { faultlineInProcess } from "../../support/in-process.ts";
 
 const workspace = new Workspace();
 after(() => workspace.remove());
@@ -68,7 +69,7 @@ test("invalid arguments are reported in one line before anything starts", async 
     [[MISSING, "ts", "--limit", "put.stedy.p99 +10%"], /^--limit: .* did you mean put\.steady\.p99\?/],
     [[MISSING, "ts", "--limit", "put.steady.p99 +1%", "--limit", "put.steady.p99 +2%"], /has two limits/],
   ] as const) {
-    const { code, stdout, stderr } = await faultline("compare", ...args);
+    const { code, stdout, stderr } = await faultlineInProcess("compare", ...args);
     assert.deepEqual([code, stdout], [64, ""], stderr);
     assert.match(stderr, line);
     assert.equal(stderr.trimEnd().split("\n").length, 1, stderr);

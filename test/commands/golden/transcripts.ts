@@ -6,9 +6,9 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runProgram } from "../../../src/commands/program.ts";
 import { publishResult } from "../../../src/commands/shared/outputs.ts";
 import type { ResultDocument } from "../../../src/harness/report/document/result.ts";
+import { faultlineInProcess, printedBy } from "../../support/in-process.ts";
 import { RESULTS } from "./results.ts";
 
 /** The command lines that need no cluster, by golden file. */
@@ -35,8 +35,8 @@ export async function transcriptOf(name: string): Promise<string> {
   for (const [title, result] of Object.entries(RESULTS[name] ?? {}))
     parts.push(`=== ${title}\n${await published(await result())}`);
   for (const line of COMMAND_LINES[name] ?? []) {
-    const { exitCode, text } = await printed(() => runProgram(line.split(" ")));
-    parts.push(`=== faultline ${line}\n--- exit code ${exitCode}\n${line.endsWith("--json") ? outline(text) : text}`);
+    const { code, stdout } = await faultlineInProcess(...line.split(" "));
+    parts.push(`=== faultline ${line}\n--- exit code ${code}\n${line.endsWith("--json") ? outline(stdout) : stdout}`);
   }
   return parts.join("\n");
 }
@@ -45,35 +45,16 @@ async function published(result: ResultDocument): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "faultline-golden-"));
   const [junit, markdown] = [join(folder, "junit.xml"), join(folder, "summary.md")];
   try {
-    const { exitCode, text } = await printed(() => publishResult(result, { junit, markdown }));
-    const json = await printed(() => publishResult(result, { json: true }));
+    const { code, stdout } = await printedBy(() => publishResult(result, { junit, markdown }));
+    const json = await printedBy(() => publishResult(result, { json: true }));
     return [
-      `--- exit code ${exitCode}\n${text}`,
+      `--- exit code ${code}\n${stdout}`,
       `--- Markdown\n${readFileSync(markdown, "utf8")}`,
       `--- JUnit\n${readFileSync(junit, "utf8")}`,
-      `--- JSON\n${outline(json.text)}`,
+      `--- JSON\n${outline(json.stdout)}`,
     ].join("");
   } finally {
     rmSync(folder, { recursive: true });
-  }
-}
-
-async function printed(command: () => Promise<number>): Promise<{ exitCode: number; text: string }> {
-  const { write, isTTY } = process.stdout;
-  let text = "";
-  const capture = (chunk: string | Uint8Array, done?: () => void): boolean => {
-    // The test runner reports through the same stream, in bytes.
-    if (typeof chunk !== "string") return write.call(process.stdout, chunk, undefined, done);
-    text += chunk;
-    done?.();
-    return true;
-  };
-  // On a terminal, the help would be wrapped to its width.
-  Object.assign(process.stdout, { write: capture, isTTY: false });
-  try {
-    return { exitCode: await command(), text };
-  } finally {
-    Object.assign(process.stdout, { write, isTTY });
   }
 }
 

@@ -107,6 +107,8 @@ test("killAll leaves external members running, and reports the keys that remain"
     /^keys with the prefix run\/1\/ remain \(.*\); remove them: etcdctl del --prefix run\/1\/$/,
   );
   assert.equal(await cluster.servesLinearizable(member?.name ?? "", 5000), true);
+  // Once the server is gone, removing the keys would wait for its timeout.
+  await cluster.stop();
 });
 
 test("endpoints that are not distinct members of one cluster are rejected by name", async (t) => {
