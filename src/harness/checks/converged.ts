@@ -7,6 +7,7 @@ import { FINAL_PHASE } from "../model/history.ts";
 import type { Finding } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { Findings, NO_QUORUM } from "./findings.ts";
+import { simpleCalls } from "./index/calls.ts";
 import type { IndexedHistory } from "./index/history.ts";
 import type { ModelCheckKind } from "./kind.ts";
 import type { Key } from "./model/store.ts";
@@ -48,14 +49,21 @@ export const CONVERGED: ModelCheckKind = {
 };
 
 /**
- * The revision of the load's last write, and the number of keys that the operation mix wrote but no final read shows.
+ * The revision of the load's last write, and the number of keys that the preload or the operation mix wrote but no
+ * final read shows.
  */
 function finalState(history: IndexedHistory): { readonly last: number; readonly unread: number } {
   const { operations, writes } = history;
   const final = operations.texts.phases.code(FINAL_PHASE);
   const isFinal = (i: number): boolean => i < operations.length && operations.phase.get(i) === final;
   const unread = new Set<Key>();
-  for (const i of writes) if (i < operations.length) unread.add(history.keyOf(operations.key.get(i)));
+  const preloadedNs = history.recorded.events.find(({ kind }) => kind === "preloaded")?.atNs ?? 0;
+  for (const i of writes) {
+    const call = history.entry(i)?.call;
+    if (call == null) unread.add(history.keyOf(operations.key.get(i)));
+    else if (history.startNs(i) < preloadedNs)
+      for (const { key } of simpleCalls(call)) unread.add(history.store.key(key));
+  }
   for (let row = 0; row < operations.length; row++) {
     if (!isFinal(row) || !operations.isGet(row) || !operations.isOk(row)) continue;
     const range = operations.details(row)?.range;

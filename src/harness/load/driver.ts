@@ -31,7 +31,7 @@ import { runLanes } from "./loops.ts";
 import { Mix, type MixClient } from "./mix.ts";
 import { reasonOf } from "./outcomes.ts";
 import { type PhaseRun, PhaseRunner } from "./phase-runner.ts";
-import { preloadKeys, preloadLanes } from "./preload.ts";
+import { preloadKeys, preloadPace } from "./preload.ts";
 import { type ProbeResult, type ProbeSettings, probeRecovery } from "./recovery/probe.ts";
 import { WHOLE } from "./schedule.ts";
 import { Values } from "./values.ts";
@@ -261,20 +261,21 @@ export class LoadDriver {
     let failure = await preloadKeys({
       ...this.#options,
       calls: this.#calls,
-      operations: this.recorder.operations,
+      recorder: this.recorder,
       nowNs: this.#nowNs,
       phase: plan.phases.length + 1,
-      keys: this.#ordinaryKeys,
-      members: members.length,
-      isConnected: (client) => this.#mix.initial[client]?.link.connection != null,
-      lanes: preloadLanes(plan, isShared || profile === "kubernetes"),
+      keys: this.#keys,
+      count: this.#ordinaryKeys,
+      values: new Values(plan.keys.valueBytes),
+      workload: this.#workload,
+      clients: this.#mix.initial.slice(0, members.length),
+      ...preloadPace(plan, profile, isShared),
     });
     this.#pool?.shareKeyStates();
     if (failure === null && !signal.aborted && !(await this.#startWatchers(openMs)) && !signal.aborted)
       failure = `not all watches were created within ${openMs} ms`;
     const keys = Math.min(this.#calls.tally.ok, this.#ordinaryKeys);
-    // The errors stay in the totals, because a write of unknown outcome may still take effect.
-    this.#calls.tally.ok = 0;
+    Object.assign(this.#calls.tally, { ok: 0, failed: 0, unknown: 0 });
     this.#lastProgress = { atNs: 0, ok: 0 };
     onEvent({ atNs: this.#nowNs(), kind: "preloaded", startNs, keys, ...(failure === null ? {} : { failure }) });
     if (failure === null && !signal.aborted) await this.#openWorkloads();

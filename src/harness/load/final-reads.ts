@@ -1,11 +1,9 @@
 /** The sequence of the final reads: every key once through each member. */
-import { preloadMs, valuesIn } from "../model/data-set.ts";
+import { isBatched, preloadMs, valuesIn } from "../model/data-set.ts";
 import type { KeySpace } from "../model/plan.ts";
 import { GET_LINEARIZABLE, RANGE_KIND } from "./kv.ts";
 import type { LaneSource } from "./loops.ts";
 
-/** Up to this many keys are read one by one, which names every wrong key. A range names one, and has a digest. */
-const SINGLE_READS_MAX = 10_000;
 const RANGE_KEYS_MAX = 1000;
 const RANGE_BYTES = 256 * 1024;
 const TIMEOUT_MS = 120_000;
@@ -17,7 +15,7 @@ export function finalReadsMaxMs(keys: KeySpace, members: number): number {
 
 /** The number of keys in each final read: 1, except in a large preloaded data set. */
 export function keysPerFinalRead(keys: KeySpace): number {
-  return keys.preload === true && keys.count > SINGLE_READS_MAX ? valuesIn(RANGE_BYTES, keys, RANGE_KEYS_MAX) : 1;
+  return isBatched(keys) ? valuesIn(RANGE_BYTES, keys, RANGE_KEYS_MAX) : 1;
 }
 
 /**

@@ -357,6 +357,13 @@ export class KvWorkload {
     return withLeaseOf(kv, { value: this.#recorder.valueText(value), createRevision, modRevision, version });
   }
 
+  /** Notes that a request outside the mix created a key, so that the first transaction on it does not conflict. */
+  created(key: number, revision: number): void {
+    this.#seenRevisions[key] = revision;
+    this.#seenVersions[key] = 1;
+    this.changed(key, revision, false);
+  }
+
   /** Notes a change of a key that a response showed. */
   changed(key: number, revision: number, isDeletion: boolean): void {
     if (this.#ranges.changed(key, revision, isDeletion)) this.#onChange(key, revision, isDeletion);

@@ -1,14 +1,18 @@
 /** Creates every key of the operation mix before the first phase, and records those writes in the history. */
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
-import type { Operations } from "../history/operations.ts";
-import { valuesIn } from "../model/data-set.ts";
+import { isBatched, valuesIn } from "../model/data-set.ts";
 import type { Plan } from "../model/plan.ts";
+import type { Profile } from "../model/store-traits.ts";
 import { GET_LINEARIZABLE, UPDATE } from "./kv.ts";
 import { type LaneSource, type LoopOptions, runLanes } from "./loops.ts";
 import { NO_SPACE_MESSAGE } from "./outcomes.ts";
+import { type BatchOptions, batchOf, createBatch } from "./preload-batch.ts";
 
 /** Writes in flight. Many share one fsync and one round trip, and etcd rejects proposals only at a backlog of 5,000. */
 const LANES = { gentle: 32, local: 256, betweenSites: 1024 } as const;
+const BATCH_LANES = { gentle: 1, local: 8, betweenSites: 16 } as const;
+/** The default of etcd's `--max-txn-ops`. */
+const BATCH_MAX_KEYS = 128;
 const IN_FLIGHT_BYTES = 2 * 1024 * 1024;
 /** The plan's deadline may be meant to provoke timeouts. */
 const DEADLINE_MIN_NS = 10e9;
@@ -17,42 +21,88 @@ const RETRY_PAUSE_MS = 100;
 const IDLE_TIMEOUT_MS = 30_000;
 const KEY_TIMEOUT_MS = 100;
 
-interface PreloadOptions extends Omit<LoopOptions, "stopped"> {
-  /** The table in which `calls` records. Nothing else may add to it meanwhile. */
-  readonly operations: Operations;
-  readonly keys: number;
-  /** The number of members. A member's index is also the number of its first client. */
-  readonly members: number;
-  readonly isConnected: (client: number) => boolean;
+interface PreloadPace {
+  /** The number of single writes in flight. */
   readonly lanes: number;
+  /** The number of batches in flight, and the most keys in each. With 1 key, there are no batches. */
+  readonly batchLanes: number;
+  readonly batchKeys: number;
 }
 
-/** The number of concurrent writes. `isGentle` is for a store that others use, or that commits writes one by one. */
-export function preloadLanes({ keys, topology }: Pick<Plan, "keys" | "topology">, isGentle: boolean): number {
-  const fastest = topology === undefined ? LANES.local : LANES.betweenSites;
-  return valuesIn(IN_FLIGHT_BYTES, keys, isGentle ? LANES.gentle : fastest);
+/** Nothing else may add operations to the recorder during a preload. */
+interface PreloadOptions extends Omit<LoopOptions, "stopped">, BatchOptions, PreloadPace {
+  /** The number of keys to create. */
+  readonly count: number;
+}
+
+/** How hard a preload drives the store. It is gentle with one that others use, or that commits writes one by one. */
+export function preloadPace(
+  { keys, topology }: Pick<Plan, "keys" | "topology">,
+  profile: Profile | undefined,
+  isShared: boolean,
+): PreloadPace {
+  const fastest = topology === undefined ? "local" : "betweenSites";
+  const pace = isShared || profile === "kubernetes" ? "gentle" : fastest;
+  return {
+    lanes: valuesIn(IN_FLIGHT_BYTES, keys, LANES[pace]),
+    batchLanes: BATCH_LANES[pace],
+    batchKeys: isBatched(keys) && profile !== "kubernetes" ? BATCH_MAX_KEYS : 1,
+  };
 }
 
 /**
- * Each key is created by a transaction that requires it to be absent, as kube-apiserver creates an object. Every
- * profile has that request, and repeating it after an unknown outcome cannot write the key twice.
- * Resolves with null once every member has every key, or if the signal aborts. Otherwise says why it gave up.
+ * Creates the keys, and counts them in `calls.tally.ok`. Resolves with null once every member has every key, or if the
+ * signal aborts. Otherwise says why it gave up.
  */
 export async function preloadKeys(options: PreloadOptions): Promise<string | null> {
-  const { calls, keys, members, isConnected } = options;
+  const { calls, clients } = options;
   const { deadlineNs } = calls;
   calls.deadlineNs = Math.max(deadlineNs, DEADLINE_MIN_NS);
-  let turn = 0;
-  const nextClient = (): number => {
-    for (let skipped = 0; skipped < members && !isConnected(turn % members); skipped++) turn++;
-    return turn++ % members;
-  };
   const failure =
-    (await sendAll(options, keys, (key) => ({ kind: UPDATE, key, client: nextClient() }))) ??
+    (await createKeys(options)) ??
     // A member serves a linearizable read only after it has applied all earlier writes.
-    (await sendAll(options, members, (client) => ({ kind: GET_LINEARIZABLE, key: 0, client })));
+    (await sendAll(options, clients.length, (client) => ({ kind: GET_LINEARIZABLE, key: 0, client })));
   calls.deadlineNs = deadlineNs;
   return failure;
+}
+
+/**
+ * Sends batches until one fails. Its keys are then created one by one, and later batches are half as large, which finds
+ * the limits of a store whose settings and error texts are unknown. A single key is created by a transaction that
+ * requires it to be absent: every profile has that request, and repeating it cannot write the key twice.
+ */
+async function createKeys(options: PreloadOptions): Promise<string | null> {
+  const { calls, clients, count, batchLanes, signal } = options;
+  const nextClient = roundRobin(clients);
+  const creationOf = (key: number): Omit<LaneSource, "next"> => ({ kind: UPDATE, key, client: nextClient() });
+  let next = 0;
+  let { batchKeys } = options;
+  while (batchKeys > 1 && next < count && !signal.aborted) {
+    const missing: number[] = [];
+    const runLane = async (): Promise<void> => {
+      while (missing.length === 0 && next < count && !signal.aborted) {
+        const batch = batchOf(options, next, Math.min(count, next + batchKeys));
+        next += batch.length;
+        if (await createBatch(options, batch, nextClient(), calls.deadlineNs / 1e6)) calls.tally.ok += batch.length;
+        else missing.push(...batch);
+      }
+    };
+    await Promise.all(Array.from({ length: batchLanes }, runLane));
+    const failure = await sendAll(options, missing.length, (index) => creationOf(missing[index] as number));
+    if (failure !== null) return failure;
+    batchKeys = Math.floor(batchKeys / 2);
+  }
+  return await sendAll(options, count - next, (index) => creationOf(next + index));
+}
+
+/** Returns a function that picks the clients in turn, and skips those without a connection if any has one. */
+function roundRobin(clients: BatchOptions["clients"]): () => number {
+  let turn = 0;
+  const isConnected = (): boolean => clients[turn % clients.length]?.link.connection != null;
+  return () => {
+    for (let skipped = 0; skipped < clients.length && !isConnected(); skipped++) turn++;
+    return turn++ % clients.length;
+  };
 }
 
 /** Sends requests 0 to `count` - 1 until each has succeeded, in rounds that end at their first error. */
@@ -61,7 +111,8 @@ async function sendAll(
   count: number,
   requestOf: (index: number) => Omit<LaneSource, "next">,
 ): Promise<string | null> {
-  const { calls, operations, lanes, clock, signal } = options;
+  const { calls, lanes, clock, signal } = options;
+  const { operations } = options.recorder;
   const { tally } = calls;
   const maxMs = IDLE_TIMEOUT_MS + count * KEY_TIMEOUT_MS;
   const deadline = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs: IDLE_TIMEOUT_MS, maxMs });

@@ -58,7 +58,7 @@ export class Values {
     this.#scratch.fill(PADDING, 0, this.#headBytes);
     for (let at = 0; at < head.length; at++) this.#scratch[at] = head.charCodeAt(at);
     this.#headBytes = head.length;
-    return this.#scratch.subarray(0, this.#sizeOf(id));
+    return this.#scratch.subarray(0, this.sizeOf(id));
   }
 
   /** The id of the put that wrote exactly this value, or -1 if no put could have. */
@@ -67,7 +67,7 @@ export class Values {
     while (end < value.length && end <= HEAD_MAX_BYTES && value[end] !== PADDING) end++;
     if (end === 0 || (end > 1 && value[0] === 48)) return -1;
     const id = decimal(value, 0, end);
-    if (id < 0 || id > ID_MAX || value.length !== this.#sizeOf(id)) return -1;
+    if (id < 0 || id > ID_MAX || value.length !== this.sizeOf(id)) return -1;
     if (value.length > this.#template.length) this.#enlarge();
     return this.#template.compare(value, end, value.length, end, value.length) === 0 ? id : -1;
   }
@@ -79,7 +79,7 @@ export class Values {
   }
 
   /** The value size for put `id`. It is deterministic, so that `read` can verify a value's length. */
-  #sizeOf(id: number): number {
+  sizeOf(id: number): number {
     if (((this.largePuts[id >>> 3] ?? 0) & (1 << (id & 7))) !== 0) return LARGE_BYTES;
     if (this.#sizes.length === 1) return this.#sizes[0] as number;
     // MurmurHash3's finalizer, so that consecutive ids get unrelated sizes.

@@ -3,8 +3,15 @@ import type { RunEvent } from "./events.ts";
 import type { KeySpace } from "./plan.ts";
 
 export const DEFAULT_PER_RANGE = 1000;
+/** Up to this many keys are written and read one by one, so that a finding names every wrong key and its write. */
+const UNBATCHED_KEYS_MAX = 10_000;
 /** The rates that time estimates assume for a preload. */
-const PRELOADED_PER_SECOND = { keys: 1000, bytes: 10_000_000 } as const;
+const PRELOADED_PER_SECOND = { keys: 1000, batchedKeys: 10_000, bytes: 10_000_000 } as const;
+
+/** Whether the data set is preloaded, and so large that the preload and the final reads take many keys at once. */
+export function isBatched({ preload, count }: Pick<KeySpace, "preload" | "count">): boolean {
+  return preload === true && count > UNBATCHED_KEYS_MAX;
+}
 
 /** The number of keys that a `range` covers. */
 export function keysPerRange({ count, perRange = DEFAULT_PER_RANGE }: Pick<KeySpace, "count" | "perRange">): number {
@@ -26,7 +33,8 @@ export function valuesIn(bytes: number, keys: Pick<KeySpace, "valueBytes">, max:
 /** An estimate of the preload's duration in milliseconds, for time budgets. It is 0 without a preload. */
 export function preloadMs(keys: Pick<KeySpace, "preload" | "count" | "valueBytes">): number {
   if (keys.preload !== true) return 0;
-  return Math.ceil((1000 * keys.count) / valuesIn(PRELOADED_PER_SECOND.bytes, keys, PRELOADED_PER_SECOND.keys));
+  const keysPerSecond = isBatched(keys) ? PRELOADED_PER_SECOND.batchedKeys : PRELOADED_PER_SECOND.keys;
+  return Math.ceil((1000 * keys.count) / valuesIn(PRELOADED_PER_SECOND.bytes, keys, keysPerSecond));
 }
 
 /** Whether the run gave up on its preload, and therefore ran no phase. */

@@ -713,7 +713,7 @@ for (const workers of [1, 2])
 test("the final ranges cover a large preloaded data set, and expose one lost key", async () => {
   const keys = { ...plan.keys, count: 10_001, preload: true };
   await withDriver(
-    async ({ driver, server }) => {
+    async ({ driver, server, events: recorded }) => {
       const verdict = (): string => {
         const header = {
           type: "history",
@@ -724,11 +724,15 @@ test("the final ranges cover a large preloaded data set, and expose one lost key
           watchers: 0,
           watchEventsLost: 0,
         } as const;
-        const events = [{ atNs: 0, kind: "converged", converged: true, revisions: { n1: server.revision } }] as const;
+        const events = [
+          ...recorded,
+          { atNs: 0, kind: "converged", converged: true, revisions: { n1: server.revision } },
+        ] as const;
         const { operations, watchEvents } = driver.recorder;
         return checkOne("converged", { header, events, operations, watchEvents, ...driver.recorder.lists() }).verdict;
       };
       await driver.preload(false);
+      assert.equal(server.revision, 1 + Math.ceil(10_001 / 128));
       assert.equal(verdict(), "unknown");
       await driver.finalReads(LONG_MS, ["n1"]);
       assert.deepEqual([verdict(), driver.progress().ok], ["valid", 11]);
@@ -737,5 +741,27 @@ test("the final ranges cover a large preloaded data set, and expose one lost key
       assert.equal(verdict(), "invalid");
     },
     { plan: { ...plan, keys } },
+  );
+});
+
+test("a preload finds a store's limit on transactions, and its refusals are in no total", async () => {
+  const phase = { ...trickle, mix: { update: 1 } };
+  const keys = { ...plan.keys, count: 10_001, preload: true };
+  await withDriver(
+    async ({ driver, server, events }) => {
+      server.maxTxnOps = 40;
+      await driver.preload(true);
+      const refused = 128 + 64;
+      assert.equal(server.revision, 1 + refused + Math.ceil((keys.count - refused) / 32));
+      assert.equal(events.find((event) => event.kind === "preloaded")?.keys, keys.count);
+      const { ok, failed, unknown } = driver.progress();
+      assert.deepEqual([ok, failed, unknown], [0, 0, 0]);
+      await driver.runPhase(phase);
+      const updates = ofType(driver, "operation").filter((operation) => operation.phase === phase.name);
+      assert.ok(updates.length > 0 && updates.every(({ request }) => request.condition?.equals));
+      const { operations, watchEvents } = driver.recorder;
+      assert.equal(checkOne("linearizable", { operations, watchEvents, ...driver.recorder.lists() }).verdict, "valid");
+    },
+    { plan: { ...plan, keys, phases: [phase] }, openMs: LONG_MS },
   );
 });

@@ -4,8 +4,11 @@ import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { finalReadsMaxMs } from "../../../src/harness/load/final-reads.ts";
+import { Keys } from "../../../src/harness/load/keys.ts";
 import { NO_SPACE_MESSAGE } from "../../../src/harness/load/outcomes.ts";
-import { preloadKeys } from "../../../src/harness/load/preload.ts";
+import { preloadKeys, preloadPace } from "../../../src/harness/load/preload.ts";
+import { batchOf } from "../../../src/harness/load/preload-batch.ts";
+import { Values } from "../../../src/harness/load/values.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { missWarnings } from "../../../src/harness/run/evaluate/misses.ts";
@@ -28,12 +31,17 @@ async function preload(errorOf: (request: number) => GrpcError | "silence" | nul
     if (error !== "silence") bench.clock.after(50, () => done(error, error === null ? SUCCESS : null));
   };
   let failure: string | null | undefined;
-  const { operations } = bench.recorder;
-  void preloadKeys({ ...bench.options, operations, keys: 10, members: 1, lanes: 4, isConnected: () => true }).then(
-    (result) => {
-      failure = result;
-    },
-  );
+  const clients = [{ member: "n1", link: { connection: {} } }];
+  void preloadKeys({
+    ...bench.options,
+    recorder: bench.recorder,
+    clients,
+    count: 10,
+    lanes: 4,
+    batchKeys: 1,
+  } as never).then((result) => {
+    failure = result;
+  });
   while (failure === undefined) {
     bench.clock.advance(100);
     await setImmediate();
@@ -94,7 +102,7 @@ test("the limits of a preload leave other plans alone", () => {
 test("the time for the final reads grows with the number and the size of the preloaded keys", () => {
   const seconds = (keys: string): number => finalReadsMaxMs(planOf(keys).keys, 3) / 1000;
   assert.equal(seconds("count: 1000000"), 120);
-  assert.equal(seconds("count: 1000000, preload: true"), 3120);
+  assert.equal(seconds("count: 1000000, preload: true"), 420);
   assert.equal(seconds("count: 2000, valueBytes: 1000000, preload: true"), 720);
 });
 
@@ -105,4 +113,14 @@ test("most reads missing is a warning, unless the mix intends it", () => {
   assert.equal(warnings(50, "", "put: 3, delete: 1"), 0);
   assert.equal(warnings(49, "", "put: 2, delete: 1"), 0);
   assert.equal(warnings(49, "preload: true", "put: 2, delete: 1"), 1);
+});
+
+test("only a large data set is batched, if the profile allows it, and as far as a request has room", () => {
+  const large = planOf("preload: true, count: 10001");
+  assert.equal(preloadPace(large, "etcd", false).batchKeys, 128);
+  assert.equal(preloadPace(large, "kubernetes", false).batchKeys, 1);
+  assert.equal(preloadPace(planOf("preload: true, count: 10000"), "etcd", false).batchKeys, 1);
+  const batchWith = (valueBytes: number): readonly number[] =>
+    batchOf({ keys: new Keys(large.keys), values: new Values(valueBytes) }, 5, 8);
+  assert.deepEqual([16, 100_000, 1_000_000].map(batchWith), [[5, 6, 7], [5, 6], [5]]);
 });

@@ -1,9 +1,11 @@
 /** A minimal in-memory etcd for testing the load driver, with switches that inject bugs. */
+
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import type { ByteStream, StreamAddress, StreamListener } from "../../../src/env/streams.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import { GrpcServer, type ServerStream } from "../../../src/grpc/server.ts";
+import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import {
   CompactionResponse,
   DeleteRangeResponse,
@@ -47,6 +49,8 @@ export class TinyServer {
   brokenWatches = 0;
   /** Injected bug: range responses omit this key. */
   omitted: string | null = null;
+  /** The most puts in one transaction. */
+  maxTxnOps = 128;
   /** Every watch stream that is open. */
   readonly streams: Set<ServerStream<WatchRequest, WatchResponse>> = new Set();
   /** The compaction revision. Watches from an earlier revision are cancelled. */
@@ -117,6 +121,7 @@ export class TinyServer {
   /** Supports only a put, a `rewrite` (delete, then put) and a `look-back` (put, then range). Compares nothing. */
   #transact(operations: readonly RequestOp[]): TxnResponse {
     const [first, second] = operations.map(({ request }) => request);
+    if (first?.kind === "requestPut" && second?.kind === "requestPut") return this.#putAll(operations);
     const put = second?.kind === "requestPut" ? second.value : first?.kind === "requestPut" ? first.value : null;
     if (put === null) throw new Error("a transaction that no test needs");
     const isRewrite = first?.kind === "requestDeleteRange";
@@ -130,6 +135,20 @@ export class TinyServer {
     if (isRewrite) answers.unshift({ kind: "responseDeleteRange", value: DeleteRangeResponse.create(deletion) });
     if (second?.kind === "requestRange") answers.push({ kind: "responseRange", value: this.#at(second.value) });
     const responses = answers.map((response) => ResponseOp.create({ response }));
+    return TxnResponse.create({ header: this.#header(), succeeded: true, responses });
+  }
+
+  #putAll(operations: readonly RequestOp[]): TxnResponse {
+    if (operations.length > this.maxTxnOps)
+      throw new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: too many operations in txn request");
+    const { revision } = this;
+    const responses = operations.map(({ request }) => {
+      if (request?.kind !== "requestPut") throw new Error("a transaction that no test needs");
+      // All puts get the same revision.
+      this.revision = revision;
+      const value = this.#put(request.value.key, request.value.value);
+      return ResponseOp.create({ response: { kind: "responsePut", value } });
+    });
     return TxnResponse.create({ header: this.#header(), succeeded: true, responses });
   }
 

@@ -274,8 +274,9 @@ async function runGroup(driver: LoadDriver, group: PhaseGroup, context: LoadCont
 }
 
 function hasUnknownOutcome(driver: LoadDriver): boolean {
-  const { reserved } = driver.recorder;
-  return driver.progress().unknown > 0 || reserved.some(({ record }) => record?.outcome.kind === "unknown");
+  const { operations, reserved } = driver.recorder;
+  for (let row = 0; row < operations.length; row++) if (operations.isUnknown(row)) return true;
+  return reserved.some(({ record }) => record?.outcome.kind === "unknown");
 }
 
 function loadMember({
