@@ -17,10 +17,10 @@ clients:
   deadline: 5s
 
 phases:
-  - name: warm-up
-    closed: { concurrency: 6 }
-    duration: 2s
-    mix: { range: 1, get-linearizable: 2, put: 2 }
+  - name: filling
+    closed: { concurrency: 60 }
+    duration: 4s
+    mix: { put: 1 }
     measured: false
   - name: capacity
     closed: { concurrency: 6 }

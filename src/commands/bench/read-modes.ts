@@ -4,7 +4,6 @@ import { InvalidArgumentError } from "commander";
 import { benchmarkReadModes } from "../../harness/bench/read-modes/benchmark.ts";
 import { withinBudget } from "../../harness/bench/read-modes/time.ts";
 import { DEFAULT_WORKLOAD, workloadOf } from "../../harness/bench/read-modes/workload.ts";
-import { NEWEST_ETCD } from "../../harness/model/newest-etcd.ts";
 import { MEMBERS_MAX } from "../../harness/model/plan.ts";
 import { PlanError } from "../../harness/plan/error.ts";
 import { formatTarget, readLaunchedTarget } from "../../harness/plan/target.ts";
@@ -23,18 +22,19 @@ import { budgetOption } from "./options.ts";
 const DELAY_MAX_MS = 100;
 /** Each delay adds a run for every target and cluster size. */
 const DELAYS_MAX = 6;
-const DEFAULT_TARGETS = [`etcd@${NEWEST_ETCD}`, "ts"];
-const DEFAULT_MEMBERS = 3;
+/** Scripts select results by target, size and delay, so the defaults of all three stay as they were released. */
+const DEFAULT_TARGETS = ["ts", "etcd@3.7.3"];
+const DEFAULT_MEMBERS = [1, 3, 5];
 
 const OPTIONS = {
   plan: argument("[plan]", "a plan whose cluster, sites, keys and request rate are used"),
   targets: option("<list>", `targets to compare (default: the plan's, or ${DEFAULT_TARGETS.join(",")})`, readTargets),
-  members: option("<list>", `cluster sizes (default: the plan's, or ${DEFAULT_MEMBERS})`, readSizes),
+  members: option("<list>", `cluster sizes (default: the plan's, or ${DEFAULT_MEMBERS.join(",")})`, readSizes),
   delays: option("<list>", "one-way delays between members in milliseconds, such as 0,1,5,20", readDelays)
-    .default("0,5,20")
+    .default("0,5")
     .with({ isPinned: true }),
   set: SET,
-  budget: budgetOption("fit the measurements to this time, such as 20m (the defaults take about 5m)"),
+  budget: budgetOption("fit the measurements to this time, such as 20m (the defaults take about 7m)"),
   out: outOption("directory for the report, the JSON result and the runs' folders"),
   ...outputOptions("print the metrics as JSON instead of the table"),
   ...PLUGIN_OPTIONS,
@@ -59,7 +59,7 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
       : await loadPlanFile(options.plan, { ...plugins, set, target: options.targets?.[0] ?? null });
   const targets = options.targets ?? (plan === null ? DEFAULT_TARGETS : [formatTarget(plan.target, registry.targets)]);
   for (const target of targets) readLaunchedTarget(target, registry.targets, "faultline: --targets");
-  const members = options.members ?? [plan?.members ?? DEFAULT_MEMBERS];
+  const members = options.members ?? (plan === null ? DEFAULT_MEMBERS : [plan.members]);
   const workload = plan === null ? DEFAULT_WORKLOAD : workloadOf(plan, registry);
   const config = withinBudget({ targets, members, delaysMs, workload }, budget);
   const command = line.repeat({ targets: targets.join(","), members: members.join(",") });

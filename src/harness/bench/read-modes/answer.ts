@@ -1,4 +1,4 @@
-/** The table that answers "which read mode?": latency, availability and age for each role or site of one cluster. */
+/** The table that answers "which read mode?": latency, availability and staleness for each role or site of one cluster. */
 import { formatRoughDuration, formatShare, NO_VALUE } from "../../model/format.ts";
 import { type Html, html } from "../../report/document/html.ts";
 import type { TextBlock } from "../../report/document/result.ts";
@@ -64,7 +64,7 @@ export function answerTables(places: Places): readonly TextBlock[] {
       "p50",
       "p99",
       "availability",
-      "age of data",
+      "staleness",
     ],
     rows: rows.flatMap(({ label, place }) =>
       ACCESS_MODES.map((mode) => {
@@ -148,7 +148,7 @@ function ageText(place: Place, mode: AccessMode): string {
   const { staleNs } = place[mode];
   if (staleNs === null) return "";
   if (staleNs === 0) return mode === "linearizable" ? "current" : "no lag seen";
-  return isLeftBehind(place) ? "ages without bound" : `up to ${formatRoughDuration(staleNs)} old`;
+  return isLeftBehind(place) ? "lags without bound" : `up to ${formatRoughDuration(staleNs)} behind`;
 }
 
 function cellHtml({ state, lead, tail, availability, age }: Cell): Html {

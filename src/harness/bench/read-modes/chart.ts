@@ -77,7 +77,7 @@ export function roundTripChart({ target, members }: ClusterResult, all: readonly
   };
 }
 
-/** The age of the data over time, on the side of a partition that has no quorum. Null if there was no partition. */
+/** The staleness over time, on the side of a partition that has no quorum. Null if there was no partition. */
 export function ageChart(cluster: ClusterResult): Chart | null {
   const partition = mainPartition(cluster);
   if (partition === undefined) return null;
@@ -101,7 +101,7 @@ export function ageChart(cluster: ClusterResult): Chart | null {
         mark: { type: "line", strokeWidth: 2.5, aria: false },
         encoding: {
           x,
-          y: axis("age", "age of data (s)"),
+          y: axis("age", "staleness (s)"),
           color: colourBy(ACCESS_MODES),
           // Watches and serializable reads age alike, so a solid line would hide the other.
           strokeDash: {

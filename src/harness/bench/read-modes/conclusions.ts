@@ -15,7 +15,7 @@ function healthyText(places: Places): readonly string[] {
   const { linearizable, serializable } = place;
   if (linearizable.p50Ns === null || serializable.p50Ns === null) return [];
   const age = serializable.staleNs
-    ? `but its data was up to ${formatRoughDuration(serializable.staleNs)} old`
+    ? `but its revision was up to ${formatRoughDuration(serializable.staleNs)} behind`
     : "and none was stale in this run";
   return [
     `Through ${placeText(place)}, a linearizable read takes ${formatRoughDuration(linearizable.p50Ns)} and is always current; ` +

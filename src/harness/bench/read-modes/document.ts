@@ -1,6 +1,7 @@
 /** The result of the read-modes benchmark, as a document. */
 import { relative } from "node:path";
 import { formatCount, formatDuration, plural } from "../../model/format.ts";
+import { MEASURES } from "../../model/measures.ts";
 import { headlineOf } from "../../model/outcome.ts";
 import type { Chart } from "../../report/document/chart.ts";
 import type { Block, Fact, ResultDocument, ResultSection } from "../../report/document/result.ts";
@@ -12,7 +13,7 @@ import { conclusionsOf } from "./conclusions.ts";
 import type { ClusterResult, ReadModesResult } from "./series.ts";
 import { THROUGHPUT_LEGEND, throughputTable } from "./table.ts";
 
-const ANSWER_LEGEND = `Bold figures are median latencies; a watch's runs from the start of a put to its event. The age of data is how long a newer revision had been acknowledged: the worst that was seen, not a guarantee. ${MARK_LEGEND}.`;
+const ANSWER_LEGEND = `Bold figures are median latencies; a watch's runs from the start of a put to its event. Staleness (the time behind) is how long a newer revision had been acknowledged: the worst that was seen, not a guarantee. ${MARK_LEGEND}.`;
 const METHOD: readonly Fact[] = [
   [
     "read modes",
@@ -31,7 +32,7 @@ const METHOD: readonly Fact[] = [
     "availability",
     "The share of reads that were served, or of acknowledged puts that were delivered, within the timeout. A pause is the longest wait for any success. It comes from one partition, and election timeouts are random.",
   ],
-  ["age of data", "The staleness of the client's revision. The key that it read need not have changed since."],
+  ["staleness", MEASURES.staleness.definition],
   ["network", "Proxies add the round trips, plus up to 2 ms for their timers."],
   ["CPU", "Summed over all members, at the highest throughput."],
 ];
@@ -97,8 +98,8 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
         featured.map((cluster) => roundTripChart(cluster, clusters)),
       ),
       chartSection(
-        "Age in a partition",
-        "Data ages from the first write that the majority accepts. The height of a peak only reflects when the experiment healed the partition: the store sets no bound. A line has a gap while no read succeeds.",
+        "Staleness in a partition",
+        "Staleness grows from the first write that the majority accepts. The height of a peak only reflects when the experiment healed the partition: the store sets no bound. A line has a gap while no read succeeds.",
         featured.map(ageChart),
       ),
       ...others.map(

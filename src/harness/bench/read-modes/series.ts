@@ -126,6 +126,8 @@ export async function measureReadModes(
         summary: `${subject}: nothing was measured`,
       });
   }
+  // Targets are measured in turn, but the JSON result keeps all delays of a target together.
+  figures.sort((a, b) => a.members - b.members || config.targets.indexOf(a.target) - config.targets.indexOf(b.target));
   evidence.push(...interruptEvidence("bench", context.interruption.by));
   const subjects = setups.map(({ cluster }) => clusterText(cluster));
   const outcome = decideOutcome(subjects, evidence);

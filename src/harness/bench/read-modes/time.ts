@@ -7,6 +7,8 @@ import { expectedMs } from "./plan.ts";
 const PACE_MIN = 0.25;
 /** Below this pace, time is better spent on fewer measurements. */
 const DETAILED_PACE_MIN = 0.75;
+/** The shortest benchmark may exceed its budget by this factor, so that every budget of release 4da1c54c is accepted. */
+const OVERRUN_MAX = 1.3;
 
 /** The estimated duration of all runs. */
 export function totalMs(setups: readonly ClusterSetup[]): number {
@@ -22,10 +24,10 @@ export function withinBudget(
   const msAt = (pace: number, isBrief: boolean): number => totalMs(setupsOf({ ...parameters, pace, isBrief }));
   const isBrief = budgetMs < msAt(DETAILED_PACE_MIN, false);
   const pace = 1 + (budgetMs - msAt(1, isBrief)) / (msAt(2, isBrief) - msAt(1, isBrief));
-  if (pace >= PACE_MIN) return { ...parameters, pace, isBrief };
-  const minutes = Math.ceil(msAt(PACE_MIN, true) / 60_000);
+  const neededSeconds = Math.ceil(msAt(PACE_MIN, true) / OVERRUN_MAX / 1000);
+  if (budgetMs >= neededSeconds * 1000) return { ...parameters, pace: Math.max(PACE_MIN, pace), isBrief };
   throw new RunError(
-    `this benchmark needs at least ${minutes}m: raise --budget, or use fewer targets, members or delays`,
+    `this benchmark needs at least ${neededSeconds}s: raise --budget, or use fewer targets, members or delays`,
     "usage",
   );
 }

@@ -24,7 +24,7 @@ import { onlyOwnScripts } from "../../report/scripts-of-page.ts";
 import { CONFIG, measured, parsed } from "./fake-runs.ts";
 
 const FOUR_RUNS = { targets: ["ts", "etcd@3.7.3"], members: [1, 3], isBrief: true };
-const DEFAULTS = { ...CONFIG, targets: ["etcd", "ts"], delaysMs: [0, 5, 20] };
+const THREE_DELAYS = { ...CONFIG, targets: ["etcd", "ts"], delaysMs: [0, 5, 20] };
 
 function linesOf(table: TextBlock | undefined): readonly string[] {
   assert.ok(typeof table === "object" && "rows" in table);
@@ -41,13 +41,16 @@ test("the generated plan is valid for every cluster size, delay and pace", () =>
     }
 });
 
-test("the defaults fit five minutes, and any other budget is filled or refused", () => {
-  assert.ok(totalMs(setupsOf(DEFAULTS)) <= 300_000);
+test("three delays fit five minutes, and any other budget is filled or refused", () => {
+  assert.ok(totalMs(setupsOf(THREE_DELAYS)) <= 300_000);
   for (const minutes of [3, 10, 60])
-    assert.equal(Math.round(totalMs(setupsOf(withinBudget(DEFAULTS, minutes * 60_000))) / 1000), minutes * 60);
-  assert.throws(() => withinBudget(DEFAULTS, 10_000), /needs at least 3m/);
+    assert.equal(Math.round(totalMs(setupsOf(withinBudget(THREE_DELAYS, minutes * 60_000))) / 1000), minutes * 60);
+  assert.throws(() => withinBudget(THREE_DELAYS, 104_999), /needs at least 105s/);
+  assert.equal(withinBudget(THREE_DELAYS, 105_000).pace, 0.25);
+  // The combination whose least budget has grown most since release 4da1c54c.
+  assert.ok(withinBudget({ ...CONFIG, members: [2], delaysMs: [95, 96, 97, 98, 99, 100] }, 93_000).isBrief);
   // The defaults and the least budget of release 4da1c54c.
-  assert.ok(withinBudget({ ...DEFAULTS, members: [1, 3, 5], delaysMs: [0, 5] }, 300_000).isBrief);
+  assert.ok(withinBudget({ ...THREE_DELAYS, members: [1, 3, 5], delaysMs: [0, 5] }, 300_000).isBrief);
 });
 
 test("targets alternate, and a failed run does not stop the others", async () => {
@@ -63,6 +66,12 @@ test("targets alternate, and a failed run does not stop the others", async () =>
   );
   // A run with a consistency violation contributes no metrics.
   assert.deepEqual([...new Set(result.figures.map(({ target }) => target))], ["ts"]);
+});
+
+test("the figures keep their released order: by size, target and delay", async () => {
+  const { figures } = await measured({ targets: ["ts", "etcd"], delaysMs: [0, 5], isBrief: true });
+  const clusters = new Set(figures.map(({ target, delayMs }) => `${target} ${delayMs}`));
+  assert.deepEqual([...clusters], ["ts 0", "ts 5", "etcd 0", "etcd 5"]);
 });
 
 test("the exit code is the most severe one, and a run without a result is never a pass", async () => {
@@ -85,13 +94,13 @@ test("the answer gives the model's latency, availability and age, whatever the l
     const [healthy, leaderCut, followerCut] = answerTables(cluster).map(linesOf);
     assert.deepEqual(healthy?.slice(3), [
       "a follower | linearizable | 80.0 ms | – | 100 % served | current",
-      "a follower | serializable | 1.00 ms | – | 100 % served | up to 10 ms old",
-      "a follower | watch | 30.0 ms | – | 100 % delivered | up to 20 ms old",
+      "a follower | serializable | 1.00 ms | – | 100 % served | up to 10 ms behind",
+      "a follower | watch | 30.0 ms | – | 100 % delivered | up to 20 ms behind",
     ]);
     assert.deepEqual(leaderCut?.slice(0, 4), [
       "the leader | linearizable | unavailable | – | 0 % served | –",
-      "the leader | serializable | 1.00 ms | – | 100 % served | ages without bound",
-      "the leader | watch | silent | – | 0 % delivered | ages without bound",
+      "the leader | serializable | 1.00 ms | – | 100 % served | lags without bound",
+      "the leader | watch | silent | – | 0 % delivered | lags without bound",
       "the majority | linearizable | 80.0 ms | – | pauses for 1.5 s | current",
     ]);
     assert.match(followerCut?.[3] ?? "", /100 % served/);
@@ -144,7 +153,7 @@ test("a user's plan gives the sites, settings and load, and an isolated site may
   const [healthy, eastCut] = answerTables(clusters[1]).map((table) => linesOf(table).join("\n"));
   assert.match(healthy ?? "", /^east \(leader\) .*^west /ms);
   assert.match(eastCut ?? "", /^east \| linearizable .*100 % served/);
-  assert.match(eastCut ?? "", /^the others \| serializable .*ages without bound/m);
+  assert.match(eastCut ?? "", /^the others \| serializable .*lags without bound/m);
 });
 
 test("a plan's preload counts towards the budget, and is left out if the data set is too large for one", () => {
@@ -158,7 +167,7 @@ test("a plan's preload counts towards the budget, and is left out if the data se
   };
   const preloaded = setupsWith({ count: 60_000 });
   const withoutPreloadMs = totalMs(setupsWith({ count: 60_000, preload: false }));
-  assert.equal(Math.round(totalMs(preloaded) - withoutPreloadMs), preloaded.length * 60_000);
+  assert.equal(Math.round(totalMs(preloaded) - withoutPreloadMs), preloaded.length * 6000);
   const [tooLarge] = setupsWith({ count: 2_000_000 }).map((setup) => parsed(planOf(setup)));
   assert.equal(tooLarge?.keys.preload, false);
 });
