@@ -15,6 +15,7 @@ import { refuseImpossible } from "../harness/run/launch/possible.ts";
 import { findPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
 import { loadSuite } from "../harness/suite/load.ts";
 import { LISTS } from "../harness/suite/schema.ts";
+import { unknownClassWarnings } from "../harness/suite/validate.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { parseTargetFile } from "../harness/targets/file/parse.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
@@ -43,7 +44,7 @@ interface ValidatedPlan {
   /** The plan's thresholds or, for a suite's comparison entry, its regression limits. */
   readonly thresholds: readonly string[];
   readonly metrics: readonly { readonly name: string; readonly unit: MetricUnit }[];
-  /** What lets the plan run, but never pass. Absent if there is nothing. */
+  /** What lets the plan run, but may keep it from ever passing. Absent if there is nothing. */
   readonly warnings?: readonly string[];
 }
 
@@ -107,20 +108,23 @@ async function validateSuite(
     ...(options.thresholds === undefined ? {} : { thresholds: options.thresholds }),
     ...(lacksBaseline ? { against: "ts", isAgainstUnknown: true } : {}),
   };
-  const { name, entries } = await loadSuite(file, overrides, text);
+  const { name, entries, known } = await loadSuite(file, overrides, text);
   for (const { plan, registry } of entries) await refuseFlags(plan, registry);
   const plans = entries.flatMap(({ name, part, plan, thresholds, limits }) => {
     const phase = part === "compare" ? comparedPhase(plan) : null;
-    if (phase === null) return LISTS.some((one) => one === part) ? [described(name, plan, thresholds)] : [];
+    if (phase === null)
+      return LISTS.some((one) => one === part)
+        ? [described(name, plan, thresholds, unknownClassWarnings(known, name))]
+        : [];
     const all = withDefaultLimits(phase, readLimits(limits, plan, phase).limits).map(({ text }) => text);
     return [{ name, checks: [], thresholds: all, metrics: listed(comparedMetrics(plan, phase, planMetrics)) }];
   });
   return { kind: "suite", name, plans };
 }
 
-function described(name: string, plan: Plan, more: readonly string[]): ValidatedPlan {
+function described(name: string, plan: Plan, more: readonly string[], ofSuite: readonly string[] = []): ValidatedPlan {
   const thresholds = [...(plan.thresholds ?? []), ...more];
-  const warnings = leaderWarnings(plan, thresholds);
+  const warnings = [...leaderWarnings(plan, thresholds), ...ofSuite];
   return {
     name,
     checks: plan.checks,

@@ -2,6 +2,7 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
+import type { AnomalyClass } from "../model/anomaly-classes.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatTimestamp } from "../model/format.ts";
 import type { IdentityRecord } from "../model/history.ts";
@@ -20,7 +21,7 @@ const FIELDS = { clusterId: "cluster id", memberId: "member id", term: "term" } 
 export function identityAnomalies(records: readonly IdentityRecord[], events: readonly RunEvent[]): Finding[] {
   const found: Finding[] = [];
   const report = (
-    name: string,
+    name: AnomalyClass,
     field: "clusterId" | "memberId" | "term",
     wrong: IdentityRecord,
     to: IdentityRecord,

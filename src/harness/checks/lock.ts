@@ -2,6 +2,7 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
+import type { AnomalyClass } from "../model/anomaly-classes.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatTimestamp, plural } from "../model/format.ts";
 import { type LeaseRecord, type LockRecord, NOT_CONNECTED_REASON, type QueueHead } from "../model/history.ts";
@@ -111,7 +112,7 @@ function* firstWaiter(attempts: Attempts): Iterable<Finding> {
     if (granted === undefined || read?.outcome.kind !== "ok") continue;
     const { line = [], revision } = read.outcome;
     if (line[0] === lease) continue;
-    const [name, problem] = line.includes(lease)
+    const [name, problem]: [AnomalyClass, string] = line.includes(lease)
       ? ["holder out of turn", `lease ${line[0]} was ahead of it in the wait queue`]
       : ["holder without a lease", "it was no longer in the wait queue: its lease had expired"];
     yield anomaly("FirstWaiter", name)(`${told(granted)} at rev ${revision}, where ${problem}`, granted, read);

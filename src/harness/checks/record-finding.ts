@@ -1,5 +1,6 @@
 /** Builds the findings, with counterexamples, that rest on one or two lease, lock or identity records. */
 
+import type { AnomalyClass } from "../model/anomaly-classes.ts";
 import type { IdentityRecord, LeaseRecord, LockRecord } from "../model/history.ts";
 import type { Finding } from "../model/verdict.ts";
 import { findingOf } from "./findings.ts";
@@ -8,6 +9,6 @@ import { stepOf } from "./steps.ts";
 type Proof = IdentityRecord | LeaseRecord | LockRecord;
 
 /** Returns a function that makes findings of one rule and class, from the wrong record and the one it contradicts. */
-export function anomaly(rule: string, name: string): (text: string, wrong: Proof, against?: Proof) => Finding {
+export function anomaly(rule: string, name: AnomalyClass): (text: string, wrong: Proof, against?: Proof) => Finding {
   return (text, wrong, against) => findingOf({ text, rule, class: name }, stepOf(wrong), against && stepOf(against));
 }

@@ -2,7 +2,9 @@
  * Checks that the registers of the workload `v2` are linearizable: first without the plain reads, then with them, so
  * that the result says which read mode is at fault.
  */
+
 import { TRUNCATED_REASON } from "../history/operations.ts";
+import type { AnomalyClass } from "../model/anomaly-classes.ts";
 import { formatTimestamp, plural } from "../model/format.ts";
 import type { CustomRecord } from "../model/history.ts";
 import { V2_OPERATION, type V2Operation, type V2ReadMode } from "../model/v2-register.ts";
@@ -118,7 +120,7 @@ function explain(wrong: Operation, history: readonly Operation[], rule: string):
     overwrite === undefined
       ? `${what}, which no order of the concurrent requests explains`
       : `${what}, although ${stepOf(overwrite).request} was acknowledged by ${overwrite.member} at ${formatTimestamp(overwrite.endNs)}`;
-  const anomaly = overwrite === undefined ? "not linearizable" : "stale read";
+  const anomaly: AnomalyClass = overwrite === undefined ? "not linearizable" : "stale read";
   const context = source === undefined || source === wrong ? [] : [stepOf(source)];
   return findingOf({ text, rule, class: anomaly }, stepOf(wrong), overwrite && stepOf(overwrite), ...context);
 }

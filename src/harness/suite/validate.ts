@@ -2,7 +2,9 @@
 import { nearest as nearestWord } from "../../base/nearest.ts";
 import { readLimits } from "../bench/compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../bench/compare/load.ts";
+import { STORE_CHECKS } from "../checks/catalogue.ts";
 import { knownMetrics } from "../metrics/known.ts";
+import { ANOMALY_CLASSES } from "../model/anomaly-classes.ts";
 import type { ValidationError } from "../plan/text.ts";
 import { LIVENESS, rulesOfCheck } from "./known.ts";
 import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
@@ -110,6 +112,15 @@ function knownErrors(all: readonly SuitePlan[], { known }: Suite, otherTargets: 
       ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], what, rule, rulesOfCheck(check ?? "", entry.registry))),
     ];
   });
+}
+
+/** The classes in a plan's known failures that no check reports. They are no errors, since releases accepted them. */
+export function unknownClassWarnings(known: Suite["known"], planName: string): readonly string[] {
+  return known
+    .filter(({ plan, check }) => plan === planName && STORE_CHECKS.some(({ name }) => name === check))
+    .flatMap((entry) => entry.class ?? [])
+    .flatMap((name) => notOneOf([], "class of anomaly", name, ANOMALY_CLASSES))
+    .map(({ message }) => `known: ${message}`);
 }
 
 /** Finds entries of `accepted` that match no metric, and so would silently accept nothing. */

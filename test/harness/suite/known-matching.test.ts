@@ -1,10 +1,12 @@
 /** Which of several `known` entries match which of a run's failures. known.test.ts runs whole suites. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ABOUT_RUN, about } from "../../../src/harness/model/outcome.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { withKnown } from "../../../src/harness/suite/known.ts";
 import { attemptText } from "../../../src/harness/suite/text.ts";
+import { unknownClassWarnings } from "../../../src/harness/suite/validate.ts";
 import { CRASH, doubt, EXPIRY, OUTAGE, UNDECIDED, UNORDERED, WRONG_TTL } from "../reproduce/failures.ts";
 
 const RUN = { plan: "steady", target: "ts" };
@@ -122,4 +124,11 @@ test("the progress line names a known violation only if nothing else decided the
     /^INCONCLUSIVE .*: check-threw\n/,
   );
   assert.match(attemptText({ ...attempt, missed: ["put.run.p50 < 1s"] }), /^MISSED .*: put\.run\.p50 < 1s\n/);
+});
+
+test("a class that no check of a store reports gets a warning", () => {
+  const entry = { plan: "p", check: "linearizable", class: ["lost write", "stale reed"] };
+  assert.deepEqual(unknownClassWarnings([entry, { ...entry, plan: "other" }, { ...entry, check: "mine" }], "p"), [
+    'known: "stale reed" is not a class of anomaly; did you mean stale read?',
+  ]);
 });

@@ -1,5 +1,6 @@
 /** The entries of the workload `recipes` with their times, and the findings that rest on them. */
 
+import type { AnomalyClass } from "../../model/anomaly-classes.ts";
 import type { CustomRecord } from "../../model/history.ts";
 import { RECIPES_ENTRY, type RecipeEntry } from "../../model/recipes.ts";
 import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
@@ -34,7 +35,7 @@ export function entriesOf(records: readonly CustomRecord[]): Entries {
 }
 
 /** A finding of this rule and class: the entry `wrong` cannot be right, given the entry `against`. */
-export function finding(rule: string, anomaly: string, text: string, wrong: Timed, against?: Timed): Finding {
+export function finding(rule: string, anomaly: AnomalyClass, text: string, wrong: Timed, against?: Timed): Finding {
   return findingOf({ text, rule, class: anomaly }, stepOf(wrong), against && stepOf(against));
 }
 

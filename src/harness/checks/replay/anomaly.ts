@@ -1,5 +1,6 @@
 /** One response that cannot be right, and its finding: the requests that prove it, as data and in a sentence. */
 
+import type { AnomalyClass } from "../../model/anomaly-classes.ts";
 import type { WatcherRecord } from "../../model/history.ts";
 import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
 import { sentenceOf } from "../findings.ts";
@@ -35,7 +36,7 @@ export interface Anomaly {
 }
 
 export interface Explanation {
-  readonly class: string;
+  readonly class: AnomalyClass;
   /** The kind of response that is wrong, if the source is no request. */
   readonly shape?: string | undefined;
   /** Why the response is wrong. It follows "but". */

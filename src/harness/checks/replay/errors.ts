@@ -90,7 +90,7 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
   const [startNs, endNs] = [history.startNs(i), history.endNs(i)];
   const first = call !== null && isSerializable(call) ? history.initialRevision : gaps.clock.revisionBefore(startNs);
   const against = error === FUTURE ? gaps.clock.newestBefore(startNs) : -1;
-  const wrong = {
+  const wrong: Explanation = {
     class: error === LEASE_NOT_FOUND ? "premature expiry" : "wrong error",
     reason: REASONS[error] as string,
     against,

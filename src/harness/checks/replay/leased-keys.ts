@@ -61,7 +61,7 @@ export function checkLeasedKeys(replay: Replay): void {
     const ended = gaps.candidates.leaseEnds.get(id as string)?.revisions[0] ?? modRevision;
     const isKnown = !history.isGap(modRevision) || gaps.observed.pins.has(modRevision);
     const reason = `lease ${id} did not exist at revision ${modRevision}`;
-    const explanation = { class: "put on a dead lease", reason, against: end?.request ?? lease.origin };
+    const explanation: Explanation = { class: "put on a dead lease", reason, against: end?.request ?? lease.origin };
     add(writer, change, isKnown && (isLate || ended >= modRevision || prover.isLeaseEnd(ended)), explanation);
   }
 }
