@@ -99,6 +99,7 @@ function waiverTables(): string {
 const EXAMPLE_LIMITS = { ns: "50ms", share: "1%", "per-second": "1000/s", bytes: "512MiB", count: "2" } as const;
 /** For the measures that the example of their unit does not suit. */
 const OWN_LIMITS: Readonly<Record<string, string>> = {
+  capacity: "-10%",
   outage: "3s",
   staleness: "5s",
   age: "5s",
@@ -110,6 +111,7 @@ const OWN_LIMITS: Readonly<Record<string, string>> = {
   failover: "10s",
 };
 const RESTRICTIONS = {
+  comparisons: " Only for the limits of `compare`.",
   run: " Only for `run`.",
   "open loops": " Open loops only.",
   "phases with reads": " Only for phases with reads.",

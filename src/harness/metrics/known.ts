@@ -23,6 +23,7 @@ import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import { isIdle, memberCount, memberNames, type Phase, type Plan } from "../model/plan.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
 import { placesOf } from "./places.ts";
+import { hasWarmTime } from "./warm-up.ts";
 
 /** The parts of a plan that decide its metrics. Without a target and members, there are none by member or site. */
 export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology"> &
@@ -62,7 +63,8 @@ function* subjectsOf({ mix, loop }: Phase): Iterable<readonly [string, MeasureSu
 function measuresOf(subject: MeasureSubject, { loop, mix }: Phase): readonly (readonly [string, MetricUnit])[] {
   const hasReads = OPERATION_CLASSES.some((name) => OPERATIONS[name].request === "get" && (mix[name] ?? 0) > 0);
   return Object.entries(MEASURES).flatMap(([name, { subjects, only, unit }]) => {
-    if (!subjects.includes(subject) || only === "run" || (only === "open loops" && loop.kind !== "open")) return [];
+    if (!subjects.includes(subject) || only === "run" || only === "comparisons") return [];
+    if (only === "open loops" && loop.kind !== "open") return [];
     if (only === "phases with reads" && !hasReads) return [];
     const names = name === "percentile" ? STANDARD_PERCENTILES.map((percentile) => `p${percentile}`) : [name];
     return names.map((measure) => [measure, unit] as const);
@@ -95,6 +97,16 @@ export function unitOf(name: string, known: ReadonlyMap<string, MetricUnit>): Me
   const parts = splitMetricName(standard);
   const isPercentile = parts !== null && percentileOf(parts.measure) !== null;
   return known.get(isPercentile ? joinMetricName({ ...parts, measure: "p50" }) : standard);
+}
+
+/** Whether the metric is a `warm-cpu` whose intervals are certain to be too early or too short for it. */
+export function isNeverWarm(name: string, plan: Pick<Plan, "phases" | "faults">): boolean {
+  const { where, measure } = splitMetricName(name) ?? {};
+  const isOpenEnded =
+    plan.phases.some(({ untilSteadyMs }) => untilSteadyMs !== undefined) ||
+    plan.faults.some(({ until, after }) => until !== undefined || after !== undefined);
+  if (measure !== "warm-cpu" || isOpenEnded) return false;
+  return !hasWarmTime(plannedIntervals(plan).filter((interval) => where === WHOLE_RUN || interval.name === where));
 }
 
 /** Whether the plan has faults, and sends its operation mix before the first of them. */

@@ -26,7 +26,7 @@ import { latenciesOf } from "./percentiles.ts";
 
 const LATE_CAVEAT = "the load generator's scheduling delay may be 10 % or more of it";
 const WARMING_CAVEAT = "the members were still warming up";
-const SATURATED_CAVEAT = "a lower bound, because the load generator was saturated";
+export const SATURATED_CAVEAT = "a lower bound, because the load generator was saturated";
 
 /** The part of a verdict that metrics are computed from. */
 export type Staleness = Pick<Verdict, "staleness" | "stretchStaleness">;
@@ -170,7 +170,8 @@ function counted(name: string, value: number | undefined): Metric[] {
   return value === undefined ? [] : [metricOf(name, value, 1)];
 }
 
-function metricOf(name: string, value: number, samples: number): Metric {
+/** A metric with the unit and the direction of its measure. */
+export function metricOf(name: string, value: number, samples: number): Metric {
   const measure = measureOf(name);
   assert(measure !== undefined, "every metric has a row in the table of measures", { name });
   return { name, value, unit: measure.unit, samples, better: measure.better };

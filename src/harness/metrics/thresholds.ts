@@ -15,7 +15,7 @@ import {
 import type { Plan } from "../model/plan.ts";
 import type { LatencySummary, RequestSummary, Samples } from "../model/samples.ts";
 import type { Threshold, ThresholdResult } from "../model/threshold.ts";
-import { knownMetrics, type MeasuredPlan, planMetrics, unitOf } from "./known.ts";
+import { isNeverWarm, knownMetrics, type MeasuredPlan, planMetrics, unitOf } from "./known.ts";
 import { metricsOf, type Staleness } from "./metrics.ts";
 import { latenciesOf, rankOf, samplesNeeded } from "./percentiles.ts";
 
@@ -38,9 +38,17 @@ export function readThresholds(plan: MeasuredPlan & Pick<Plan, "thresholds">): {
   const overall = planMetrics(plan);
   const known = texts.some((text) => typeof parseThreshold(text, overall) === "string") ? knownMetrics(plan) : overall;
   const read = texts.map((text) => parseThreshold(text, known));
+  // A threshold that is never warm stays in the list: a derived plan is not validated, and must not pass without it.
+  const warmthError = ({ figure }: Threshold): string | null =>
+    isNeverWarm(figure, plan)
+      ? `${figure} needs 4s of its interval after the first 30s of load; lengthen the phases, or use cpu`
+      : null;
   return {
     thresholds: read.filter((one) => typeof one !== "string"),
-    errors: read.flatMap((one, index) => (typeof one === "string" ? [{ index: index, message: one }] : [])),
+    errors: read.flatMap((threshold, index) => {
+      const message = typeof threshold === "string" ? threshold : warmthError(threshold);
+      return message === null ? [] : [{ index, message }];
+    }),
   };
 }
 
@@ -55,6 +63,9 @@ export function parseThreshold(text: string, known: KnownMetrics): Threshold | s
     return `${metric}: a single run has no history and so no baseline; put this threshold in a suite file`;
   const limit = limitOf(limitText, unit);
   if (typeof limit === "string") return `${metric}: ${limit}`;
+  // Released plans may allow every error with a limit such as `errors < 101%`.
+  if (unit === "share" && limit > 1 && !standardName(metric).endsWith(".errors"))
+    return `${metric}: a share is at most 100%`;
   return { text: text.trim(), figure: metric, comparison: comparison as Threshold["comparison"], limit };
 }
 

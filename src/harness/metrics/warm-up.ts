@@ -16,6 +16,13 @@ const WARMING_RATIO = 1.25;
 /** The OS counts CPU time in ticks of 10 ms, which would decide the ratio of smaller amounts. */
 const COMPARED_MIN_MICROS = 500_000;
 
+/** Whether these spans, timed from the start of the load, are late and long enough for a warm CPU cost. */
+export function hasWarmTime(spans: readonly Span[]): boolean {
+  return (
+    sum(spans.map(({ startNs, endNs }) => Math.max(0, endNs - Math.max(startNs, WARM_AFTER_NS)))) >= MEASURED_MIN_NS
+  );
+}
+
 /** Relates the members' process samples to the requests that completed in the same time. */
 export class WarmUp {
   readonly #server: ServerSamples;

@@ -37,6 +37,8 @@ export interface ResourceUse {
 export interface StepLatency {
   readonly p50Ns: number | null;
   readonly p99Ns: number | null;
+  /** As `LatencySummary.indicative`. */
+  readonly indicative?: readonly string[];
 }
 
 /** One run at a constant rate. */

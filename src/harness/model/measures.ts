@@ -20,7 +20,7 @@ export interface Measure {
   readonly aggregation: "rate" | "ratio" | "percentile" | "mean" | "maximum" | "sum" | "single value";
   readonly subjects: readonly MeasureSubject[];
   /** The intervals that have the measure. Default: all of them, and the whole run. */
-  readonly only?: "open loops" | "phases with reads" | "run";
+  readonly only?: "open loops" | "phases with reads" | "run" | "comparisons";
   /** Set if it is also measured for the requests to each member and site. */
   readonly byPlace?: true;
   /** The spelling of release 2d1094b. */
@@ -31,6 +31,7 @@ export interface Measure {
 
 export type MeasureName =
   | "throughput"
+  | "capacity"
   | "errors"
   | "percentile"
   | "mean"
@@ -68,6 +69,16 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     aggregation: "rate",
     alias: "rate",
     revision: 2,
+  },
+  capacity: {
+    label: "capacity",
+    definition:
+      "The successful requests per second of 60 concurrent clients with the phase's mix, while both builds share the host. More clients may reach more.",
+    unit: "per-second",
+    better: "higher",
+    aggregation: "rate",
+    subjects: ["request"],
+    only: "comparisons",
   },
   errors: {
     ...OF_REQUESTS,

@@ -192,4 +192,6 @@ export interface SuiteMetric {
   readonly better: "lower" | "higher";
   /** The revision of the measure's definition; absent for the first. Each revision has a series of its own. */
   readonly revision?: number;
+  /** As `Metric.caveat`. */
+  readonly caveat?: string;
 }

@@ -27,7 +27,7 @@ export function trackedValues(
   { figures, samples }: Pick<RunReport, "figures" | "samples">,
 ): readonly SuiteMetric[] {
   const [names, deadlineNs] = [trackedMetrics(entry), entry.plan.clients.deadlineMs * 1e6];
-  return figures.flatMap(({ name, value, unit, better }) =>
+  return figures.flatMap(({ name, value, unit, better, caveat }) =>
     names.includes(name)
       ? [
           {
@@ -36,6 +36,7 @@ export function trackedValues(
             unit,
             better,
             ...revisionField(name, entry.plan, samples),
+            ...(caveat === undefined ? {} : { caveat }),
           },
         ]
       : [],

@@ -1,4 +1,5 @@
 /** The result of `suite` and `merge`, as a document. */
+
 import { join } from "node:path";
 import { SUITE_HISTORY_FILE } from "../history/suite-history.ts";
 import { buildText } from "../model/build.ts";
@@ -8,6 +9,7 @@ import type { SuiteEntry, SuiteRun } from "../model/suite-run.ts";
 import { hostNoiseText } from "../report/dashboard/text.ts";
 import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import type { ResultDocument } from "../report/document/result.ts";
+import { withCaveat } from "../report/text/indicative.ts";
 import type { DecidedSuiteRun } from "./outcome.ts";
 
 /** `reportsDir` is the directory that holds the suite history. */
@@ -58,7 +60,9 @@ export function metricRows(runs: readonly SuiteEntry[]): readonly (readonly stri
     for (const metric of metricsOf(run)) {
       const { plan, target, noisyFigures } = run;
       const row = rows.get(`${plan}: ${metric.name}`) ?? new Map<string, string>();
-      rows.set(`${plan}: ${metric.name}`, row.set(target, `${formatMetric(metric)}${noisyFigures ? " (noisy)" : ""}`));
+      // A cell has no room for the caveat's text, which the dashboard gives.
+      const caveat = noisyFigures === undefined ? metric.caveat && "indicative" : "noisy";
+      rows.set(`${plan}: ${metric.name}`, row.set(target, withCaveat(formatMetric(metric), caveat)));
     }
   return [
     ["", ...targets],

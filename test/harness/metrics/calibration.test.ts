@@ -2,12 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { verdictLines } from "../../../src/commands/run/summary.ts";
+import { capacityIn } from "../../../src/harness/bench/compare/bench.ts";
+import { comparedMetrics } from "../../../src/harness/bench/compare/limits.ts";
 import { staleness, stalenessIn } from "../../../src/harness/checks/staleness.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import { healthyPeriodOf, recentSlowdowns } from "../../../src/harness/metrics/degradation.ts";
 import { knownMetrics } from "../../../src/harness/metrics/known.ts";
-import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
+import { metricOf, metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { MEASURES, type MeasureName } from "../../../src/harness/model/measures.ts";
@@ -138,7 +140,8 @@ function simulate(scenario: Scenario) {
   };
   const samples = samplesOfRun("r", recorded as unknown as Parameters<typeof samplesOfRun>[1]);
   const verdict = { staleness: [], stretchStaleness: stalenessIn(staleness(operations), [{ name: "cut", ...CUT }]) };
-  return { samples, verdict, metrics: new Map(metricsOf(samples, verdict).map((metric) => [metric.name, metric])) };
+  const metrics = [...metricsOf(samples, verdict), metricOf("request.steady.capacity", capacityIn(samples), 1)];
+  return { samples, verdict, metrics: new Map(metrics.map((metric) => [metric.name, metric])) };
 }
 
 /** One queue that serves 100 requests a second. */
@@ -261,6 +264,7 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
     [{ reads: "untouched" }, { "get-serializable.cut.age": 0 }],
     [{ reads: "written" }, { "get-serializable.cut.age": 5 * SECOND, "get-serializable@n1.cut.age": 0 }],
   ],
+  capacity: [[refusing("n2"), { "request.steady.capacity": RATE - (7 * 100) / 30 }]],
   cpu: [[BUSY, { "request.steady.cpu": MS, "request.run.cpu": MS }]],
   "warm-cpu": [[warmingUp(0.4), { "request.after-cut.warm-cpu": MS, "request.run.warm-cpu": MS }]],
   "hit-rate": [
@@ -286,7 +290,7 @@ for (const [measure, row] of Object.entries(MEASURES))
       cases.some(([, truths]) => Object.values(truths).some((truth) => truth > 0)),
       "every measure needs a case whose true value is not 0",
     );
-    const known = knownMetrics(PLAN);
+    const known = row.only === "comparisons" ? comparedMetrics(PLAN, PLAN.phases[0], knownMetrics) : knownMetrics(PLAN);
     for (const [scenario, truths] of cases) {
       const { metrics } = simulate(scenario);
       for (const [name, truth] of Object.entries(truths)) {
@@ -343,4 +347,17 @@ test("a cold interval has no warm CPU, and a warning if its cost is still fallin
   const restart = { atNs: CUT.endNs, kind: "member-started", member: "n2", pid: 1 } as const;
   const restarted = simulate({ ...scenario, events: [...(scenario.events ?? []), restart] });
   assert.equal(restarted.metrics.has("request.run.warm-cpu"), false);
+});
+
+test("a threshold is refused if its share exceeds 100 %, or if its interval can never be warm", () => {
+  const errorOf = (text: string, changes: object = {}): string =>
+    readThresholds({ ...PLAN, phases: [{ ...PLAN.phases[0], ...changes }], thresholds: [text] }).errors[0]?.message ??
+    "";
+  assert.match(errorOf("request.run.hit-rate > 150%"), /at most 100%/);
+  assert.equal(errorOf("request.run.hit-rate >= 100%"), "");
+  assert.equal(errorOf("request.run.unanswered < 101%"), "");
+  assert.match(errorOf("request.run.warm-cpu < 1ms", { durationMs: 33_999 }), /after the first 30s/);
+  assert.equal(errorOf("request.run.warm-cpu < 1ms", { durationMs: 34_000 }), "");
+  assert.match(errorOf("request.cut.warm-cpu < 1ms", { durationMs: 60_000 }), /after the first 30s/);
+  assert.equal(errorOf("request.run.warm-cpu < 1ms", { untilSteadyMs: 60_000 }), "");
 });

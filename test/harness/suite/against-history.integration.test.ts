@@ -275,4 +275,6 @@ test("the throughput of a phase in slices keeps its series, because its values h
   const figures = names.map((name) => ({ name, value: 1, unit: "per-second", better: "higher", samples: 1 }) as const);
   const revisions = trackedValues({ ...entry, metrics: names }, { figures, samples }).map(({ revision }) => revision);
   assert.deepEqual(revisions, [2, undefined, undefined]);
+  const doubted = figures.map((figure) => ({ ...figure, caveat: "a lower bound" }));
+  assert.equal(trackedValues({ ...entry, metrics: names }, { figures: doubted, samples })[0]?.caveat, "a lower bound");
 });

@@ -74,7 +74,8 @@ export function stepOf(rate: number, plan: Plan, { samples, verdict, resources }
 }
 
 function latencyOf(latency: LatencySummary | undefined): StepLatency {
-  return { p50Ns: latency?.p50Ns ?? null, p99Ns: latency?.p99Ns ?? null };
+  const { p50Ns = null, p99Ns = null, indicative } = latency ?? {};
+  return { p50Ns, p99Ns, ...(indicative === undefined ? {} : { indicative }) };
 }
 
 function resultText(result: ThresholdResult): string {

@@ -38,6 +38,8 @@ export interface BenchResult {
   readonly samples: Samples | null;
   /** Successful requests per second in the measured closed-loop phase. */
   readonly capacityPerSecond: number;
+  /** Whether the load generator was saturated in that phase. */
+  readonly wasSaturated?: boolean;
   readonly durationMs: number;
 }
 
@@ -149,7 +151,8 @@ export class Bench implements ClusterTarget {
         cause: "unresponsive",
         summary: "No request succeeded in the capacity phase",
       });
-    return { ...this.#ended(journal, liveness), waived, samples: open, capacityPerSecond };
+    const wasSaturated = load.saturated.some(({ phase }) => phase === closed.capacity[0]?.phase);
+    return { ...this.#ended(journal, liveness), waived, samples: open, capacityPerSecond, wasSaturated };
   }
 
   /**
@@ -182,7 +185,7 @@ export class Bench implements ClusterTarget {
  * The rate at which the closed loop started successful requests, capped by Little's law: at most its concurrency per
  * mean latency. The phase is too short for its throughput, which leaves out the requests in flight at its end.
  */
-function capacityIn({ total, capacity: [phase] }: Samples): number {
+export function capacityIn({ total, capacity: [phase] }: Samples): number {
   if (total?.requests === undefined || total.durationNs === 0) return 0;
   const { ok, latency } = total.requests;
   const perSecond = ok / (total.durationNs / 1e9);

@@ -3,8 +3,10 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
+import { metricOf, SATURATED_CAVEAT } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, percentilesIn } from "../../metrics/thresholds.ts";
-import type { MetricUnit } from "../../model/metric.ts";
+import { preloadMs } from "../../model/data-set.ts";
+import type { Metric, MetricUnit } from "../../model/metric.ts";
 import { type Evidence, interruptEvidence, isFailure } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
@@ -13,7 +15,7 @@ import type { ThresholdResult } from "../../model/threshold.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced } from "../../run/hooks.ts";
 import { resultOf, Series } from "../../run/series/series.ts";
-import { stopComparingIfInterrupted, uncheckedMetrics } from "./bench.ts";
+import { type BenchResult, stopComparingIfInterrupted, uncheckedMetrics } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "./conclude.ts";
 import { runDuet } from "./duet.ts";
@@ -29,7 +31,7 @@ import {
   untestedBuild,
   waivedIn,
 } from "./qualify.ts";
-import { PAIR_MS, plannedLooks } from "./schedule.ts";
+import { expectedPairMs, plannedLooks } from "./schedule.ts";
 import { namesOf } from "./text.ts";
 
 /**
@@ -46,6 +48,7 @@ class ComparisonRunner {
   readonly #startedAt = new Date();
   /** Tracks the budget and runs the pairs. */
   readonly #series: Series;
+  readonly #looks: readonly number[];
   readonly #prng: Prng;
   readonly #names: readonly [string, string];
   readonly #evidence: Evidence[] = [];
@@ -61,6 +64,7 @@ class ComparisonRunner {
   constructor(options: CompareOptions) {
     this.#options = options;
     this.#series = new Series(options, { budgetMs: options.budgetMs });
+    this.#looks = plannedLooks(options.budgetMs, preloadMs(options.plan.keys));
     this.#prng = new Prng(options.seed);
     this.#names = namesOf({ a: { target: options.a.text }, b: { target: options.b.text } });
   }
@@ -106,14 +110,15 @@ class ComparisonRunner {
 
   /** Runs pairs until the comparison is decided, a run fails or the budget is spent. */
   async #measure(builds: Readonly<Record<"a" | "b", ResolvedBuild>>, rate: number): Promise<void> {
-    const { plan, phase, limits, durationMs, budgetMs, progress } = this.#options;
+    const { plan, phase, limits, durationMs, progress } = this.#options;
     const series = this.#series;
-    const looks = plannedLooks(budgetMs);
+    const looks = this.#looks;
     const pairsMax = looks.at(-1) as number;
     const required = limits.filter(({ required }) => required).map(({ figure }) => figure);
     const load = pairPlan(plan, phase, rate, durationMs ?? measuredMs(phase, rate, required));
     progress.log(`up to ${pairsMax} pairs at ${rate} requests per second`);
-    const pairMs = (): number => (series.runs === 0 ? PAIR_MS : series.runningMs / series.runs);
+    const pairMs = (): number =>
+      series.runs === 0 ? expectedPairMs(preloadMs(plan.keys)) : series.runningMs / series.runs;
     // The first pair always runs. Any other starts if at least half of it fits into the budget.
     for (const step of series.steps(Infinity, () => (series.runs === 0 ? -Infinity : pairMs() / 2))) {
       const done = this.#pairs.length;
@@ -153,35 +158,28 @@ class ComparisonRunner {
       this.#discarded.push({ evidence });
       return "discarded";
     }
-    this.#pairs.push({
-      first,
-      seed,
-      a: this.#metrics(a.samples, a.capacityPerSecond),
-      b: this.#metrics(b.samples, b.capacityPerSecond),
-    });
+    const ofA = this.#metrics(a.samples, a);
+    const ofB = this.#metrics(b.samples, b);
+    this.#pairs.push({ first, seed, a: valuesOf(ofA), b: valuesOf(ofB), caveats: caveatsOf([...ofA, ...ofB]) });
     this.#thresholdRuns.push(evaluateRunThresholds(thresholds, b.samples, { staleness: [] }));
     return "measured";
   }
 
-  #metrics(samples: Samples, capacityPerSecond: number): Measured {
-    const capacity = {
-      name: capacityMetric(this.#options.phase),
-      value: capacityPerSecond,
-      unit: "per-second",
-    } as const;
-    const metrics = [...uncheckedMetrics(samples), capacity];
+  #metrics(samples: Samples, { capacityPerSecond, wasSaturated }: BenchResult): readonly Metric[] {
+    const capacity = metricOf(capacityMetric(this.#options.phase), capacityPerSecond, 1);
+    const metrics = [...uncheckedMetrics(samples), wasSaturated ? { ...capacity, caveat: SATURATED_CAVEAT } : capacity];
     for (const { name, unit } of metrics) this.#units.set(name, unit);
-    return Object.fromEntries(metrics.map(({ name, value }) => [name, value]));
+    return metrics;
   }
 
   #findings(): ComparisonFindings {
-    const { phase, limits, thresholds, budgetMs, interruption } = this.#options;
+    const { phase, limits, thresholds, interruption } = this.#options;
     return {
       names: this.#names,
       phase: metricScopeOf(phase),
       limits,
       thresholds,
-      looks: plannedLooks(budgetMs).length,
+      looks: this.#looks.length,
       evidence: [
         ...this.#evidence,
         ...mergeEvidence(this.#waived),
@@ -196,8 +194,7 @@ class ComparisonRunner {
   }
 
   #end(builds: Pick<Comparison, "a" | "b">, ratePerSecond: number): Comparison {
-    const { budgetMs, plan, seed, command, label, interruption } = this.#options;
-    const looks = plannedLooks(budgetMs);
+    const { plan, seed, command, label, interruption } = this.#options;
     return {
       version: 1,
       run: this.#name,
@@ -209,7 +206,7 @@ class ComparisonRunner {
       ...builds,
       ...(label === undefined ? {} : { label }),
       ratePerSecond,
-      looks,
+      looks: this.#looks,
       pairs: this.#pairs,
       ...conclude(this.#findings()),
       interrupted: interruption.by !== null,
@@ -219,4 +216,12 @@ class ComparisonRunner {
   #nextSeed(): number {
     return this.#prng.below(1_000_000);
   }
+}
+
+function valuesOf(metrics: readonly Metric[]): Measured {
+  return Object.fromEntries(metrics.map(({ name, value }) => [name, value]));
+}
+
+function caveatsOf(metrics: readonly Metric[]): Readonly<Record<string, string>> {
+  return Object.fromEntries(metrics.flatMap(({ name, caveat }) => (caveat === undefined ? [] : [[name, caveat]])));
 }

@@ -29,6 +29,8 @@ export interface Pair {
   readonly seed: number;
   readonly a: Measured;
   readonly b: Measured;
+  /** The caveat of each metric that has one in either run. Absent in the results of releases up to 4da1c54c. */
+  readonly caveats?: Readonly<Record<string, string>>;
 }
 
 export type Decision = "pass" | "fail" | "inconclusive";

@@ -12,7 +12,7 @@ import { saveResult } from "../../run/series/save-result.ts";
 import type { Calibration } from "./calibration.ts";
 import { limitChart } from "./chart.ts";
 import type { Build, Change, Comparison, LimitResult } from "./comparison.ts";
-import { buildTexts, intervalText, namesOf, signed, syncText, valuesText } from "./text.ts";
+import { buildTexts, caveatNotes, intervalText, namesOf, signed, syncText, valuesText } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
 
@@ -36,7 +36,10 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
   const measured = judged.filter((one) => one.pairs > 0);
   const [rate, took] = [formatRate(comparison.ratePerSecond), formatDuration(comparison.tookMs * 1e6)];
   const columns = [{ title: "metric", kind: "name" } as const, ...names, "change", "interval"];
-  const table = (changes: readonly Change[]): Block => ({ columns, rows: changes.map(changeCells) });
+  const table = (changes: readonly Change[]): readonly Block[] => [
+    { columns, rows: changes.map(changeCells) },
+    ...caveatNotes(changes, pairs),
+  ];
   const decisions = {
     columns: [...columns, "result"],
     rows: judged.map((one) => [...changeCells(one), decisionText(one)]),
@@ -69,10 +72,17 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
         title: `${names[i]}: ${buildTexts(comparison)[i]}`,
         blocks: [buildFacts(build)],
       })),
-      { title: "Metrics with a limit", blocks: [decisions, ...measured.map((one) => limitChart(one, pairs))] },
+      {
+        title: "Metrics with a limit",
+        blocks: [decisions, ...caveatNotes(judged, pairs), ...measured.map((one) => limitChart(one, pairs))],
+      },
       { title: `Thresholds on ${names[1]}`, only: ["page"], blocks: [thresholdTable] },
-      { title: "Metrics without a limit", only: ["terminal", "markdown"], folded: true, blocks: [table(mainOthers)] },
-      { title: "Metrics without a limit", only: ["page"], blocks: others.length === 0 ? [] : [chance, table(others)] },
+      { title: "Metrics without a limit", only: ["terminal", "markdown"], folded: true, blocks: table(mainOthers) },
+      {
+        title: "Metrics without a limit",
+        only: ["page"],
+        blocks: others.length === 0 ? [] : [chance, ...table(others)],
+      },
       { only: ["terminal"], blocks: pairs.length === 0 ? [] : [`${pairs.length} pairs at ${rate} in ${took}`] },
       { title: "Method", only: ["page"], blocks: [method] },
     ],

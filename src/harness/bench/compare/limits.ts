@@ -1,6 +1,7 @@
 /** How much worse B may be than A: the default limits, and those of `--limit`. */
 import { nearest } from "../../../base/nearest.ts";
 import { knownMetrics, unitOf } from "../../metrics/known.ts";
+import { MEASURES } from "../../model/measures.ts";
 import { type MetricUnit, measureOf, standardName } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
@@ -33,7 +34,7 @@ export function comparedMetrics(
 ): ReadonlyMap<string, MetricUnit> {
   // A comparison does not measure by member or site.
   const { phases, faults } = steadyPlan(plan, phase, 1, phase.durationMs);
-  return new Map(metricsOf({ phases, faults })).set(capacityMetric(phase), "per-second");
+  return new Map(metricsOf({ phases, faults })).set(capacityMetric(phase), MEASURES.capacity.unit);
 }
 
 /**
@@ -120,6 +121,6 @@ function isComparable(name: string, unit: MetricUnit): boolean {
   return (
     unit === "bytes" ||
     (unit === "ns" && !measureOf(name)?.subjects.includes("get-serializable")) ||
-    name.endsWith(".capacity")
+    measureOf(name) === MEASURES.capacity
   );
 }

@@ -1,7 +1,7 @@
 /** The time budget of a comparison, and the points at which its results are tested. */
 
-/** The estimated duration of a pair, until one has been measured. */
-export const PAIR_MS = 40_000;
+/** The estimated duration of a pair without its preloads. */
+const PAIR_MS = 40_000;
 /** The estimated duration of both builds' capacity and safety runs. */
 const QUALIFICATION_MS = 75_000;
 const LOOKS = [10, 20, 40] as const;
@@ -11,11 +11,17 @@ export const BUDGET_MAX_MS: number = 24 * 3_600_000;
 /** The error message for a budget outside `BUDGET_MIN_MS` to `BUDGET_MAX_MS`. */
 export const BUDGET_RANGE = "must be between 8m and 24h, because a comparison needs at least ten pairs of runs";
 
+/** The estimated duration of a pair, until one has been measured. Its two preloads share the host. */
+export function expectedPairMs(preloadMs: number): number {
+  return PAIR_MS + 2 * preloadMs;
+}
+
 /**
  * The numbers of pairs after which the results are tested: 10, 20 and 40, as far as the budget allows. Every such
  * interim analysis ("look") uses up part of the error probability, so they are fixed before the first pair.
+ * `preloadMs` is the estimate for one run, which the capacity run of each build takes too.
  */
-export function plannedLooks(budgetMs: number): readonly number[] {
-  const pairs = Math.floor((budgetMs - QUALIFICATION_MS) / PAIR_MS);
+export function plannedLooks(budgetMs: number, preloadMs = 0): readonly number[] {
+  const pairs = Math.floor((budgetMs - QUALIFICATION_MS - 2 * preloadMs) / expectedPairMs(preloadMs));
   return LOOKS.filter((look, i) => i === 0 || look <= pairs);
 }

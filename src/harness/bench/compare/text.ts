@@ -1,8 +1,9 @@
 /** The wording that the evidence, the tables and the charts share. */
+import { groupBy } from "../../../base/group-by.ts";
 import { buildText } from "../../model/build.ts";
 import { formatMetric } from "../../model/format.ts";
 import { LARGE } from "./changes.ts";
-import type { Build, Change, Comparison, LimitResult } from "./comparison.ts";
+import type { Build, Change, Comparison, LimitResult, Pair } from "./comparison.ts";
 
 /** The display names of the two builds: their targets as written, prefixed with A and B if those are equal. */
 export function namesOf({ a, b }: Readonly<Record<"a" | "b", Pick<Build, "target">>>): readonly [string, string] {
@@ -50,4 +51,16 @@ export function valuesText({ a, b, unit }: Change): readonly [string, string] {
 export function syncText({ promises: { flushed } }: Build): string {
   if (flushed === null) return "unknown: not probed, a put failed, or the disk counts no flushes";
   return flushed === 1 ? "a flush for every put" : `a flush for ${Math.floor(flushed * 100)} % of the puts`;
+}
+
+/** A line for each caveat that any pair has for these metrics, with the number of such pairs. */
+export function caveatNotes(changes: readonly Pick<Change, "figure">[], pairs: readonly Pair[]): readonly string[] {
+  const doubted = changes.flatMap(({ figure }) => {
+    const caveats = pairs.flatMap((pair) => pair.caveats?.[figure] ?? []);
+    const [caveat] = caveats;
+    return caveat === undefined ? [] : { caveat, text: `${figure} (${caveats.length} of ${pairs.length} pairs)` };
+  });
+  return [...groupBy(doubted, ({ caveat }) => caveat)].map(
+    ([caveat, metrics]) => `Caveat on ${metrics.map(({ text }) => text).join(", ")}: ${caveat}.`,
+  );
 }

@@ -10,7 +10,14 @@ const probe = z.object({ name: text, beforeNs: number, afterNs: number, ratio: n
 export const HOST: Format<Omit<SuiteHost, "probes">> = format(host);
 
 export const SUITE_METRIC: Format<SuiteMetric> = format(
-  z.object({ name: text, value: number, unit: UNIT, better: z.enum(["lower", "higher"]), revision: number.optional() }),
+  z.object({
+    name: text,
+    value: number,
+    unit: UNIT,
+    better: z.enum(["lower", "higher"]),
+    revision: number.optional(),
+    caveat: text.optional(),
+  }),
 );
 
 const entry = z.object({

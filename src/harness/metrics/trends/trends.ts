@@ -32,6 +32,7 @@ export interface TrendPoint {
   readonly run: SuiteEntry;
   readonly value: number;
   readonly revision?: number | undefined;
+  readonly caveat?: string | undefined;
   readonly version: PlanFingerprint;
 }
 
@@ -70,7 +71,7 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
   const versionOf = planVersionsOf(suiteRuns);
   for (const suiteRun of suiteRuns)
     for (const run of suiteRun.runs)
-      for (const { name, unit, better, value, revision } of run.figures) {
+      for (const { name, unit, better, value, revision, caveat } of run.figures) {
         const key = JSON.stringify([suiteRun.suite, name, run.plan]);
         const trend = trends.get(key) ?? {
           suite: suiteRun.suite,
@@ -81,7 +82,7 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
         trends.set(key, trend);
         const points = trend.lines.get(run.target) ?? [];
         trend.lines.set(run.target, points);
-        points.push({ suiteRun, run, value, revision, version: versionOf(run) });
+        points.push({ suiteRun, run, value, revision, caveat, version: versionOf(run) });
       }
   return [...trends.values()].map((trend) => ({
     ...trend,

@@ -1,4 +1,5 @@
 /** The dashboard's trend charts. */
+
 import { changedKeys } from "../../metrics/trends/plan-versions.ts";
 import { conditionsOf, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
@@ -6,6 +7,7 @@ import { type Html, html } from "../document/html.ts";
 import { plotGroup } from "../plot/figure.ts";
 import { type Axis, type LinePlot, type Mark, type PlotSeries, seriesColour } from "../plot/model.ts";
 import { DAY_MS } from "../plot/scale.ts";
+import { withCaveat } from "../text/indicative.ts";
 import { planChangeText, REDEFINED } from "../text/regression.ts";
 import { stepKind } from "./change-points.ts";
 import { noiseOf } from "./text.ts";
@@ -39,8 +41,8 @@ function chart(trend: Trend, id: string, targets: readonly string[]): Html | nul
   const margin = MARGIN * (last - first) || 1;
   const marks = [...editMarks(lines), ...lines.flatMap((line) => stepMarks(trend, line))];
   const axis: Axis = { id, unit: "date", from: first - margin, to: last + margin, marks };
-  const latest = lines.map(
-    ({ target, points }) => `${target} ${formatMetric({ ...metric, value: points.at(-1)?.value ?? 0 })}`,
+  const latest = lines.map(({ target, points }) =>
+    withCaveat(`${target} ${formatMetric({ ...metric, value: points.at(-1)?.value ?? 0 })}`, points.at(-1)?.caveat),
   );
   const plot: LinePlot = {
     id,

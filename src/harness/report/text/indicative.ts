@@ -13,6 +13,11 @@ export function latencyText(latency: Partial<LatencySummary>, measure: "p50" | "
   return `${latency.indicative?.includes(measure) ? MARK : ""}${formatDuration(latency[FIELDS[measure]] ?? null)}`;
 }
 
+/** A value's text, followed by its caveat if it has one. */
+export function withCaveat(text: string, caveat: string | undefined): string {
+  return caveat === undefined ? text : `${text} (${caveat})`;
+}
+
 /** The legend, if any of a table's cells has a mark. */
 export function legendFor(rows: readonly (readonly string[])[]): readonly string[] {
   return rows.some((cells) => cells.slice(1).some((cell) => cell.includes(MARK))) ? [MARK_LEGEND] : [];

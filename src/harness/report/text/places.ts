@@ -1,8 +1,10 @@
 /** Names the member or site whose requests fared much worse than the pooled metrics show. */
+
 import { metricsOf } from "../../metrics/metrics.ts";
 import { formatMetric } from "../../model/format.ts";
 import { joinMetricName, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Samples } from "../../model/samples.ts";
+import { withCaveat } from "./indicative.ts";
 
 /** A place stands out if its value is this many times the pooled one, and higher by the measure's margin. */
 const FACTOR = 1.5;
@@ -29,7 +31,6 @@ export function worstPlaceTexts(samples: Samples): readonly string[] {
     const [worst] = outliers.sort((a, b) => b.metric.value - a.metric.value || Number(b.isSite) - Number(a.isSite));
     if (worst === undefined) return [];
     const { metric, pooled } = worst;
-    const caveat = metric.caveat === undefined ? "" : ` (${metric.caveat})`;
-    return `${metric.name} is ${formatMetric(metric)}${caveat}, against ${formatMetric(pooled)} over all members`;
+    return `${metric.name} is ${withCaveat(formatMetric(metric), metric.caveat)}, against ${formatMetric(pooled)} over all members`;
   });
 }

@@ -109,5 +109,6 @@ test("a pair without a value on both sides is ignored, and too few pairs are inc
 test("the budget determines the interim analyses", () => {
   const minutes = (count: number): readonly number[] => plannedLooks(count * 60_000);
   assert.deepEqual([minutes(8), minutes(15), minutes(30), minutes(600)], [[10], [10, 20], [10, 20, 40], [10, 20, 40]]);
+  assert.deepEqual(plannedLooks(30 * 60_000, 20_000), [10, 20]);
   assert.ok(BUDGET_MIN_MS <= 8 * 60_000);
 });

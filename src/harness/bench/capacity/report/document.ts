@@ -6,6 +6,7 @@ import { formatDuration, formatMetric, formatRate, NO_VALUE } from "../../../mod
 import { type Html, html } from "../../../report/document/html.ts";
 import type { Block, Fact, ResultDocument, ResultSection } from "../../../report/document/result.ts";
 import { type Column, dataTable, factTable } from "../../../report/document/table.ts";
+import { latencyText, MARK_LEGEND } from "../../../report/text/indicative.ts";
 import { formatTarget } from "../../../report/text/target.ts";
 import { latencyCurves } from "./curves.ts";
 import { groups, HEAT_STYLE, heatMaps } from "./heat-maps.ts";
@@ -92,6 +93,7 @@ function pageSections(result: CapacityResult): readonly ResultSection[] {
     ) => html`<details${hasGrid ? null : html` open`}><summary>${searchName(search)}: ${rateText(search)}</summary>
 <div id="${anchorOf(search)}">${hasGrid ? bottleneckPart(search) : null}${stepTable(search)}</div></details>`,
   );
+  const isIndicative = searches.some((search) => search.steps.some(({ latency }) => latency.indicative?.length));
   const explanation =
     "Each point is a step at a constant rate with the plan's mix. Latency counts from a request's scheduled start. A p99 needs 1,000 requests of its type.";
   return [
@@ -102,7 +104,7 @@ function pageSections(result: CapacityResult): readonly ResultSection[] {
       blocks: curves === null ? [] : [{ text: explanation, style: "soft" }, curves],
     },
     { title: "Bottleneck", blocks: hasGrid ? [] : searches.map(bottleneckPart) },
-    { title: "Steps", blocks: steps },
+    { title: "Steps", blocks: [...steps, isIndicative ? { text: `${MARK_LEGEND}.`, style: "soft" } : null] },
     { title: "Setup", blocks: [setup(result)] },
   ];
 }
@@ -160,8 +162,8 @@ function stepTable({ steps }: Capacity): Html {
       step.run === null ? formatRate(step.rate) : runLink(step.run, formatRate(step.rate)),
       String(steps.indexOf(step) + 1),
       formatRate(step.throughput),
-      formatDuration(step.latency.p50Ns),
-      formatDuration(step.latency.p99Ns),
+      latencyText(step.latency, "p50"),
+      latencyText(step.latency, "p99"),
       formatMetric({ value: step.errorRate, unit: "share" }),
       serverCores(step),
       step.checks,

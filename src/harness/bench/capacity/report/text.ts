@@ -1,6 +1,7 @@
 /** The wording of a capacity search, which its evidence, progress lines and result share. */
 import type { Capacity, Cell, RateStep } from "../../../model/capacity.ts";
-import { formatCount, formatDuration, formatRate, NO_VALUE } from "../../../model/format.ts";
+import { formatCount, formatRate, NO_VALUE } from "../../../model/format.ts";
+import { latencyText } from "../../../report/text/indicative.ts";
 
 /** What limited a search, if not the store. */
 export const LIMITS = {
@@ -64,7 +65,7 @@ export function passText(searches: readonly Capacity[]): string {
 }
 
 export function stepText({ verdict, limiter, reasons, latency }: RateStep): string {
-  if (verdict === "held") return `held${latency.p99Ns === null ? "" : `, p99 ${formatDuration(latency.p99Ns)}`}`;
+  if (verdict === "held") return `held${latency.p99Ns === null ? "" : `, p99 ${latencyText(latency, "p99")}`}`;
   return `${verdict}: ${reasons[0]}${limiter === null || limiter === "server" ? "" : `; ${LIMITS[limiter]}`}`;
 }
 
