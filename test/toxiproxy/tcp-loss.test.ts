@@ -130,10 +130,39 @@ test("under the heaviest loss every chunk arrives, and the stream ends", () => {
 test("the share of lost segments is the given one, and every chunk arrives in order", () => {
   const { clock, stage, seen, send } = lossyLink(new Prng(1), 20_000);
   const sent = Array.from({ length: 50_000 }, (_, i) => i % 256);
-  for (const [i, byte] of sent.entries()) send(byte, i);
+  // Full segments, because smaller writes may share one.
+  for (const [i, byte] of sent.entries()) send(byte, 10 * i, 1448);
   const { interrupted, waiting } = stage.stop();
   const held = [...(interrupted === null ? [] : [interrupted]), ...waiting].map(({ bytes }) => bytes[0]);
   assert.deepEqual([...seen.arrivals.map(([byte]) => byte), ...held], sent);
   assert.ok(seen.lost > 900 && seen.lost < 1150, `${seen.lost} of 50,000`);
   assert.equal(clock.hasTimers, false);
+});
+
+test("after a loss, small writes wait for a window of 7 segments, and then share one segment", () => {
+  const { clock, seen, send } = lossyLink([true]);
+  send(0, 0);
+  send(0, 10);
+  for (let write = 0; write < 30; write++) send(1, 1000);
+  clock.advance(1000);
+  const timesMs = seen.arrivals.slice(2).map(([, atMs]) => atMs);
+  assert.deepEqual(timesMs, [...Array(7).fill(1000), ...Array(23).fill(1040)]);
+});
+
+test("after a timeout, the window doubles from one segment with each round trip", () => {
+  const { clock, seen, send } = lossyLink([true, true]);
+  send(0, 0);
+  for (let write = 0; write < 6; write++) send(1, 490, 1448);
+  clock.advance(1000);
+  assert.deepEqual(
+    seen.arrivals.map(([, atMs]) => atMs),
+    [480, 520, 520, 560, 560, 560, 560],
+  );
+});
+
+test("a saturated connection carries what CUBIC does at 2 % loss: about 300 KB/s", () => {
+  const { seen, send } = lossyLink(new Prng(1), 20_000);
+  for (let atMs = 0; atMs < 60_000; atMs += 20) send(1, atMs, 10_000);
+  const bytesPerSecond = (seen.arrivals.length * 10_000) / 60;
+  assert.ok(Math.abs(bytesPerSecond / 300_000 - 1) < 0.15, `${bytesPerSecond}`);
 });

@@ -1,8 +1,10 @@
 /**
  * Models when Linux retransmits lost TCP segments: by RACK, by a tail loss probe (both RFC 8985), or after the
- * retransmission timeout (RFC 6298). There is no congestion window, and acknowledgements are never delayed or lost.
+ * retransmission timeout (RFC 6298). New data also waits for the congestion window, but retransmissions do not.
+ * Acknowledgements are never delayed or lost.
  */
 import { Queue } from "../../base/queue.ts";
+import { CongestionWindow } from "./congestion-window.ts";
 
 /** The payload of a TCP segment with timestamps on Ethernet. */
 export const SEGMENT_BYTES = 1448;
@@ -43,6 +45,7 @@ interface Acknowledgement {
 export class TcpSender {
   readonly #rttMs: number;
   readonly #isLost: () => boolean;
+  readonly #window: CongestionWindow;
   /** The latest loss of each segment that has not arrived, in the order of the segments. */
   readonly #missing = new Map<number, Loss>();
   /** The same losses, in the order of their transmissions. */
@@ -51,6 +54,9 @@ export class TcpSender {
   readonly #acknowledgements = new Queue<Acknowledgement>();
   #acknowledged: Acknowledgement = { atMs: 0, transmission: 0, cumulative: 0, selective: 0 };
   #nowMs = Number.NEGATIVE_INFINITY;
+  /** The number of segments that were written, and the room in the last of them. */
+  #written = 0;
+  #spareBytes = 0;
   #sent = 0;
   #transmissions = 0;
   /** Loss recovery lasts until this many segments are acknowledged. */
@@ -65,6 +71,7 @@ export class TcpSender {
   constructor(rttMs: number, isLost: () => boolean) {
     this.#rttMs = Math.min(RTO.maxMs, Math.max(RTT_MIN_MS, rttMs));
     this.#isLost = isLost;
+    this.#window = new CongestionWindow(this.#rttMs);
   }
 
   /** The number of segments that the receiver has without a gap. */
@@ -78,12 +85,16 @@ export class TcpSender {
     return Math.max(this.#nowMs, Math.min(acknowledgementMs, this.#rackAtMs(), this.#probeAtMs, this.#timeoutAtMs));
   }
 
-  /** Sends new data, and returns the number of segments so far. The steps up to `atMs` must have been taken. */
+  /** Writes new data, and returns the number of segments so far. The steps up to `atMs` must have been taken. */
   send(bytes: number, atMs: number): number {
     this.#nowMs = Math.max(this.#nowMs, atMs);
-    for (let offset = 0; offset < bytes; offset += SEGMENT_BYTES) this.#transmit(this.#sent);
-    this.#scheduleProbe();
-    return this.#sent;
+    // A write first fills up a segment that is still waiting for the window.
+    const restBytes = bytes - (this.#sent < this.#written ? this.#spareBytes : 0);
+    const segments = Math.ceil(restBytes / SEGMENT_BYTES);
+    this.#written += segments;
+    this.#spareBytes = segments * SEGMENT_BYTES - restBytes;
+    this.#sendWaiting();
+    return this.#written;
   }
 
   /** Handles the acknowledgement or timer that is due at `nextStepMs`. */
@@ -97,14 +108,23 @@ export class TcpSender {
     } else if (loss !== undefined && this.#rackAtMs() <= this.#nowMs) {
       this.#recover(loss.segment);
     } else if (this.#probeAtMs <= this.#nowMs) {
-      this.#probeAtMs = NEVER;
-      this.#probePoint = this.#sent;
-      this.#transmit(this.#sent - 1);
-      this.#restartTimeout();
+      this.#probe();
     } else {
       this.#backoffs++;
       this.#recover(this.#acknowledged.cumulative);
+      this.#window.collapse(this.#nowMs);
     }
+    // Retransmissions go first.
+    if (this.#rackAtMs() > this.#nowMs) this.#sendWaiting();
+  }
+
+  /** The segments from the first unacknowledged one on. */
+  get #outstanding(): number {
+    return this.#sent - this.#acknowledged.cumulative;
+  }
+
+  get #inFlight(): number {
+    return this.#outstanding - this.#acknowledged.selective;
   }
 
   get #isRecovering(): boolean {
@@ -119,8 +139,30 @@ export class TcpSender {
     return loss.sentMs + this.#rttMs + (allowsReordering ? this.#rttMs / 4 : 0);
   }
 
+  #sendWaiting(): void {
+    while (this.#sent < this.#written && this.#window.allows(this.#inFlight)) {
+      this.#transmit(this.#sent);
+      this.#scheduleProbe();
+    }
+  }
+
+  /** A probe is the next waiting segment, or else a copy of the last one. */
+  #probe(): void {
+    const segment = Math.min(this.#sent, this.#written - 1);
+    const hadLoss = this.#missing.size > 0;
+    this.#transmit(segment);
+    // A probe that repairs the only loss starts no recovery, but still counts as congestion.
+    if (hadLoss && this.#missing.size === 0) this.#window.reduce(this.#outstanding, this.#nowMs);
+    this.#probeAtMs = NEVER;
+    this.#probePoint = this.#sent;
+    this.#restartTimeout();
+  }
+
   #recover(segment: number): void {
-    if (!this.#isRecovering) this.#recoveryPoint = this.#sent;
+    if (!this.#isRecovering) {
+      this.#recoveryPoint = this.#sent;
+      this.#window.reduce(this.#outstanding, this.#nowMs);
+    }
     this.#probeAtMs = NEVER;
     this.#transmit(segment);
   }
@@ -129,6 +171,7 @@ export class TcpSender {
     const transmission = ++this.#transmissions;
     const isNew = segment === this.#sent;
     if (isNew) this.#sent++;
+    this.#window.sent(this.#inFlight, this.#nowMs);
     if (segment === this.#acknowledged.cumulative) this.#restartTimeout();
     const previous = this.#missing.get(segment);
     if (previous !== undefined) this.#losses.delete(previous);
@@ -148,6 +191,8 @@ export class TcpSender {
   #acknowledge(acknowledgement: Acknowledgement): void {
     const hasAdvanced = acknowledgement.cumulative > this.#acknowledged.cumulative;
     this.#acknowledged = acknowledgement;
+    if (!this.#isRecovering) this.#window.endRecovery();
+    this.#window.acknowledged(this.#nowMs);
     if (hasAdvanced) {
       this.#backoffs = 0;
       this.#restartTimeout();
@@ -162,7 +207,7 @@ export class TcpSender {
 
   #scheduleProbe(): void {
     const { cumulative, selective } = this.#acknowledged;
-    const inFlight = this.#sent - cumulative;
+    const inFlight = this.#inFlight;
     const mayProbe = inFlight > 0 && selective === 0 && !this.#isRecovering && cumulative >= this.#probePoint;
     // Linux waits longer for a single segment, whose acknowledgement a receiver may delay.
     const waitMs = 2 * this.#rttMs + (inFlight === 1 ? RTO.minMs : PROBE_SLACK_MS);

@@ -1,4 +1,4 @@
-/** Tells when a lossy link carries more than TCP's congestion control would allow, which the proxy does not model. */
+/** Tells when a lossy link is offered more than CUBIC carries, so that the results depend on congestion control. */
 import { RTT_MIN_MS, SEGMENT_BYTES } from "../../../toxiproxy/toxics/tcp-sender.ts";
 import { formatBytes } from "../../model/format.ts";
 
@@ -31,6 +31,6 @@ export function congestionWarning(percent: number, links: readonly LinkTraffic[]
   return (
     `a connection from ${from} to ${to} sent up to ${formatBytes(peakBytesPerSecond)}/s, but TCP with CUBIC carries ` +
     `about ${formatBytes(cubicBytesPerSecond(percent, rttMs))}/s at ${percent} % loss and a round trip of ` +
-    `${Math.max(RTT_MIN_MS, rttMs)} ms. Expect higher latencies and more timeouts on a real link`
+    `${Math.max(RTT_MIN_MS, rttMs)} ms. The link may have been the bottleneck, and one with BBR would carry more`
   );
 }

@@ -120,7 +120,7 @@ test("packet loss warns of a connection that sends more than CUBIC carries, but 
   await shared.end(AbortSignal.abort());
   assert.deepEqual(faultWarnings(events), []);
   const exceeded = await inject(loss);
-  await roundTripMs("peer-n1-n2", "x".repeat(2_000_000));
+  await roundTripMs("peer-n1-n2", "x".repeat(500_000));
   await exceeded.end(AbortSignal.abort());
   assert.match(faultWarnings(events)[0]?.summary ?? "", /^Fault f: a connection from n\d to n\d .* about 193 KB\/s/);
 });
