@@ -62,6 +62,7 @@ test("a missed --thresholds entry shows in every output, and gives exit code 1",
   );
   const text = readFileSync(markdown, "utf8");
   assert.match(text, /^### ❌ FAIL: tiny\.yaml on ts: put\.steady\.p50 .*; 0 of 1 passed, 1 failed/);
-  assert.match(text, /\| tiny\.yaml: put\.steady\.p50 \| [\d.,]+ [µm]s \|/);
+  const mark = /\| tiny\.yaml: put\.steady\.p50 \| [\d.,]+ [µm]s([^|]*) \|/.exec(text)?.[1];
+  assert.equal(mark, runs[0]?.figures[0]?.caveat === undefined ? "" : " (indicative)");
   assert.ok(text.includes(`repeat: ${command}\n\`\`\``), text);
 });
