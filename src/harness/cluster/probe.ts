@@ -16,8 +16,12 @@ import { parseScrape, SCRAPE_PATH, type Scrape } from "./scrape.ts";
 const STATUS_TIMEOUT_MS = 1000;
 /** Short, because the poll for a new leader waits for it. */
 const TERM_TIMEOUT_MS = 250;
-/** Timeout for HashKV, which reads the whole store. */
+/**
+ * HashKV reads the whole store, so its timeout grows with the database. Giving up early gains nothing: Go etcd hashes
+ * on, and the final reads would time out behind it.
+ */
 const HASH_TIMEOUT_MS = 30_000;
+const HASHED_BYTES_PER_MS = 4000;
 const UNAUTHENTICATED_TIMEOUT_MS = 5000;
 /** etcd's error for an unauthenticated request while authentication is enabled. */
 const USER_EMPTY_ERROR = "etcdserver: user name is empty";
@@ -162,8 +166,9 @@ export class MemberProbe {
    */
   async #hashKv(revision: number): Promise<HashKVResponse> {
     const { maintenance } = this.#client;
-    const options = { timeoutMs: HASH_TIMEOUT_MS };
-    if ((await this.status())?.revision === revision) {
+    const status = await maintenance.status({ timeoutMs: STATUS_TIMEOUT_MS }).catch(() => null);
+    const options = { timeoutMs: HASH_TIMEOUT_MS + Math.ceil((status?.dbSize ?? 0) / HASHED_BYTES_PER_MS) };
+    if (status?.header?.revision === revision) {
       const newest = await maintenance.hashKv({ revision: 0 }, options);
       if (newest.header?.revision === revision) return newest;
     }
