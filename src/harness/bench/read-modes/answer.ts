@@ -1,4 +1,4 @@
-/** The table that answers "which read mode?": latency, availability and staleness for each role or site of one cluster. */
+/** The table that answers "which read mode?": latency, availability and staleness by role or site of one cluster. */
 import { formatRoughDuration, formatShare, NO_VALUE } from "../../model/format.ts";
 import { type Html, html } from "../../report/document/html.ts";
 import type { TextBlock } from "../../report/document/result.ts";

@@ -7,7 +7,7 @@ import { expectedMs } from "./plan.ts";
 const PACE_MIN = 0.25;
 /** Below this pace, time is better spent on fewer measurements. */
 const DETAILED_PACE_MIN = 0.75;
-/** The shortest benchmark may exceed its budget by this factor, so that every budget of release 4da1c54c is accepted. */
+/** The shortest benchmark may exceed its budget by this factor, so that budgets of release 4da1c54c stay valid. */
 const OVERRUN_MAX = 1.3;
 
 /** The estimated duration of all runs. */
