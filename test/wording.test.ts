@@ -11,7 +11,7 @@ const ROOTS = ["README.md", "docs", "src", "test", "workloads", "docker", ".ci",
 
 /** Generated code, recorded data, fixtures of released formats, binary files, and this file's own examples. */
 const SKIPPED =
-  /\/gen\/|\/released[/-][^.]*\.(?!ts$|test\.ts$)|\.(gz|pem|crl|webp|png|jsonl?|log|html)$|\/wording\.test\.ts$/;
+  /\/(gen|node_modules)\/|\/released[/-][^.]*\.(?!ts$|test\.ts$)|\.(gz|pem|crl|webp|png|jsonl?|log|html)$|\/wording\.test\.ts$/;
 
 const COMMENT_MAX_COLUMNS = 120;
 

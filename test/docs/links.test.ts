@@ -59,7 +59,9 @@ test("every relative link and anchor in the docs resolves", () => {
 test("every page, heading and decision that code, plans and scripts cite exists", () => {
   const files = ["src", "test", "workloads", "docker", ".ci", ".github"]
     .flatMap((root) => readdirSync(root, { recursive: true, encoding: "utf8" }).map((name) => join(root, name)))
-    .filter((file) => file !== "test/docs/links.test.ts" && statSync(file).isFile());
+    .filter(
+      (file) => file !== "test/docs/links.test.ts" && !file.includes("/node_modules/") && statSync(file).isFile(),
+    );
   const broken = files.flatMap((file) => brokenCitations(readFileSync(file, "utf8")).map((text) => `${file}: ${text}`));
   assert.deepEqual(broken, []);
 });

@@ -8,6 +8,8 @@ apps:
     user: daemon
     # A folder that this user may enter.
     dir: /
+    # A fault during the bootstrap would leave no standby to promote.
+    ready: { line: 'no action\. I am', within: 2m }
     keys: /service/test/leader
     # PostgreSQL's own lines say when it accepts writes. A standby is ready for "read-only connections".
     leads:

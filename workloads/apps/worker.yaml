@@ -6,6 +6,6 @@ apps:
     count: 3
     keys: worker/
     leads: { from: '^leading with token (?<token>\d+)', until: ^stepped down, token: token }
-phases: [{ name: steady, duration: 12s }]
+phases: [{ name: steady, duration: 5s }]
 faults:
-  - { partition: { app: worker, isolate: holder }, phase: steady, at: 2s, duration: 8s }
+  - { partition: { app: worker, isolate: holder }, phase: steady, at: 2s, until: lease-expired }

@@ -40,7 +40,7 @@ function shipped(suites: boolean): readonly ShippedPlan[] {
       const name = file.replaceAll("\\", "/").replace(EXTENSION, "");
       return (budget !== undefined) === suites ? [{ name, description }] : [];
     })
-    .sort((a, b) => a.name.split("/").length - b.name.split("/").length || (a.name < b.name ? -1 : 1));
+    .sort((a, b) => Number(a.name.includes("/")) - Number(b.name.includes("/")) || (a.name < b.name ? -1 : 1));
 }
 
 /** The path of the shipped plan or suite with this name, or null if there is none. */
