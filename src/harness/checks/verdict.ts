@@ -150,14 +150,15 @@ function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict
 }
 
 function checkEvidence(result: CheckResult): readonly Evidence[] {
-  const { check, warnings = [], tolerated = [] } = result;
+  const { check, warnings = [], tolerated = [], waived } = result;
   const topic = about("check", check);
   return [
     verdictEvidence(result),
     ...tolerated.map(({ deviation, count, summary }) =>
       waive("deviation", { ...topic, kind: "violation", summary: `Deviation ${deviation}: ${summary}` }, count),
     ),
-    ...warnings.map((summary): Evidence => ({ ...topic, kind: "warning", summary })),
+    ...(waived ? [waive(waived.by, { ...topic, kind: "violation", summary: waived.summary }, waived.count)] : []),
+    ...warnings.filter((summary) => summary !== waived?.summary).map((summary): Evidence => ({ ...topic, kind: "warning", summary })),
   ];
 }
 

@@ -30,6 +30,7 @@ export type WaiverName =
   | "deviation"
   | "declared-deviation"
   | "failed-store"
+  | "step-down"
   | "stalled-host"
   | "stalled-metric"
   | "unsettled-cluster"

@@ -1,7 +1,7 @@
 /** The result of checking a run (verdict.json): each check's findings, the thresholds and the exit code. */
 
 import type { DoubtCause } from "./doubts.ts";
-import type { Outcome, Status } from "./outcome.ts";
+import type { Outcome, Status, WaiverName } from "./outcome.ts";
 import type { CheckName } from "./plan.ts";
 import type { WindowSummary } from "./samples.ts";
 import type { HasTraits } from "./store-traits.ts";
@@ -126,6 +126,8 @@ export interface CheckResult {
   readonly unchecked?: readonly string[];
   /** Sentences on what is allowed but risky. They do not affect the verdict. */
   readonly warnings?: readonly string[];
+  /** The violations that a waiver made warnings. `summary` is the first of them, as it is in `warnings`. */
+  readonly waived?: { readonly by: WaiverName; readonly count: number; readonly summary: string };
   /** Only for the checks of applications. Absent in the verdicts of releases up to 4da1c54c. */
   readonly situations?: readonly Situation[];
   /** The violations that named deviations of the store explain. They are not among `findings`. */

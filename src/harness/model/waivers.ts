@@ -2,6 +2,7 @@
  * The policy on what a verdict may forgive. Evidence is never dropped: `waive` lowers it under the name of a row of
  * `WAIVERS`, and every output counts it. The caller establishes the fact that the row needs.
  */
+import { STEP_DOWN_MS } from "./app-checks.ts";
 import type { DoubtCause } from "./doubts.ts";
 import type { Evidence, FailureKind, WaiverName } from "./outcome.ts";
 
@@ -77,6 +78,14 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     becomes: "store-failed",
     needs: "The store had a violation, a crash or a liveness failure in the same run.",
     limit: "It applies only to the checks of an application.",
+  },
+  "step-down": {
+    scope: "run",
+    covers: ["violation"],
+    becomes: "warning",
+    needs:
+      "An instance acted as the holder beside its successor, or with an outdated token, after a fault on it or the store, or after losing its lease or key. `leads.stepDown` needs no such reason.",
+    limit: `It must step down within ${STEP_DOWN_MS / 1000} s, within one TTL of a revocation, or within \`leads.stepDown\` if the plan sets that.`,
   },
   "stalled-host": {
     scope: "run",

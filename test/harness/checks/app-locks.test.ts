@@ -7,6 +7,7 @@ import { isSteppingDown } from "../../../src/harness/checks/apps/holders.ts";
 import { failoversOf } from "../../../src/harness/metrics/locks.ts";
 import type { App } from "../../../src/harness/model/apps.ts";
 import { exit, fault, LEADS, recorded, resultOf, type Scenario, type Step } from "./app-scenario.ts";
+import { checkSome } from "./check-one.ts";
 
 const A = "w-n1";
 const B = "w-n2";
@@ -94,6 +95,16 @@ test("the loss of the hold's own lease or key gives 2 s to step down, and a revo
     removed(9.9, A, "other", "another key"),
   ])
     equal(exclusion(overlap(12, unrelated)), "two holders", JSON.stringify(unrelated));
+});
+
+test("waiver step-down stops at its limit and without a reason, and counts each overlap", () => {
+  const concluded = (steps: Step[]): unknown[] => {
+    const { outcome } = checkSome(["app-exclusion"], {}, { apps: recorded(tapped(steps)) });
+    return [outcome.status, outcome.waived, outcome.notes.filter(({ kind }) => kind === "warning").length];
+  };
+  const twice = overlap(12, leaseEnds(9, A), leaseEnds(19, B), ...takes(20, C), [22, B, "down"]);
+  deepEqual(concluded(twice), ["PASS", [{ by: "step-down", count: 2 }], 2]);
+  for (const steps of [overlap(13, leaseEnds(9, A)), overlap(12)]) deepEqual(concluded(steps), ["FAIL", undefined, 0]);
 });
 
 test("an instance that announces a hold which it has already lost has time to step down", () => {

@@ -136,7 +136,8 @@ test("tokens must grow, unless the lower one is a late announcement that is with
   const then = (line: string, ...more: Step[]): Step[] => [A, down(9), B, down(19, "b"), [20, "c", line], ...more];
   equal(fencing(then("leading 10")), "valid");
   equal(fencing(then("leading 0")), "token regression");
-  equal(fencing(then("leading 0", down(22, "c"))), "warning");
+  equal(fencing(then("leading 0", down(22, "c")), { events: fault(5, 20, "c") }), "warning");
+  equal(fencing(then("leading 0", down(22, "c"))), "unknown");
   equal(fencing(then("leading 2", down(20, "c"))), "reused token");
   equal(fencing(then("leading two")), "unknown");
   equal(fencing([A, down(2), [3, "a", "leading 1"]]), "valid");

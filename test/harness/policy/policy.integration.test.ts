@@ -50,6 +50,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   deviation: { from: ["violation"], to: "warning" },
   "declared-deviation": { from: ["violation"], to: "warning" },
   "failed-store": { from: ["violation"], to: "store-failed" },
+  "step-down": { from: ["violation"], to: "warning" },
   "stalled-host": { from: ["liveness"], to: "host-stall" },
   "planned-errors": { from: ["liveness"], to: "warning" },
   "damaged-member": { from: ["liveness"], to: "warning" },

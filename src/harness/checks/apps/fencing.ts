@@ -26,6 +26,7 @@ export const APP_FENCING: CheckKind = appCheck({
       locks.flatMap(({ holds }) => holds),
     );
     const warnings: string[] = [];
+    const stepDowns: string[] = [];
     const findings: Finding[] = [];
     const starved: Span[] = [];
     let tokens = 0;
@@ -49,7 +50,9 @@ export const APP_FENCING: CheckKind = appCheck({
         // A pause or a delayed response can make a correct instance announce a hold that is already over. Without such
         // a reason, only its line can have been late.
         const overtaken = { startNs: other.startNs, endNs: atNs };
-        const isOwedTime = reasons.find(lock, overtaken, hold) !== null || reasons.whyUnknown(atNs) !== null;
+        const reason = reasons.find(lock, overtaken, hold);
+        const whyUnknown = reasons.whyUnknown(atNs);
+        const isOwedTime = reason !== null || whyUnknown !== null;
         const lateness = [
           isOwedTime ? "no" : exceeds(overtaken, delayNs, starvation),
           ...hold.acting.map((span) => exceeds(span, stepDownNs(leads, span.startNs, [hold]) + delayNs, starvation)),
@@ -57,12 +60,15 @@ export const APP_FENCING: CheckKind = appCheck({
         const found = { class: isShared ? "reused token" : "token regression", text, atNs };
         if (isShared || lateness.includes("yes")) findings.push(findingOf(found, holdStep(hold), holdStep(other)));
         else if (lateness.includes("starved")) starved.push(hold);
-        else warnings.push(`${text}, for no longer than the time allowed to step down.`);
+        else if (reason !== null) stepDowns.push(`${text}, for no longer than the time allowed to step down.`);
+        else if (atNs - other.startNs <= delayNs) warnings.push(`${text}, which late output can explain.`);
+        else doubts.push(`${text}, and whether a lease had ended is unknown: ${whyUnknown}`);
       }
       tokens += owners.size;
     }
     const arose = locks.some(({ holds }) => holds.length > 1);
     const situations = [{ tests: "fencing", needs: "a second hold of the lock", arose }];
-    return { summary: plural(tokens, "token"), checked: tokens, findings, warnings, doubts, starved, situations };
+    const summary = plural(tokens, "token");
+    return { summary, checked: tokens, findings, warnings, stepDowns, doubts, starved, situations };
   },
 });

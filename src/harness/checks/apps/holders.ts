@@ -35,7 +35,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
     const locks = locksOf(records, events);
     const holds = locks.flatMap((lock) => lock.holds);
     const doubts = holdDoubts(records, holds);
-    const warnings: string[] = [];
+    const stepDowns: string[] = [];
     const findings: Finding[] = [];
     const starved: Span[] = [];
     for (const lock of locks) {
@@ -59,12 +59,12 @@ export const APP_EXCLUSION: CheckKind = appCheck({
         } else if (isLate === "starved") starved.push(overlap);
         else if (reason === null) doubts.push(`${both}, and whether a lease had ended is unknown: ${whyUnknown}`);
         else if (isOpenAtEnd(overlap)) doubts.push(`${both} until the end, within ${allowed}`);
-        else warnings.push(`${both}, within ${allowed} ${REASON_TEXTS[reason]}. ${FENCING}.`);
+        else stepDowns.push(`${both}, within ${allowed} ${REASON_TEXTS[reason]}. ${FENCING}.`);
       }
       doubts.push(...sharingDoubts(lock, unexplained));
     }
     const situations = situationsOf(locks);
-    return { summary: holdCount(holds), checked: holds.length, findings, warnings, doubts, starved, situations };
+    return { summary: holdCount(holds), checked: holds.length, findings, stepDowns, doubts, starved, situations };
   },
 });
 

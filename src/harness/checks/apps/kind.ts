@@ -37,6 +37,8 @@ export interface AppReport {
   readonly checked: number;
   readonly findings?: readonly Finding[];
   readonly warnings?: readonly string[];
+  /** A warning for each violation that the waiver `step-down` forgives. */
+  readonly stepDowns?: readonly string[];
   /** Leave out a situation of which the records cannot tell whether it arose. */
   readonly situations?: readonly NeededSituation[];
   /** Why the check cannot pass. */
@@ -77,10 +79,12 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
       const summary = reports.map((report) => report.summary).join(" ");
       const warnings = reports.flatMap((report) => report.warnings).slice(0, FINDINGS_SHOWN_MAX);
       const situations = reports.flatMap((report) => report.situations);
+      const stepDowns = reports.flatMap((report) => report.stepDowns);
       return {
         ...findings.result(labels, checked, cause ?? "valid", summary),
         ...(reports.length > 0 ? { summary } : {}),
         ...(warnings.length > 0 ? { warnings } : {}),
+        ...(stepDowns[0] ? { waived: { by: "step-down", count: stepDowns.length, summary: stepDowns[0] } } : {}),
         ...(situations.length > 0 ? { situations } : {}),
       };
     },
@@ -94,10 +98,12 @@ const CAUSES = ["host-stall", "missing-data", "nothing-to-check"] as const;
 interface Conclusion extends Required<Pick<CheckResult, "summary" | "warnings" | "situations">> {
   readonly checked: number;
   readonly doubt: Doubt | undefined;
+  readonly stepDowns: readonly string[];
 }
 
 function concluded(app: string, report: AppReport): Conclusion {
   const { checked, findings: [finding] = [], warnings = [], situations = [], doubts = [], starved = [] } = report;
+  const stepDowns = report.stepDowns ?? [];
   const missed = situations.filter(({ arose }) => !arose);
   const [doubt] = [
     ...starved.map((span): Doubt => ({ cause: "host-stall", text: starvedText(span) })),
@@ -113,7 +119,8 @@ function concluded(app: string, report: AppReport): Conclusion {
     summary: `${app}: ${report.summary}${caveat}.`,
     checked,
     doubt,
-    warnings: [...untested, ...warnings],
+    stepDowns,
+    warnings: [...untested, ...stepDowns, ...warnings],
     situations: situations.map(({ tests, needs, arose }) => ({ app, tests, needs, arose })),
   };
 }

@@ -1,6 +1,7 @@
 /** The format of verdict.json. */
 import { z } from "zod";
 import { DOUBT_CAUSES } from "../../model/doubts.ts";
+import { WAIVER_NAMES } from "../../model/waivers.ts";
 import type { StoredVerdict } from "../stored-causes.ts";
 import { type Format, format, number, numbers, text, texts } from "./format.ts";
 import { COMPARISON, OUTCOME, TRAITS, UNIT, WINDOW } from "./shared.ts";
@@ -55,6 +56,7 @@ const check = z.object({
   notExercised: texts.optional(),
   unchecked: texts.optional(),
   warnings: texts.optional(),
+  waived: z.object({ by: z.enum(WAIVER_NAMES), count: number, summary: text }).optional(),
   situations: z.array(z.object({ app: text, tests: text, needs: text, arose: z.boolean() })).optional(),
   tolerated: z.array(z.object({ deviation: text, count: number, summary: text })).optional(),
   tookMs: number,
