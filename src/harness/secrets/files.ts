@@ -1,5 +1,5 @@
 /** The files that an application's commands name, and which of them hold secrets. */
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { type Dirent, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseEnv } from "node:util";
 import { type App, commandsOf } from "../model/apps.ts";
@@ -14,7 +14,7 @@ const CONFIGURATION_MAX_BYTES = 128 * 1024;
 /** The most files and folders that one entry of `files` is searched through. */
 export const LISTED_MAX = 1000;
 /** What tools create, and the recipient's tools would create again. */
-const GENERATED = [".git", "node_modules", "__pycache__", ".venv"];
+const GENERATED = ["node_modules", "__pycache__"];
 /** In a program, `token = next` assigns no secret. */
 export const PROGRAM: RegExp = /\.([cm]?[jt]sx?|py|go|rb|rs|java|kt|cs|php|pl|lua|clj|exs?|sh)$/;
 
@@ -45,19 +45,29 @@ export function filesNamedBy(app: App): readonly NamedFile[] {
 }
 
 /**
- * `written`, and if that is a folder everything in it, relative to `dir`. Null if there are more than `LISTED_MAX`.
- * Links in a folder are left out, since they may lead anywhere.
+ * `written`, and if that is a folder everything in it, relative to `dir`. Null if there are more than `LISTED_MAX`, or
+ * if a folder cannot be read.
  */
 export function pathsUnder(dir: string, written: string): readonly string[] | null {
   const paths = [written];
   for (const path of paths) {
     const folder = resolve(dir, path);
     if (!existsSync(folder) || !statSync(folder).isDirectory()) continue;
-    for (const entry of readdirSync(folder, { withFileTypes: true }))
-      if (!entry.isSymbolicLink() && !GENERATED.includes(entry.name)) paths.push(join(path, entry.name));
+    try {
+      for (const { name } of readdirSync(folder, { withFileTypes: true }).filter(isSource)) paths.push(join(path, name));
+    } catch (error) {
+      if (!isSystemError(error)) throw error;
+      return null;
+    }
     if (paths.length > LISTED_MAX) return null;
   }
   return paths.sort();
+}
+
+/** A link may lead anywhere, and tools keep their state and credentials in hidden folders such as .git and .kube. */
+function isSource(entry: Dirent): boolean {
+  const isHiddenFolder = entry.isDirectory() && entry.name.startsWith(".");
+  return !entry.isSymbolicLink() && !isHiddenFolder && !GENERATED.includes(entry.name);
 }
 
 export function isEnvFile(path: string, option: string): boolean {

@@ -3,6 +3,7 @@ import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
+import { groupBy } from "../../../base/group-by.ts";
 import type { App } from "../../model/apps.ts";
 import { PLAN_MAX_BYTES } from "../../plan/text.ts";
 import { filesOfPlugin } from "../../plugins/files.ts";
@@ -30,6 +31,8 @@ interface AppFile {
   readonly text?: string;
   /** The option or the variable that names the file; empty if there is none. */
   readonly option: string;
+  /** The names of the folders on the way to it from the application's `dir`. */
+  readonly folders: readonly string[];
 }
 
 interface PackedApps {
@@ -76,7 +79,7 @@ export function packApps(apps: readonly App[]): PackedApps {
 function unpackedEntries({ name, dir, files = [] }: App): readonly string[] {
   return files.flatMap((written) => {
     if (!existsSync(resolve(dir, written))) return `${written} of ${name}, which was not found`;
-    return pathsUnder(dir, written) === null ? `${written} of ${name}, which has ${LISTED_MAX} entries or more` : [];
+    return pathsUnder(dir, written) === null ? `${written} of ${name}, which is unreadable or has ${LISTED_MAX} entries or more` : [];
   });
 }
 
@@ -90,9 +93,11 @@ function readFiles(all: readonly AppFile[]): Readonly<Record<"texts" | "omitted"
     if (reason !== null) omitted.set(file.path, reason);
   }
   let room = FILES_MAX_BYTES;
-  for (const { path, text: given } of new Map(all.map((file) => [file.path, file])).values()) {
+  for (const [path, uses] of groupBy(all, (file) => file.path)) {
     if (omitted.has(path)) continue;
-    const text = given ?? readText(path, room);
+    // A script needs only the type from package.json, but a plan that names the file needs all of it.
+    const excerpt = uses.every((use) => use.text !== undefined) ? uses[0]?.text : undefined;
+    const text = excerpt ?? readText(path, room);
     if (text === null) omitted.set(path, "is binary or too large");
     else if (text.search(PRIVATE_KEY) >= 0) omitted.set(path, "holds a private key");
     else {
@@ -111,21 +116,21 @@ function readText(path: string, maxBytes: number): string | null {
   return isUtf8(bytes) ? bytes.toString() : null;
 }
 
-/** Why the file's name, that of a link's target, or its option rules out sharing it; null if none does. */
-function whyPrivate({ path, option }: AppFile): string | null {
+/** Why the file's name, that of a link's target or a folder, or its option rules out sharing it, or null. */
+function whyPrivate({ path, option, folders }: AppFile): string | null {
   if (PROGRAM.test(realpathSync(path))) return null;
   const names = [path, realpathSync(path)].map((each) => basename(each));
   if (names.some((name) => isEnvFile(name, option))) return "is a .env file";
   if (names.some((name) => KEY_FILE.test(name))) return "holds a private key";
   const isCredentials = (name: string): boolean => CREDENTIALS_FILE.test(name) || name.split(".").some(mentionsSecret);
-  return [option, ...names].some(isCredentials) ? "holds credentials" : null;
+  return [option, ...names, ...folders].some(isCredentials) ? "holds credentials" : null;
 }
 
 function filesOfApp(app: App): readonly AppFile[] {
   return filesNamedBy(app)
     .filter(({ written }) => !isAbsolute(written))
     .flatMap(({ path, option }) =>
-      [...filesOfPlugin(path)].map((file) => ({ ...file, option: file.path === path ? option : "" })),
+      [...filesOfPlugin(path)].map((file) => ({ ...file, option: file.path === path ? option : "", folders: dirname(relative(app.dir, file.path)).split("/") })),
     );
 }
 

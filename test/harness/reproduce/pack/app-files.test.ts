@@ -174,8 +174,21 @@ test("a pack has the entries of `files` and the scripts of all commands, and nam
       "included go.mod",
       "included lib/a/b.py",
       "the recipient must supply gone of w, which was not found",
-      "the recipient must supply many of w, which has 1000 entries or more",
+      "the recipient must supply many of w, which is unreadable or has 1000 entries or more",
       "the recipient must supply lib/.env, which is a .env file",
     ],
   );
+});
+
+test("a listed folder brings its whole package.json, but neither hidden folders nor a folder of secrets", async (t) => {
+  const files = {
+    "src/app/package.json": '{ "dependencies": { "etcd3": "1.1.2" } }',
+    "src/app/worker.js": "",
+    "src/app/.kube/config": "confidential",
+    "src/app/secrets/db": "confidential",
+  };
+  const { text } = await packed(t, true, PLAN.replace("prepare: [./set-up]", "files: [.]"), files);
+  assert.match(text, /dependencies/);
+  assert.match(text, /secrets\/db, which holds credentials/);
+  assert.doesNotMatch(text, /confidential/);
 });
