@@ -158,7 +158,9 @@ function checkEvidence(result: CheckResult): readonly Evidence[] {
       waive("deviation", { ...topic, kind: "violation", summary: `Deviation ${deviation}: ${summary}` }, count),
     ),
     ...(waived ? [waive(waived.by, { ...topic, kind: "violation", summary: waived.summary }, waived.count)] : []),
-    ...warnings.filter((summary) => summary !== waived?.summary).map((summary): Evidence => ({ ...topic, kind: "warning", summary })),
+    ...warnings
+      .filter((summary) => summary !== waived?.summary)
+      .map((summary): Evidence => ({ ...topic, kind: "warning", summary })),
   ];
 }
 

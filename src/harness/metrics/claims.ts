@@ -11,12 +11,18 @@ import type { Span } from "./intervals.ts";
 
 /** How long an attempt to lock counts as asking. Repeated attempts are recorded only once a second. */
 const ATTEMPT_NS = 3e9;
+/** How many of an instance's latest claims are searched for that of a hold. */
+const CANDIDATES_MAX = 256;
 /** The lease id or UUID with which a key in a wait queue ends. */
-const WAITER_ID = /\/[\da-f-]{8,}$/i;
+const WAITER_ID = /\/([\da-f-]{8,})$/i;
+
+type LockNames = ReadonlySet<string | undefined>;
 
 /** A key that an instance asked for and got. In a wait queue, each waiter has one. */
 interface Claim {
   readonly owned: AppRecordOf<"key-owned">;
+  /** The part of the key that all contenders for one lock have in common. */
+  readonly lockKey: string;
   removed?: AppRecordOf<"key-removed">;
 }
 
@@ -43,16 +49,19 @@ export class Claims {
   readonly #losses: ReadonlyMap<string, readonly Loss[]>;
   readonly #lostLeases: ReadonlyMap<string | null, readonly Loss[]>;
   readonly #revocations: readonly Loss[];
+  readonly #exits: ReadonlyMap<string, readonly AppRecord[]>;
 
   constructor(records: readonly AppRecord[]) {
-    const claims = claimsOf(records);
+    const names = new Set(recordsOfKind(records, "acquired").map(({ lock }) => lock));
+    const claims = claimsOf(records, names);
     const losses = records.filter(isLoss);
     this.#byInstance = groupBy(claims, ({ owned }) => owned.instance);
-    this.#byLockKey = groupBy(claims, ({ owned }) => lockKey(owned));
-    this.#attempts = groupBy(recordsOfKind(records, "asked"), lockKey);
+    this.#byLockKey = groupBy(claims, ({ lockKey }) => lockKey);
+    this.#attempts = groupBy(recordsOfKind(records, "asked"), (asked) => lockKeyOf(asked, names));
     this.#losses = groupBy(losses, ({ instance }) => instance);
     this.#lostLeases = groupBy(recordsOfKind(losses, "lease-ended"), ({ lease }) => lease);
     this.#revocations = recordsOfKind(losses, "lease-revoked");
+    this.#exits = groupBy(recordsOfKind(records, "exited"), ({ instance }) => instance);
   }
 
   /** Adds the store's side to the holds of one lock, which are in order of their start. */
@@ -76,26 +85,19 @@ export class Claims {
     });
   }
 
-  /**
-   * When each instance asked for the lock of `holds`: it tried to get the lock's key, or had it in the store. Null if
-   * that key is unknown.
-   */
-  requestsFor(holds: readonly ClaimedHold[]): readonly (Span & { readonly instance: string })[] | null {
-    const owned = holds.flatMap(({ claim }) => claim?.owned ?? []);
-    // A single hold may have been linked to an unrelated key, such as the instance's registration.
-    const [key] = [...groupBy(owned, lockKey)].find(([, same]) => same.length >= holds.length / 2) ?? [];
-    if (key === undefined) return null;
+  /** When each instance asked for the lock of `holds`: it tried to get `key`, or had it and was still running. */
+  requestsFor(key: string, holds: readonly Hold[]): readonly (Span & { readonly instance: string })[] {
     const holdsBy = groupBy(holds, ({ acquired }) => acquired.instance);
     const attempts = (this.#attempts.get(key) ?? []).map(({ instance, atNs }) => {
       const own = holdsBy.get(instance) ?? [];
       const grantedNs = own[partitionPoint(own, ({ startNs }) => startNs < atNs)]?.startNs;
       return { instance, startNs: atNs, endNs: Math.min(atNs + ATTEMPT_NS, grantedNs ?? Number.POSITIVE_INFINITY) };
     });
-    const waits = (this.#byLockKey.get(key) ?? []).map(({ owned: { instance, atNs }, removed }) => ({
-      instance,
-      startNs: atNs,
-      endNs: removed?.atNs ?? Number.POSITIVE_INFINITY,
-    }));
+    const waits = (this.#byLockKey.get(key) ?? []).map(({ owned: { instance, atNs }, removed }) => {
+      const exits = this.#exits.get(instance) ?? [];
+      const exitNs = exits[partitionPoint(exits, (exit) => exit.atNs < atNs)]?.atNs ?? Number.POSITIVE_INFINITY;
+      return { instance, startNs: atNs, endNs: Math.min(removed?.atNs ?? exitNs, exitNs) };
+    });
     return [...attempts, ...waits];
   }
 
@@ -103,12 +105,19 @@ export class Claims {
   #claimOf({ acquired: { instance, lock = "" }, startNs }: Hold, sinceNs: number): Claim | undefined {
     const own = this.#byInstance.get(instance) ?? [];
     const countUntil = (ns: number): number => partitionPoint(own, ({ owned }) => owned.atNs <= ns);
-    const candidates = own.slice(countUntil(sinceNs), countUntil(startNs));
+    const end = countUntil(startNs);
+    const candidates = own.slice(Math.max(countUntil(sinceNs), end - CANDIDATES_MAX), end);
     return candidates.findLast(({ owned }) => owned.key.includes(lock)) ?? candidates.at(-1);
   }
 }
 
-function claimsOf(records: readonly AppRecord[]): readonly Claim[] {
+/** The `lockKey` of at least half of one lock's holds. A single hold may have been linked to an unrelated key. */
+export function commonKey(holds: readonly ClaimedHold[]): string | undefined {
+  const byKey = groupBy(holds, ({ claim }) => claim?.lockKey);
+  return [...byKey].find(([key, same]) => key !== undefined && same.length >= holds.length / 2)?.[0];
+}
+
+function claimsOf(records: readonly AppRecord[], names: LockNames): readonly Claim[] {
   const claims: Claim[] = [];
   const open = new Map<string, Claim>();
   for (const record of records) {
@@ -119,7 +128,7 @@ function claimsOf(records: readonly AppRecord[]): readonly Claim[] {
       if (claim !== undefined) claim.removed = record;
       open.delete(id);
     } else if (record.asked && claim === undefined) {
-      const created = { owned: record };
+      const created = { owned: record, lockKey: lockKeyOf(record, names) };
       open.set(id, created);
       claims.push(created);
     }
@@ -133,7 +142,7 @@ export function isLoss(record: AppRecord): record is Loss {
   return record.kind === "lease-revoked";
 }
 
-/** The part of a key that all contenders for one lock have in common. */
-function lockKey({ instance, key }: { readonly instance: string; readonly key: string }): string {
-  return key.replace(WAITER_ID, "").replace(instance, "");
+/** A lock may itself be named by an id, such as that of a job, which then does not stand for a waiter. */
+function lockKeyOf({ instance, key }: AppRecordOf<"asked" | "key-owned">, names: LockNames): string {
+  return key.replace(WAITER_ID, (segment, id: string) => (names.has(id) ? segment : "")).replace(instance, "");
 }

@@ -4,7 +4,7 @@ import { groupBy } from "../../base/group-by.ts";
 import { type AppRecord, recordsOfKind } from "../model/app-checks.ts";
 import { whyUnobserved } from "../model/app-traffic.ts";
 import type { RunEvent } from "../model/events.ts";
-import { type ClaimedHold, Claims, lossNs } from "./claims.ts";
+import { type ClaimedHold, Claims, commonKey, lossNs } from "./claims.ts";
 import { endsUnseen, faultTimes, holdsOf } from "./holds.ts";
 import type { Span } from "./intervals.ts";
 import { SpanSet } from "./span-set.ts";
@@ -40,17 +40,22 @@ export function locksOf(records: readonly AppRecord[], events: readonly RunEvent
   const isTapped = whyUnobserved(records) === null;
   const grants = groupBy(recordsOfKind(records, "lease-granted"), ({ lease }): string | null => lease);
   const anyTtlMs = longestTtlMs(records);
-  return [...groupBy(holdsOf(records), ({ acquired }) => acquired.lock)].map(([name, printed]) => {
+  const locks = [...groupBy(holdsOf(records), ({ acquired }) => acquired.lock)].map(([name, printed]) => {
     const claimed = claims.attachTo(printed);
+    return { name, claimed, key: commonKey(claimed) };
+  });
+  const locksByKey = groupBy(locks, ({ key }) => key);
+  return locks.map(({ name, claimed, key }) => {
     const ttlMs =
       longestTtlMs(claimed.flatMap(({ claim }) => grants.get(claim?.owned.lease ?? null) ?? [])) ?? anyTtlMs;
-    const requests = claims.requestsFor(claimed);
+    // A request for a key that several locks share may have been for any of them.
+    const requests = key !== undefined && locksByKey.get(key)?.length === 1 ? claims.requestsFor(key, claimed) : null;
     const holds = claimed.map((hold) => ({
       ...hold,
       isVoluntary: endsWithoutLoss(hold) && !endsUnseen(hold) && !faults.some((fault) => disturbs(fault, hold, ttlMs)),
     }));
     const contenders = new Set(
-      [...printed.map(({ acquired }) => acquired), ...(requests ?? [])].map(({ instance }) => instance),
+      [...claimed.map(({ acquired }) => acquired), ...(requests ?? [])].map(({ instance }) => instance),
     );
     return {
       name,

@@ -54,7 +54,8 @@ export function pathsUnder(dir: string, written: string): readonly string[] | nu
     const folder = resolve(dir, path);
     if (!existsSync(folder) || !statSync(folder).isDirectory()) continue;
     try {
-      for (const { name } of readdirSync(folder, { withFileTypes: true }).filter(isSource)) paths.push(join(path, name));
+      for (const { name } of readdirSync(folder, { withFileTypes: true }).filter(isSource))
+        paths.push(join(path, name));
     } catch (error) {
       if (!isSystemError(error)) throw error;
       return null;

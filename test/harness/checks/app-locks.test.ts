@@ -297,3 +297,51 @@ test("named locks are checked separately, and a line without a name releases all
   equal(failover([...spread, [4, B, exit(1)]], { leads }), "no holder");
   equal(failover([...spread, [4, A, "freed x"], removed(4, A, "owner", "locks/x")], { leads }), "valid");
 });
+
+test("a holder that has lost a short lock has time to step down only once, however many successors follow", () => {
+  const stuck = (length: number, until: number): Step[] => [
+    ...takes(5, A),
+    leaseEnds(9, A),
+    ...rounds(1.1, (at) => holds(9 + at, 9 + at + length, B)),
+    [until, A, "down"],
+  ];
+  deepEqual([exclusion(stuck(1, 12.4)), exclusion(stuck(1, 14))], ["valid", "two holders"]);
+  deepEqual([exclusion(stuck(0.2, 12.4)), exclusion(stuck(0.2, 14))], ["valid", "unknown"]);
+  // The rightful holder meets two instances that each announce a hold which is over.
+  const stale = [B, C].flatMap((name, i): Step[] => [
+    owns(1 + i, name),
+    leaseEnds(1.5 + i, name),
+    [10 + 10 * i, name, "leading"],
+    [11 + 10 * i, name, "down"],
+  ]);
+  equal(exclusion([...takes(5, A), ...stale]), "valid");
+});
+
+test("a holder that never asked for a lock has not tested exclusion", () => {
+  match(resultOf("app-exclusion", tapped([[1, A, "leading"]])).warnings?.[0] ?? "", /exclusion was not tested/);
+});
+
+test("a key that its holder left behind when it finished is no request for the lock", () => {
+  const finished: Step[] = [...takes(1, A), [2, A, exit(0)]];
+  deepEqual([failover(finished), failover([...finished, owns(1.5, B)])], ["valid", "no holder"]);
+});
+
+test("a request for the lock of one job is none for that of another, although their ids look like waiters", () => {
+  const leads = { from: "^got (?<job>\\S+)", lock: "job" };
+  const jobs = (keyOf: (job: string) => string): Step[] =>
+    ["10000001", "10000002"].flatMap((job, i) => holds(1 + 20 * i, 20 + 20 * i, A, keyOf(job), `got ${job}`));
+  const named = jobs((job) => `jobs/${job}`);
+  const hashed = jobs((job) => `jobs/${job.replaceAll("0", "f")}`);
+  deepEqual([failover(named, { leads }), failover(hashed, { leads })], ["valid", "unknown"]);
+});
+
+test("holds that are too short for the probes are no lack of a holder", () => {
+  const app = { probe: { command: ["p"], everyMs: 500, timeoutMs: 5000 } };
+  const verdictOf = (steps: Step[]): string => {
+    const { planned, records } = recorded(tapped([...holds(0.1, 0.5, A), ...steps]));
+    const apps = { planned: planned.map((plain) => ({ ...plain, ...app })), records, starvation: [] };
+    return checkSome(["app-failover"], {}, { apps }).verdict;
+  };
+  equal(verdictOf(rounds(1, (at) => [asks(at, B), owns(at + 0.1, B), removed(at + 0.2, B, "owner")])), "unknown");
+  equal(verdictOf(rounds(1, (at) => [asks(at, B)])), "invalid");
+});

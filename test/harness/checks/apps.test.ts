@@ -220,6 +220,19 @@ test("a view fails on a key that stayed wrong, and is inconclusive on one that k
   equal(view([], { app }), "unknown");
 });
 
+test("a fault on another application does not excuse a lag", () => {
+  const lags = [{ key: "k", state: "behind", startNs: 5e9, endNs: 9e9 }];
+  const app = { view: { prefix: "k", withinMs: 10_000, maxLagMs: 1000 } };
+  const own = recorded([[50, "w-n1", { kind: "lag-measured", lags, isComplete: true }]], { app });
+  const apps = { ...own, planned: own.planned.flatMap((first) => [first, { ...first, name: "x", view: undefined }]) };
+  deepEqual(
+    ["w-n1", "x-n1"].map(
+      (name) => checkSome(["app-view"], { events: fault(4, 10, name) }, { apps }).checks[0]?.findingsTotal,
+    ),
+    [0, 1],
+  );
+});
+
 test("the verdict names the application, unless the store failed", () => {
   const apps = recorded([A, B]);
   const own = checkSome(["app-exclusion"], {}, { apps });

@@ -5,7 +5,7 @@ import { faultTimes } from "../../metrics/holds.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { failoversOf, type Lock, type LockHold, locksOf, longestTtlMs, recoveryMs } from "../../metrics/locks.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
-import type { AppRecord, Leads } from "../../model/app-checks.ts";
+import { type AppRecord, type Leads, recordsOfKind } from "../../model/app-checks.ts";
 import { whyUnobserved } from "../../model/app-traffic.ts";
 import type { App } from "../../model/apps.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -39,10 +39,8 @@ export const APP_FAILOVER: CheckKind = appCheck({
     const failovers = failoversOf(records, events);
     const longest = failovers.length === 0 ? "" : `, the longest in ${formatRoughDuration(Math.max(...failovers))}`;
     const arose = locks.some(hasLostHolder);
-    const report = {
-      summary: `${plural(failovers.length, arose ? "failover" : "handover")}${longest}`,
-      checked: holds.length,
-    };
+    const noun = arose && !locks.some(hasVoluntaryRelease) ? "failover" : "handover";
+    const report = { summary: `${plural(failovers.length, noun)}${longest}`, checked: holds.length };
     const doubts = holdDoubts(records, holds);
     if (doubts.length > 0) return { ...report, doubts };
     // An exit on lost leadership is correct, so after the last one it is the plan that leaves no candidate.
@@ -62,6 +60,8 @@ export const APP_FAILOVER: CheckKind = appCheck({
       if (!vacancy.needsHolder) doubts.push(`${text}, and the records do not tell whether its work was done`);
       else if (leads.withinMs === undefined && lock.ttlMs === null && whyUnobserved(records) !== null)
         doubts.push(`${text}, and its TTL was not seen; set \`leads.within\``);
+      else if (app.probe !== undefined && hasRelease(records, vacancy))
+        doubts.push(`${text}, and the probes may have missed short holds`);
       else if (isLate === "starved") starved.push(vacancy);
       else {
         const none = plainStep(app.name, vacancy, "holder", "none");
@@ -132,6 +132,13 @@ function vacanciesOf(
       return last.isVoluntary && isObserved ? wanted : [...wanted, vacancy(gap, false)];
     });
   });
+}
+
+/** Whether an instance both got a key that it had asked for and gave it up within `span`. */
+function hasRelease(records: readonly AppRecord[], { startNs, endNs }: Span): boolean {
+  const within = records.filter(({ atNs }) => startNs < atNs && atNs < endNs);
+  const taken = new Set(recordsOfKind(within, "key-owned").flatMap(({ key, asked }) => (asked ? key : [])));
+  return recordsOfKind(within, "key-removed").some(({ key, by }) => by === "owner" && taken.has(key));
 }
 
 function hasVoluntaryRelease({ holds }: Lock): boolean {

@@ -7,6 +7,7 @@ import { lengthOf, type Span } from "../../metrics/intervals.ts";
 import { type Lock, type LockHold, locksOf } from "../../metrics/locks.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { AppRecord, Leads } from "../../model/app-checks.ts";
+import { whyUnobserved } from "../../model/app-traffic.ts";
 import { formatCount, formatRoughDuration, formatTimestamp, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
 import { findingOf } from "../findings.ts";
@@ -20,6 +21,8 @@ const FENCING = "Guard what the holder writes with a fencing token";
 interface Overlap extends Span {
   readonly former: LockHold;
   readonly next: LockHold;
+  /** When the time to step down began. A holder that has lost the lock does not get it anew for each successor. */
+  readonly sinceNs: number;
 }
 
 export const APP_EXCLUSION: CheckKind = appCheck({
@@ -41,29 +44,32 @@ export const APP_EXCLUSION: CheckKind = appCheck({
     for (const lock of locks) {
       const unexplained: Overlap[] = [];
       for (const overlap of overlapsOf(lock)) {
-        const { former, next, startNs, endNs } = overlap;
+        const { former, next, sinceNs, startNs, endNs } = overlap;
         const reason = reasons.find(lock, { startNs: former.startNs, endNs: startNs }, former, next);
         const whyUnknown = reasons.whyUnknown(startNs);
         const isOwedTime = reason !== null || whyUnknown !== null;
-        const allowedNs = isOwedTime ? stepDownNs(leads, startNs, [former, next]) : 0;
+        const allowedNs = isOwedTime ? stepDownNs(leads, sinceNs, [former, next]) : 0;
         if (!isExplained(overlap, reason, allowedNs, lock)) unexplained.push(overlap);
-        if (endNs - startNs <= delayNs) continue;
+        const isShort = endNs - startNs <= delayNs;
+        const isLate = exceeds({ startNs: sinceNs, endNs }, allowedNs + delayNs, starvation);
+        if (isShort && isLate === "no") continue;
         const both = `${former.acquired.instance} and ${next.acquired.instance} both ${ledText(lock)} for ${formatRoughDuration(endNs - startNs)} from ${formatTimestamp(startNs)}`;
-        const allowed = `the ${formatRoughDuration(allowedNs)} allowed to step down`;
-        const isLate = exceeds(overlap, allowedNs + delayNs, starvation);
-        if (isLate === "yes") {
+        const since = sinceNs < startNs ? ` from ${formatTimestamp(sinceNs)}` : "";
+        const allowed = `the ${formatRoughDuration(allowedNs)} allowed to step down${since}`;
+        if (isLate === "starved") starved.push(overlap);
+        else if (isShort) doubts.push(`${both}, beyond ${allowed}, although no longer than \`leads.outputDelay\``);
+        else if (isLate === "yes") {
           const text = `${both}, ${isOwedTime ? `beyond ${allowed}` : "although no fault, lost lease or lost key called for a new holder"}`;
           // Shrinking cuts the plan after `atNs`, so that is when the overlap became a violation.
-          const atNs = startNs + allowedNs + delayNs;
+          const atNs = Math.max(startNs, sinceNs + allowedNs) + delayNs;
           findings.push(findingOf({ class: "two holders", text, atNs }, holdStep(former), holdStep(next)));
-        } else if (isLate === "starved") starved.push(overlap);
-        else if (reason === null) doubts.push(`${both}, and whether a lease had ended is unknown: ${whyUnknown}`);
+        } else if (reason === null) doubts.push(`${both}, and whether a lease had ended is unknown: ${whyUnknown}`);
         else if (isOpenAtEnd(overlap)) doubts.push(`${both} until the end, within ${allowed}`);
         else stepDowns.push(`${both}, within ${allowed} ${REASON_TEXTS[reason]}. ${FENCING}.`);
       }
       doubts.push(...sharingDoubts(lock, unexplained));
     }
-    const situations = situationsOf(locks);
+    const situations = situationsOf(locks, records);
     return { summary: holdCount(holds), checked: holds.length, findings, stepDowns, doubts, starved, situations };
   },
 });
@@ -94,6 +100,8 @@ function isOpenAtEnd({ former, next }: Overlap): boolean {
 
 function* overlapsOf({ holds }: Lock): Generator<Overlap> {
   let open: LockHold[] = [];
+  /** For each time in which a holder acted, when it first met a successor after losing the lock. */
+  const succeeded = new Map<Span, number>();
   for (const next of holds) {
     open = open.filter(({ endNs }) => endNs > next.startNs);
     for (const former of open)
@@ -101,7 +109,10 @@ function* overlapsOf({ holds }: Lock): Generator<Overlap> {
         for (const b of next.acting) {
           const startNs = Math.max(a.startNs, b.startNs);
           const endNs = Math.min(a.endNs, b.endNs);
-          if (startNs < endNs) yield { startNs, endNs, former, next };
+          if (startNs >= endNs) continue;
+          const sinceNs = Math.min(startNs, succeeded.get(a) ?? startNs);
+          if (former.losses.some((loss) => lossNs(loss) <= startNs)) succeeded.set(a, sinceNs);
+          yield { startNs, endNs, sinceNs, former, next };
         }
     open.push(next);
   }
@@ -137,13 +148,13 @@ function sharingDoubts(lock: Lock, overlaps: readonly Overlap[]): readonly strin
 }
 
 /** Only the traffic shows that these situations did not arise, so they are left out where it may be incomplete. */
-function situationsOf(locks: readonly Lock[]): readonly NeededSituation[] {
+function situationsOf(locks: readonly Lock[], records: readonly AppRecord[]): readonly NeededSituation[] {
   const wasContended = locks.some(({ contenders }) => contenders.size > 1);
   const wasLost = locks.some(({ holds }) => holds.some((hold) => hadToStepDown(hold) && !endsUnseen(hold)));
   return [
     { tests: "exclusion", needs: "a second instance that asked for the lock", arose: wasContended },
     { tests: "stepping down", needs: "a running holder whose lease ended", arose: wasLost },
-  ].filter(({ arose }) => arose || locks.every(({ isObserved }) => isObserved));
+  ].filter(({ arose }) => arose || whyUnobserved(records) === null);
 }
 
 /** A holder that a fault ended before its lease did had no decision to make. */

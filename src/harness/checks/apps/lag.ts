@@ -4,7 +4,6 @@ import { faultTimes } from "../../metrics/holds.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { type AppRecordOf, recordsOfKind, type ViewLag } from "../../model/app-checks.ts";
-import { instanceNames } from "../../model/apps.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
 import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
@@ -16,7 +15,7 @@ import { type AppHistory, type AppReport, exceeds } from "./kind.ts";
 const WARNING_MS = 2000;
 
 /** The summary is empty, or continues that of the check. */
-export function lagReport(history: AppHistory): Required<Omit<AppReport, "checked" | "situations">> {
+export function lagReport(history: AppHistory): Required<Omit<AppReport, "checked" | "situations" | "stepDowns">> {
   const { app, records, starvation } = history;
   const maxLagMs = app.view?.maxLagMs;
   const limitNs = (maxLagMs ?? WARNING_MS) * 1e6;
@@ -46,10 +45,10 @@ export function lagReport(history: AppHistory): Required<Omit<AppReport, "checke
 
 /** The parts of an instance's lags in which no fault affected it or its members. */
 function lagsOutsideFaults(
-  { app, records, events }: AppHistory,
+  { instances, records, events }: AppHistory,
   { instance, lags }: AppRecordOf<"lag-measured">,
 ): ViewLag[] {
-  const others = instanceNames(app).filter((name) => name !== instance);
+  const others = [...instances].filter((name) => name !== instance);
   const faults = faultTimes(events).filter(
     ({ members }) => members.length === 0 || members.some((member) => !others.includes(member)),
   );

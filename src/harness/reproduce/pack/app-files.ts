@@ -79,7 +79,9 @@ export function packApps(apps: readonly App[]): PackedApps {
 function unpackedEntries({ name, dir, files = [] }: App): readonly string[] {
   return files.flatMap((written) => {
     if (!existsSync(resolve(dir, written))) return `${written} of ${name}, which was not found`;
-    return pathsUnder(dir, written) === null ? `${written} of ${name}, which is unreadable or has ${LISTED_MAX} entries or more` : [];
+    return pathsUnder(dir, written) === null
+      ? `${written} of ${name}, which is unreadable or has ${LISTED_MAX} entries or more`
+      : [];
   });
 }
 
@@ -130,7 +132,11 @@ function filesOfApp(app: App): readonly AppFile[] {
   return filesNamedBy(app)
     .filter(({ written }) => !isAbsolute(written))
     .flatMap(({ path, option }) =>
-      [...filesOfPlugin(path)].map((file) => ({ ...file, option: file.path === path ? option : "", folders: dirname(relative(app.dir, file.path)).split("/") })),
+      [...filesOfPlugin(path)].map((file) => ({
+        ...file,
+        option: file.path === path ? option : "",
+        folders: dirname(relative(app.dir, file.path)).split("/"),
+      })),
     );
 }
 
