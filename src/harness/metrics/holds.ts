@@ -1,5 +1,6 @@
 /** Derives from the records of one application who held its lock or leadership when. */
 
+import { groupBy } from "../../base/group-by.ts";
 import type { AppRecord, AppRecordOf } from "../model/app-checks.ts";
 import type { RunEvent } from "../model/events.ts";
 import { type FaultSpan, faultSpans } from "../model/fault-spans.ts";
@@ -48,6 +49,16 @@ export function holdsOf(records: readonly AppRecord[]): readonly Hold[] {
       open.set(record.instance, (open.get(record.instance) ?? new Map()).set(record.lock, record));
   }
   return holds.sort((a, b) => a.startNs - b.startNs);
+}
+
+/** Whether the hold lasts to the end of the records. */
+export function isOpen({ end }: Hold): boolean {
+  return end.kind === "ended";
+}
+
+/** The holds of each lock, by its name. */
+export function holdsByLock(records: readonly AppRecord[]): ReadonlyMap<string | undefined, readonly Hold[]> {
+  return groupBy(holdsOf(records), ({ acquired }) => acquired.lock);
 }
 
 /** Whether a failed probe ended the hold, so that what the instance then did is unknown. */

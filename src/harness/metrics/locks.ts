@@ -5,7 +5,7 @@ import { type AppRecord, recordsOfKind } from "../model/app-checks.ts";
 import { whyUnobserved } from "../model/app-traffic.ts";
 import type { RunEvent } from "../model/events.ts";
 import { type ClaimedHold, Claims, commonKey, lossNs } from "./claims.ts";
-import { endsUnseen, faultTimes, holdsOf } from "./holds.ts";
+import { endsUnseen, faultTimes, type Hold, holdsByLock } from "./holds.ts";
 import type { Span } from "./intervals.ts";
 import { SpanSet } from "./span-set.ts";
 
@@ -33,14 +33,18 @@ export interface Lock {
   readonly isObserved: boolean;
 }
 
-/** The locks that were held in one application's records. */
-export function locksOf(records: readonly AppRecord[], events: readonly RunEvent[]): readonly Lock[] {
+/** The locks that were held in one application's records. `held` can narrow that to some locks and holds. */
+export function locksOf(
+  records: readonly AppRecord[],
+  events: readonly RunEvent[],
+  held: Iterable<readonly [name: string | undefined, holds: readonly Hold[]]> = holdsByLock(records),
+): readonly Lock[] {
   const claims = new Claims(records);
   const faults = faultTimes(events);
   const isTapped = whyUnobserved(records) === null;
   const grants = groupBy(recordsOfKind(records, "lease-granted"), ({ lease }): string | null => lease);
   const anyTtlMs = longestTtlMs(records);
-  const locks = [...groupBy(holdsOf(records), ({ acquired }) => acquired.lock)].map(([name, printed]) => {
+  const locks = [...held].map(([name, printed]) => {
     const claimed = claims.attachTo(printed);
     return { name, claimed, key: commonKey(claimed) };
   });

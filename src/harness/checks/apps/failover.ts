@@ -1,7 +1,7 @@
 /** Checks that a lock or leadership gets a new holder in time, unless it is idle. */
 
 import { partitionPoint } from "../../../base/partition-point.ts";
-import { faultTimes } from "../../metrics/holds.ts";
+import { faultTimes, holdsByLock, isOpen } from "../../metrics/holds.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { failoversOf, type Lock, type LockHold, locksOf, longestTtlMs, recoveryMs } from "../../metrics/locks.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
@@ -14,6 +14,12 @@ import type { Finding } from "../../model/verdict.ts";
 import { findingOf, plainStep } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
 import { appCheck, endedAt, exceeds, holdDoubts, holdStep, ledText } from "./kind.ts";
+
+/**
+ * How many free locks, and how many holds of each, decide whether a run waits. That is computed while the instances
+ * run, so it must be quick. A wait that ends too soon can only make the check inconclusive.
+ */
+const RECENT_MAX = 100;
 
 /** A time without a holder and without a fault, in which the lock is not known to have been idle. */
 interface Vacancy extends Span {
@@ -81,13 +87,17 @@ export function isAwaitingHolder(
   nowNs: number,
 ): boolean {
   const records = endedAt(recorded, nowNs);
-  const locks = locksOf(records, events);
-  if (locks.length > 0)
-    return vacanciesOf(app, locks, records, events).some(
-      ({ isPending, startNs, lock }) => isPending && nowNs - startNs <= limitNs(app, lock.ttlMs),
-    );
-  const sinceNs = (events.findLast(({ kind }) => kind === "fault-healed") ?? records[0])?.atNs ?? 0;
-  return desertedNs(app, records) === null && nowNs - sinceNs <= limitNs(app, longestTtlMs(records));
+  const held = holdsByLock(records);
+  if (held.size === 0) {
+    const sinceNs = (events.findLast(({ kind }) => kind === "fault-healed") ?? records[0])?.atNs ?? 0;
+    return desertedNs(app, records) === null && nowNs - sinceNs <= limitNs(app, longestTtlMs(records));
+  }
+  const vacant = [...held].filter(([, holds]) => !holds.some(isOpen));
+  if (vacant.length === 0) return false;
+  const recent = vacant.slice(-RECENT_MAX).map(([name, holds]) => [name, holds.slice(-RECENT_MAX)] as const);
+  return vacanciesOf(app, locksOf(records, events, recent), records, events).some(
+    ({ isPending, startNs, lock }) => isPending && nowNs - startNs <= limitNs(app, lock.ttlMs),
+  );
 }
 
 /** How long a lock whose leases have this TTL may appear to have no holder, in ns. */

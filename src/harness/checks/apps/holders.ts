@@ -1,8 +1,8 @@
 /** Checks that each lock or leadership of an application has one holder at a time. */
 
 import { groupBy } from "../../../base/group-by.ts";
-import { lossNs } from "../../metrics/claims.ts";
-import { endsUnseen } from "../../metrics/holds.ts";
+import { type ClaimedHold, Claims, lossNs } from "../../metrics/claims.ts";
+import { endsUnseen, holdsByLock, isOpen } from "../../metrics/holds.ts";
 import { lengthOf, type Span } from "../../metrics/intervals.ts";
 import { type Lock, type LockHold, locksOf } from "../../metrics/locks.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
@@ -19,8 +19,8 @@ const FENCING = "Guard what the holder writes with a fencing token";
 
 /** A time in which two instances acted as the holder. */
 interface Overlap extends Span {
-  readonly former: LockHold;
-  readonly next: LockHold;
+  readonly former: ClaimedHold;
+  readonly next: ClaimedHold;
   /** When the time to step down began. A holder that has lost the lock does not get it anew for each successor. */
   readonly sinceNs: number;
 }
@@ -43,7 +43,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
     const starved: Span[] = [];
     for (const lock of locks) {
       const unexplained: Overlap[] = [];
-      for (const overlap of overlapsOf(lock)) {
+      for (const overlap of overlapsOf(lock.holds)) {
         const { former, next, sinceNs, startNs, endNs } = overlap;
         const reason = reasons.find(lock, { startNs: former.startNs, endNs: startNs }, former, next);
         const whyUnknown = reasons.whyUnknown(startNs);
@@ -64,7 +64,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
           const atNs = Math.max(startNs, sinceNs + allowedNs) + delayNs;
           findings.push(findingOf({ class: "two holders", text, atNs }, holdStep(former), holdStep(next)));
         } else if (reason === null) doubts.push(`${both}, and whether a lease had ended is unknown: ${whyUnknown}`);
-        else if (isOpenAtEnd(overlap)) doubts.push(`${both} until the end, within ${allowed}`);
+        else if (isOpen(former) && isOpen(next)) doubts.push(`${both} until the end, within ${allowed}`);
         else stepDowns.push(`${both}, within ${allowed} ${REASON_TEXTS[reason]}. ${FENCING}.`);
       }
       doubts.push(...sharingDoubts(lock, unexplained));
@@ -84,8 +84,12 @@ export function isSteppingDown(
   nowNs: number,
   latestNs: number = nowNs,
 ): boolean {
-  return locksOf(endedAt(records, nowNs), [])
-    .flatMap((lock) => [...overlapsOf(lock)])
+  const ended = endedAt(records, nowNs);
+  const contested = [...holdsByLock(ended).values()].filter((holds) => holds.filter(isOpen).length > 1);
+  if (contested.length === 0) return false;
+  const claims = new Claims(ended);
+  return contested
+    .flatMap((holds) => [...overlapsOf(claims.attachTo(holds.filter(isOpen)))])
     .filter(({ startNs, endNs }) => startNs <= latestNs && endNs === nowNs)
     .some(
       ({ former, next, startNs }) =>
@@ -93,13 +97,8 @@ export function isSteppingDown(
     );
 }
 
-/** A probed hold counts only up to its last probe, so the time of the end does not tell this. */
-function isOpenAtEnd({ former, next }: Overlap): boolean {
-  return former.end.kind === "ended" && next.end.kind === "ended";
-}
-
-function* overlapsOf({ holds }: Lock): Generator<Overlap> {
-  let open: LockHold[] = [];
+function* overlapsOf(holds: readonly ClaimedHold[]): Generator<Overlap> {
+  let open: ClaimedHold[] = [];
   /** For each time in which a holder acted, when it first met a successor after losing the lock. */
   const succeeded = new Map<Span, number>();
   for (const next of holds) {
@@ -130,7 +129,7 @@ function isExplained(overlap: Overlap, reason: Reason | null, allowedNs: number,
 }
 
 /** Whether the store's order has `first` give up its key before `second`, which has a key too, announced its hold. */
-function unlockedBefore(first: LockHold, second: LockHold): boolean {
+function unlockedBefore(first: ClaimedHold, second: ClaimedHold): boolean {
   const removed = first.claim?.removed;
   return removed?.by === "owner" && removed.earliestNs <= second.startNs && second.claim !== undefined;
 }

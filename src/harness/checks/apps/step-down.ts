@@ -1,9 +1,9 @@
 /** Decides whether an instance is owed time to step down from a lock that it no longer has, and how much. */
 
-import { type Loss, lossNs } from "../../metrics/claims.ts";
+import { type ClaimedHold, type Loss, lossNs } from "../../metrics/claims.ts";
 import { faultTimes } from "../../metrics/holds.ts";
 import type { Span } from "../../metrics/intervals.ts";
-import { disturbs, type Lock, type LockHold } from "../../metrics/locks.ts";
+import { disturbs, type Lock } from "../../metrics/locks.ts";
 import { type Leads, STEP_DOWN_MS } from "../../model/app-checks.ts";
 import { whyUnobserved } from "../../model/app-traffic.ts";
 import type { AppHistory } from "./kind.ts";
@@ -37,7 +37,7 @@ export class StepDownReasons {
    * Why `former` may have lost the lock unawares by the end of `span`, or null. A loss of `next` counts too, because a
    * delayed response makes an instance announce a hold that is already over.
    */
-  find({ ttlMs }: Lock, span: Span, former: LockHold, next?: LockHold): Reason | null {
+  find({ ttlMs }: Lock, span: Span, former: ClaimedHold, next?: ClaimedHold): Reason | null {
     const { app, instances } = this.#history;
     const { stepDownMs, outputDelayMs } = app.leads as Leads;
     if (stepDownMs !== undefined) return "plan";
@@ -61,7 +61,7 @@ export class StepDownReasons {
  * begins when a successor appears or a frozen instance resumes. A revocation extends it, because only a keepalive
  * reveals one.
  */
-export function stepDownNs({ stepDownMs }: Leads, startNs: number, holds: readonly LockHold[]): number {
+export function stepDownNs({ stepDownMs }: Leads, startNs: number, holds: readonly ClaimedHold[]): number {
   let untilNs = startNs + (stepDownMs ?? STEP_DOWN_MS) * 1e6;
   for (const loss of holds.flatMap(({ losses }) => losses))
     if (lossNs(loss) <= untilNs) untilNs = Math.max(untilNs, revocationDeadlineNs(loss, stepDownMs) ?? untilNs);

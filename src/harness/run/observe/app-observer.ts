@@ -6,14 +6,11 @@ import { WatchError } from "../../../client/watch.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { unfinished } from "../../checks/apps/exits.ts";
-import { isAwaitingHolder, limitNs } from "../../checks/apps/failover.ts";
-import { isSteppingDown } from "../../checks/apps/holders.ts";
 import type { Applications } from "../../cluster/applications.ts";
 import { clientOptionsOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { AppRecorder, displayText } from "../../history/apps/recorder.ts";
-import { longestTtlMs } from "../../metrics/locks.ts";
-import type { AppRecord, Leads } from "../../model/app-checks.ts";
+import type { AppRecord } from "../../model/app-checks.ts";
 import type { App } from "../../model/apps.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Journal } from "../journal.ts";
@@ -22,8 +19,6 @@ import { outlastLease } from "./apps/lease-expiry.ts";
 import { TrafficObserver } from "./apps/traffic.ts";
 
 const POLL_MS = 100;
-/** The application chooses its TTL, which must not keep a run from ending. */
-const AWAITED_TTL_MAX_MS = 300_000;
 
 interface Observed {
   readonly plan: Pick<Plan, "apps">;
@@ -89,12 +84,12 @@ export class AppObserver {
       await this.#traffic.finish(app);
       await Promise.all([
         app.finishWithin !== undefined && this.#awaitExits(app, app.finishWithin, recorder),
-        app.leads && this.#awaitHolders(app, app.leads, recorder),
+        examiner.awaitHolders(),
         examiner.views?.finish(),
       ]);
       await examiner.verify();
       // The holder may have changed meanwhile.
-      if (app.leads !== undefined) await this.#awaitHolders(app, app.leads, recorder);
+      await examiner.awaitHolders();
       await examiner.endProbes();
       recorder.end();
     });
@@ -128,19 +123,5 @@ export class AppObserver {
     const isOver = (): boolean => unfinished(app, recorder.records).length === 0;
     if (!isOver()) journal.note(`waiting up to ${timeoutMs / 1000} s for ${app.name} to exit`);
     await pollUntil(isOver, { clock: nodeClock, intervalMs: POLL_MS, timeoutMs, signal });
-  }
-
-  /** Waits until each lock has one holder or is idle, or until its lack or excess of holders has become a violation. */
-  async #awaitHolders(app: App, leads: Leads, { records, holder }: AppRecorder): Promise<void> {
-    const { journal, signal } = this.#context;
-    const startNs = journal.nowNs();
-    const isSettled = (): boolean =>
-      !isSteppingDown(leads, records, journal.nowNs(), startNs) &&
-      !isAwaitingHolder(app, records, journal.events, journal.nowNs());
-    if (isSettled()) return;
-    if (holder === null) journal.note(`waiting for ${app.name} to have a holder`);
-    const ttlMs = Math.min(longestTtlMs(records) ?? 0, AWAITED_TTL_MAX_MS);
-    const timeoutMs = limitNs(app, ttlMs) / 1e6;
-    await pollUntil(isSettled, { clock: nodeClock, intervalMs: POLL_MS, timeoutMs, signal });
   }
 }

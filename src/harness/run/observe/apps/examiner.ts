@@ -3,6 +3,7 @@ import type { Etcd } from "../../../../client/app/etcd.ts";
 import { verifyOf } from "../../../model/app-checks.ts";
 import { awaitReady, probeUntil, runVerify } from "./commands.ts";
 import type { AppContext } from "./context.ts";
+import { awaitHolders } from "./holders.ts";
 import { ViewObserver } from "./views.ts";
 
 /** Call `close` however the run ends. */
@@ -26,6 +27,11 @@ export class Examiner {
     // An instance may need keys to get ready.
     this.views?.startWriting();
     if (ready !== undefined) await awaitReady(this.#context, ready);
+  }
+
+  async awaitHolders(): Promise<void> {
+    const { leads } = this.#context.app;
+    if (leads !== undefined) await awaitHolders(this.#context, leads);
   }
 
   async verify(): Promise<void> {
