@@ -9,7 +9,7 @@ import { readVerdict } from "../../../../src/harness/history/run-files.ts";
 import { Workspace } from "../../../support/faultline.ts";
 
 const APP = fileURLToPath(new URL("../../runtimes/apps/app.js", import.meta.url));
-/** Logs in and takes a lease through the JSON gateway. Unlike etcdctl, it has no deadline that a slow host could miss. */
+/** Logs in and takes a lease through the JSON gateway, without a deadline that a slow host could miss. */
 const GRANT = `
 const [name, password] = process.env.ETCDCTL_USER.split(":");
 const post = (path, body, headers) =>
