@@ -124,6 +124,7 @@ export async function huntTarget(
   const result = await hunt(series, {
     plansMax,
     baseline,
+    takeCrashedControls: () => controls.takeCrashed(),
     findings,
     isQuiet: observer !== undefined,
     run: async (index) => {

@@ -13,6 +13,8 @@ interface HuntOptions {
   readonly plansMax: number;
   /** A run without faults that came before the random plans. It counts as a plan only if it failed. Default: none. */
   readonly baseline?: TrialRecord | undefined;
+  /** Returns the control runs in which a member has crashed since the last call. Each counts as a further plan. */
+  readonly takeCrashedControls?: () => readonly TrialRecord[];
   /** Generates and runs the plan with this index, counted from 0. */
   readonly run: (index: number) => Promise<TrialRecord>;
   /** Shrinks a violation or a crash, and returns null if it did not recur. Null if nothing is to be shrunk. */
@@ -156,11 +158,15 @@ export async function hunt(series: Series, options: HuntOptions): Promise<HuntRe
     if (!tally.add(record, series.elapsedMs) && foundIn(record).length > 0) options.discard(record);
     options.counted?.();
   };
+  const runPlan = async (index: number): Promise<void> => {
+    count(await options.run(index));
+    for (const control of options.takeCrashedControls?.() ?? []) count(control);
+  };
   if (baseline?.status === "FAIL") count(baseline);
   else if (baseline !== undefined) options.discard(baseline);
   await series.sideBySide(() => {
     const step = steps.next();
-    return step.done === true ? null : options.run(step.value).then(count);
+    return step.done === true ? null : runPlan(step.value);
   });
   const shrunk = new Map<FailureGroup, ShrunkPlan | null>();
   for (const [i, group] of due().entries()) {

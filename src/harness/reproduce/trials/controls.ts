@@ -26,6 +26,7 @@ export class Controls {
   readonly #run: (control: Plan) => Promise<TrialRecord>;
   /** By the control's JSON without its seed. */
   readonly #results = new Map<string, Promise<ControlResult>>();
+  readonly #crashed: TrialRecord[] = [];
 
   constructor(run: (control: Plan) => Promise<TrialRecord>) {
     this.#run = run;
@@ -37,7 +38,7 @@ export class Controls {
     // Thresholds may name the faults.
     const control = { ...plan, description: "", faults: [], thresholds: [], checks: [APP_VERIFY.name] };
     const key = JSON.stringify({ ...control, seed: 0 });
-    const pending = this.#results.get(key) ?? this.#run(control).then(resultIn);
+    const pending = this.#results.get(key) ?? this.#runControl(control);
     if (this.#results.size >= RESULTS_MAX) this.#results.clear();
     this.#results.set(key, pending);
     const result = await pending;
@@ -50,24 +51,43 @@ export class Controls {
    * `original` that has failed, and that needs no fault to do so, the failure stands. Rejects as `run` does.
    */
   async confirm(record: TrialRecord, original?: Plan): Promise<TrialRecord> {
-    const { plan, failures, anomalies } = record;
+    const { plan, failures } = record;
     if (!failures.some(isOfVerify)) return record;
     if (original !== undefined && (await this.#resultOf(original)) === "failed") return record;
     if ((await this.#resultOf(plan)) === "passed") return record;
-    const summary = "`verify` failed, but the same plan did not pass without faults either";
-    const evidence = record.evidence.map((piece) =>
-      piece.kind === "violation" && sourceName(piece, "check") === APP_VERIFY.name
-        ? waive("failed-control", { ...piece, summary, details: [piece.summary] })
-        : piece,
-    );
-    return {
-      ...record,
-      status: evidence.some(({ kind }) => isFailure(kind)) ? "FAIL" : "INCONCLUSIVE",
-      failures: failures.filter((failure) => !isOfVerify(failure)),
-      anomalies: [...anomalies, { kind: "inconclusive", cause: "undecided", check: APP_VERIFY.name }],
-      evidence,
-    };
+    return withVerifyWaived(record);
   }
+
+  /** Returns the control runs in which a member has crashed since the last call. */
+  takeCrashed(): readonly TrialRecord[] {
+    return this.#crashed.splice(0);
+  }
+
+  async #runControl(control: Plan): Promise<ControlResult> {
+    const record = await this.#run(control);
+    const { failures } = record;
+    if (!failures.some(({ kind }) => kind === "crash")) return resultIn(record);
+    // The crash was a fault, so this run does not tell how `verify` ends without one.
+    this.#crashed.push(failures.some(isOfVerify) ? withVerifyWaived(record) : record);
+    return "undecided";
+  }
+}
+
+function withVerifyWaived(record: TrialRecord): TrialRecord {
+  const { failures, anomalies } = record;
+  const summary = "`verify` failed, but the same plan did not pass without faults either";
+  const evidence = record.evidence.map((piece) =>
+    piece.kind === "violation" && sourceName(piece, "check") === APP_VERIFY.name
+      ? waive("failed-control", { ...piece, summary, details: [piece.summary] })
+      : piece,
+  );
+  return {
+    ...record,
+    status: evidence.some(({ kind }) => isFailure(kind)) ? "FAIL" : "INCONCLUSIVE",
+    failures: failures.filter((failure) => !isOfVerify(failure)),
+    anomalies: [...anomalies, { kind: "inconclusive", cause: "undecided", check: APP_VERIFY.name }],
+    evidence,
+  };
 }
 
 function resultIn({ folder, failures, anomalies, idle }: TrialRecord): ControlResult {

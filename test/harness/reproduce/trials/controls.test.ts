@@ -5,9 +5,13 @@ import type { Plan } from "../../../../src/harness/model/plan.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { Findings } from "../../../../src/harness/reproduce/hunt/findings.ts";
+import { hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { Controls } from "../../../../src/harness/reproduce/trials/controls.ts";
 import { failureName } from "../../../../src/harness/reproduce/trials/failure.ts";
 import { type TrialRecord, trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
+import { Series } from "../../../../src/harness/run/series/series.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
 import { VALID, verdictOf } from "../failures.ts";
 
 const TEXT = `name: p
@@ -58,6 +62,24 @@ test("an undecided control is run again for the next failure", async () => {
   const controls = scripted(runWith(UNDECIDED), runWith(PASSED));
   await controls.confirm(runWith(FAILED));
   assert.equal((await controls.confirm(runWith(FAILED))).status, "FAIL");
+});
+
+test("a crash in a control is a failure of the hunt, and decides nothing about verify", async () => {
+  const failed = runWith(FAILED);
+  const crash = { kind: "crash", site: "panic" } as const;
+  const controls = scripted({ ...failed, failures: [...failed.failures, crash] });
+  const { kinds } = await hunt(new Series(new FakeContext(), { lanesMax: 1 }), {
+    plansMax: 1,
+    findings: new Findings(BUILT_IN),
+    run: () => controls.confirm(failed),
+    takeCrashedControls: () => controls.takeCrashed(),
+    shrink: null,
+    discard: () => undefined,
+  });
+  assert.deepEqual(
+    kinds.map(({ failure }) => failure.kind),
+    ["inconclusive", "crash"],
+  );
 });
 
 test("a candidate without faults does not reproduce a failure that needed one", async () => {
