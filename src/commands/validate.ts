@@ -107,6 +107,7 @@ async function validateSuite(
     ...(options.target === undefined ? {} : { target: [options.target] }),
     ...(options.thresholds === undefined ? {} : { thresholds: options.thresholds }),
     ...(lacksBaseline ? { against: "ts", isAgainstUnknown: true } : {}),
+    refusesImpossible: true,
   };
   const { name, entries, known } = await loadSuite(file, overrides, text);
   for (const { plan, registry } of entries) await refuseFlags(plan, registry);

@@ -11,7 +11,8 @@ import { withTarget } from "../../harness/plan/overrides.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { Registry } from "../../harness/registry.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
-import { whyImpossible } from "../../harness/run/launch/possible.ts";
+import { RunError } from "../../harness/run/error.ts";
+import { refusalOf } from "../../harness/run/launch/possible.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
@@ -81,9 +82,12 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   // A safety plan that a target rules out would otherwise be refused only after the capacity run.
   for (const { target } of [request.a, request.b]) {
     const plan = withTarget(request.safety, target, request.registry);
-    const reason = whyImpossible({ plan, registry: request.registry });
-    if (reason !== null)
-      throw new CommandError(`safety plan ${request.safety.name}: ${reason}; choose another with --safety-plan`);
+    const refusal = refusalOf({ plan, registry: request.registry });
+    if (refusal instanceof RunError && refusal.kind === "environment") throw refusal;
+    if (refusal !== null)
+      throw new CommandError(
+        `safety plan ${request.safety.name}: ${refusal.message}; choose another with --safety-plan`,
+      );
   }
   return await withSeriesContext("stopping", async (context) => {
     const comparison = await compare({ ...request, ...context });

@@ -44,6 +44,8 @@ export function withOverrides(plan: Plan, overrides: PlanOverrides, kinds: PlanK
   const members = isExternal(target) ? target.endpoints.length : memberCount(target, plan.members);
   const runtime = overrides.runtime ?? plan.runtime;
   const proxy = overrides.proxy ?? plan.proxy;
+  const misplaced = whyMisplaced({ ...plan, target, runtime });
+  if (misplaced !== null) throw new PlanError(`${file}: ${misplaced}`);
   if (plan.topology !== undefined && isExternal(target))
     throw new PlanError(`${file}: topology: ${NO_TOPOLOGY_OUTSIDE}`);
   const faults = overrides.upgradeTo === undefined ? plan.faults : upgradingTo(overrides.upgradeTo, plan, file);
@@ -59,6 +61,16 @@ export function withOverrides(plan: Plan, overrides: PlanOverrides, kinds: PlanK
   // Another target may lack a member that a threshold names, and a run evaluates only the thresholds that it can read.
   refuseInvalidThresholds(resized, `${file}, with overrides`);
   return withThresholds(resized, overrides.thresholds ?? [], "--threshold");
+}
+
+/** The part of `whyImpossible` that already keeps a plan from loading: keys that its runtime or target cannot have. */
+export function whyMisplaced({ apps, resources, runtime, target }: Plan): string | null {
+  if (apps !== undefined && (runtime === "kubernetes" || isExternal(target)))
+    return "apps need a cluster that faultline launches with the runtime process or docker";
+  const isLimited = Object.values(resources).some((limit) => limit !== null);
+  if (isLimited && runtime === "process" && !isExternal(target))
+    return "resources are container limits; run this plan with --runtime docker";
+  return null;
 }
 
 /** Replaces the plan's target. Default checks are replaced by those that the new target's profile allows. */

@@ -13,7 +13,7 @@ import type { Registry } from "../registry.ts";
 import { EMPTY_PLAN } from "../reproduce/hunt/ground.ts";
 import { exitCodeOfError } from "../run/error.ts";
 import { accessOf } from "../run/launch/access.ts";
-import { refuseImpossible } from "../run/launch/possible.ts";
+import { whyImpossible, whyOutsideProfile } from "../run/launch/possible.ts";
 import {
   findPlan,
   type LoadedPlan,
@@ -35,6 +35,11 @@ export interface LoadSuiteOptions extends Pick<PlanFileOptions, "trust"> {
   readonly against?: string;
   /** Whether `against` is only a placeholder, so that upgrades cannot be checked against it. Default: false. */
   readonly isAgainstUnknown?: boolean;
+  /**
+   * Whether any impossible plan is an error. Default: false, so that only its own run is refused, which a shard or a
+   * short budget may never reach.
+   */
+  readonly refusesImpossible?: boolean;
   /** The time budget in milliseconds. */
   readonly budget?: number;
   /** A file with more thresholds. */
@@ -98,7 +103,7 @@ function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
   };
 }
 
-/** Loads a plan exactly as its run will, so that a plan that cannot run is rejected before the suite starts. */
+/** Loads a plan exactly as its run will, so that an invalid plan is rejected before the suite starts. */
 async function load(
   argument: string,
   target: string,
@@ -124,6 +129,8 @@ async function load(
   accessOf(loaded, {});
   // A hunt draws its own faults, and a comparison injects none.
   const faults = part === "hunts" || part === "compare" ? [] : loaded.plan.faults;
-  refuseImpossible({ ...loaded, plan: { ...loaded.plan, faults } });
+  const whyRefused = options.refusesImpossible === true ? whyImpossible : whyOutsideProfile;
+  const reason = whyRefused({ ...loaded, plan: { ...loaded.plan, faults } });
+  if (reason !== null) throw new PlanError(reason);
   return loaded;
 }

@@ -91,7 +91,7 @@ test("what a target does not support is refused in one line, before a run folder
   ] as const)
     await assert.rejects(run(planOf("wrapped", rest), reportsDir), (error: Error) => {
       assert.match(error.message, message);
-      return exitCodeOfError(error) === 64;
+      return exitCodeOfError(error) === (rest === "runtime: docker" ? 69 : 64);
     });
   assert.deepEqual(readdirSync(reportsDir), []);
 });

@@ -19,6 +19,8 @@ import {
 } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { checkErrors } from "../../plan/checks.ts";
+import { PlanError } from "../../plan/error.ts";
+import { whyMisplaced } from "../../plan/overrides.ts";
 import { whyNotOnRoles } from "../../plan/roles.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { descriptionOf } from "../../targets/file/kind.ts";
@@ -48,29 +50,36 @@ interface PlanUse extends LoadedPlan {
  * Throws `TargetError` if a target file has changed since the plan was loaded.
  */
 export function whyImpossible(use: PlanUse): string | null {
-  const { plan, registry } = use;
-  const { target } = plan;
-  if (plan.apps !== undefined && (plan.runtime === "kubernetes" || isExternal(target)))
-    return "apps need a cluster that faultline launches with the runtime process or docker";
-  const outsideProfile = use.withoutLoad ? null : whyOutsideProfile(use);
-  if (isExternal(target)) return outsideProfile ?? whyNotOnExternal(use);
-  return (
-    outsideProfile ??
-    whyNotOnRoles(plan, registry.faults) ??
-    whyNotInRuntime(plan) ??
-    whyNoFault(target, use) ??
-    firstReason([target, ...otherTargets(plan, registry).values()], (launched) => whyNotOnTarget(launched, use))
-  );
+  return refusalOf(use)?.message ?? null;
 }
 
-/** Throws the reason of `whyImpossible` as a `RunError`. */
+/** Throws the reason of `whyImpossible` as a `PlanError` or `RunError`. */
 export function refuseImpossible(use: PlanUse): void {
-  const reason = whyImpossible(use);
-  if (reason !== null) throw new RunError(reason, "usage");
+  const refusal = refusalOf(use);
+  if (refusal !== null) throw refusal;
+}
+
+/** The error that `refuseImpossible` throws, or null. Programs and scripts rely on its class and exit code. */
+export function refusalOf(use: PlanUse): PlanError | RunError | null {
+  const { plan } = use;
+  const { target } = plan;
+  const invalid = whyMisplaced(plan) ?? whyNotOnExternal(use);
+  if (invalid !== null) return new PlanError(invalid);
+  const outsideProfile = use.withoutLoad ? null : whyOutsideProfile(use);
+  if (outsideProfile !== null) return new RunError(outsideProfile, "usage");
+  if (isExternal(target)) return null;
+  const targets = [target, ...otherTargets(plan, use.registry).values()];
+  const unsupported =
+    whyNotOnRoles(plan, use.registry.faults) ??
+    whyNoFault(target, use) ??
+    firstReason(targets, (launched) => whyNoCapability(launched, use));
+  if (unsupported !== null) return new RunError(unsupported, "usage");
+  const unavailable = whyNotInRuntime(plan) ?? firstReason(targets, (launched) => whyNoImage(launched, use));
+  return unavailable === null ? null : new RunError(unavailable, "environment");
 }
 
 /** Covers the load and the checks. Faults declare the profile that they need. */
-function whyOutsideProfile({ plan, registry }: LoadedPlan): string | null {
+export function whyOutsideProfile({ plan, registry }: LoadedPlan): string | null {
   const { profile } = traitsOf(plan.target);
   if (profile === "etcd") return null;
   const parts = [
@@ -89,12 +98,7 @@ function whyNotOnExternal({ plan, registry }: LoadedPlan): string | null {
   return whyNotOnRoles(plan, registry.faults);
 }
 
-function whyNotInRuntime({ runtime, proxy, target, resources, peerTls }: Plan): string | null {
-  if (runtime === "process") {
-    const isLimited = Object.values(resources).some((limit) => limit !== null);
-    return isLimited ? "resources are container limits; run this plan with --runtime docker" : null;
-  }
-  if (peerTls === true) return "peerTls: run this plan with --runtime process";
+function whyNotInRuntime({ runtime, proxy, target, resources }: Plan): string | null {
   if (runtime === "kubernetes" && proxy === "toxiproxy")
     return "on Kubernetes only the embedded proxy is available: use --proxy embedded";
   if (runtime === "docker" && isFileTarget(target) && resources.dataMegabytes !== null)
@@ -102,15 +106,22 @@ function whyNotInRuntime({ runtime, proxy, target, resources, peerTls }: Plan): 
   return null;
 }
 
-function whyNotOnTarget(target: LaunchedTarget, { plan, registry, profile, found }: PlanUse): string | null {
+function whyNoCapability(target: LaunchedTarget, { plan, registry, profile }: PlanUse): string | null {
   const name = formatTarget(target, registry.targets);
-  const { capabilities, image, hasLocalImage } = describeTarget(target, registry.targets);
+  const { capabilities } = describeTarget(target, registry.targets);
+  if (plan.peerTls === true && plan.runtime !== "process") return "peerTls: run this plan with --runtime process";
   if (plan.peerTls === true && !capabilities.includes("peer-tls")) return `peerTls: ${name} does not support it`;
   if (profile === true && !capabilities.includes("cpu-profiles"))
     return `--profile: ${name} does not serve CPU profiles`;
+  return null;
+}
+
+function whyNoImage(target: LaunchedTarget, { plan, registry, found }: PlanUse): string | null {
   // A load pod is given the images that were found, and cannot read the target file that names them.
   if (plan.runtime === "process" || found !== undefined) return null;
   if (isFileTarget(target)) return whyNoRoleImages(target, plan);
+  const name = formatTarget(target, registry.targets);
+  const { image, hasLocalImage } = describeTarget(target, registry.targets);
   if (image === undefined) return `${name} has no container image: run it without --runtime ${plan.runtime}`;
   if (plan.runtime === "kubernetes" && hasLocalImage === true)
     return `${name} is a program on this machine, and pods need an image: use a release, such as etcd@${NEWEST_ETCD}, or a target file with an image`;

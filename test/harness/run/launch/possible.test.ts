@@ -9,6 +9,7 @@ import { searchOptionsOf } from "../../../../src/harness/reproduce/shrink/shrink
 import { whyImpossible } from "../../../../src/harness/run/launch/possible.ts";
 import { loadPlanFile, loadPlanText } from "../../../../src/harness/run/plan-file.ts";
 import { runPlan } from "../../../../src/harness/run-plan.ts";
+import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { buildOf } from "../../cluster/programs.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { FakeContext } from "../series/series-context.ts";
@@ -22,8 +23,10 @@ const planText = (lines: readonly string[]): string => ["name: p", PHASES, ...li
 const load = (...lines: readonly string[]) => loadPlanText(planText(lines), "p", ".", {});
 const POWER_LOSS = fault("power-loss: { member: all }");
 
-/** Each plan is possible without any one of its lines. */
-const IMPOSSIBLE: readonly (readonly [RegExp, ...string[]])[] = [
+/** A reason and the lines of a plan, which is possible without any one of them. */
+type Refused = readonly [RegExp, ...string[]];
+
+const UNSUPPORTED: readonly Refused[] = [
   [/clocks and lock sites need --runtime process/, DOCKER, fault("clock: { member: n1, rate: 2 }")],
   [/Docker volumes cannot lose power/, DOCKER, POWER_LOSS],
   [/a pod's volume cannot lose power/, PODS, POWER_LOSS],
@@ -34,19 +37,23 @@ const IMPOSSIBLE: readonly (readonly [RegExp, ...string[]])[] = [
   [/Shopify's image cannot/, DOCKER, SHOPIFY, fault("disk: { member: n1, is: slow }")],
   [/in containers only etcd-ts/, DOCKER, "target: etcd", fault("disk: { member: n1, is: slow }")],
   [/can drop unsynced writes/, "target: etcd", fault("disk: { member: n1, is: lossy }")],
+];
+const UNAVAILABLE: readonly Refused[] = [
   [/role kine has no `image`/, DOCKER, "target: kine"],
   [/etcd is a program on this machine/, PODS, "target: etcd"],
   [/only the embedded proxy/, PODS, SHOPIFY],
-  [/apps need a cluster/, PODS, "apps: [{ name: a }]"],
-  [/resources are container limits/, "resources: { cpus: 1 }"],
+];
+const IMPOSSIBLE = [
+  ...UNSUPPORTED.map((row) => ["usage", ...row] as const),
+  ...UNAVAILABLE.map((row) => ["environment", ...row] as const),
 ];
 
-for (const [reason, ...lines] of IMPOSSIBLE)
+for (const [kind, reason, ...lines] of IMPOSSIBLE)
   test(`refused everywhere: ${lines.join(", ")}`, async (t) => {
     const folder = temporaryDirectory(t);
     const file = join(folder, "plan.yaml");
     writeFileSync(file, planText(lines));
-    const refusal = { message: reason, kind: "usage" };
+    const refusal = { message: reason, kind };
     await assert.rejects(validate(file, {}), refusal);
 
     const loaded = await loadPlanFile(file);
@@ -61,6 +68,11 @@ for (const [reason, ...lines] of IMPOSSIBLE)
 
     for (const index of lines.keys()) assert.equal(whyImpossible(await load(...lines.toSpliced(index, 1))), null);
   });
+
+test("applications in pods and limits on processes keep a plan from loading", async () => {
+  await assert.rejects(load(PODS, "apps: [{ name: a }]"), /^PlanError: p: apps need a cluster/);
+  await assert.rejects(load("resources: { cpus: 1 }"), /^PlanError: p: resources are container limits/);
+});
 
 test("a nemesis that does not list packet loss works with Shopify's proxy", async () => {
   assert.equal(whyImpossible(await load(SHOPIFY, fault("nemesis: {}"))), null);
@@ -78,4 +90,6 @@ test("a suite's upgrades are checked against its baseline, but only if it names 
   await validate(file, {});
   writeFileSync(file, `${suite}\nagainst: etcd@3.5.9`);
   await assert.rejects(validate(file, {}), /one minor version at a time/);
+  // The suite's other plans, or other shards, can still run.
+  await loadSuite(file, { registry: BUILT_IN });
 });
