@@ -138,9 +138,11 @@ export class SuiteRunner {
   /** Runs until nothing is left, the budget is spent, or an interrupt. Rejects as `options.run` does. */
   async run(): Promise<void> {
     const series = this.#series;
+    // A slow probe must not decide whether a tight budget allows any run at all.
+    const beforeProbeMs = series.leftMs;
     if (this.#probes.length === 0) await this.#probe();
-    for (const _ of series.steps()) {
-      const job = nextRun(this.#share, this.#attempts, this.#series.leftMs);
+    for (const step of series.steps()) {
+      const job = nextRun(this.#share, this.#attempts, step === 0 ? beforeProbeMs : series.leftMs);
       if (job === null) break;
       const ended = await this.#run(job);
       if (ended === null) continue;

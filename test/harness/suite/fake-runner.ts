@@ -57,6 +57,8 @@ export class FakeSuiteRunner {
   startMs: number = Date.UTC(2026, 0, 1, 2);
   /** The times that the host probes report. */
   machine: ProbeTimes = { cpu: 1_000_000 };
+  /** How much of the budget each probe of the host takes. */
+  probeMs = 0;
 
   async run(
     suite: Suite,
@@ -71,6 +73,7 @@ export class FakeSuiteRunner {
       by = signal;
       controller.abort();
     };
+    let probedMs = 0;
     return await runSuite({
       suite,
       reportsDir: this.reports,
@@ -78,6 +81,7 @@ export class FakeSuiteRunner {
       shard,
       randomSeed: () => 5,
       now: () => now,
+      nowMs: () => performance.now() + probedMs,
       startOver,
       version,
       program: "faultline",
@@ -98,7 +102,10 @@ export class FakeSuiteRunner {
         const attempt = { ...this.#passed(request), ...result };
         return { ...attempt, evidence: result.evidence ?? evidenceImplied(attempt) };
       },
-      probe: () => this.machine,
+      probe: () => {
+        probedMs += this.probeMs;
+        return this.machine;
+      },
     });
   }
 

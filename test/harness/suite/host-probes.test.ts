@@ -53,3 +53,16 @@ test("the final reference run is not estimated from a longer plan of the same na
   await fake.run(await suiteOf(SUITE), (run) => (run === "steady on ts" ? { tookMs: 3_600_000 } : {}));
   assert.equal(fake.ran.length, 3);
 });
+
+test("a slow probe does not prevent the first run, but counts against the later ones", async (t) => {
+  const fake = new FakeSuiteRunner();
+  t.after(() => fake.remove());
+  const suite = await suiteOf("name: own\nbudget: 10m\nmustFail: null\nplans: [steady, quickstart]\n");
+  // Either plan is expected to take longer than what this leaves.
+  fake.probeMs = suite.budgetMs - 30_000;
+  const { runs } = await fake.run(suite, () => ({}));
+  assert.deepEqual(
+    runs.map(({ outcome }) => outcome),
+    ["passed", "skipped"],
+  );
+});
