@@ -9,9 +9,9 @@ import { DELAYED } from "../../src/mutants/delayed.ts";
 import { MUTANT_NAMES } from "../../src/mutants/names.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
 import { UNAVAILABLE } from "../../src/mutants/unavailable.ts";
-import { Workspace } from "../support/faultline.ts";
+import { STALE_PLAN, Workspace } from "../support/faultline.ts";
 
-const place = new Workspace();
+const place = new Workspace(STALE_PLAN);
 after(() => place.remove());
 
 test("MUTANT_NAMES lists exactly the mutants that exist", () => {
@@ -31,7 +31,7 @@ test("every plan that is listed as catching a mutant is shipped", async () => {
       assert.equal((await loadPlanFile(plan, { target: null, seed: 1 })).plan.name, basename(plan), name);
 });
 
-test("mutant:read-locally violates linearizability when its leader is partitioned", async () => {
+test("mutant:read-locally violates linearizability when a member is partitioned", async () => {
   const { code, stdout, stderr } = await place.run("--target", "mutant:read-locally").ended;
   assert.equal(code, 2, stderr + stdout);
   const { checks } = readVerdict(place.runs().at(-1) as string);

@@ -97,6 +97,12 @@ faults:
 checks: [linearizable, serializable, watch, converged]
 `;
 
+/**
+ * The same for tests that need a stale member, which takes writes during the partition. Around an isolated leader there
+ * may be none, because an election with a split vote outlasts it.
+ */
+export const STALE_PLAN: string = SMALL_PLAN.replace("isolate: leader", "isolate: follower");
+
 /** A plan that grows a cluster from one member to two, then shrinks it again. */
 export const GROW_PLAN = `
 name: growing

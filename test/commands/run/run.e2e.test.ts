@@ -8,21 +8,21 @@ import { isRunning } from "../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../src/harness/host/pid-registry.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import { eventually, whyUnavailable } from "../../support/etcd-server.ts";
-import { faultline, Workspace } from "../../support/faultline.ts";
+import { faultline, STALE_PLAN, Workspace } from "../../support/faultline.ts";
 
 const places: Workspace[] = [];
 after(() => {
   for (const place of places) place.remove();
 });
 
-function newWorkspace(): Workspace {
-  const place = new Workspace();
+function newWorkspace(plan?: string): Workspace {
+  const place = new Workspace(plan);
   places.push(place);
   return place;
 }
 
 test("two concurrent runs each verify the partition, write all their files and remove the members' data", async () => {
-  const place = newWorkspace();
+  const place = newWorkspace(STALE_PLAN);
   const [first, second] = await Promise.all([
     place.run("--seed", "7", "--rate", "150", "--members", "3").ended,
     place.run("--json", "--label", "rc1").ended,

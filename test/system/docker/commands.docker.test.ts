@@ -5,7 +5,7 @@ import { type TestContext, test } from "node:test";
 import { sweepEngine } from "../../../src/harness/runtimes/docker/cleanup.ts";
 import { labelsOf, newOwner } from "../../../src/harness/runtimes/docker/labels.ts";
 import { eventually, temporaryDirectory } from "../../harness/cluster/support.ts";
-import { Faultline, faultline, GROW_PLAN, Workspace } from "../../support/faultline.ts";
+import { Faultline, faultline, GROW_PLAN, STALE_PLAN, Workspace } from "../../support/faultline.ts";
 import { clustersOf, engineFor, timeout } from "./support.ts";
 
 test("a sweep removes what a dead owner left, and nothing whose owner is in doubt or unlabelled", {
@@ -54,7 +54,7 @@ test("Ctrl-C stops `up` cleanly, and nothing is left", { timeout }, async (t) =>
 
 test("a mutant runs in containers, and its bug is detected", { timeout }, async (t) => {
   if ((await engineFor(t)) === null) return;
-  const place = new Workspace();
+  const place = new Workspace(STALE_PLAN);
   t.after(() => place.remove());
   const flags = ["--runtime", "docker", "--proxy", "embedded", "--target", "mutant:read-locally"];
   const { code, stdout, stderr } = await place.run(...flags).ended;
