@@ -226,7 +226,7 @@ test("a range is recorded as a read of one key, which exposes a single missing k
     await withDriver(
       async ({ server, driver }) => {
         server.omitted = omitted;
-        await driver.runPhase(phase);
+        while (driver.recorder.operations.length < 300) await driver.runPhase(phase);
         const operations = ofType(driver, "operation");
         const forms = operations.map(({ request }) => (request.kind === "get" ? request.form : request.kind));
         assert.deepEqual([...new Set(forms)].sort(), ["connect", "put", "range"]);
@@ -317,9 +317,15 @@ test("the same seed gives the same requests in an open loop", async () => {
 
 test("after a disconnect, clients and watchers reconnect to their member and miss no event", async () => {
   await withDriver(async ({ driver, server }) => {
+    await driver.runPhase(closed);
+    const { ok } = driver.progress();
+    // Held puts are in flight at the disconnect, even if a stall has taken up the whole phase.
+    let release = (): void => {};
+    server.gate = new Promise((resolve) => (release = resolve));
     const phase = driver.runPhase(open);
-    await until(() => driver.progress().ok > 100);
+    await until(() => driver.progress().ok > ok + 100);
     server.breakConnections();
+    release();
     await phase;
     // Wait for the new watches: a watcher that had seen every event counts as caught up before it reconnects.
     await until(() => opened(driver).length === 2 * MEMBERS);
@@ -486,7 +492,7 @@ test("rewrite and look-back operations are recorded so that all checks pass", as
   const keys = { ...plan.keys, count: 3 };
   await withDriver(
     async ({ driver }) => {
-      await driver.runPhase(phase);
+      while (driver.recorder.operations.length < 100) await driver.runPhase(phase);
       assert.equal(await driver.watchersCaughtUp(LONG_MS), true);
       driver.close();
       const [operations, lists] = [ofType(driver, "operation"), ofType(driver, "list")];
