@@ -11,6 +11,7 @@ import { Workspace } from "../../support/faultline.ts";
 
 const EVERYTHING = `
 name: users
+flags: { bcrypt-cost: 4 }
 clients: { connectionsPerMember: 2, users: 2 }
 leases: { count: 3, ttl: 60s, keepAliveEvery: 200ms }
 locks: { clients: 2 }
@@ -36,6 +37,7 @@ test("all workloads authenticate before and after a member's restart", async (t)
 /** A plan in which only the watcher is still active after the restart, so no other request refreshes its token. */
 const WATCHED = `
 name: watched
+flags: { bcrypt-cost: 4 }
 clients: { users: 1 }
 phases:
   - { name: steady, open: { ratePerSecond: 100 }, duration: 1s, mix: { put: 1 } }
@@ -64,7 +66,7 @@ after(() => place.remove());
 
 test("a run authenticates to an external cluster with --user and never prints the password", async (t) => {
   const [clientPort] = (await freePorts(t, 1)) as [number];
-  const server = new ServerProcess(t, { clientPort });
+  const server = new ServerProcess(t, { clientPort, flags: ["--bcrypt-cost=4"] });
   server.start();
   await server.ready();
   const client = new EtcdClient({

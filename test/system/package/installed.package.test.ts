@@ -166,7 +166,8 @@ test("a plugin's target is launched, and a failed launch gives a one-line error"
 test("the installed package builds its images and runs the quickstart in containers", (t) => {
   if (process.env["FAULTLINE_TEST_CONTAINERS"] === undefined)
     return t.skip("set FAULTLINE_TEST_CONTAINERS=1 where a Docker engine is available");
-  assert.match(faultline(0, "run quickstart --runtime docker --seed 1 --out containers"), /VERDICT PASS/);
+  // At the plan's own rate, the result would depend on the speed of this machine's cores.
+  assert.match(faultline(0, "run quickstart --rate 300 --runtime docker --seed 1 --out containers"), /VERDICT PASS/);
   const run = join(project, onlyRun("containers"));
   assert.equal(JSON.parse(readFileSync(join(run, "verdict.json"), "utf8")).outcome.status, "PASS");
   assert.ok(lstatSync(join(run, "report.html")).size > 0);
