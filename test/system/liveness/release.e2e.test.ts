@@ -5,9 +5,11 @@ import type { Breakage } from "./breakages.ts";
 import { runOnBroken } from "./broken-store.ts";
 
 const SUBSET: readonly (readonly [Breakage, readonly string[], RegExp])[] = [
+  // A split vote at the launch breaks the store from the start. The early fault then leaves too few errors before it to
+  // fail the load, so the probe still names the cause.
   [
     { shape: "unlock", how: "errors", from: "leader-change" },
-    ["--duration", "8s"],
+    ["--duration", "8s", "--set", "faults.0.at=1s"],
     /unlock did not recover on .*broken on purpose/,
   ],
   // A member that loses its leader cancels its watches, and one that is reopened after the last write is owed no
