@@ -29,7 +29,10 @@ export async function eventually(condition: () => boolean | Promise<boolean>): P
   while (!(await condition())) await delay(5);
 }
 
-/** A client that is pinned to one member. */
+/** The options of a request that must succeed, however slow the host or its disk is. */
+export const LONG_TIMEOUT = { timeoutMs: 180_000 } as const;
+
+/** A client that is pinned to one member. It gives up after a second, which suits requests that may go unanswered. */
 export function clientOf(t: TestContext, endpoint: string): EtcdClient {
   const client = new EtcdClient({
     endpoints: [endpoint],

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { makeSparse } from "../../../src/harness/host/sparse.ts";
 import { freePorts, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
-import { clientOf, temporaryDirectory } from "../cluster/support.ts";
+import { clientOf, LONG_TIMEOUT, temporaryDirectory } from "../cluster/support.ts";
 
 const MIB = 1024 * 1024;
 
@@ -45,12 +45,12 @@ for (const kind of ["etcd-ts", "etcd"] as const)
     const key = Buffer.from("key");
     server.start();
     await server.ready();
-    await clientOf(t, server.clientUrl).kv.put({ key, value: key });
+    await clientOf(t, server.clientUrl).kv.put({ key, value: key }, LONG_TIMEOUT);
     await server.kill("SIGKILL");
     await makeSparse(server.dataDirectory);
     const bytes = allocatedBytes(server.dataDirectory);
     assert.ok(bytes < 2 * MIB, `${bytes} bytes`);
     server.start();
     await server.ready();
-    assert.equal((await clientOf(t, server.clientUrl).kv.range({ key })).count, 1);
+    assert.equal((await clientOf(t, server.clientUrl).kv.range({ key }, LONG_TIMEOUT)).count, 1);
   });

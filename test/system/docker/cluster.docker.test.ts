@@ -7,7 +7,7 @@ import { test } from "node:test";
 import type { Cluster, MemberExit } from "../../../src/harness/cluster/cluster.ts";
 import type { Engine } from "../../../src/harness/runtimes/docker/engine/engine.ts";
 import { LABEL, ownerOf } from "../../../src/harness/runtimes/docker/labels.ts";
-import { clientOf } from "../../harness/cluster/support.ts";
+import { clientOf, LONG_TIMEOUT } from "../../harness/cluster/support.ts";
 import { begin } from "../../harness/faults/support.ts";
 import { clustersOf, engineFor, eventually, labelled, launch, put, timeout } from "./support.ts";
 
@@ -180,7 +180,7 @@ test("resource limits apply; a small disk keeps its data across a restart, and c
   assert.equal(filesystem, "tmpfs");
   assert.match(warnings.join(), /the data is in memory/);
   const client = clientOf(t, (cluster.members[0] as Cluster["members"][number]).clientEndpoint);
-  assert.notEqual(await put(client, "before", "v"), null);
+  await client.kv.put({ key: "before", value: "v" }, LONG_TIMEOUT);
   await cluster.kill("n1");
   await cluster.restart("n1");
   await eventually(() => served(cluster, "n1"));

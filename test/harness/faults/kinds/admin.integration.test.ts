@@ -5,7 +5,7 @@ import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { eventually } from "../../../toxiproxy/support.ts";
 import { ETCD_TS } from "../../cluster/programs.ts";
-import { clientOf, temporaryDirectory } from "../../cluster/support.ts";
+import { clientOf, LONG_TIMEOUT, temporaryDirectory } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
 test("admin requests reach the member, healing deletes their role, and a member that is down verifies nothing", {
@@ -17,7 +17,7 @@ test("admin requests reach the member, healing deletes their role, and a member 
   const cluster = await launchCluster({ ...made, runDir });
   end = () => cluster.stop();
   const { auth } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
-  const roles = async (): Promise<readonly string[]> => (await auth.roles()).roles;
+  const roles = async (): Promise<readonly string[]> => (await auth.roles(LONG_TIMEOUT)).roles;
   const fault = begin({ kind: "admin", requests: ["auth"], everyMs: 3_600_000, abandonAfterMs: 3_600_000 }, cluster);
   const ended = new AbortController();
   const sustained = (await fault.effect).sustain?.(ended.signal);

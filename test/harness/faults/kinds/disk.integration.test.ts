@@ -13,12 +13,10 @@ import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { buildOf, ETCD_TS_WITH_DISK_HOOKS } from "../../cluster/programs.ts";
-import { clientOf, eventually } from "../../cluster/support.ts";
+import { clientOf, eventually, LONG_TIMEOUT } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
 const timeout = 90_000;
-/** A generous request timeout, so that a slow host does not fail the test. */
-const LONG_TIMEOUT = { timeoutMs: timeout };
 const folder = mkdtempSync(join(tmpdir(), "faultline-"));
 const whyNotFull = whyNoMounts();
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

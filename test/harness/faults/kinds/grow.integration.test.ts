@@ -10,11 +10,10 @@ import { keepDown } from "../../../../src/harness/faults/members/down.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { ETCD_TS } from "../../cluster/programs.ts";
-import { clientOf, eventually } from "../../cluster/support.ts";
+import { clientOf, eventually, LONG_TIMEOUT } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
 const timeout = 90_000;
-const LONG_TIMEOUT = { timeoutMs: timeout };
 const folder = mkdtempSync(join(tmpdir(), "faultline-"));
 const key = Buffer.from("k");
 const unplanned: MemberExit[] = [];

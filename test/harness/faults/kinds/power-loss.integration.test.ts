@@ -12,11 +12,10 @@ import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
 import { launchCluster, type ProcessCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { ETCD_TS } from "../../cluster/programs.ts";
-import { clientOf, eventually } from "../../cluster/support.ts";
+import { clientOf, eventually, LONG_TIMEOUT } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
 const timeout = 180_000;
-const LONG_TIMEOUT = { timeoutMs: timeout };
 const target = ETCD_TS;
 const key = Buffer.from("kept");
 

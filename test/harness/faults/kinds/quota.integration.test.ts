@@ -9,11 +9,8 @@ import { memberFlags } from "../../../../src/harness/run/launch/extra-targets.ts
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import type { MemberFlags } from "../../../../src/harness/targets/target.ts";
 import { ETCD_TS } from "../../cluster/programs.ts";
-import { clientOf, temporaryDirectory } from "../../cluster/support.ts";
+import { clientOf, LONG_TIMEOUT, temporaryDirectory } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
-
-/** A generous request timeout, so that a slow host does not fail the test. */
-const LONG_TIMEOUT = { timeoutMs: 60_000 };
 
 /** The flags that members get for these faults. */
 function flagsFor(...faults: readonly object[]): MemberFlags {

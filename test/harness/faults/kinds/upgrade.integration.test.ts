@@ -14,7 +14,7 @@ import { launchCluster } from "../../../../src/harness/runtimes/process/launch.t
 import { describeTarget } from "../../../../src/harness/targets/resolve.ts";
 import type { Program, ServerBuild } from "../../../../src/harness/targets/target.ts";
 import { buildOf, ETCD_TS } from "../../cluster/programs.ts";
-import { clientOf, temporaryDirectory } from "../../cluster/support.ts";
+import { clientOf, LONG_TIMEOUT, temporaryDirectory } from "../../cluster/support.ts";
 import { begin } from "../support.ts";
 
 const timeout = 90_000;
@@ -84,7 +84,7 @@ test("an upgrade restarts one member at a time and loses no data", {
 }, async (t) => {
   const cluster = await launch(t, new Map([["other", ETCD_TS]]));
   const client = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
-  await client.kv.put({ key: bytes("k"), value: bytes("v") });
+  await client.kv.put({ key: bytes("k"), value: bytes("v") }, LONG_TIMEOUT);
   const pids = cluster.members.map(({ pid }) => pid);
   let mostDown = 0;
   cluster.onExit(() => {
@@ -97,7 +97,8 @@ test("an upgrade restarts one member at a time and loses no data", {
   assert.equal(mostDown, 1);
   for (const [i, { name, pid }] of cluster.members.entries()) assert.ok(pid !== null && pid !== pids[i], name);
   assert.ok((metrics.get("longest restart") ?? 0) > 0);
-  const { kvs } = await clientOf(t, cluster.members[0]?.directClientEndpoint ?? "").kv.range({ key: bytes("k") });
+  const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
+  const { kvs } = await kv.range({ key: bytes("k") }, LONG_TIMEOUT);
   assert.equal(new TextDecoder().decode(kvs[0]?.value), "v");
   await heal();
 });

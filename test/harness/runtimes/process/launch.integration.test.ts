@@ -16,7 +16,7 @@ import { launchCluster } from "../../../../src/harness/runtimes/process/launch.t
 import type { LaunchOptions } from "../../../../src/harness/runtimes/process/local-host.ts";
 import { ToxiproxyClient } from "../../../../src/toxiproxy/client.ts";
 import { ETCD_TS } from "../../cluster/programs.ts";
-import { assertSampled, clientOf, eventually, temporaryDirectory } from "../../cluster/support.ts";
+import { assertSampled, clientOf, eventually, LONG_TIMEOUT, temporaryDirectory } from "../../cluster/support.ts";
 import { begin } from "../../faults/support.ts";
 
 const timeout = 90_000;
@@ -37,9 +37,9 @@ async function launch(t: TestContext): Promise<{ cluster: LaunchedCluster; runDi
 }
 
 /** Resolves with the revision, or with null if the put was not acknowledged. */
-async function put(client: EtcdClient, value: string): Promise<number | null> {
+async function put(client: EtcdClient, value: string, options = {}): Promise<number | null> {
   try {
-    return (await client.kv.put({ key: bytes("k"), value: bytes(value) })).header?.revision ?? null;
+    return (await client.kv.put({ key: bytes("k"), value: bytes(value) }, options)).header?.revision ?? null;
   } catch {
     return null;
   }
@@ -56,7 +56,8 @@ test("a cluster starts behind its proxies, serves, and stops cleanly", { timeout
   assert.match(cluster.proxyVersion, /^embedded toxiproxy \d/);
   const leader = await cluster.leader();
   assert.ok(leader !== null && leader.term > 0);
-  for (const { clientEndpoint } of cluster.members) assert.ok(await put(clientOf(t, clientEndpoint), "v"));
+  for (const { clientEndpoint } of cluster.members)
+    assert.ok(await put(clientOf(t, clientEndpoint), "v", LONG_TIMEOUT));
   await eventually(async () => new Set(Object.values(await cluster.revisions())).size === 1);
   const revisions = await cluster.revisions();
   const probe = new MemberProbe(cluster.members[0]?.directClientEndpoint as string, new Prng(1));
@@ -89,7 +90,7 @@ test("a partitioned leader is verified isolated and replaced, and rejoins after 
   const endpointOf = (name: string): string => cluster.members.find((m) => m.name === name)?.clientEndpoint ?? "";
   const cut = clientOf(t, endpointOf(first.member));
   assert.equal(await put(cut, "lost"), null);
-  const stale = await cut.kv.range({ key: bytes("k"), serializable: true });
+  const stale = await cut.kv.range({ key: bytes("k"), serializable: true }, LONG_TIMEOUT);
   assert.equal(stale.kvs.length, 0, "its clients still reach it");
   await eventually(async () => {
     const leader = await cluster.leader();
@@ -97,7 +98,7 @@ test("a partitioned leader is verified isolated and replaced, and rejoins after 
   });
   const second = await cluster.leader();
   assert.ok(second);
-  assert.ok(await put(clientOf(t, endpointOf(second.member)), "kept"));
+  assert.ok(await put(clientOf(t, endpointOf(second.member)), "kept", LONG_TIMEOUT));
   assert.equal(await verifyAtEnd?.(), null);
   await partition.heal();
   await eventually(async () => (await put(cut, "again")) !== null);
@@ -112,7 +113,7 @@ test("a member killed from outside is reported, and restarted on its data", { ti
   cluster.onStart((member) => starts.push(member));
   const [victim] = cluster.members;
   assert.ok(victim?.pid);
-  assert.ok(await put(clientOf(t, victim.clientEndpoint), "v"));
+  assert.ok(await put(clientOf(t, victim.clientEndpoint), "v", LONG_TIMEOUT));
   process.kill(victim.pid, "SIGKILL");
   await eventually(() => exits.length === 1);
   assert.deepEqual(exits, [{ member: "n1", code: null, signal: "SIGKILL", planned: false, crashed: false }]);
