@@ -50,7 +50,8 @@ test("only an eviction is not fatal, and a pod on a deleted node does not count 
   const cases: readonly (readonly [Pod["status"] & object, string, deletionTimestamp?: string])[] = [
     [running, "running"],
     [{ phase: "Pending", conditions: [{ type: "PodScheduled", status: "False", message: "no room" }] }, "pending"],
-    [{ phase: "Pending", ...container({ waiting: { reason: "ErrImagePull" } }) }, "pending, fatal"],
+    [{ phase: "Pending", ...container({ waiting: { reason: "ErrImagePull" } }) }, "pending"],
+    [{ phase: "Pending", ...container({ waiting: { reason: "InvalidImageName" } }) }, "pending, fatal"],
     [{ ...running, ...disrupted("EvictionByEvictionAPI") }, "running, evicted", "now"],
     [{ ...killed, ...disrupted("TerminationByKubelet") }, "ended, evicted"],
     [{ ...running, phase: "Failed", ...disrupted("DeletionByPodGC") }, "ended, fatal"],

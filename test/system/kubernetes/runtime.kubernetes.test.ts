@@ -249,7 +249,8 @@ test("each obstacle in the cluster gets one line", async () => {
   await run("--kube-context", POWERLESS_CONTEXT).failsWith(
     /^context powerless may not create namespaces, .*rbac\.yaml/,
   );
-  await run("--kube-image", "absent.invalid/faultline:1").failsWith(/^pod \S+ cannot pull the image absent\.invalid/);
+  // A capital letter makes the name invalid. A valid one would be waited for, since these nodes reach no DNS server.
+  await run("--kube-image", "absent.invalid/Faultline:1").failsWith(/^pod \S+ cannot pull the image absent\.invalid/);
   await run("--kube-node-selector", "pool=none", "--kube-start-timeout", "10s").failsWith(
     /^pod n1 is still pending after 10 s .*didn't match Pod's node affinity\/selector\.$/,
   );

@@ -94,14 +94,30 @@ test("a pod's status tells a failed pull, an eviction, a deletion and an OOM kil
     "dial tcp 192.0.2.1:443: connect: connection refused",
     "net/http: TLS handshake timeout",
     "failed to copy: unexpected EOF",
+    "net/http: timeout awaiting response headers",
+    "dial tcp: lookup r.test on 192.0.2.1:53: server misbehaving",
+    "unexpected status from HEAD request to https://r.test/v2/denied/manifests/1: 502 Bad Gateway",
+    "an unfamiliar cause",
   ]) {
     assert.equal(whyLost("n1", waiting("ErrImagePull", head + cause)), null, cause);
     assert.equal(whyPending(waiting("ErrImagePull", head + cause)), head + cause);
   }
   assert.equal(whyLost("n1", waiting("ImagePullBackOff", 'Back-off pulling image "i:1"')), null);
-  for (const cause of ["not found", "401 Unauthorized", "dial tcp: lookup r.test: no such host"])
+  for (const cause of [
+    "not found",
+    "401 Unauthorized",
+    "403 Forbidden",
+    "manifest unknown",
+    "pull access denied",
+    "x509: certificate signed by unknown authority",
+    "dial tcp: lookup r.test: no such host",
+  ])
     for (const reason of ["ErrImagePull", "ImagePullBackOff"])
       assert.match(whyLost("n1", waiting(reason, head + cause)) ?? "", /cannot pull the image/, cause);
+  assert.equal(whyLost("n1", waiting("ImagePullBackOff", 'Back-off pulling image "forbidden:1"')), null);
+  assert.equal(whyLost("n1", waiting("RunContainerError", "context deadline exceeded")), null);
+  const asRoot = waiting("CreateContainerConfigError", "container has runAsNonRoot and image will run as root");
+  assert.match(whyLost("n1", asRoot) ?? "", /cannot start: container has runAsNonRoot/);
   const wrongProgram = { exitCode: 255, message: "exec /usr/local/bin/node: exec format error\n" };
   for (const foreign of [
     waiting("ErrImagePull", "failed to pull and unpack image: no match for platform in manifest: not found"),

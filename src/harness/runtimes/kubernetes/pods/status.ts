@@ -4,11 +4,18 @@ import { MAIN_CONTAINER } from "./spec.ts";
 
 const PULL_FAILURES = ["ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"];
 const CREATE_FAILURES = ["CreateContainerConfigError", "RunContainerError"];
-/** Causes that the kubelet's own retries overcome: its rate limit, a registry's 429 or 5xx, and a broken connection. */
-const TRANSIENT =
-  /pull QPS exceeded|toomanyrequests|(?:\s|code:?\s?)(?:429|5\d\d)(?:\s|$)|i\/o timeout|handshake timeout|Client\.Timeout|timed out|deadline exceeded|context canceled|connection reset|: (?:unexpected )?EOF|dial tcp [^l]\S* connect: connection refused/;
-/** Older kubelets give no cause during the back-off. The failure before it had one. */
-const BARE_BACK_OFF = /^Back-off pulling image "[^"]*"$/;
+const PERMANENT_REASONS = ["ErrImageNeverPull", "InvalidImageName"];
+/** Causes that the kubelet's retries cannot overcome. Any other is waited for, until the start timeout. */
+const PERMANENT_CAUSES = [
+  // The registry, the image, or something that the container needs does not exist.
+  /no such host|not found|(?:manifest|name) unknown|does not exist/i,
+  // The registry refuses the node.
+  /\b(?:unauthorized|forbidden|denied)\b|authentication required|no basic auth credentials/i,
+  // The node does not trust the registry.
+  /x509: |HTTP response to HTTPS client/,
+  // The container cannot run as it is specified.
+  /runAsNonRoot|non-root policy|exec: .*no such file/,
+];
 /** What containerd, Docker and CRI-O say of an image without the node's platform, and Linux of such a program. */
 const OTHER_PLATFORM =
   /no match for platform|no matching manifest|no image found in \w+ (?:list|index)|exec format error/;
@@ -30,7 +37,7 @@ export function whyCannotStart(pod: Pod): string | null {
   for (const { image, state } of containersOf(pod)) {
     const { reason = "", message = "" } = state?.waiting ?? {};
     if (OTHER_PLATFORM.test(message)) return otherPlatformText(pod, image);
-    if (TRANSIENT.test(message) || BARE_BACK_OFF.test(message)) continue;
+    if (!isPermanent(reason, message)) continue;
     if (PULL_FAILURES.includes(reason))
       return `pod ${pod.metadata.name} cannot pull the image ${image} (${message || reason}); push it to a registry that the nodes can reach, and pass --kube-pull-secret if that is private`;
     if (CREATE_FAILURES.includes(reason)) return `pod ${pod.metadata.name} cannot start: ${message || reason}`;
@@ -79,6 +86,12 @@ export function whyFailed(pod: Pod): string | null {
 /** Why a pod that should keep running does not, or null if it does or still may. */
 export function whyLost(name: string, pod: Pod | undefined): string | null {
   return whyDisrupted(name, pod) ?? whyCannotStart(pod as Pod) ?? whyFailed(pod as Pod);
+}
+
+function isPermanent(reason: string, message: string): boolean {
+  // The names of images and URLs may contain any word.
+  const cause = message.replace(/"[^"\s]*"|\S*\/\S*/g, "");
+  return PERMANENT_REASONS.includes(reason) || PERMANENT_CAUSES.some((pattern) => pattern.test(cause));
 }
 
 function otherPlatformText({ metadata, spec }: Pod, image: string): string {
