@@ -7,23 +7,18 @@ import {
   syncProgram,
   syncQuantiles,
 } from "../../host/environment.ts";
+import { isInContainer, procFile } from "../../host/pid.ts";
 import { type Engine, engineErrorText } from "./engine/engine.ts";
 
 const MEASURE_TIMEOUT_MS = 10_000;
+/** What runc and crun say of a program that the image lacks. */
+const NO_SUCH_PROGRAM = /executable file .*not found/;
 
 /**
- * Finds the file system type and the sync latency of `folder` from inside the container, because the engine may use
- * another disk than the report folder. Measuring syncs needs Node in the container; without it, the result has a
- * warning instead.
+ * Finds the file system type and the sync latency of the volume at `folder`, which may be on another disk than the
+ * report folder. The latency is null if the image has no Node to measure it with. Any other obstacle is a warning.
  */
 export async function inspectStorage(engine: Engine, container: string, folder: string): Promise<StorageEnvironment> {
-  const run = async (command: readonly string[]): Promise<string> => {
-    const { exitCode, stdout, output } = await engine.client.container.exec(engine.dockerode.getContainer(container), [
-      ...command,
-    ]);
-    if (exitCode !== 0) throw new Error(output.trim().split("\n").at(-1) ?? `exit code ${exitCode}`);
-    return stdout;
-  };
   let filesystem = "unknown";
   let timer: NodeJS.Timeout | undefined;
   try {
@@ -31,10 +26,11 @@ export async function inspectStorage(engine: Engine, container: string, folder: 
       timer = setTimeout(() => reject(new Error("timed out")), MEASURE_TIMEOUT_MS);
     });
     const measured = (async () => {
-      filesystem = longestMount(folder, linuxMounts(await run(["cat", "/proc/self/mounts"]))) ?? "unknown";
-      return syncQuantiles(JSON.parse(await run(["node", "-e", syncProgram(folder)])) as number[]);
+      filesystem = (await findFilesystem(engine, container, folder)) ?? "unknown";
+      const samples = await outputOf(engine, container, ["node", "-e", syncProgram(folder)]);
+      return samples === null ? null : syncQuantiles(JSON.parse(samples) as number[]).p99Ns;
     })();
-    const { p99Ns } = await Promise.race([measured, late]);
+    const p99Ns = await Promise.race([measured, late]);
     return storageEnvironment(filesystem, p99Ns);
   } catch (error) {
     const { warnings, ...storage } = storageEnvironment(filesystem, null);
@@ -45,4 +41,27 @@ export async function inspectStorage(engine: Engine, container: string, folder: 
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Reads the container's mount table. For a distroless image on another machine, it asks the engine instead. */
+async function findFilesystem(engine: Engine, container: string, folder: string): Promise<string | undefined> {
+  const { dockerode } = engine;
+  const { Id, State, Mounts } = await dockerode.getContainer(container).inspect();
+  const table = isInContainer(State.Pid, Id)
+    ? procFile(State.Pid, "mounts")
+    : await outputOf(engine, container, ["cat", "/proc/self/mounts"]);
+  if (table !== null) return longestMount(folder, linuxMounts(table));
+  const volume = Mounts.find(({ Destination }) => Destination === folder)?.Name;
+  if (volume === undefined) return undefined;
+  const { Options } = await dockerode.getVolume(volume).inspect();
+  // A volume without a type of its own is a folder beside the engine's images.
+  return Options?.["type"] ?? new Map<string, string>((await dockerode.info()).DriverStatus).get("Backing Filesystem");
+}
+
+/** Runs a command in the container. Resolves with null if the image lacks the program, and rejects if it fails. */
+async function outputOf({ client, dockerode }: Engine, container: string, command: string[]): Promise<string | null> {
+  const { exitCode, stdout, output } = await client.container.exec(dockerode.getContainer(container), command);
+  if (exitCode === 0) return stdout;
+  if (NO_SUCH_PROGRAM.test(output)) return null;
+  throw new Error(output.trim().split("\n").at(-1) || `exit code ${exitCode}`);
 }
