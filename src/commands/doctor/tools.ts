@@ -160,11 +160,11 @@ async function checkDocker(environment: NodeJS.ProcessEnv): Promise<Prerequisite
   const about = { name, needed: false, enables };
   const clientVersion = client.figures["version"] ?? null;
   if (engine.kind === "engine") {
-    const { endpoint, version, apiVersion } = engine;
+    const { endpoint, product, version, apiVersion } = engine;
     return {
       ...about,
       state: "ok",
-      found: `engine ${version} (API ${apiVersion}) at ${endpoint.host} (${endpoint.setting})`,
+      found: `${product === "Docker" ? "engine" : product} ${version} (API ${apiVersion}) at ${endpoint.host} (${endpoint.setting})`,
       remedy: null,
       figures: { host: endpoint.host, setting: endpoint.setting, version, apiVersion, clientVersion },
     };

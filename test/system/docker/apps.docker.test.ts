@@ -10,7 +10,7 @@ const SCRIPT = `
 const post = async (url, path, body) => (await fetch(url + path, { method: "POST", body })).json();
 const list = await post(process.env.ETCD_ENDPOINTS, "/v3/cluster/member/list", "{}");
 await post(list.members[0].clientURLs[0], "/v3/lease/grant", '{"TTL": 600}');
-console.log(fs.existsSync("/.dockerenv") ? "leased " + process.env.PASSED_BY_NAME : "leased");
+console.log(["/.dockerenv", "/run/.containerenv"].some(fs.existsSync) ? "leased " + process.env.PASSED_BY_NAME : "leased");
 process.on("SIGTERM", () => process.exit());
 setInterval(() => {}, 1000);`;
 

@@ -60,7 +60,7 @@ test("a cluster in containers: labels, ports, isolation, faults and cleanup", {
     const from = async (host: string): Promise<string> =>
       (await engine.client.container.exec(dockerode.getContainer(object("n1")), dial(host))).stdout.trim();
     assert.equal(await from("n2.peer.test"), "connect", "the proxy");
-    assert.notEqual(await from("n2.member.test"), "connect", "the name that only the proxy knows");
+    assert.notEqual(await from("n2-member"), "connect", "the name that only the proxy knows");
     assert.notEqual(await from(address), "connect", "its address");
   });
 

@@ -72,7 +72,7 @@ test("a role is prepared in its image, and takes process and disk faults", { tim
     await cluster.disks.slow("n1", 10);
     const write = "dd if=/dev/zero of=/data/synced count=1 conv=fsync".split(" ");
     const [{ Id = "" } = {}] = await engine.dockerode.listContainers({
-      filters: { ancestor: [image], label: [`${LABEL.pid}=${process.pid}`] },
+      filters: { label: [`${LABEL.pid}=${process.pid}`] },
     });
     await engine.client.container.exec(engine.dockerode.getContainer(Id), write);
     assert.ok((cluster.disks.delayedWrites?.("n1") ?? 0) > 0);

@@ -11,6 +11,7 @@ import { type FileTarget, isFileTarget } from "../../model/plan.ts";
 import type { CreateHost } from "../../runtimes/apps/app-cluster.ts";
 import { sweepEngine } from "../../runtimes/docker/cleanup.ts";
 import { connectEngine, type Engine } from "../../runtimes/docker/engine/engine.ts";
+import { hostNetworkNeed } from "../../runtimes/docker/engine/host-network.ts";
 import { findMemberImage, findProxyImage, requireImage } from "../../runtimes/docker/images/images.ts";
 import { ContainerHost, launchOnHostNetwork } from "../../runtimes/docker/local-host.ts";
 import { launchInContainers } from "../../runtimes/docker/star-host.ts";
@@ -47,7 +48,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
     launch: async (runDir, seed, extras) => {
       const cluster = await launchInContainers({ ...launchOptions, ...extras, runDir, seed });
       const machine = { ...inspectMachine(), ...(await cluster.host.storage()) };
-      return { cluster, machine, runsAs: `containers (Docker ${engine.version})` };
+      return { cluster, machine, runsAs: `containers (${engine.product} ${engine.version})` };
     },
   };
 }
@@ -56,7 +57,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
 async function findRoleContainers(file: FileTarget, options: RuntimeOptions): Promise<Runtime> {
   const { log, signal, environment } = options;
   const { roles, ...found } = await findRoles(file, { environment, log, signal }, "docker");
-  const engine = await connectLocalEngine("a target file's", environment);
+  const engine = await connectLocalEngine("a target file's", environment, log);
   for (const line of await sweepEngine(engine)) log(line);
   const imageIds: string[] = [];
   for (const { image = "" } of roles) imageIds.push(await requireImage(image, { ...engine, log, signal }));
@@ -84,14 +85,20 @@ export async function findAppContainers(
   image: string,
   { environment, log, signal }: RuntimeOptions,
 ): Promise<CreateHost> {
-  const engine = await connectLocalEngine("an application's", environment);
+  const engine = await connectLocalEngine("an application's", environment, log);
   await requireImage(image, { ...engine, log, signal });
   const resources = { cpus: null, memoryMegabytes: null, dataMegabytes: null };
   return (launch, network) => new ContainerHost({ ...launch, engine, resources, log }, network);
 }
 
-async function connectLocalEngine(whose: string, environment: NodeJS.ProcessEnv): Promise<Engine> {
+async function connectLocalEngine(
+  whose: string,
+  environment: NodeJS.ProcessEnv,
+  log: RuntimeOptions["log"],
+): Promise<Engine> {
   const engine = await connectEngine(environment);
-  if (process.platform === "linux" && engine.url.startsWith("unix:")) return engine;
-  throw new TargetError(`${whose} containers need a local engine on Linux, and this one is at ${engine.url}`);
+  const need = hostNetworkNeed(engine, process.platform);
+  if (need !== null) throw new TargetError(`${whose} containers need ${need}`);
+  if (engine.isDesktop) log(`${whose} containers need Docker Desktop's setting "Enable host networking"`);
+  return engine;
 }

@@ -34,40 +34,53 @@ export async function startContainer(
 ): Promise<void> {
   const { testcontainers, dockerode } = engine;
   const { name, command, labels, networks, ports, volumes, limits } = spec;
-  const container = new testcontainers.GenericContainer(spec.image)
+  const [first, ...others] = networks;
+  // The class is declared here because testcontainers is loaded on demand.
+  class Container extends testcontainers.GenericContainer {
+    protected override async beforeContainerCreated(): Promise<void> {
+      const { hostConfig, createOpts } = this;
+      // By default, Docker publishes ports on all of the host's interfaces.
+      for (const bindings of Object.values<Dockerode.PortBinding[]>(hostConfig.PortBindings))
+        for (const binding of bindings) binding.HostIp = engine.bindAddress;
+      // With testcontainers' own method for aliases, the container would also join the default network.
+      if (first !== undefined)
+        createOpts.NetworkingConfig = { EndpointsConfig: { [first.name]: { Aliases: [...first.aliases] } } };
+      Object.assign(hostConfig, commonHostConfig(limits), dnsConfig(engine));
+      // An image's health check would spawn processes in every container during the measurement.
+      createOpts.Healthcheck = { Test: ["NONE"] };
+    }
+
+    protected override async containerCreated(id: string): Promise<void> {
+      for (const { name: network, aliases } of others)
+        await dockerode.getNetwork(network).connect({ Container: id, EndpointConfig: { Aliases: [...aliases] } });
+      await beforeStart();
+    }
+  }
+  await new Container(spec.image)
     .withName(name)
     .withCommand([...command])
     .withEnvironment(spec.environment ?? {})
     .withLabels(labels)
-    .withNetworkMode(networks[0]?.name ?? "none")
+    .withNetworkMode(first?.name ?? "none")
     .withExposedPorts(...[...ports].map(([inside, host]) => ({ container: inside, host })))
     .withBindMounts([...volumes].map(([source, target]) => ({ source, target })))
     // testcontainers' reaper needs an image that may be unavailable. cleanup.ts removes leftovers by label instead.
     .withAutoCleanup(false)
     // Readiness is checked in ready.ts.
-    .withWaitStrategy(testcontainers.Wait.forAll([]));
-  const { hostConfig, createOpts } = container;
-  // By default, Docker publishes ports on all of the host's interfaces.
-  for (const bindings of Object.values(hostConfig.PortBindings as Record<string, { HostIp?: string }[]>))
-    for (const binding of bindings) binding.HostIp = engine.address;
-  // Set the aliases at creation. With testcontainers' own method the container would also join the default network.
-  const [first, ...others] = networks;
-  if (first !== undefined)
-    createOpts.NetworkingConfig = { EndpointsConfig: { [first.name]: { Aliases: [...first.aliases] } } };
-  Object.assign(hostConfig, commonHostConfig(limits));
-  // An image's health check would spawn processes in every container during the measurement.
-  createOpts.Healthcheck = { Test: ["NONE"] };
-  // Lookups of stopped members must not leave the host, so the upstream DNS server is an address where nothing listens.
-  hostConfig.Dns = ["127.0.0.1"];
-  hostConfig.DnsSearch = ["."];
-  // With no upstream server, Docker 20.10's DNS never responds, and glibc would wait 10 s by default.
-  hostConfig.DnsOptions = ["timeout:1", "attempts:1"];
-  container.containerCreated = async (id) => {
-    for (const { name: network, aliases } of others)
-      await dockerode.getNetwork(network).connect({ Container: id, EndpointConfig: { Aliases: [...aliases] } });
-    await beforeStart();
+    .withWaitStrategy(testcontainers.Wait.forAll([]))
+    .start();
+}
+
+/** Keeps lookups of stopped members short, and on the host. */
+function dnsConfig({ product }: Engine): Dockerode.HostConfig {
+  return {
+    // Docker's DNS gets an upstream server where nothing listens. In Podman, this setting would replace the engine's
+    // DNS, which does not forward names without a dot anyway.
+    ...(product === "Docker" && { Dns: ["127.0.0.1"] }),
+    DnsSearch: ["."],
+    // With no upstream server, Docker 20.10's DNS never responds, and glibc would wait 10 s by default.
+    DnsOptions: ["timeout:1", "attempts:1"],
   };
-  await container.start();
 }
 
 /** The log's and the container's resource limits. */

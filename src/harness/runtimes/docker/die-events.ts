@@ -19,7 +19,8 @@ export async function watchDieEvents(
   events: ClusterEvents,
 ): Promise<DieEventWatch> {
   const end = new AbortController();
-  const filters = { label: [`${LABEL.cluster}=${cluster}`], type: ["container" as const], event: ["die"] };
+  // Podman 4.3 reports the event as "die" too, but filters it by its own name.
+  const filters = { label: [`${LABEL.cluster}=${cluster}`], type: ["container" as const], event: ["die", "died"] };
   const stream = (await dockerode.getEvents({ filters, abortSignal: end.signal })) as unknown as Readable;
   stream.on("error", () => undefined);
   stream.once("close", () => {

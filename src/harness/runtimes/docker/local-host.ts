@@ -3,7 +3,7 @@
  * and proxies are those of processes, and each has its data directory in the run folder.
  */
 import { stat } from "node:fs/promises";
-import { resolve } from "node:path";
+import { basename, resolve } from "node:path";
 import type Dockerode from "dockerode";
 import { LaunchError, type LaunchedCluster } from "../../cluster/cluster.ts";
 import { launchOn } from "../../cluster/deployment.ts";
@@ -21,10 +21,12 @@ import { type LaunchOptions, LocalHost, type LocalNetwork, withLocalNetwork } fr
 import { removeCluster, removeIfKilled, removeLater } from "./cleanup.ts";
 import { commonHostConfig } from "./container.ts";
 import { type DieEventWatch, watchDieEvents } from "./die-events.ts";
-import { type Engine, engineErrorText, withTimeout } from "./engine/engine.ts";
+import { createVolume, type Engine, engineErrorText, withTimeout } from "./engine/engine.ts";
+import { ownUserIn } from "./engine/host-network.ts";
 import { labelsOf, newOwner, type Owner } from "./labels.ts";
-import { flushed, LogFile } from "./log-file.ts";
+import { LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
+import { AttachedOutput, flushed } from "./output.ts";
 import { DATA_DIR } from "./topology.ts";
 
 interface ContainerOptions extends LaunchOptions {
@@ -72,6 +74,7 @@ export class ContainerHost extends LocalHost<ContainerSlot> {
     );
     this.#cancelRemoval?.();
     this.#dieEvents?.close();
+    for (const slot of this.slots.values()) slot.releaseLog();
     await super.close();
   }
 
@@ -101,8 +104,12 @@ class ContainerSlot extends MemberContainer implements Slot {
       role: { application },
     } = instance;
     const { runDir, engine } = host.options;
-    const write = application && ((bytes: Buffer) => application.output(name, bytes));
-    super(container, new LogFile(memberLogFile(runDir, name), container, engine.dockerode.modem, write));
+    const path = memberLogFile(runDir, name);
+    const output =
+      application === undefined
+        ? new LogFile(path, container, engine.dockerode.modem)
+        : new AttachedOutput(path, container, (lines) => application.output(name, lines));
+    super(container, output);
     this.#instance = instance;
     this.#host = host;
     this.#containerName = containerName;
@@ -115,7 +122,7 @@ class ContainerSlot extends MemberContainer implements Slot {
       // The engine's signal would arrive after a power cut, and the member would see I/O errors first.
       if (pid !== null) signalEach([{ pid }, ...descendantsOf(pid)], "SIGKILL");
       await killed;
-      // Until the engine has removed its volume, a mount of it keeps the dead file system from being mounted afresh.
+      // Until the engine has removed the container, its mount keeps the dead file system from being mounted afresh.
       await this.remove();
     };
     return { pid, isContainer: true, kill };
@@ -170,6 +177,7 @@ class ContainerSlot extends MemberContainer implements Slot {
     } finally {
       // Whatever is left is removed by its label at the end of the run.
       await container.remove({ force: true, v: true, ...withTimeout() }).catch(() => undefined);
+      log?.release();
     }
   }
 
@@ -178,20 +186,24 @@ class ContainerSlot extends MemberContainer implements Slot {
     if (this.#host.options.disks?.powerLoss !== true)
       return { Type: "bind", Source: resolve(folder), Target: DATA_DIR };
     const device = devicePath(deviceOf((await stat(folder)).dev));
+    const { owner, options } = this.#host;
+    // Podman ignores the options of an anonymous volume. Creating a named one that exists changes nothing.
+    const volume = `${this.#containerName}-${basename(device)}`;
+    const Labels = labelsOf(owner, `${this.#instance.name} data`);
     const DriverConfig = { Name: "local", Options: { type: "ext4", device } };
-    const VolumeOptions = {
-      NoCopy: true,
-      Labels: labelsOf(this.#host.owner, `${this.#instance.name} data`),
-      DriverConfig,
-    };
-    return { Type: "volume", Source: "", Target: DATA_DIR, VolumeOptions };
+    await createVolume(options.engine, { Name: volume, Labels, DriverOpts: DriverConfig.Options }).catch(
+      (error: unknown) => {
+        throw new LaunchError(`cannot create a volume for ${this.#instance.name}: ${engineErrorText(error)}`);
+      },
+    );
+    return { Type: "volume", Source: volume, Target: DATA_DIR, VolumeOptions: { NoCopy: true, Labels, DriverConfig } };
   }
 
   /** Creates and starts a container: the member's own if it gets a `name`, or else one for a single command. */
   async #run({ argv, environment, image }: Command, dataFolder: string, name?: string): Promise<Dockerode.Container> {
     const { engine, resources } = this.#host.options;
     const { user, folder, stopSignal } = this.#instance.role;
-    const { uid, gid } = user ?? { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
+    const { uid, gid } = user ?? ownUserIn(engine);
     const [program = "", ...args] = argv;
     const mounts: Dockerode.MountSettings[] = [
       await this.#dataMount(dataFolder),
@@ -199,7 +211,8 @@ class ContainerSlot extends MemberContainer implements Slot {
     ];
     try {
       const container = await engine.dockerode.createContainer({
-        ...(name === undefined ? {} : { name }),
+        // Podman stops a container gracefully before it removes it, which an abandoned command must not delay.
+        ...(name === undefined ? { StopTimeout: 0 } : { name }),
         Image: image as string,
         Entrypoint: [program],
         Cmd: args,
@@ -214,7 +227,7 @@ class ContainerSlot extends MemberContainer implements Slot {
         HostConfig: { ...commonHostConfig(resources), NetworkMode: "host", Mounts: mounts },
         ...withTimeout(),
       });
-      await container.start(withTimeout());
+      await (name === undefined ? container.start(withTimeout()) : this.startExisting());
       return container;
     } catch (error) {
       throw new LaunchError(

@@ -1,89 +1,85 @@
 /** Copies a container's log into the run folder. */
 
 import { appendFileSync } from "node:fs";
-import { dirname } from "node:path";
-import { type Readable, Writable } from "node:stream";
-import { finished } from "node:stream/promises";
-import { setTimeout as delay } from "node:timers/promises";
 import type Dockerode from "dockerode";
-import { makeDirectories } from "../../../env/node/directories.ts";
 import type { EngineContainer } from "./engine/engine.ts";
+import { type ContainerOutput, createLogFile, readLines } from "./output.ts";
 
-/** The engine's timestamp before each line: RFC 3339 with nine decimals, so timestamps compare as strings. */
-const STAMP = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{9}Z) /;
-const STAMP_BYTES = 31;
-const FLUSH_TIMEOUT_MS = 2000;
+/** The RFC 3339 timestamp before each frame. Docker's has nine decimals, and Podman 4.3's has none. */
+const STAMP = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:\d\d)) /;
+const STAMP_MAX_BYTES = 36;
 
 /**
  * Appends a container's stdout and stderr to a file, across restarts. It reads the engine's log and does not attach to
  * the container, so a slow harness cannot block a member that writes.
  */
-export class LogFile {
+export class LogFile implements ContainerOutput {
   readonly path: string;
   readonly #container: EngineContainer;
   readonly #modem: Dockerode["modem"];
-  readonly #write: (bytes: Buffer) => void;
-  /**
-   * The last timestamp written. `#written` counts the chunks that had it, since all chunks of a long line share one.
-   */
-  #lastStamp = "";
-  #written = 0;
+  /** Timestamps are in order only within a stream. */
+  #cursors = { stdout: new Cursor(), stderr: new Cursor() };
+  #request: AbortController | null = null;
   #following: Promise<void> = Promise.resolve();
 
-  /** `write` gets the output in place of the file. */
-  constructor(path: string, container: EngineContainer, modem: Dockerode["modem"], write?: (bytes: Buffer) => void) {
-    this.#write = write ?? ((bytes) => appendFileSync(path, bytes));
+  constructor(path: string, container: EngineContainer, modem: Dockerode["modem"]) {
     this.path = path;
     this.#container = container;
     this.#modem = modem;
-    makeDirectories(dirname(path));
-    appendFileSync(path, "");
+    createLogFile(path);
   }
 
-  /** Call after each start. Follows the log until the container exits. */
+  /** Follows the log until the container exits. */
   follow(): void {
     this.#following = this.#following.then(() => this.#copy()).catch(() => undefined);
   }
 
-  /** Resolves when the file is complete up to the container's exit, or reading has failed. */
+  /** Ends the request, which Podman leaves open if it removes a running container. The next container's log is new. */
+  release(): void {
+    this.#request?.abort();
+    this.#cursors = { stdout: new Cursor(), stderr: new Cursor() };
+  }
+
   get ended(): Promise<void> {
     return this.#following;
   }
 
   async #copy(): Promise<void> {
-    // After a restart the engine repeats earlier lines, which must be skipped.
-    const copied = { stamp: this.#lastStamp, pieces: this.#written };
-    const since = Math.floor(Date.parse(this.#lastStamp) / 1000) || 0;
+    const { stdout, stderr } = this.#cursors;
+    const since = Math.max(stdout.second, stderr.second);
+    this.#request = new AbortController();
     const options = { follow: true, stdout: true, stderr: true, timestamps: true, since } as const;
-    const stream = (await this.#container.logs(options)) as unknown as Readable;
-    const output = new Writable({
-      write: (chunk: Buffer, _, done) => {
-        try {
-          this.#append(chunk, copied);
-        } catch {
-          // The disk is full. The run reports that when its own writes fail.
-        }
-        done();
-      },
-    });
-    this.#modem.demuxStream(stream, output, output);
-    await finished(stream, { writable: false });
-  }
-
-  /**
-   * Appends one piece of the log: a line with its newline, or up to 16 KiB of a longer line, which may be split inside
-   * a character.
-   */
-  #append(piece: Buffer, copied: { readonly stamp: string; pieces: number }): void {
-    const stamp = STAMP.exec(piece.toString("latin1", 0, STAMP_BYTES))?.[1];
-    if (stamp === undefined || stamp < copied.stamp || (stamp === copied.stamp && copied.pieces-- > 0)) return;
-    this.#written = stamp === this.#lastStamp ? this.#written + 1 : 1;
-    this.#lastStamp = stamp;
-    this.#write(piece.subarray(STAMP_BYTES));
+    const stream = await this.#container.logs({ ...options, abortSignal: this.#request.signal });
+    const readers = { stdout: stdout.reader(), stderr: stderr.reader() };
+    const append = (lines: Buffer): void => appendFileSync(this.path, lines);
+    await readLines(stream, this.#modem, append, (frame, source) => readers[source](frame));
   }
 }
 
-/** Waits until the log of a container that has exited is complete. Times out for a container that is still running. */
-export async function flushed(log: LogFile): Promise<void> {
-  await Promise.race([log.ended, delay(FLUSH_TIMEOUT_MS, undefined, { ref: false })]);
+/** How far one stream has been copied. Each request for the log repeats the last second, which must be skipped. */
+class Cursor {
+  /** The latest second of a copied frame, in Unix time. */
+  second = 0;
+  /** The number of frames copied from that second. */
+  #frames = 0;
+
+  /** Returns a function for the frames of one response. It strips the timestamp, and returns null for a repetition. */
+  reader(): (frame: Buffer) => Buffer | null {
+    let repeated = this.#frames;
+    let isRepeating = true;
+    let second = 0;
+    return (frame) => {
+      const [prefix = "", stamp = ""] = STAMP.exec(frame.toString("latin1", 0, STAMP_MAX_BYTES)) ?? [];
+      // A frame without a timestamp is kept whole, and counts towards the second of the one before it.
+      second = Math.floor(Date.parse(stamp) / 1000) || second;
+      isRepeating &&= second < this.second || (second === this.second && repeated-- > 0);
+      if (isRepeating) return null;
+      if (second > this.second) {
+        this.second = second;
+        this.#frames = 0;
+      }
+      if (second === this.second) this.#frames++;
+      return frame.subarray(prefix.length);
+    };
+  }
 }

@@ -3,7 +3,7 @@ import type { Command, ProcessHandle, Supervisor } from "../../cluster/superviso
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { isInContainer } from "../../host/pid.ts";
 import { type EngineContainer, isAlreadyDone, withTimeout } from "./engine/engine.ts";
-import { flushed, type LogFile } from "./log-file.ts";
+import { type ContainerOutput, flushed } from "./output.ts";
 
 const SIGNAL_NAMES: Readonly<Record<number, NodeJS.Signals>> = {
   1: "SIGHUP",
@@ -30,12 +30,12 @@ export abstract class MemberContainer implements ProcessHandle {
   readonly logFile: string;
   protected supervisor: Supervisor | null = null;
   readonly #container: EngineContainer;
-  readonly #log: LogFile;
+  readonly #log: ContainerOutput;
   #containerId = "";
   #paused = false;
 
   /** `container` is a handle by name, which works before the container exists and after it is replaced. */
-  constructor(container: EngineContainer, log: LogFile) {
+  constructor(container: EngineContainer, log: ContainerOutput) {
     this.logFile = log.path;
     this.#container = container;
     this.#log = log;
@@ -51,7 +51,7 @@ export abstract class MemberContainer implements ProcessHandle {
   }
 
   async start(command: Command): Promise<void> {
-    if (this.canReuse(command)) await this.#container.start(withTimeout());
+    if (this.canReuse(command)) await this.startExisting();
     else {
       // The previous container, or one from a failed start, would block the name.
       await this.remove();
@@ -107,16 +107,27 @@ export abstract class MemberContainer implements ProcessHandle {
     await flushed(this.#log);
   }
 
+  /** Call once the container has been removed. */
+  releaseLog(): void {
+    this.#log.release?.();
+  }
+
   async ranOutOfMemory(): Promise<boolean> {
     // The request fails if the container has been removed, or the engine is gone.
     const inspected = await this.#container.inspect(withTimeout()).catch(() => null);
     return inspected?.State.OOMKilled === true;
   }
 
-  /** Removes the stopped container. The data survives: only anonymous volumes go, and those merely mount a device. */
+  protected async startExisting(): Promise<void> {
+    await this.#log.attach?.();
+    await this.#container.start(withTimeout());
+  }
+
+  /** Removes the stopped container. The data survives: only the anonymous volumes of its image go. */
   protected async remove(): Promise<void> {
     await this.#log.ended;
     await ignoreAlreadyDone(this.#container.remove({ force: true, v: true, ...withTimeout() }));
+    this.releaseLog();
   }
 }
 

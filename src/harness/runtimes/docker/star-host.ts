@@ -25,10 +25,19 @@ import { removeCluster, removeIfKilled, removeLater } from "./cleanup.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
 import { type DieEventWatch, watchDieEvents } from "./die-events.ts";
 import { DockerDisks } from "./disks.ts";
-import { type EngineContainer, engineErrorText, isLocal, withTimeout } from "./engine/engine.ts";
+import {
+  BIND_VARIABLE,
+  createNetwork,
+  createVolume,
+  type EngineContainer,
+  engineErrorText,
+  isLoopbackOnly,
+  withTimeout,
+} from "./engine/engine.ts";
 import { ClusterLayout, type DockerLaunchOptions } from "./layout.ts";
-import { flushed, LogFile } from "./log-file.ts";
+import { LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
+import { flushed } from "./output.ts";
 import { inspectStorage } from "./storage.ts";
 import { DATA_DIR, type MemberNode, proxySpecs } from "./topology.ts";
 
@@ -86,19 +95,14 @@ class StarHost implements Host {
 
   async open(): Promise<string> {
     const { engine } = this.#options;
-    const { dockerode } = engine;
     this.#cancelRemoval = removeIfKilled(this.#layout.topology.id);
     await this.#create(async () => {
       const died = (part: string, exitCode: number): void => this.#died(part, exitCode);
       this.#dieEvents = await watchDieEvents(engine, this.#layout.topology.id, died, this.events);
     });
     await Promise.all([
-      ...this.#layout
-        .networks()
-        .map((each) => this.#create(() => dockerode.createNetwork({ ...each, ...withTimeout() }))),
-      ...this.#layout
-        .volumes()
-        .map((each) => this.#create(() => dockerode.createVolume({ ...each, ...withTimeout() }))),
+      ...this.#layout.networks().map((each) => this.#create(() => createNetwork(engine, each))),
+      ...this.#layout.volumes().map((each) => this.#create(() => createVolume(engine, each))),
     ]);
     await this.#startContainer(this.#layout.proxyContainer());
     this.#proxyLog.follow();
@@ -111,7 +115,7 @@ class StarHost implements Host {
     return describeLogTail(slot?.logFile ?? this.#proxyLog.path);
   }
 
-  /** Measures the file system of the members' data, inside the first member's container. */
+  /** Measures the file system of the members' data, by that of the first member. */
   async storage(): Promise<StorageEnvironment> {
     return await inspectStorage(this.#options.engine, this.#nodeOf("n1").objectName, DATA_DIR);
   }
@@ -158,7 +162,7 @@ class StarHost implements Host {
       () => this.#isClosing,
     ).catch(async (error: Error) => {
       signal.throwIfAborted();
-      const advice = `if the engine at ${engine.url} is reached through a tunnel, name its machine in DOCKER_HOST, because ports are published there`;
+      const advice = `if the engine at ${engine.url} is reached through a tunnel, name its machine in DOCKER_HOST, because ports are published there, at ${engine.bindAddress} (${BIND_VARIABLE})`;
       const tail = await this.logTail(PROXY_NAME);
       throw new LaunchError(`the proxy does not respond at ${this.proxyUrl}: ${error.message}; ${advice}; ${tail}`);
     });
@@ -202,6 +206,8 @@ class StarHost implements Host {
   async #release(): Promise<void> {
     this.#cancelRemoval?.();
     this.#dieEvents?.close();
+    this.#proxyLog.release();
+    for (const slot of this.#slots.values()) slot.releaseLog();
     await this.#ports.close();
   }
 
@@ -280,8 +286,8 @@ class StarSlot extends MemberContainer implements Slot {
 export async function launchInContainers(options: DockerLaunchOptions): Promise<DockerCluster> {
   const { engine, signal, log } = options;
   signal.throwIfAborted();
-  if (!isLocal(engine))
-    log(`the engine is not on this machine: the cluster's ports at ${engine.address} are open without authentication`);
+  if (!isLoopbackOnly(engine))
+    log(`the cluster's ports at ${engine.bindAddress} on the engine's machine are open without authentication`);
   const ports = new Ports();
   const instances = await reserveInstances([serverRole(options)], ports, options.port).catch(async (error: unknown) => {
     await ports.close();

@@ -2,7 +2,7 @@
  * The network topology of a containerized cluster, a star. Each member has its own network, shared only with the
  * proxy's container, which has the peer names of all other members as aliases there. n1's connection to n2 therefore
  * reaches the proxy at its address in n1's network and on n2's peer port, and that pair selects the proxy `peer-n1-n2`.
- * Docker isolates the networks, so no member can bypass the proxy. Peer URLs are the same for all members, as etcd's
+ * The networks are isolated, so no member can bypass the proxy. Peer URLs are the same for all members, as etcd's
  * member IDs require.
  */
 import { clientProxy, type ProxySpec, peerProxy } from "../../cluster/proxies.ts";
@@ -18,7 +18,7 @@ export interface MemberNode {
   readonly name: string;
   /** The name of the member's container, and also of its network and its volume. */
   readonly objectName: string;
-  /** The host name by which the proxy reaches the member. */
+  /** The host name by which the proxy reaches the member. It has no dot, so that Podman never forwards a lookup. */
   readonly alias: string;
   /** The host name in the member's peer URL. In the other members' networks it resolves to the proxy. */
   readonly peerName: string;
@@ -41,7 +41,7 @@ export function topologyOf(id: string, count: number): Topology {
     return {
       name,
       objectName: `faultline-${id}-${name}`,
-      alias: `${name}.member.test`,
+      alias: `${name}-member`,
       peerName: `${name}.peer.test`,
       peerPort: PEER_PORT_BASE + index + 1,
       proxiedClientPort: PROXIED_CLIENT_PORT_BASE + index + 1,

@@ -1,30 +1,52 @@
-/** Copying a container's log from a mock engine into a file. */
+/** Copying a container's output from a mock engine. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { PassThrough, type Writable } from "node:stream";
-import { test } from "node:test";
-import type Dockerode from "dockerode";
+import { Readable } from "node:stream";
+import { type TestContext, test } from "node:test";
+import Dockerode from "dockerode";
 import type { EngineContainer } from "../../../../src/harness/runtimes/docker/engine/engine.ts";
 import { LogFile } from "../../../../src/harness/runtimes/docker/log-file.ts";
+import { AttachedOutput, LINE_MAX_BYTES } from "../../../../src/harness/runtimes/docker/output.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 
 const stamp = (second: number): string => `2026-01-02T03:04:0${second}.000000001Z `;
 
-/** A `LogFile` on a mock container. Each request for the log gets the next entry of `logs`, one chunk per frame. */
-function logged(path: string, logs: (readonly Buffer[])[]): LogFile {
-  const container = {
-    logs: async () => {
-      const stream = new PassThrough({ objectMode: true });
-      for (const piece of logs.shift() ?? []) stream.write(piece);
-      stream.end();
-      return stream;
-    },
-  };
-  const demuxStream = (stream: PassThrough, out: Writable): void => {
-    stream.on("data", (piece: Buffer) => out.write(piece));
-  };
-  return new LogFile(path, container as unknown as EngineContainer, { demuxStream } as unknown as Dockerode["modem"]);
+const { modem } = new Dockerode({ socketPath: "/never/dialled" });
+
+function frame(stream: number, content: string | Buffer): Buffer {
+  const header = Buffer.alloc(8);
+  header.writeUInt8(stream);
+  header.writeUInt32BE(Buffer.byteLength(content), 4);
+  return Buffer.concat([header, Buffer.from(content)]);
+}
+
+const stdout = (content: string | Buffer): Buffer => frame(1, content);
+const stderr = (content: string): Buffer => frame(2, content);
+
+/** A `LogFile` on a mock container. Each request for the log gets the frames of the next entry of `logs`. */
+function logged(t: TestContext, ...logs: (readonly Buffer[])[]): LogFile {
+  const container = { logs: async () => Readable.from(logs.shift() ?? []) };
+  return new LogFile(join(temporaryDirectory(t), "n1.log"), container as unknown as EngineContainer, modem);
+}
+
+async function followed(file: LogFile): Promise<string> {
+  file.follow();
+  await file.ended;
+  return readFileSync(file.path, "utf8");
+}
+
+/** What an attached container with these frames passes on, call by call. */
+async function attached(t: TestContext, frames: readonly Buffer[]): Promise<readonly string[]> {
+  const container = { modem, attach: async () => Readable.from(frames) } as unknown as EngineContainer;
+  const written: string[] = [];
+  const output = new AttachedOutput(join(temporaryDirectory(t), "a.log"), container, (lines) =>
+    written.push(`${lines}`),
+  );
+  await output.attach();
+  output.follow();
+  await output.ended;
+  return written;
 }
 
 /** Splits a line as the engine does: into 16 KiB chunks with the same timestamp, even inside a character. */
@@ -32,20 +54,52 @@ function pieces(second: number, line: string): Buffer[] {
   const bytes = Buffer.from(line);
   const cut: Buffer[] = [];
   for (let at = 0; at < bytes.length; at += 16_384)
-    cut.push(Buffer.concat([Buffer.from(stamp(second)), bytes.subarray(at, at + 16_384)]));
+    cut.push(stdout(Buffer.concat([Buffer.from(stamp(second)), bytes.subarray(at, at + 16_384)])));
   return cut;
 }
 
 test("a line of any length is written to the file intact, and only once", async (t) => {
-  const path = join(temporaryDirectory(t), "n1.log");
   const long = `${"a€".repeat(30_000)}\n`;
   const before = [...pieces(1, "first\n"), ...pieces(2, long)];
   // After a restart, the engine sends the log from its beginning again, followed by the new lines.
-  const file = logged(path, [before, [...before, ...pieces(2, "at the same moment\n"), ...pieces(3, long)]]);
-  file.follow();
-  await file.ended;
-  assert.equal(readFileSync(path, "utf8"), `first\n${long}`);
-  file.follow();
-  await file.ended;
-  assert.equal(readFileSync(path, "utf8"), `first\n${long}at the same moment\n${long}`);
+  const file = logged(t, before, [...before, ...pieces(2, "at the same moment\n"), ...pieces(3, long)]);
+  assert.equal(await followed(file), `first\n${long}`);
+  assert.equal(await followed(file), `first\n${long}at the same moment\n${long}`);
+});
+
+test("stderr is not spliced into a line of stdout, and neither is repeated", async (t) => {
+  const frames = [stdout(`${stamp(1)}long `), stderr(`${stamp(2)}note\n`), stdout(`${stamp(1)}line\n`)];
+  const file = logged(t, frames, frames);
+  assert.equal(await followed(file), "note\nlong line\n");
+  assert.equal(await followed(file), "note\nlong line\n");
+});
+
+test("lines are kept once with any form of timestamp, and without one", async (t) => {
+  for (const prefix of ["2026-01-02T03:04:05Z ", "2026-01-02T03:04:05.123456789+02:00 ", ""]) {
+    const frames = [stdout(`${prefix}a\n`), stdout("bare\n"), stdout(`${prefix}a\n`)];
+    const file = logged(t, frames, [...frames, stdout(`${prefix}b\n`)]);
+    await followed(file);
+    assert.equal(await followed(file), "a\nbare\na\nb\n", prefix);
+  }
+});
+
+test("a container that replaces another within the same second loses no line", async (t) => {
+  const file = logged(t, pieces(1, "unfinished"), pieces(1, "new\n"));
+  await followed(file);
+  file.release();
+  assert.equal(await followed(file), "unfinished\nnew\n");
+});
+
+test("an application's output is passed on in whole lines, up to a limit", async (t) => {
+  assert.deepEqual(await attached(t, [stdout("a\nb"), stderr("note\n"), stdout("c\nd")]), [
+    "a\n",
+    "note\n",
+    "bc\n",
+    "d\n",
+  ]);
+  const endless = await attached(t, [stdout("x".repeat(LINE_MAX_BYTES)), stderr("\n"), stdout("x"), stderr("\n")]);
+  assert.deepEqual(
+    endless.map(({ length }) => length),
+    [1, LINE_MAX_BYTES + 1, 1],
+  );
 });

@@ -1,29 +1,48 @@
 /** Connects to the Docker engine, and interprets its errors. */
 import { lookup } from "node:dns/promises";
-import { createServer, isIP } from "node:net";
+import { createServer, isIP, isIPv4 } from "node:net";
+import { hostname } from "node:os";
 import type Dockerode from "dockerode";
+import type { ContainerRuntimeClient } from "testcontainers";
 import { LaunchError } from "../../../cluster/cluster.ts";
 import { variable } from "./config.ts";
 import type { EngineEndpoint } from "./context.ts";
 import { addressOf } from "./dial.ts";
-import { pingEngine } from "./ping.ts";
+import { type EngineVersion, pingEngine } from "./ping.ts";
+import { createPodmanNetwork, createPodmanVolume, hideUnpublishedPorts } from "./podman.ts";
 import { relayEngine } from "./relay.ts";
-import { loadTestcontainers, type RuntimeClient, type Testcontainers } from "./testcontainers.ts";
+import { loadTestcontainers, type Testcontainers } from "./testcontainers.ts";
 
 export type EngineContainer = Dockerode.Container;
 
-/** A connected Docker engine. */
+/** Names the address on which the engine publishes ports, if that is not the one at which it is reached. */
+export const BIND_VARIABLE = "FAULTLINE_DOCKER_BIND_ADDRESS";
+
+/** A connected engine with Docker's API. */
 export interface Engine {
   readonly testcontainers: Testcontainers;
-  readonly client: RuntimeClient;
+  readonly client: ContainerRuntimeClient;
   readonly dockerode: Dockerode;
   /** The engine's address, in the format of DOCKER_HOST. */
   readonly url: string;
+  readonly product: EngineVersion["product"];
   readonly version: string;
-  /** The address on the engine's host where ports are published and dialled. 127.0.0.1 for a local engine. */
+  readonly isRootless: boolean;
+  readonly isDesktop: boolean;
+  /** The address at which published ports are dialled. 127.0.0.1 for a local engine. */
   readonly address: string;
+  /** The address of the engine's machine on which they are published. Behind NAT, it differs from `address`. */
+  readonly bindAddress: string;
   /** An environment in which the Docker CLI uses this engine. */
   readonly environment: NodeJS.ProcessEnv;
+}
+
+/** The fields that faultline reads from the engine's `/info`, for which dockerode has no type. */
+interface EngineInfo {
+  /** The host name of the engine's machine. */
+  readonly Name?: string;
+  readonly OperatingSystem?: string;
+  readonly SecurityOptions?: readonly string[] | null;
 }
 
 /** The timeout for each request, except for the event and log streams. */
@@ -50,8 +69,8 @@ export async function connectEngine(environment: NodeJS.ProcessEnv): Promise<Eng
     throw new LaunchError(
       `no Docker engine: ${answer.reasons.join("; ")}; start one, point DOCKER_HOST at one, or use --runtime process`,
     );
-  const { endpoint, version } = answer;
-  connected ??= { host: endpoint.host, engine: open(endpoint, version, environment) };
+  const { endpoint } = answer;
+  connected ??= { host: endpoint.host, engine: open(endpoint, answer, environment) };
   if (connected.host !== endpoint.host)
     throw new LaunchError(
       `this process already uses the Docker engine at ${connected.host}, and cannot switch to ${endpoint.host}`,
@@ -64,26 +83,48 @@ export async function connectEngine(environment: NodeJS.ProcessEnv): Promise<Eng
   }
 }
 
-async function open(endpoint: EngineEndpoint, version: string, environment: NodeJS.ProcessEnv): Promise<Engine> {
+async function open(
+  endpoint: EngineEndpoint,
+  { product, version }: EngineVersion,
+  environment: NodeJS.ProcessEnv,
+): Promise<Engine> {
   const testcontainers = loadTestcontainers();
   try {
     const at = addressOf(endpoint);
     const socket = at.kind === "socket" ? at.path : await relayEngine(endpoint);
     const named = variable(environment, "TESTCONTAINERS_HOST_OVERRIDE") ?? (at.kind === "socket" ? null : at.host);
-    const host = named === null ? null : await publishedAddress(named);
+    const bindAddress = namedBindAddress(environment);
+    const host = bindAddress ?? (named === null ? null : await publishedAddress(named));
     const client = await runtimeClient(testcontainers, socket, host);
+    hideUnpublishedPorts(client);
+    const { dockerode } = client.container;
+    const info: EngineInfo = await dockerode.info();
+    // Podman creates its bridge on demand, so the gateway's address does not show that it shares our container.
+    const detected = info.Name === hostname() && product === "Podman" ? "localhost" : client.info.containerRuntime.host;
+    const published = host ?? (await publishedAddress(detected));
     return {
       testcontainers,
       client,
-      dockerode: client.container.dockerode,
+      dockerode,
       url: endpoint.host,
+      product,
       version,
-      address: host ?? (await publishedAddress(client.info.containerRuntime.host)),
+      isRootless: info.SecurityOptions?.includes("name=rootless") === true,
+      isDesktop: info.OperatingSystem === "Docker Desktop",
+      address: bindAddress !== null && named !== null ? await lookUp(named) : published,
+      bindAddress: published,
       environment: { ...environment, ...socketOnlyEnvironment(socket) },
     };
   } catch (error) {
     throw new LaunchError(`the Docker engine at ${endpoint.host} cannot be used: ${(error as Error).message}`);
   }
+}
+
+/** Returns null if the user named none. Throws unless it is the address of one interface. */
+export function namedBindAddress(environment: NodeJS.ProcessEnv): string | null {
+  const address = variable(environment, BIND_VARIABLE);
+  if (address === null || (isIPv4(address) && address !== "0.0.0.0")) return address;
+  throw new Error(`${BIND_VARIABLE} must be the IPv4 address of one interface, not ${JSON.stringify(address)}`);
 }
 
 function socketOnlyEnvironment(path: string): NodeJS.ProcessEnv {
@@ -98,7 +139,7 @@ async function runtimeClient(
   testcontainers: Testcontainers,
   socket: string,
   host: string | null,
-): Promise<RuntimeClient> {
+): Promise<ContainerRuntimeClient> {
   const overrides: NodeJS.ProcessEnv = { ...socketOnlyEnvironment(socket), HOME: import.meta.dirname };
   if (host !== null) overrides["TESTCONTAINERS_HOST_OVERRIDE"] = host;
   const before = Object.keys(overrides).map((name) => [name, process.env[name]] as const);
@@ -126,12 +167,13 @@ function setEnvironment(variables: readonly (readonly [name: string, value: stri
  */
 export async function publishedAddress(host: string): Promise<string> {
   if (host === "localhost") return "127.0.0.1";
-  const address = isIP(host) === 0 ? await lookUp(host) : host;
+  const address = await lookUp(host);
   return (await isLocalAddress(address)) ? "127.0.0.1" : address;
 }
 
 /** Resolves a host name to an address. The lookup fails for a host that is only an alias in the ssh configuration. */
 async function lookUp(host: string): Promise<string> {
+  if (isIP(host) !== 0) return host;
   try {
     return (await lookup(host, { family: 4 })).address;
   } catch {
@@ -151,21 +193,43 @@ function isLocalAddress(address: string): Promise<boolean> {
   });
 }
 
-export function isLocal({ address }: Engine): boolean {
-  return address.startsWith("127.");
+/** Whether only the engine's own machine can reach the published ports. */
+export function isLoopbackOnly({ bindAddress }: Engine): boolean {
+  return bindAddress.startsWith("127.");
+}
+
+/** Creates a network whose containers cannot reach those of the cluster's others. Rejects with the engine's error. */
+export async function createNetwork(
+  { product, dockerode }: Engine,
+  network: Dockerode.NetworkCreateOptions,
+): Promise<void> {
+  const options = { ...network, ...withTimeout() };
+  await (product === "Podman" ? createPodmanNetwork(dockerode, options) : dockerode.createNetwork(options));
+}
+
+/** Rejects with the engine's error. */
+export async function createVolume(
+  { product, dockerode }: Engine,
+  volume: Dockerode.VolumeCreateOptions,
+): Promise<void> {
+  const options = { ...volume, ...withTimeout() };
+  await (product === "Podman" ? createPodmanVolume(dockerode, options) : dockerode.createVolume(options));
 }
 
 /** The engine's error message in one line, with advice where there is any. */
 export function engineErrorText(error: unknown): string {
   const { json, message } = error as Error & { readonly json?: { readonly message?: string } };
   const text = (json?.message ?? message).trim();
-  const advice = /non-overlapping/.test(text)
-    ? "; each member needs a network from the engine's address pools: remove unused ones (docker network prune)"
-    : "";
-  return `${text}${advice}`;
+  if (/non-overlapping/.test(text))
+    return `${text}; each member needs a network from the engine's address pools: remove unused ones (docker network prune)`;
+  if (/cannot assign requested address/.test(text))
+    return `${text}; if the engine is behind NAT, set ${BIND_VARIABLE} to its machine's own address`;
+  return text;
 }
 
 /** Whether the engine rejected a request because the object is gone or is already in the requested state. */
 export function isAlreadyDone(error: unknown): boolean {
-  return [304, 404, 409].includes((error as { readonly statusCode?: number }).statusCode ?? 0);
+  const { statusCode = 0, message } = error as Error & { readonly statusCode?: number };
+  // Podman responds with 500 where Docker responds with 409.
+  return [304, 404, 409].includes(statusCode) || (statusCode === 500 && message.includes("container state improper"));
 }

@@ -10,13 +10,15 @@ const PING_TIMEOUT_MS = 5000;
 const SSH_PING_TIMEOUT_MS = 15_000;
 const RESPONSE_MAX_CHARACTERS = 256 * 1024;
 
+export interface EngineVersion {
+  /** Any engine that does not call itself Podman is treated as Docker. */
+  readonly product: "Docker" | "Podman";
+  readonly version: string;
+  readonly apiVersion: string;
+}
+
 type PingResult =
-  | {
-      readonly kind: "engine";
-      readonly endpoint: EngineEndpoint;
-      readonly version: string;
-      readonly apiVersion: string;
-    }
+  | ({ readonly kind: "engine"; readonly endpoint: EngineEndpoint } & EngineVersion)
   /** One reason for each host that was tried, or the configuration error. `isDenied` if a socket refused this user. */
   | { readonly kind: "none"; readonly reasons: readonly string[]; readonly isDenied: boolean };
 
@@ -70,17 +72,18 @@ async function fetchVersion(endpoint: EngineEndpoint, signal: AbortSignal): Prom
   return text;
 }
 
-function readVersion(text: string): { readonly version: string; readonly apiVersion: string } {
+function readVersion(text: string): EngineVersion {
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch {
     value = null;
   }
-  const { Version: version, ApiVersion: apiVersion } = (value ?? {}) as Record<string, unknown>;
+  const { Version: version, ApiVersion: apiVersion, Components: components } = (value ?? {}) as Record<string, unknown>;
   if (typeof version !== "string" || typeof apiVersion !== "string")
     throw new Error("responds, but is not a Docker engine");
-  return { version, apiVersion };
+  const isPodman = Array.isArray(components) && components.some((component) => component?.Name === "Podman Engine");
+  return { product: isPodman ? "Podman" : "Docker", version, apiVersion };
 }
 
 function reason(error: unknown): string {

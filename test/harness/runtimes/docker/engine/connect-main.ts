@@ -5,8 +5,8 @@
 import { connectEngine } from "../../../../../src/harness/runtimes/docker/engine/engine.ts";
 
 const before = JSON.stringify(process.env);
-const { url, address, dockerode, environment } = await connectEngine(process.env);
+const { url, address, bindAddress, dockerode, environment } = await connectEngine(process.env);
 const { Version: version } = await dockerode.version();
 const changed = before !== JSON.stringify(process.env);
-console.log(JSON.stringify({ url, address, version, changed, client: environment["DOCKER_HOST"] }));
+console.log(JSON.stringify({ url, address, bindAddress, version, changed, client: environment["DOCKER_HOST"] }));
 process.exit();

@@ -159,10 +159,12 @@ test("testcontainers' own settings are ignored in favour of the Docker CLI's eng
     const { stdout, stderr } = await connect({ DOCKER_HOST: url, ...more });
     assert.notEqual(stdout, "", stderr);
     const { client, ...rest } = JSON.parse(stdout) as Record<string, unknown>;
-    assert.deepEqual(rest, { url, address: "127.0.0.1", version: "28.1.0", changed: false });
+    assert.deepEqual(rest, { url, address: "127.0.0.1", bindAddress: "127.0.0.1", version: "28.1.0", changed: false });
     assert.match(String(client), /^unix:\/\/.*\.sock$/);
     assert.ok(engine.requests.includes("GET /info"), url);
   }
+  const behindNat = await connect({ DOCKER_HOST: `tcp://${plain.at}`, FAULTLINE_DOCKER_BIND_ADDRESS: "192.0.2.7" });
+  assert.match(behindNat.stdout, /"address":"127\.0\.0\.1","bindAddress":"192\.0\.2\.7"/);
   assert.deepEqual(trap.requests, []);
   const { stderr } = await connect({ DOCKER_HOST: "ssh://unknown-host" });
   assert.match(stderr, /ssh:\/\/unknown-host \(DOCKER_HOST\) Host key verification failed\./);

@@ -1,0 +1,60 @@
+/** Makes up for differences between Podman's Docker-compatible API and Docker's own. */
+import type Dockerode from "dockerode";
+import type { ContainerRuntimeClient } from "testcontainers";
+
+/** With the usual 4 KiB pages. The API does not tell the page size. */
+const PAGES_PER_MEGABYTE = 256;
+
+/**
+ * Podman lists the ports that an image exposes among a container's bindings, as null if they are not published.
+ * testcontainers would wait for those to be bound, and has no option for that, so they are hidden from its client.
+ */
+export function hideUnpublishedPorts({ container: containers }: ContainerRuntimeClient): void {
+  const inspect = containers.inspect.bind(containers);
+  containers.inspect = async (container) => {
+    const inspected = await inspect(container);
+    const ports = Object.entries(inspected.HostConfig.PortBindings ?? {});
+    inspected.HostConfig.PortBindings = Object.fromEntries(ports.filter(([, bindings]) => bindings !== null));
+    return inspected;
+  };
+}
+
+/**
+ * Creates a network that is isolated from others, as Docker's are. Podman 4.3 takes that option only in its own API.
+ * Rejects with the engine's error, or if the network has no DNS.
+ */
+export async function createPodmanNetwork(
+  { modem }: Dockerode,
+  { Name, Driver, Labels, abortSignal }: Dockerode.NetworkCreateOptions,
+): Promise<void> {
+  const request = {
+    method: "POST",
+    path: "/v4.0.0/libpod/networks/create",
+    options: { name: Name, driver: Driver, labels: Labels, dns_enabled: true, options: { isolate: "true" } },
+    statusCodes: { 200: true },
+    ...(abortSignal !== undefined && { abortSignal }),
+  };
+  const network = await new Promise((resolve, reject) => {
+    modem.dial(request, (error, created) => (error ? reject(error) : resolve(created)));
+  });
+  if ((network as { readonly dns_enabled?: boolean }).dns_enabled !== true)
+    throw new Error("Podman's networks have no DNS: install netavark and aardvark-dns, or CNI's dnsname plugin");
+}
+
+/**
+ * Creates a volume. Podman 4.3 mistakes the size of a tmpfs for a quota on its own disk; if it refuses that, the size
+ * is given in pages. Rejects with the engine's error.
+ */
+export async function createPodmanVolume(dockerode: Dockerode, volume: Dockerode.VolumeCreateOptions): Promise<void> {
+  try {
+    await dockerode.createVolume(volume);
+  } catch (error) {
+    const mountOptions = volume.DriverOpts?.["o"];
+    if (mountOptions === undefined || !/project quota/i.test((error as Error).message)) throw error;
+    const inPages = mountOptions.replace(
+      /size=(\d+)m/,
+      (_, megabytes) => `nr_blocks=${megabytes * PAGES_PER_MEGABYTE}`,
+    );
+    await dockerode.createVolume({ ...volume, DriverOpts: { ...volume.DriverOpts, o: inPages } });
+  }
+}

@@ -1,0 +1,42 @@
+/** The rules for engines other than a local Docker that runs as root. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  BIND_VARIABLE,
+  isAlreadyDone,
+  namedBindAddress,
+} from "../../../../../src/harness/runtimes/docker/engine/engine.ts";
+import { hostNetworkNeed, ownUserIn } from "../../../../../src/harness/runtimes/docker/engine/host-network.ts";
+
+test("the address to bind never stands for all interfaces", () => {
+  assert.equal(namedBindAddress({ [BIND_VARIABLE]: "192.0.2.7" }), "192.0.2.7");
+  assert.equal(namedBindAddress({ [BIND_VARIABLE]: "" }), null);
+  for (const address of ["0.0.0.0", "::", "0", "00.0.0.0", "::ffff:0.0.0.0", "engine.test", "192.0.2.7:80"])
+    assert.throws(() => namedBindAddress({ [BIND_VARIABLE]: address }), /IPv4 address of one interface/, address);
+});
+
+test("the host's network needs a local engine that shares it", () => {
+  const rootless = { url: "unix:///s", product: "Docker", version: "29.4.1", isRootless: true } as const;
+  assert.match(hostNetworkNeed(rootless, "linux") ?? "", /rootless Docker shares only since 29\.5/);
+  for (const change of [
+    { version: "29.5.0" },
+    { version: "29.10.0" },
+    { isRootless: false },
+    { product: "Podman" },
+  ] as const)
+    assert.equal(hostNetworkNeed({ ...rootless, ...change }, "linux"), null);
+  assert.match(hostNetworkNeed(rootless, "darwin") ?? "", /a local engine on Linux/);
+  assert.match(hostNetworkNeed({ ...rootless, url: "ssh://h" }, "linux") ?? "", /a local engine on Linux/);
+});
+
+test("faultline's user is root in the containers of a rootless engine", (t) => {
+  t.mock.method(process, "getuid", () => 1001);
+  t.mock.method(process, "getgid", () => 1002);
+  assert.deepEqual(ownUserIn({ isRootless: false }), { uid: 1001, gid: 1002 });
+  assert.deepEqual(ownUserIn({ isRootless: true }), { uid: 0, gid: 0 });
+});
+
+test("of Podman's server errors, only a conflict of states means that a request is already done", () => {
+  assert.ok(isAlreadyDone({ statusCode: 500, message: "is not paused, can't unpause: container state improper" }));
+  assert.ok(!isAlreadyDone({ statusCode: 500, message: "no space left on device" }));
+});
