@@ -158,8 +158,12 @@ function hasVoluntaryRelease({ holds }: Lock): boolean {
 /** A short lock is also released during faults that cost its holder nothing, so its releases prove no loss. */
 function hasLostHolder(lock: Lock): boolean {
   const endings = hasVoluntaryRelease(lock) ? ["exited"] : ["exited", "released"];
+  // Without the traffic, only a successor shows the loss of a holder that never stepped down.
+  const wasSucceeded = (hold: LockHold, i: number): boolean =>
+    !lock.isObserved && isOpen(hold) && i + 1 < lock.holds.length;
   return lock.holds.some(
-    ({ isVoluntary, losses, end }) => !isVoluntary && (losses.length > 0 || endings.includes(end.kind)),
+    (hold, i) =>
+      !hold.isVoluntary && (hold.losses.length > 0 || endings.includes(hold.end.kind) || wasSucceeded(hold, i)),
   );
 }
 
