@@ -173,7 +173,10 @@ class GatewayCall {
   #write(sink: BodySink): boolean {
     const call = this.#call;
     if (call.response !== undefined) {
-      this.#isFull = !sink.write(Buffer.from(this.#nextText()));
+      const text = this.#nextText();
+      // etcd flushes after each response of a stream, and Python's etcd3gw parses each HTTP chunk as one response.
+      const chunks = this.#isStream ? (text.match(/[^\n]+\n?/g) ?? []) : [text];
+      for (const chunk of chunks) this.#isFull = !sink.write(Buffer.from(chunk));
       return true;
     }
     if (!call.finished) return false;

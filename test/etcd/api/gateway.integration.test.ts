@@ -231,6 +231,20 @@ test("a stream's requests are parsed as its handler consumes them, and a malform
   assert.match(late, /^200 (\{"result":.*\n){64}\{"error":\{"code":3,.*\}\}\n$/);
 });
 
+test("responses of a stream that are ready together each get their own HTTP chunk", async (context) => {
+  const { post, watches } = rig(context);
+  const stream = post("watch", "{}");
+  await until(() => watches.length === 1);
+  watches[0]?.send(WatchResponse.create({ created: true }));
+  watches[0]?.send(WatchResponse.create({ canceled: true }));
+  await until(() => stream.written().includes("canceled"));
+  const parts = stream.written().toString().split("\r\n");
+  assert.deepEqual(
+    parts.filter((part) => part.startsWith("{")),
+    ['{"result":{"created":true}}\n', '{"result":{"canceled":true}}\n'],
+  );
+});
+
 test("a stream's error is a separate JSON line, even before the first response", async (context) => {
   const { watches, post } = rig(context);
   const [refused, broken] = [post("watch", "{}"), post("watch", "{}")];
