@@ -14,7 +14,7 @@ console.log(["/.dockerenv", "/run/.containerenv"].some(fs.existsSync) ? "leased 
 process.on("SIGTERM", () => process.exit());
 setInterval(() => {}, 1000);`;
 
-test("an instance runs from its image with its variables, is recognized at the advertised URL, and takes faults", {
+test("an instance runs from its image with its variables, is recognized at the advertised URL, takes faults and probes", {
   timeout,
 }, async (t) => {
   const engine = await engineFor(t);
@@ -25,12 +25,17 @@ test("an instance runs from its image with its variables, is recognized at the a
   const apps = [
     { name: "a", image, passEnv: ["PASSED_BY_NAME"], command: ["node", "-e", `(async () => {${SCRIPT}})()`] },
   ];
-  await withApps(t, { runtime: "docker", proxy: "embedded", apps }, async ({ events, printed, fault }) => {
+  await withApps(t, { runtime: "docker", proxy: "embedded", apps }, async (rig) => {
+    const { events, printed, fault } = rig;
     await printed("a-n1", "leased in a container");
     for (const kind of ["revoke-lease", "pause", "kill"])
       assert.equal(await fault({ [kind]: { app: "a", member: "n1" } }), null);
     await printed("a-n1", "leased in a container", 2);
     const kinds = events.map(({ kind }) => kind).join(" ");
     assert.equal(kinds, "started output lease-revoked paused resumed exited started output");
+    const probe = ["sh", "-c", "seq 20000; exit 3"];
+    const { code, output } = await rig.apps.run("a", probe, t.signal, { instance: "a-n1", purpose: "probe" });
+    assert.equal(code, 3);
+    assert.equal(output, Array.from({ length: 20_000 }, (_, i) => `${i + 1}\n`).join(""));
   });
 });

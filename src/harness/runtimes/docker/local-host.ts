@@ -2,6 +2,8 @@
  * The host that runs the roles of a target file in containers. They share this machine's network, so their addresses
  * and proxies are those of processes, and each has its data directory in the run folder.
  */
+import { once } from "node:events";
+import { appendFileSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { basename, resolve } from "node:path";
 import type Dockerode from "dockerode";
@@ -26,7 +28,7 @@ import { ownUserIn } from "./engine/host-network.ts";
 import { labelsOf, newOwner, type Owner } from "./labels.ts";
 import { LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
-import { AttachedOutput, flushed } from "./output.ts";
+import { AttachedOutput } from "./output.ts";
 import { DATA_DIR } from "./topology.ts";
 
 interface ContainerOptions extends LaunchOptions {
@@ -146,9 +148,21 @@ class ContainerSlot extends MemberContainer implements Slot {
 
   /** Keeps a power cut from remounting the disk while the command's container mounts it. */
   run(command: Command, signal: AbortSignal, isLogged: boolean, logFile: string = this.logFile): Promise<ProcessExit> {
-    return this.#host.disks.use(this.#instance.name, async (folder) =>
-      this.#waitForExit(await this.#run(command, folder), signal, isLogged ? logFile : null),
-    );
+    return this.#host.disks.use(this.#instance.name, async (folder) => {
+      const container = await this.#createContainer(command, folder);
+      try {
+        const output = isLogged
+          ? new AttachedOutput(logFile, container, (lines) => appendFileSync(logFile, lines))
+          : null;
+        await output?.attach().catch(this.#cannotStart(command));
+        await container.start(withTimeout()).catch(this.#cannotStart(command));
+        output?.follow();
+        return await this.#waitForExit(container, output, signal);
+      } finally {
+        // Whatever is left is removed by its label at the end of the run.
+        await container.remove({ force: true, v: true, ...withTimeout() }).catch(() => undefined);
+      }
+    });
   }
 
   protected canReuse(): boolean {
@@ -156,28 +170,28 @@ class ContainerSlot extends MemberContainer implements Slot {
   }
 
   protected async create(command: Command): Promise<void> {
-    await this.#run(command, this.#nextData as string, this.#containerName);
+    await this.#createContainer(command, this.#nextData as string, this.#containerName);
+    await this.startExisting().catch(this.#cannotStart(command));
     this.#nextData = null;
   }
 
+  /** Also waits for the end of the output, because a part of a probe's answer must not pass for the whole. */
   async #waitForExit(
     container: Dockerode.Container,
+    output: AttachedOutput | null,
     signal: AbortSignal,
-    logFile: string | null,
   ): Promise<ProcessExit> {
-    const log = logFile === null ? null : new LogFile(logFile, container, this.#host.options.engine.dockerode.modem);
-    log?.follow();
+    const done = new AbortController();
     try {
       const { StatusCode } = (await container.wait({ abortSignal: signal })) as { readonly StatusCode: number };
-      if (log !== null) await flushed(log);
+      if (!signal.aborted) await Promise.race([output?.ended, once(signal, "abort", { signal: done.signal })]);
+      signal.throwIfAborted();
       return exitOf(StatusCode);
     } catch (error) {
       if (signal.aborted) return { code: null, signal: "SIGKILL" };
       throw new LaunchError(`cannot wait for a command in ${this.#instance.name}'s image: ${engineErrorText(error)}`);
     } finally {
-      // Whatever is left is removed by its label at the end of the run.
-      await container.remove({ force: true, v: true, ...withTimeout() }).catch(() => undefined);
-      log?.release();
+      done.abort();
     }
   }
 
@@ -199,8 +213,9 @@ class ContainerSlot extends MemberContainer implements Slot {
     return { Type: "volume", Source: volume, Target: DATA_DIR, VolumeOptions: { NoCopy: true, Labels, DriverConfig } };
   }
 
-  /** Creates and starts a container: the member's own if it gets a `name`, or else one for a single command. */
-  async #run({ argv, environment, image }: Command, dataFolder: string, name?: string): Promise<Dockerode.Container> {
+  /** Creates a container: the member's own if it gets a `name`, or else one for a single command. */
+  async #createContainer(command: Command, dataFolder: string, name?: string): Promise<Dockerode.Container> {
+    const { argv, environment, image } = command;
     const { engine, resources } = this.#host.options;
     const { user, folder, stopSignal } = this.#instance.role;
     const { uid, gid } = user ?? ownUserIn(engine);
@@ -209,8 +224,8 @@ class ContainerSlot extends MemberContainer implements Slot {
       await this.#dataMount(dataFolder),
       ...(folder !== undefined ? [{ Type: "bind", Source: folder, Target: folder, ReadOnly: true } as const] : []),
     ];
-    try {
-      const container = await engine.dockerode.createContainer({
+    return await engine.dockerode
+      .createContainer({
         // Podman stops a container gracefully before it removes it, which an abandoned command must not delay.
         ...(name === undefined ? { StopTimeout: 0 } : { name }),
         Image: image as string,
@@ -226,13 +241,16 @@ class ContainerSlot extends MemberContainer implements Slot {
         Healthcheck: { Test: ["NONE"] },
         HostConfig: { ...commonHostConfig(resources), NetworkMode: "host", Mounts: mounts },
         ...withTimeout(),
-      });
-      await (name === undefined ? container.start(withTimeout()) : this.startExisting());
-      return container;
-    } catch (error) {
+      })
+      .catch(this.#cannotStart(command));
+  }
+
+  /** Returns a handler that rethrows the engine's error as a `LaunchError`. */
+  #cannotStart({ argv: [program], image }: Command): (error: unknown) => never {
+    return (error) => {
       throw new LaunchError(
         `cannot start ${program} for ${this.#instance.name} in ${image}: ${engineErrorText(error)}`,
       );
-    }
+    };
   }
 }

@@ -28,8 +28,8 @@ export interface ContainerOutput {
 }
 
 /**
- * The output of an application, whose lines are timed as they arrive. It attaches to the container, because Podman
- * polls its logs only every 250 ms, which would make a clean handover look like an overlap.
+ * The output of an application, whose lines are timed as they arrive, or of a single command. It attaches to the
+ * container, because Podman polls its logs only every 250 ms, which would make a clean handover look like an overlap.
  */
 export class AttachedOutput implements ContainerOutput {
   readonly path: string;
