@@ -184,6 +184,7 @@ async function engine(context: TestContext, listener: RequestListener, at?: stri
 }
 
 const HEALTHY: RequestListener = (request, response) => {
+  if (request.url === "/_ping") return void response.end("OK");
   assert.equal(`${request.method} ${request.url}`, "GET /version");
   response.end(JSON.stringify({ Version: "20.10.24+dfsg1", ApiVersion: "1.41", Os: "linux", Arch: "amd64" }));
 };

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { sweepEngine } from "../../../src/harness/runtimes/docker/cleanup.ts";
 import { labelsOf, newOwner } from "../../../src/harness/runtimes/docker/labels.ts";
-import { eventually, temporaryDirectory } from "../../harness/cluster/support.ts";
+import { temporaryDirectory } from "../../harness/cluster/support.ts";
 import { Faultline, faultline, GROW_PLAN, STALE_PLAN, Workspace } from "../../support/faultline.ts";
-import { clustersOf, engineFor, timeout } from "./support.ts";
+import { clustersOf, engineFor, eventually, timeout } from "./support.ts";
 
 test("a sweep removes what a dead owner left, and nothing whose owner is in doubt or unlabelled", {
   timeout,

@@ -13,8 +13,8 @@ import { LABEL } from "../../../src/harness/runtimes/docker/labels.ts";
 import { launchCluster } from "../../../src/harness/runtimes/process/launch.ts";
 import { holdCluster } from "../../../src/library/hold.ts";
 import { ETCD_TS } from "../../harness/cluster/programs.ts";
-import { eventually, temporaryDirectory } from "../../harness/cluster/support.ts";
-import { clustersOf, engineFor, timeout } from "./support.ts";
+import { temporaryDirectory } from "../../harness/cluster/support.ts";
+import { clustersOf, engineFor, eventually, timeout } from "./support.ts";
 
 test("a role is prepared in its image, and takes process and disk faults", { timeout }, async (t) => {
   const engine = await engineFor(t);

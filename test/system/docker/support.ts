@@ -18,12 +18,18 @@ import { temporaryDirectory } from "../../harness/cluster/support.ts";
 
 export const timeout = 180_000;
 
-/** Resolves with null after skipping the test if there is no engine. */
+let connected: Engine | null = null;
+
+/** Resolves with null after skipping the test if there is no engine. One that is only slow fails the test. */
 export async function engineFor(t: TestContext): Promise<Engine | null> {
+  if (connected !== null) return connected;
   const answer = await pingEngine(process.env);
-  if (answer.kind === "engine") return await connectEngine(process.env);
+  if (answer.kind === "engine") {
+    connected = await connectEngine(process.env);
+    return connected;
+  }
   const reason = `no Docker engine: ${answer.reasons.join("; ")}`;
-  assert.ok((process.env["CI"] ?? "") === "", reason);
+  assert.ok(!answer.isSilent && (process.env["CI"] ?? "") === "", reason);
   t.skip(reason);
   return null;
 }
@@ -100,7 +106,8 @@ export async function put(client: EtcdClient, key: string, value: string | Uint8
   }
 }
 
-/** Polls until the condition holds. The test's timeout bounds the wait. */
+/** Polls until the condition holds. It gives up after `timeout`, or a test that timed out would never exit. */
 export async function eventually(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await delay(20);
+  const signal = AbortSignal.timeout(timeout);
+  while (!(await condition())) await delay(20, undefined, { signal });
 }

@@ -8,12 +8,14 @@ import { connectEngine } from "./engine/engine.ts";
 
 const TIMEOUT_MS = 60_000;
 
-// Give up after the timeout; the next run cleans up what is left.
-setTimeout(() => process.kill(process.pid, "SIGKILL"), TIMEOUT_MS).unref();
 const [, , cluster = ""] = process.argv;
 if (/^[0-9a-f]{12}$/.test(cluster))
   try {
-    await removeCluster(await connectEngine(process.env), cluster);
+    const engine = await connectEngine(process.env).finally(() => {
+      // Connecting has its own timeouts, and must not use up the removal's. The next run cleans up what is left.
+      setTimeout(() => process.kill(process.pid, "SIGKILL"), TIMEOUT_MS).unref();
+    });
+    await removeCluster(engine, cluster);
   } catch {
     process.exitCode = 69;
   }

@@ -42,6 +42,7 @@ export async function mockEngine(
 }
 
 const ANSWERS: Readonly<Record<string, object>> = {
+  "/_ping": {},
   "/version": { Version: "28.1.0", ApiVersion: "1.49" },
   "/info": { ServerVersion: "28.1.0", OperatingSystem: "mock", OSType: "linux", Architecture: "x86_64", NCPU: 2 },
   "/networks/bridge": { IPAM: { Config: [{ Gateway: "127.0.0.1" }] } },

@@ -2,13 +2,14 @@
 import { lookup } from "node:dns/promises";
 import { createServer, isIP, isIPv4 } from "node:net";
 import { hostname } from "node:os";
+import { setTimeout as delay } from "node:timers/promises";
 import type Dockerode from "dockerode";
 import type { ContainerRuntimeClient } from "testcontainers";
 import { LaunchError } from "../../../cluster/cluster.ts";
 import { variable } from "./config.ts";
 import type { EngineEndpoint } from "./context.ts";
 import { addressOf } from "./dial.ts";
-import { type EngineVersion, pingEngine } from "./ping.ts";
+import { DESCRIBE_TIMEOUT_MS, type EngineVersion, pingEngine } from "./ping.ts";
 import { createPodmanNetwork, createPodmanVolume, hideUnpublishedPorts } from "./podman.ts";
 import { relayEngine } from "./relay.ts";
 import { loadTestcontainers, type Testcontainers } from "./testcontainers.ts";
@@ -60,7 +61,7 @@ export function withTimeout(timeoutMs: number = REQUEST_TIMEOUT_MS): { readonly 
 let connected: { readonly host: string; readonly engine: Promise<Engine> } | null = null;
 
 /**
- * Finds the engine as the Docker CLI does (context.ts). Rejects with `LaunchError` if none responds within seconds, or
+ * Finds the engine as the Docker CLI does (context.ts). Rejects with `LaunchError` if none responds in time, or
  * if this process already uses another engine.
  */
 export async function connectEngine(environment: NodeJS.ProcessEnv): Promise<Engine> {
@@ -98,7 +99,7 @@ async function open(
     const client = await runtimeClient(testcontainers, socket, host);
     hideUnpublishedPorts(client);
     const { dockerode } = client.container;
-    const info: EngineInfo = await dockerode.info();
+    const info: EngineInfo = await described(dockerode.info());
     // Podman creates its bridge on demand, so the gateway's address does not show that it shares our container.
     const detected = info.Name === hostname() && product === "Podman" ? "localhost" : client.info.containerRuntime.host;
     const published = host ?? (await publishedAddress(detected));
@@ -118,6 +119,14 @@ async function open(
   } catch (error) {
     throw new LaunchError(`the Docker engine at ${endpoint.host} cannot be used: ${(error as Error).message}`);
   }
+}
+
+/** Limits the wait for a call that reads the engine's `/info`, and that has no timeout of its own. */
+async function described<T>(call: Promise<T>): Promise<T> {
+  const late = delay(DESCRIBE_TIMEOUT_MS, undefined, { ref: false }).then(() => {
+    throw new Error(`it does not describe itself within ${DESCRIBE_TIMEOUT_MS / 1000} s`);
+  });
+  return await Promise.race([call, late]);
 }
 
 /** Returns null if the user named none. Throws unless it is the address of one interface. */
@@ -145,7 +154,7 @@ async function runtimeClient(
   const before = Object.keys(overrides).map((name) => [name, process.env[name]] as const);
   setEnvironment(Object.entries(overrides));
   try {
-    const client = await testcontainers.getContainerRuntimeClient();
+    const client = await described(testcontainers.getContainerRuntimeClient());
     const { socketPath } = client.container.dockerode.modem as { readonly socketPath?: unknown };
     if (socketPath !== socket) throw new Error("testcontainers selected a different engine");
     return client;
@@ -209,11 +218,11 @@ export async function createNetwork(
 
 /** Rejects with the engine's error. */
 export async function createVolume(
-  { product, dockerode }: Engine,
+  { product, client, dockerode }: Engine,
   volume: Dockerode.VolumeCreateOptions,
 ): Promise<void> {
   const options = { ...volume, ...withTimeout() };
-  await (product === "Podman" ? createPodmanVolume(dockerode, options) : dockerode.createVolume(options));
+  await (product === "Podman" ? createPodmanVolume(client, options) : dockerode.createVolume(options));
 }
 
 /** The engine's error message in one line, with advice where there is any. */

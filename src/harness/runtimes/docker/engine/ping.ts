@@ -4,10 +4,12 @@ import { DockerConfigError } from "./config.ts";
 import { type EngineEndpoint, engineEndpoints } from "./context.ts";
 import { addressOf, dialEngine } from "./dial.ts";
 
-/** Timeout for the version request, long enough for a busy or distant engine. */
+/** Timeout for `/_ping`, which costs an engine nothing. It is long enough for a busy or distant engine. */
 const PING_TIMEOUT_MS = 5000;
 /** The longer timeout over ssh, where a remote shell and the Docker CLI must start first. */
 const SSH_PING_TIMEOUT_MS = 15_000;
+/** Timeout for an engine to describe itself. Podman queries the package manager for that, which can take seconds. */
+export const DESCRIBE_TIMEOUT_MS = 60_000;
 const RESPONSE_MAX_CHARACTERS = 256 * 1024;
 
 export interface EngineVersion {
@@ -19,44 +21,64 @@ export interface EngineVersion {
 
 type PingResult =
   | ({ readonly kind: "engine"; readonly endpoint: EngineEndpoint } & EngineVersion)
-  /** One reason for each host that was tried, or the configuration error. `isDenied` if a socket refused this user. */
-  | { readonly kind: "none"; readonly reasons: readonly string[]; readonly isDenied: boolean };
+  | {
+      readonly kind: "none";
+      /** One reason for each host that was tried, or the configuration error. */
+      readonly reasons: readonly string[];
+      /** Whether a socket refused this user. */
+      readonly isDenied: boolean;
+      /** Whether a request timed out, so that there may be an engine after all. */
+      readonly isSilent: boolean;
+    };
 
 /**
- * Requests the version from each candidate engine in turn, with a timeout of 5 s (ssh: 15 s). Resolves with the first
- * that responds.
+ * Pings each candidate engine in turn, with a timeout of 5 s (ssh: 15 s). One that responds has 60 s to tell its
+ * version. Resolves with the first that does.
  */
 export async function pingEngine(environment: NodeJS.ProcessEnv): Promise<PingResult> {
   let endpoints: readonly EngineEndpoint[];
   try {
     endpoints = engineEndpoints(environment);
   } catch (error) {
-    if (error instanceof DockerConfigError) return { kind: "none", reasons: [error.message], isDenied: false };
+    if (error instanceof DockerConfigError)
+      return { kind: "none", reasons: [error.message], isDenied: false, isSilent: false };
     throw error;
   }
   const reasons: string[] = [];
   let isDenied = false;
+  let isSilent = false;
   for (const endpoint of endpoints) {
-    const timeoutMs = endpoint.host.startsWith("ssh:") ? SSH_PING_TIMEOUT_MS : PING_TIMEOUT_MS;
-    const signal = AbortSignal.timeout(timeoutMs);
     try {
-      return { kind: "engine", endpoint, ...readVersion(await fetchVersion(endpoint, signal)) };
+      await get(endpoint, "/_ping", endpoint.host.startsWith("ssh:") ? SSH_PING_TIMEOUT_MS : PING_TIMEOUT_MS);
+      return { kind: "engine", endpoint, ...readVersion(await get(endpoint, "/version", DESCRIBE_TIMEOUT_MS)) };
     } catch (error) {
-      const why = signal.aborted ? `does not respond within ${timeoutMs / 1000} s` : reason(error);
       isDenied ||= (error as NodeJS.ErrnoException).code === "EACCES";
-      reasons.push(`${endpoint.host} (${endpoint.setting}) ${why}`);
+      isSilent ||= error instanceof EngineTimeout;
+      reasons.push(`${endpoint.host} (${endpoint.setting}) ${reason(error)}`);
     }
   }
-  return { kind: "none", reasons, isDenied };
+  return { kind: "none", reasons, isDenied, isSilent };
 }
 
-async function fetchVersion(endpoint: EngineEndpoint, signal: AbortSignal): Promise<string> {
+class EngineTimeout extends Error {}
+
+/** Resolves with the body of the response. Rejects with `EngineTimeout` if that is not complete in time. */
+async function get(endpoint: EngineEndpoint, path: string, timeoutMs: number): Promise<string> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  try {
+    return await fetchBody(endpoint, path, signal);
+  } catch (error) {
+    throw signal.aborted ? new EngineTimeout(`does not respond within ${timeoutMs / 1000} s`) : error;
+  }
+}
+
+async function fetchBody(endpoint: EngineEndpoint, path: string, signal: AbortSignal): Promise<string> {
   // Throw for an invalid address here, before the request takes over the connection.
   addressOf(endpoint);
   const incoming = await new Promise<IncomingMessage>((resolve, reject) => {
     const createConnection = (): ReturnType<typeof dialEngine> => dialEngine(endpoint);
     const headers = { host: "docker", connection: "close" };
-    const outgoing = request({ createConnection, path: "/version", headers, signal }, resolve);
+    const outgoing = request({ createConnection, path, headers, signal }, resolve);
     outgoing.on("error", reject);
     outgoing.end();
   });

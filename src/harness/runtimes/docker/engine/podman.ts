@@ -2,7 +2,7 @@
 import type Dockerode from "dockerode";
 import type { ContainerRuntimeClient } from "testcontainers";
 
-/** With the usual 4 KiB pages. The API does not tell the page size. */
+/** On amd64, where a page always has 4 KiB. Elsewhere the size depends on the kernel, and the API does not tell it. */
 const PAGES_PER_MEGABYTE = 256;
 
 /**
@@ -43,14 +43,20 @@ export async function createPodmanNetwork(
 
 /**
  * Creates a volume. Podman 4.3 mistakes the size of a tmpfs for a quota on its own disk; if it refuses that, the size
- * is given in pages. Rejects with the engine's error.
+ * is given in pages. Rejects with the engine's error, or if the size of a page is unknown.
  */
-export async function createPodmanVolume(dockerode: Dockerode, volume: Dockerode.VolumeCreateOptions): Promise<void> {
+export async function createPodmanVolume(
+  { container: { dockerode }, info }: ContainerRuntimeClient,
+  volume: Dockerode.VolumeCreateOptions,
+): Promise<void> {
   try {
     await dockerode.createVolume(volume);
   } catch (error) {
     const mountOptions = volume.DriverOpts?.["o"];
     if (mountOptions === undefined || !/project quota/i.test((error as Error).message)) throw error;
+    const { architecture } = info.containerRuntime;
+    if (architecture !== "amd64")
+      throw new Error(`this Podman cannot limit the size of a volume on ${architecture}: use a later one, or Docker`);
     const inPages = mountOptions.replace(
       /size=(\d+)m/,
       (_, megabytes) => `nr_blocks=${megabytes * PAGES_PER_MEGABYTE}`,

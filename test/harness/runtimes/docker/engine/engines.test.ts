@@ -7,6 +7,7 @@ import {
   namedBindAddress,
 } from "../../../../../src/harness/runtimes/docker/engine/engine.ts";
 import { hostNetworkNeed, ownUserIn } from "../../../../../src/harness/runtimes/docker/engine/host-network.ts";
+import { createPodmanVolume } from "../../../../../src/harness/runtimes/docker/engine/podman.ts";
 
 test("the address to bind never stands for all interfaces", () => {
   assert.equal(namedBindAddress({ [BIND_VARIABLE]: "192.0.2.7" }), "192.0.2.7");
@@ -39,4 +40,18 @@ test("faultline's user is root in the containers of a rootless engine", (t) => {
 test("of Podman's server errors, only a conflict of states means that a request is already done", () => {
   assert.ok(isAlreadyDone({ statusCode: 500, message: "is not paused, can't unpause: container state improper" }));
   assert.ok(!isAlreadyDone({ statusCode: 500, message: "no space left on device" }));
+});
+
+test("a size that Podman refuses is given in pages only where their size is known", async () => {
+  const created: string[] = [];
+  const volume = { DriverOpts: { o: "size=2m,mode=0700" } };
+  const createVolume = async ({ DriverOpts }: typeof volume): Promise<void> => {
+    if (DriverOpts.o.includes("size=")) throw new Error("Filesystem does not support Project Quota");
+    created.push(DriverOpts.o);
+  };
+  const clientOn = (architecture: string) =>
+    ({ container: { dockerode: { createVolume } }, info: { containerRuntime: { architecture } } }) as never;
+  await createPodmanVolume(clientOn("amd64"), volume);
+  await assert.rejects(createPodmanVolume(clientOn("arm64"), volume), /cannot limit the size of a volume on arm64/);
+  assert.deepEqual(created, ["nr_blocks=512,mode=0700"]);
 });

@@ -169,3 +169,19 @@ test("testcontainers' own settings are ignored in favour of the Docker CLI's eng
   const { stderr } = await connect({ DOCKER_HOST: "ssh://unknown-host" });
   assert.match(stderr, /ssh:\/\/unknown-host \(DOCKER_HOST\) Host key verification failed\./);
 });
+
+test("an engine that responds to the ping has a minute for its version, and is then silent, not absent", async (t) => {
+  const engine = await mockEngine(t);
+  const pingWithVersionAfter = (delayMs: number): ReturnType<typeof pingEngine> => {
+    engine.requests.length = 0;
+    t.mock.restoreAll();
+    t.mock.method(AbortSignal, "timeout", (timeoutMs: number) =>
+      engine.requests.length > 0 && timeoutMs < delayMs ? AbortSignal.abort() : t.signal,
+    );
+    return pingEngine({ DOCKER_HOST: `tcp://${engine.at}` });
+  };
+  assert.equal((await pingWithVersionAfter(59_000)).kind, "engine");
+  assert.deepEqual(engine.requests, ["GET /_ping", "GET /version"]);
+  const reasons = [`tcp://${engine.at} (DOCKER_HOST) does not respond within 60 s`];
+  assert.deepEqual(await pingWithVersionAfter(61_000), { kind: "none", reasons, isDenied: false, isSilent: true });
+});
