@@ -9,7 +9,9 @@ import { readEvents, readSamples, readVerdict } from "../../../src/harness/histo
 import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts";
 import { evidenceOf } from "../../../src/harness/model/outcome.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { EMPTY_PLAN } from "../../../src/harness/reproduce/hunt/ground.ts";
 import { type ShrinkRequest, shrinkRun } from "../../../src/harness/reproduce/shrink/shrink-run.ts";
 import { failureName } from "../../../src/harness/reproduce/trials/failure.ts";
 import { recordedFailures, type TrialRunner } from "../../../src/harness/reproduce/trials/runner.ts";
@@ -40,7 +42,8 @@ test("a released verdict gets the sources of its evidence, and the rule of its l
 test("--check selects a recorded failure by its check or by its rule", async () => {
   // An interrupted series ends the command right after it has chosen the failure.
   const trials = { series: { isInterrupted: true }, options: { registry: BUILT_IN } } as TrialRunner;
-  const choose = (wanted: string) => shrinkRun({ source: VIOLATION, wanted } as ShrinkRequest, trials);
+  const plan = parsePlan(EMPTY_PLAN, "plan", () => 1, BUILT_IN);
+  const choose = (wanted: string) => shrinkRun({ source: VIOLATION, plan, wanted } as ShrinkRequest, trials);
   assert.deepEqual([await choose("lease"), await choose("lease (Expiry)")], [null, null]);
   await assert.rejects(choose("lease (TTL)"), /has no failure "lease \(TTL\)"; it has lease \(Expiry\)$/);
 });
