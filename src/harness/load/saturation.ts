@@ -1,6 +1,6 @@
 /** Detects phases in which the load generator, not the cluster, was the bottleneck. */
 
-import type { Phase } from "../model/plan.ts";
+import { isIdle, type Phase } from "../model/plan.ts";
 import type { Environment } from "../model/samples.ts";
 import type { PhaseRun } from "./phase-runner.ts";
 
@@ -14,7 +14,8 @@ export function saturatedPhases(
   phases: readonly Phase[],
   runs: readonly Pick<PhaseRun, "phase" | "busy">[],
 ): Saturated {
-  return phases.flatMap(({ name, measured }) => {
+  return phases.flatMap(({ name, measured, mix }) => {
+    if (isIdle({ mix })) return [];
     // A phase that alternated has one run for each slice.
     const own = runs.filter(({ phase }) => phase === name);
     const busy = own.reduce((sum, run) => sum + run.busy, 0) / own.length;
