@@ -16,7 +16,7 @@ interface TimedRun {
   readonly verdict: Pick<Verdict, "checks">;
 }
 
-/** The axis covers the load, and every violation and crash after it. */
+/** The axis covers the load, and every fault, violation and crash after it. */
 export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
   const alerts = incidentsOf(verdict, events).flatMap(({ id, number, title, finding, similar }) =>
     [finding, ...similar]
@@ -26,6 +26,7 @@ export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
   const load = events.filter((event) => "phase" in event && event.phase !== FINAL_PHASE);
   const last = load.at(-1);
   const [startNs, endNs] = [load[0]?.atNs ?? 0, last?.kind === "phase-ended" ? last.atNs : samples.durationNs];
+  const heals = events.filter(({ kind }) => kind === "fault-healed");
   const marginNs = (endNs - startNs) / 100;
   return {
     id: "time",
@@ -33,7 +34,7 @@ export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
     epochMs: epochOf(samples),
     // Connecting the clients takes a moment. Earlier releases also counted building and launching the target.
     from: Math.max(0, Math.min(startNs < 5 * marginNs ? 0 : startNs, ...alerts.map(({ at }) => at - marginNs))),
-    to: Math.max(endNs, ...alerts.map(({ at }) => at + marginNs)),
+    to: Math.max(endNs, heals.at(-1)?.atNs ?? 0, ...alerts.map(({ at }) => at + marginNs)),
     bands: faultBands(events, samples.durationNs),
     // The first leader is no change.
     marks: [...leaderMarks(events).slice(1), ...alerts],

@@ -194,3 +194,13 @@ test("hostile labels stay text in plots, tables and the frame", () => {
   onlyOwnScripts(page);
   assert.equal(/<script>alert|<b>bold|Absent/.test(page), false);
 });
+
+test("the time axis covers a fault that outlasts the last phase", () => {
+  const events = [
+    { atNs: 0, kind: "phase-started", phase: "p" },
+    { atNs: 2e9, kind: "fault-injected", fault: "f", members: [], description: "" },
+    { atNs: 5e9, kind: "phase-ended", phase: "p" },
+    { atNs: 65e9, kind: "fault-healed", fault: "f" },
+  ] as const;
+  assert.equal(timeAxis({ events, samples: { durationNs: 70e9, startedAt: "" }, verdict: { checks: [] } }).to, 65e9);
+});
