@@ -345,3 +345,11 @@ test("holds that are too short for the probes are no lack of a holder", () => {
   equal(verdictOf(rounds(1, (at) => [asks(at, B), owns(at + 0.1, B), removed(at + 0.2, B, "owner")])), "unknown");
   equal(verdictOf(rounds(1, (at) => [asks(at, B)])), "invalid");
 });
+
+test("an overlap names a key of `leads` that had no effect", () => {
+  const summary = (steps: Step[], leads = {}): string => resultOf("app-exclusion", tapped(steps), { leads }).summary;
+  const unlocked = [...takes(1, A), removed(2, A, "owner"), ...takes(3, B)];
+  match(summary(unlocked), /`leads.until` never ended a hold/);
+  match(summary([...unlocked, [8, A, "down"]]), /a new holder\.$/);
+  match(summary(unlocked, { lock: "shrd" }), /no line had the "shrd"/);
+});

@@ -38,6 +38,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
     const locks = locksOf(records, events);
     const holds = locks.flatMap((lock) => lock.holds);
     const doubts = holdDoubts(records, holds);
+    const hint = patternHint(leads, holds);
     const stepDowns: string[] = [];
     const findings: Finding[] = [];
     const starved: Span[] = [];
@@ -59,7 +60,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
         if (isLate === "starved") starved.push(overlap);
         else if (isShort) doubts.push(`${both}, beyond ${allowed}, although no longer than \`leads.outputDelay\``);
         else if (isLate === "yes") {
-          const text = `${both}, ${isOwedTime ? `beyond ${allowed}` : "although no fault, lost lease or lost key called for a new holder"}`;
+          const text = `${both}, ${isOwedTime ? `beyond ${allowed}` : `although no fault, lost lease or lost key called for a new holder${hint}`}`;
           // Shrinking cuts the plan after `atNs`, so that is when the overlap became a violation.
           const atNs = Math.max(startNs, sinceNs + allowedNs) + delayNs;
           findings.push(findingOf({ class: "two holders", text, atNs }, holdStep(former), holdStep(next)));
@@ -95,6 +96,16 @@ export function isSteppingDown(
       ({ former, next, startNs }) =>
         nowNs - startNs <= stepDownNs(leads, startNs, [former, next]) + leads.outputDelayMs * 1e6,
     );
+}
+
+/** Names a key of `leads` that had no effect. A mistake in it makes a correct program seem to have two holders. */
+function patternHint({ lock, until }: Leads, holds: readonly ClaimedHold[]): string {
+  if (lock !== undefined && holds.every(({ acquired }) => acquired.lock === undefined))
+    return ` (no line had the "${lock}" that \`leads.lock\` names)`;
+  const hasUnlocked = holds.some(({ claim }) => claim?.removed?.by === "owner");
+  if (until !== undefined && hasUnlocked && holds.every(({ end }) => end.kind !== "released"))
+    return " (a holder removed its key, but `leads.until` never ended a hold)";
+  return "";
 }
 
 function* overlapsOf(holds: readonly ClaimedHold[]): Generator<Overlap> {
