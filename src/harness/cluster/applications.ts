@@ -34,6 +34,8 @@ export interface Applications {
    * reason if it cannot. The run's observer sets this and `holderOf`.
    */
   outlastLease: (app: string, instances: readonly string[], sinceNs: number, signal: AbortSignal) => Promise<void>;
+  /** Resolves when a holder that has just resumed has stepped down, or is late. The run's observer sets this. */
+  awaitStepDown: (app: string, signal: AbortSignal) => Promise<void>;
   onEvent(listener: (event: AppEvent) => void): void;
   /** Prepares and starts all instances, once, unless the run is interrupted. Rejects with an `EnvironmentError`. */
   start(): Promise<void>;

@@ -76,7 +76,10 @@ export class FaultController {
         await apps.outlastLease(planned.fault["app"] as string, instances, sinceNs, signal);
       });
     else await injection.lastUntil(() => this.#fired(planned.until as string, durationMs, until));
-    return await injection.end(over);
+    const result = await injection.end(over);
+    if (planned.until === LEASE_EXPIRED && planned.fault.kind === "pause")
+      await this.#options.apps?.awaitStepDown(planned.fault["app"] as string, signal);
+    return result;
   }
 
   /** Resolves when the trigger fires. Rejects if it has not within `timeoutMs`, or when the signal aborts. */

@@ -15,7 +15,7 @@ import type { App } from "../../model/apps.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Journal } from "../journal.ts";
 import { Examiner } from "./apps/examiner.ts";
-import { outlastLease } from "./apps/lease-expiry.ts";
+import { awaitStepDown, outlastLease } from "./apps/lease-expiry.ts";
 import { TrafficObserver } from "./apps/traffic.ts";
 
 const POLL_MS = 100;
@@ -56,6 +56,11 @@ export class AppObserver {
       const { records } = this.#recorders.get(name) as AppRecorder;
       const note = (text: string): void => journal.note(text);
       return outlastLease({ app, records, instances, sinceNs, signal, note, clock: nodeClock, nowNs: journal.nowNs });
+    };
+    apps.awaitStepDown = (name, signal) => {
+      const { app } = apps.clusterOf(name);
+      const { records } = this.#recorders.get(name) as AppRecorder;
+      return awaitStepDown({ app, records, signal, clock: nodeClock, nowNs: journal.nowNs });
     };
     apps.onEvent(({ app, ...event }) => {
       const recorder = this.#recorders.get(app);

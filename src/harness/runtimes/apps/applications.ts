@@ -19,6 +19,7 @@ import type { FoundApp } from "./role.ts";
 export class AppDeployment implements Applications {
   holderOf: (app: string) => string | null = () => null;
   outlastLease: Applications["outlastLease"] = () => Promise.reject(new Error("leases are observed only in a run"));
+  awaitStepDown: Applications["awaitStepDown"] = () => Promise.resolve();
   readonly #listeners = new Listeners();
   readonly #observers: ((event: AppEvent) => void)[] = [];
   readonly #apps: RunningApp[] = [];

@@ -4,7 +4,7 @@ import { pollUntil } from "../../../../env/poll.ts";
 import { limitNs } from "../../../checks/apps/failover.ts";
 import { isSteppingDown } from "../../../checks/apps/holders.ts";
 import { endedAt } from "../../../checks/apps/kind.ts";
-import { type Hold, holdsOf } from "../../../metrics/holds.ts";
+import { type Hold, holdsByLock, holdsOf, isOpen } from "../../../metrics/holds.ts";
 import { longestTtlMs, recoveryMs } from "../../../metrics/locks.ts";
 import {
   type AppRecord,
@@ -102,8 +102,7 @@ async function outlastHolds(fault: LeaseFault, leads: Leads, lost: readonly Hold
   await waitFor(fault, () => false, (leads.stepDownMs ?? STEP_DOWN_MS) + leads.outputDelayMs);
   // A revocation allows more time than that.
   await waitFor(fault, () => !isSteppingDown(leads, records, nowNs(), succeededNs), recoveryMs(ttlMs));
-  // A probed hold counts only between two probes.
-  const hasSteppedDown = await waitFor(fault, () => !isStillHeld(), MARGIN_MS + 2 * (app.probe?.everyMs ?? 0));
+  const hasSteppedDown = await waitFor(fault, () => !isStillHeld(), marginMs(app));
   if (succeeded().length > 0) return;
   const subject = instances.join(", ");
   if (!hasSteppedDown)
@@ -112,10 +111,32 @@ async function outlastHolds(fault: LeaseFault, leads: Leads, lost: readonly Hold
   if (hasStandby) throw new Error(`no other instance took over after the lease of ${subject} had ended`);
 }
 
+/**
+ * Call once a frozen instance has resumed, which is when its time to step down begins. Resolves when no lock has two
+ * holders, or that time has clearly passed. An earlier fault on either holder would end the overlap, and so excuse it.
+ */
+export async function awaitStepDown(fault: Omit<LeaseFault, "instances" | "sinceNs" | "note">): Promise<void> {
+  const { app, records, nowNs } = fault;
+  if (app.leads === undefined) return;
+  const { stepDownMs = STEP_DOWN_MS, outputDelayMs } = app.leads;
+  const isExclusive = (): boolean =>
+    [...holdsByLock(endedAt(records, nowNs())).values()].every((holds) => holds.filter(isOpen).length <= 1);
+  await waitFor(fault, isExclusive, stepDownMs + outputDelayMs + marginMs(app));
+}
+
+function marginMs({ probe }: App): number {
+  // A probed hold counts only between two probes.
+  return MARGIN_MS + 2 * (probe?.everyMs ?? 0);
+}
+
 function holdsNow({ records, nowNs }: LeaseFault): readonly Hold[] {
   return holdsOf(endedAt(records, nowNs()));
 }
 
-async function waitFor({ clock, signal }: LeaseFault, condition: () => boolean, timeoutMs: number): Promise<boolean> {
+async function waitFor(
+  { clock, signal }: Pick<LeaseFault, "clock" | "signal">,
+  condition: () => boolean,
+  timeoutMs: number,
+): Promise<boolean> {
   return (await pollUntil(condition, { clock, intervalMs: POLL_MS, timeoutMs, signal })) !== null;
 }

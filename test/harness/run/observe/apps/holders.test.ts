@@ -3,6 +3,7 @@ import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Leads } from "../../../../../src/harness/model/app-checks.ts";
 import { awaitHolders } from "../../../../../src/harness/run/observe/apps/holders.ts";
+import { awaitStepDown } from "../../../../../src/harness/run/observe/apps/lease-expiry.ts";
 import { FIRST, gist, Rig, SECOND } from "./rig.ts";
 
 const LEADS = { from: "^leading", until: "^down", within: "5s" };
@@ -26,4 +27,15 @@ test("a long history is read less often", async (t) => {
   await settle(rig);
   ok(rig.time.clock.nowMs > 5500);
   equal(pauses.mock.callCount(), 6);
+});
+
+test("the phase after a pause waits until the former holder has stepped down or is clearly late", async () => {
+  const rig = new Rig({ leads: LEADS });
+  const resumed = { ...rig.context, records: rig.recorder.records, nowNs: rig.context.journal.nowNs };
+  for (const instance of [FIRST, SECOND]) rig.print(instance, "leading");
+  await rig.time.run(awaitStepDown(resumed));
+  equal(rig.time.clock.nowMs, 4500);
+  rig.print(FIRST, "down");
+  await rig.time.run(awaitStepDown(resumed));
+  equal(rig.time.clock.nowMs, 4500);
 });
