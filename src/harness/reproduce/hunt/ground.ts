@@ -22,6 +22,8 @@ export interface GroundOptions {
   readonly base?: Plan | undefined;
   /** The traffic of its applications, by name. Default: unknown. */
   readonly traffic?: ReadonlyMap<string, SeenTraffic> | undefined;
+  /** How many plans the hunt has drawn before this one. Default: many. */
+  readonly planIndex?: number | undefined;
   /** A second build, and how the user wrote it. Some plans upgrade to it. Default: none. */
   readonly other?: { readonly target: string; readonly build: ServerBuild } | undefined;
   /** Whether plans may use the features that trigger the builds' known bugs. Default: false. */

@@ -129,7 +129,7 @@ export async function huntTarget(
     isQuiet: observer !== undefined,
     run: async (index) => {
       let events: readonly RunEvent[] = [];
-      const drawn = nextPlan(seed + index * seedStep, { ...ground, traffic }, findings);
+      const drawn = nextPlan(seed + index * seedStep, { ...ground, traffic, planIndex: index }, findings);
       const ran = await run(drawn, `plan ${index + 1}`, (all) => {
         events = all;
       });

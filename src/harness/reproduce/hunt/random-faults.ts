@@ -1,9 +1,10 @@
 /** Schedules the faults of a random plan: a few kinds, each repeated throughout the load, so that they overlap. */
 import type { Prng } from "../../../base/prng.ts";
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
-import { hasExpiringLease } from "../../faults/apps/ranges.ts";
+import { hasExpiringLease, leads } from "../../faults/apps/ranges.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { KILL } from "../../faults/kinds/kill.ts";
+import { PARTITION } from "../../faults/kinds/partition.ts";
 import { byName, randomSettings } from "../../faults/random-settings.ts";
 import { isFileTarget, LEASE_EXPIRED, NEEDS_SNAPSHOT, type Plan, roleOf, SNAPSHOT } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
@@ -19,6 +20,8 @@ const REPEATS = 8;
 const BACKGROUND_SHARE = { each: 0.07, max: 0.8 } as const;
 /** How often a fault that can outlast a lease does so. The shorter ones test that the holder stays. */
 const LEASE_EXPIRY_SHARE = 0.7;
+/** How many of a hunt's first plans cut off the holder of each application, so that even a short hunt tests that. */
+const HOLDER_CUTS = 3;
 /** How often settings are drawn before a kind is taken not to apply. */
 const TRIES = 10;
 
@@ -40,6 +43,14 @@ interface Drawn {
   readonly settings: unknown;
 }
 
+/** A partition of an application's holder that lasts until its lease has expired. */
+interface HolderCut {
+  readonly kind: FaultKind;
+  readonly written: Written;
+  /** Whether it is the hunt's first for this application. */
+  readonly isFirst: boolean;
+}
+
 /** The plan's `faults`, and the kinds among them. */
 export function randomFaults(options: ScheduleOptions): {
   readonly faults: readonly Written[];
@@ -51,9 +62,16 @@ export function randomFaults(options: ScheduleOptions): {
   // Half of the plans have one kind: a kill erases what a pause left in memory, and several kinds deny the quorum.
   const wanted = draw.pick([0, 1, 1, 1, 1, 1, 2, 2, 2, 3]);
   const kinds: FaultKind[] = [];
-  const disruptions = ground.faults.filter((kind) => !isBackground(kind));
+  const upgrades = upgrade === undefined ? [] : [upgrade.fault];
+  const cut = holderCutOf(ground, draw);
+  if (cut !== null && schedule.addHolderCut(cut)) {
+    kinds.push(cut.kind);
+    // Another fault could end the hold or keep the successor away, and so hide a holder that never steps down.
+    if (cut.isFirst) return { faults: [...upgrades, ...schedule.faults], kinds };
+  }
+  const disruptions = ground.faults.filter((kind) => !isBackground(kind) && !kinds.includes(kind));
   for (const kind of weightedOrder(disruptions, prng)) {
-    if (kinds.length === wanted) break;
+    if (kinds.length >= wanted) break;
     const isAlone = kind.ranges?.isAlone === true;
     if ((isAlone && (kinds.length > 0 || upgrade !== undefined)) || !schedule.addSeries(kind)) continue;
     kinds.push(kind);
@@ -66,7 +84,18 @@ export function randomFaults(options: ScheduleOptions): {
   }
   if (kinds.length > 0 && draw.chance(0.6)) schedule.addTriggered(draw.pick(kinds));
   if (draw.chance(0.5)) schedule.addRestart();
-  return { faults: [...(upgrade === undefined ? [] : [upgrade.fault]), ...schedule.faults], kinds };
+  return { faults: [...upgrades, ...schedule.faults], kinds };
+}
+
+/** The applications with `leads` and leases take turns in the first plans of a hunt. Null for any other plan. */
+function holderCutOf({ faults, planIndex = Infinity }: Ground, draw: Draw): HolderCut | null {
+  const kind = faults.find(({ ranges }) => ranges === PARTITION.appRanges);
+  const holders = (draw.plan.apps ?? [])
+    .filter(leads)
+    .map(({ name }) => ({ app: name, isolate: "holder" }))
+    .filter((written) => hasExpiringLease(draw, written));
+  if (kind === undefined || planIndex >= HOLDER_CUTS * holders.length) return null;
+  return { kind, written: holders[planIndex % holders.length] as Written, isFirst: planIndex < holders.length };
 }
 
 function isBackground({ ranges }: FaultKind): boolean {
@@ -105,9 +134,7 @@ class Schedule {
       return true;
     }
     if (this.#mayOutlastLease(kind, first) && draw.chance(LEASE_EXPIRY_SHARE)) {
-      // By then the instances have their leases, and the successors are waiting.
-      const at = draw.duration(Math.ceil(phaseMs / 2), phaseMs - 500);
-      this.faults.push({ ...first.entry, phase: FAULT_PHASE, at, until: LEASE_EXPIRED });
+      this.#addUntilExpiry(first);
       return true;
     }
     const isSame = draw.chance(0.3);
@@ -143,6 +170,20 @@ class Schedule {
     const drawn = this.#accept(KILL, { member: "all" }, roleOf(this.#options.plan.target));
     if (drawn !== null)
       this.faults.push({ ...drawn.entry, phase: QUIET_PHASE, at: this.#draw.duration(100, 800), duration: "10ms" });
+  }
+
+  /** Returns false if the partition is impossible in the plan. */
+  addHolderCut({ kind, written }: HolderCut): boolean {
+    const drawn = this.#accept(kind, written, undefined);
+    if (drawn !== null) this.#addUntilExpiry(drawn);
+    return drawn !== null;
+  }
+
+  #addUntilExpiry({ entry }: Drawn): void {
+    const { phaseMs } = this.#options;
+    // By then the instances have their leases, and the successors are waiting.
+    const at = this.#draw.duration(Math.ceil(phaseMs / 2), phaseMs - 500);
+    this.faults.push({ ...entry, phase: FAULT_PHASE, at, until: LEASE_EXPIRED });
   }
 
   /** A plan has at most one such fault, since a second could keep the successor away for just as long. */

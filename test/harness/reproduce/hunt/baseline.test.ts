@@ -102,3 +102,18 @@ test("a baseline's failure is reported, and its pass does not count for the hunt
   assert.deepEqual(await countsAfter("valid"), [0, 0, 0]);
   assert.deepEqual(await countsAfter("invalid"), [1, 0, 1]);
 });
+
+test("the first plans cut off the holder until its lease has expired, at first without another fault", () => {
+  const plansAt = (planIndex: number, ttlMs = 60_000): readonly Plan[] => {
+    const traffic = new Map<string, SeenTraffic>([["app", { senders: { lease: "all" }, ttlMs }]]);
+    return plansFor("ts", 4, { base: ELECTION, traffic, planIndex });
+  };
+  const cutsHolder = ({ faults }: Plan): boolean =>
+    faults.some(({ fault, until }) => fault["isolate"] === "holder" && until === "lease-expired");
+  assert.ok(plansAt(0).every((plan) => cutsHolder(plan) && plan.faults.length === 1));
+  const third = plansAt(2);
+  assert.ok(third.every(cutsHolder));
+  assert.ok(third.some(({ faults }) => faults.length > 1));
+  assert.ok(!plansAt(3).every(cutsHolder));
+  assert.ok(!plansAt(0, 121_000).some(cutsHolder));
+});
