@@ -1,5 +1,8 @@
 /** `faultline validate`: checks a plan, a suite with its plans, or a target file, without starting a cluster. */
 
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { displayName } from "../env/node/text-files.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase } from "../harness/bench/compare/load.ts";
@@ -13,6 +16,7 @@ import { accessOf } from "../harness/run/launch/access.ts";
 import { refuseFlags } from "../harness/run/launch/extra-targets.ts";
 import { refuseImpossible } from "../harness/run/launch/possible.ts";
 import { findPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
+import { placeholderWarnings } from "../harness/runtimes/apps/role.ts";
 import { loadSuite } from "../harness/suite/load.ts";
 import { LISTS } from "../harness/suite/schema.ts";
 import { unknownClassWarnings } from "../harness/suite/validate.ts";
@@ -125,7 +129,7 @@ async function validateSuite(
 
 function described(name: string, plan: Plan, more: readonly string[], ofSuite: readonly string[] = []): ValidatedPlan {
   const thresholds = [...(plan.thresholds ?? []), ...more];
-  const warnings = [...leaderWarnings(plan, thresholds), ...ofSuite];
+  const warnings = [...leaderWarnings(plan, thresholds), ...appWarnings(plan), ...ofSuite];
   return {
     name,
     checks: plan.checks,
@@ -142,6 +146,21 @@ function leaderWarnings({ target }: Plan, thresholds: readonly string[]): readon
   return thresholds
     .filter((text) => text.trim().startsWith("cluster."))
     .map((text) => `${text} is always INCONCLUSIVE, because ${role.name} has no leader`);
+}
+
+/** These are no errors: braces may belong to a script, only `pack` needs `files`, and released plans must load. */
+function appWarnings(plan: Plan): readonly string[] {
+  return (plan.apps ?? []).flatMap((app) => {
+    const { name, dir, files = [], leads } = app;
+    const missing = files.filter((file) => !existsSync(resolve(dir, file)));
+    const warnings = [
+      ...placeholderWarnings(app, plan),
+      ...missing.map((file) => `${file} in \`files\` was not found`),
+    ];
+    if (leads !== undefined && isDeepStrictEqual(leads.from, leads.until))
+      warnings.push("`leads.from` equals `leads.until`, so no line can begin a hold");
+    return warnings.map((warning) => `application ${name}: ${warning}`);
+  });
 }
 
 function listed(metrics: ReadonlyMap<string, MetricUnit>): ValidatedPlan["metrics"] {

@@ -1,5 +1,6 @@
 /** An application as a role: its programs, and its commands with their placeholders and variables. */
 import { statSync } from "node:fs";
+import { nearest } from "../../../base/nearest.ts";
 import { LaunchError } from "../../cluster/cluster.ts";
 import { clientUser, PASSWORD } from "../../cluster/credentials.ts";
 import { exitText } from "../../cluster/ready.ts";
@@ -44,8 +45,7 @@ export async function findApp(app: App, plan: Plan, context: ResolveContext): Pr
   const owner = `application ${name}`;
   if (statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true && command.length > 0)
     throw new TargetError(`${owner}: ${dir} is not a folder`);
-  const texts = [...commandsOf(app).flat(), ...Object.values(app.env)];
-  const placeholders = placeholdersIn(texts.map(sparingVariables));
+  const placeholders = placeholdersOf(app, commandsOf(app));
   for (const placeholder of placeholders) {
     const reason = whyNoValue(placeholder, app, plan);
     if (reason !== null)
@@ -68,6 +68,23 @@ export async function findApp(app: App, plan: Plan, context: ResolveContext): Pr
     placeholders,
     programOf,
   };
+}
+
+/** A line for each placeholder that a run would refuse, or would accept although it resembles another. */
+export function placeholderWarnings(app: App, plan: Plan): readonly string[] {
+  const ports = placeholdersOf(app, [app.command ?? [], app.prepare ?? []]).filter((name) => name.startsWith("port."));
+  const known = [...PLACEHOLDERS, ...ports];
+  return [...new Set(placeholdersOf(app, commandsOf(app)))].flatMap((placeholder) => {
+    const reason = whyNoValue(placeholder, app, plan);
+    if (reason !== null) return `{${placeholder}} ${reason}`;
+    const meant = known.includes(placeholder) ? null : nearest(placeholder, known);
+    return meant === null ? [] : `{${placeholder}} may be a misspelling of {${meant}}`;
+  });
+}
+
+/** The placeholders in `commands` and in the application's variables. */
+function placeholdersOf({ env }: App, commands: readonly (readonly string[])[]): readonly string[] {
+  return placeholdersIn([...commands.flat(), ...Object.values(env)].map(sparingVariables));
 }
 
 /** A variable that `env` sets is not needed, so that `--set` can supply it. Throws `TargetError`. */
