@@ -93,3 +93,21 @@ test("a plugin's entries get a lane for each name", async (t) => {
     ],
   );
 });
+
+test("a lease that expires after its key was unlocked is not drawn as lost", () => {
+  const owned = { kind: "key-owned", key: "lock", asked: true, revision: null };
+  const expired = { kind: "lease-ended", by: "expiry", ttlMs: 3000, renewedNs: 0, earliestNs: 0 };
+  const { records } = recorded([
+    [1, "a", { ...owned, lease: "1" }],
+    [2, "a", { kind: "key-removed", key: "lock", by: "owner", revision: null, earliestNs: 0 }],
+    [3, "a", { ...owned, lease: "2" }],
+    [4, "a", { ...expired, lease: "1" }],
+    [6, "a", { ...expired, lease: "2" }],
+    [7, "a", { ...expired, lease: "3" }],
+  ]);
+  const marks = applicationLanes(records, [], 60e9).lanes[0]?.rows.flat();
+  deepEqual(
+    marks?.map(({ from }) => from),
+    [6e9, 7e9],
+  );
+});

@@ -23,3 +23,9 @@ test("every decrease is a percentage, and never rounds to all of it", () => {
     "3.40 times",
   ]);
 });
+
+test("members that had no revision to reach are said to have responded", () => {
+  const event = { atNs: 0, kind: "converged", converged: true, revisions: { n1: 14 } } as const;
+  assert.equal(eventText({ ...event, needed: 0 }), "every member has responded: revision n1 14");
+  assert.equal(eventText({ ...event, needed: 9 }), "every member has reached revision 9: revision n1 14");
+});

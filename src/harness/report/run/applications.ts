@@ -6,7 +6,7 @@ import { HistoryError, openHistory } from "../../history/reader.ts";
 import { historyOf, isUnfinished, RUN_FILES } from "../../history/run-files.ts";
 import { isLoss } from "../../metrics/claims.ts";
 import { holdsOf, pausesOf } from "../../metrics/holds.ts";
-import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
+import { type AppRecord, type AppRecordOf, recordsOfKind } from "../../model/app-checks.ts";
 import type { EndCause } from "../../model/app-traffic.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { clip, formatCount, formatTimestamp, plural } from "../../model/format.ts";
@@ -116,10 +116,27 @@ function instanceLane(label: string, records: readonly AppRecord[], durationNs: 
   for (const record of records)
     if ("text" in record || record.kind === "dropped") output.add(record.atNs, recordText(record));
   const losses = new Marks(durationNs, LOSS);
-  for (const loss of records.filter(isLoss)) losses.add(loss.atNs, recordText(loss));
+  for (const loss of lossesOf(records)) losses.add(loss.atNs, recordText(loss));
   const marks = [...output.spans, ...losses.spans].sort((a, b) => a.from - b.from);
   const longest = bars.sort((a, b) => b.to - b.from - (a.to - a.from)).slice(0, MARKS_MAX);
   return { label, rows: [longest.sort((a, b) => a.from - b.from), marks] };
+}
+
+/** One instance's losses. A lease that it left to expire after it had removed that lease's keys is not among them. */
+function lossesOf(records: readonly AppRecord[]): readonly AppRecord[] {
+  const owned = recordsOfKind(records, "key-owned");
+  const kept = new Set(owned);
+  const latest = new Map<string, AppRecordOf<"key-owned">>();
+  for (const record of records) {
+    if (record.kind === "key-owned") latest.set(record.key, record);
+    const unlocked = record.kind === "key-removed" && record.by === "owner" ? latest.get(record.key) : undefined;
+    if (unlocked !== undefined) kept.delete(unlocked);
+  }
+  const emptied = new Set(owned.map(({ lease }) => lease));
+  for (const { lease } of kept) emptied.delete(lease);
+  return records
+    .filter(isLoss)
+    .filter((loss) => !(loss.kind === "lease-ended" && loss.by === "expiry" && emptied.has(loss.lease)));
 }
 
 /** A lane for each name of a plugin's entries. Empty if the history cannot be read, which the checks report. */

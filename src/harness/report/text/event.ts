@@ -59,6 +59,9 @@ export function eventText(event: RunEvent): string {
       const all = Object.entries(event.revisions).map(([member, revision]) => `${member} ${revision}`);
       const agree = event.converged ? "all members converged" : "the members did not converge";
       const reached = `${event.converged ? "every member has" : "not every member has"} reached revision ${event.needed}`;
+      // A run without recorded requests has no revision for the members to reach.
+      if (event.needed === 0)
+        return `${event.converged ? "every" : "not every"} member has responded: revision ${all.join(", ")}`;
       return `${event.needed === undefined ? agree : reached}: revision ${all.join(", ")}`;
     }
     case "watchers-waited":
