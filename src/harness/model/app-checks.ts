@@ -114,6 +114,8 @@ export interface ViewDifference {
   /** When the instance last reported the key; null if it never did. */
   readonly viewedNs: number | null;
   readonly stored: string | null;
+  /** A possible cause in the plan's patterns. */
+  readonly hint?: string;
 }
 
 type InstanceRecord = { readonly instance: string } & (
@@ -170,8 +172,11 @@ export type AppRecord = { readonly atNs: number; readonly app: string } & (
       /** The instance, if the command ran for each. */
       readonly of?: string;
     }
-  /** The last record of an application. `omitted` counts the lines and key changes that the report lacks. */
-  | { readonly kind: "ended"; readonly omitted: number }
+  /**
+   * The last record of an application. `omitted` counts the lines and key changes that the report lacks. `whyNoHold` is
+   * present if no hold began and the output suggests a cause.
+   */
+  | { readonly kind: "ended"; readonly omitted: number; readonly whyNoHold?: string }
 );
 
 export type AppRecordOf<Kind extends AppRecord["kind"]> = AppRecord & { readonly kind: Kind };

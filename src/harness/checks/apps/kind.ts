@@ -135,7 +135,9 @@ export function holdDoubts(records: readonly AppRecord[], holds: readonly Hold[]
   if (dropped.size > 0) return [`output of ${[...dropped].join(", ")} exceeded the limits and was dropped`];
   const unseen = recordsOfKind(records, "not-probed").map(({ instance, reason }) => `${instance} ${reason}`);
   if (unseen.length > 0) return unseen;
-  return holds.length === 0 ? ["no line matched `leads.from`"] : [];
+  if (holds.length > 0) return [];
+  const cause = recordsOfKind(records, "ended")[0]?.whyNoHold;
+  return [cause === undefined ? "no line matched `leads.from`" : `\`leads.from\` began no hold (${cause})`];
 }
 
 /** The records of a run in progress, as if it ended at `nowNs`. */

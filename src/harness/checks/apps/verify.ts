@@ -38,10 +38,9 @@ export const APP_VERIFY: CheckKind = appCheck({
       if (withinMs !== undefined && exceeds(span, withinMs * 0.5e6, starvation) === "starved") starved.push(span);
       else {
         const waited = withinMs === undefined ? "" : ` after ${formatRoughDuration(atNs - startNs)}`;
-        const step = plainStep(instance ?? app.name, span, "verify", `code ${code}: ${last}`);
-        findings.push(
-          findingOf({ class: "failed verification", text: `it printed "${last}"${subject}${waited}` }, step),
-        );
+        const outcome = last === "" ? `failed with code ${code} and no output` : `printed "${last}"`;
+        const step = plainStep(instance ?? app.name, span, "verify", `code ${code}: ${last || "no output"}`);
+        findings.push(findingOf({ class: "failed verification", text: `it ${outcome}${subject}${waited}` }, step));
       }
     }
     return { summary: coverageText(app, each, codes), checked: runs.length, findings, doubts, starved };

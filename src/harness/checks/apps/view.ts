@@ -84,11 +84,11 @@ function situationsOf({ app, records, events }: AppHistory): readonly NeededSitu
 
 function staleView(
   { instance, startNs, atNs, stale }: AppRecordOf<"compared">,
-  { key, viewed, viewedNs, stored }: ViewDifference,
+  { key, viewed, viewedNs, stored, hint }: ViewDifference,
 ): Finding {
   const state = (value: string | null): string =>
     value === null ? `no ${JSON.stringify(key)}` : `${JSON.stringify(key)} = ${JSON.stringify(value)}`;
-  const text = `${instance} had ${state(viewed)}, but the store had ${state(stored)} for ${formatRoughDuration(atNs - startNs)} after the load (${plural(stale, "key differs", "keys differ")})`;
+  const text = `${instance} had ${state(viewed)}, but the store had ${state(stored)} for ${formatRoughDuration(atNs - startNs)} after the load (${plural(stale, "key differs", "keys differ")}${hint === undefined ? "" : `; ${hint}`})`;
   const view = plainStep(instance, { startNs: viewedNs ?? startNs, endNs: atNs }, "view", state(viewed));
   const store = plainStep("the store", { startNs, endNs: atNs }, "linearizable reads", state(stored));
   return findingOf({ class: "stale view", text }, view, store);

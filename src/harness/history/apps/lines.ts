@@ -1,4 +1,5 @@
 /** Splits an application's output into lines at a bounded rate, and matches them against a plan's patterns. */
+import { stripVTControlCharacters } from "node:util";
 import type { LinePattern } from "../../model/app-checks.ts";
 
 export interface LineLimits {
@@ -79,6 +80,18 @@ export function matcherOf(pattern: LinePattern | undefined): (line: string) => F
       for (const [name, value] of Object.entries(match.groups ?? {})) groups.set(name, value);
     }
     return (name) => groups.get(name) ?? fieldOf(object, name);
+  };
+}
+
+/** Returns a function that says what in the format of a line kept it from matching any of `patterns`, if anything. */
+export function formatHinterOf(...patterns: (LinePattern | undefined)[]): (line: string) => string | undefined {
+  const matchers = patterns.map(matcherOf);
+  const expectsJson = patterns.some((pattern) => typeof pattern === "object");
+  const matches = (line: string): boolean => matchers.some((matcher) => matcher(line) !== null);
+  return (line) => {
+    if (expectsJson && line === "{") return "the output has indented JSON, and an object must be on one line";
+    const isColoured = line.includes("\u001b") && !matches(line) && matches(stripVTControlCharacters(line));
+    return isColoured ? "a line would match without its colour codes" : undefined;
   };
 }
 

@@ -1,7 +1,15 @@
 /** Turns what the instances of one application do and print into a bounded list of records. */
 import type { AppChecks, AppRecord } from "../../model/app-checks.ts";
 import { clip } from "../../model/format.ts";
-import { type Fields, type LineLimits, LineSplitter, matcherOf, scalarText } from "./lines.ts";
+import {
+  type Fields,
+  formatHinterOf,
+  type LineLimits,
+  LineSplitter,
+  matcherOf,
+  objectOf,
+  scalarText,
+} from "./lines.ts";
 import { detached, PrintedView, shortValue } from "./view.ts";
 
 export interface AppLimits extends LineLimits {
@@ -57,7 +65,8 @@ interface Instance {
   readonly sightings: Map<string | undefined, Sighting>;
   /** The lines of its last probe, or why that failed. */
   probeLines: ReadonlySet<string>;
-  hasAnsweredProbe: boolean;
+  /** When its last successful probe began; null if it has answered none. */
+  answeredNs: number | null;
 }
 
 /** A line or a key as one line of bounded length, without control characters. */
@@ -77,6 +86,14 @@ function fieldText(fields: Fields, name: string | undefined): string | undefined
   return text === undefined ? undefined : displayText(shortValue(text));
 }
 
+/** The lines of a probe's answer. An indented JSON object is one line, unless a pattern is written for plain lines. */
+function answerLines(output: string, { leads, view }: AppChecks): readonly string[] {
+  const lines = output.split(/\r?\n/).filter((line) => line !== "");
+  const patterns = [leads?.from, leads?.until, view?.put, view?.delete, view?.snapshot];
+  const isOneObject = patterns.every((pattern) => typeof pattern !== "string") && objectOf(output) !== null;
+  return isOneObject ? [lines.map((line) => line.trim()).join(" ")] : lines;
+}
+
 /** Lines are matched as they arrive, so a flood of other lines does not displace those that the checks need. */
 export class AppRecorder {
   readonly records: AppRecord[] = [];
@@ -86,10 +103,12 @@ export class AppRecorder {
   readonly #from: ReturnType<typeof matcherOf>;
   readonly #until: ReturnType<typeof matcherOf>;
   readonly #ready: ReturnType<typeof matcherOf>;
+  readonly #formatHintOf: ReturnType<typeof formatHinterOf>;
   readonly #instances = new Map<string, Instance>();
   readonly #shown = new Map<string, { total: number; second: number; inSecond: number }>();
   #transitions = 0;
   #omitted = 0;
+  #whyNoHold: string | undefined;
   #hasEnded = false;
 
   constructor(app: AppChecks & { readonly name: string }, nowNs: () => number, limits: AppLimits = APP_LIMITS) {
@@ -99,6 +118,7 @@ export class AppRecorder {
     this.#from = matcherOf(app.leads?.from);
     this.#until = matcherOf(app.leads?.until);
     this.#ready = matcherOf(app.ready?.line);
+    this.#formatHintOf = formatHinterOf(app.leads?.from);
   }
 
   /** The instance that began its hold last, among those that are not frozen. */
@@ -129,6 +149,13 @@ export class AppRecorder {
   isActive(name: string): boolean {
     const { isRunning, isPaused } = this.#instance(name);
     return isRunning && !isPaused;
+  }
+
+  /** Whether the instance has probes, has been running since `sinceNs`, and answered none that began from then on. */
+  isSilentSince(name: string, sinceNs: number): boolean {
+    const { startedNs, answeredNs } = this.#instance(name);
+    if (this.#app.probe === undefined || !this.isActive(name) || startedNs > sinceNs) return false;
+    return answeredNs === null || answeredNs < sinceNs;
   }
 
   /** Adds a record that is not a line. Does nothing after `end`. */
@@ -162,6 +189,7 @@ export class AppRecorder {
       } else if (line === null) this.#discard(name, instance);
       else {
         instance.view?.read(line, atNs);
+        this.#noteWhyNoHold(line);
         if (!this.#readHold(name, instance, line)) this.#show(name, line);
       }
     }
@@ -178,11 +206,11 @@ export class AppRecorder {
       this.#discard(name, instance);
       return;
     }
-    const lines = code === 0 ? output.split(/\r?\n/).filter((line) => line !== "") : [];
+    const lines = code === 0 ? answerLines(output, this.#app) : [];
     const shown = code === 0 ? lines : [failureText(result)];
     for (const line of shown) if (!instance.probeLines.has(line)) this.#show(name, `probe: ${line}`);
     instance.probeLines = new Set(shown);
-    instance.hasAnsweredProbe ||= code === 0;
+    if (code === 0) instance.answeredNs = startNs;
     if (code === 0) instance.view?.readProbe(lines, startNs, this.#nowNs());
     this.#readProbedHolds(name, instance, lines, result);
   }
@@ -191,11 +219,18 @@ export class AppRecorder {
     for (const [name, instance] of this.#app.probe === undefined ? [] : this.#instances) {
       this.#endSightings(name, instance);
       const [failure = "did not finish"] = instance.probeLines;
-      if (!instance.hasAnsweredProbe)
+      if (instance.answeredNs === null)
         this.add({ kind: "not-probed", instance: name, reason: `answered no probe (the last ${failure})` });
     }
-    this.add({ kind: "ended", omitted: this.#omitted });
+    const whyNoHold = this.#transitions === 0 ? this.#whyNoHold : undefined;
+    this.add({ kind: "ended", omitted: this.#omitted, ...(whyNoHold === undefined ? {} : { whyNoHold }) });
     this.#hasEnded = true;
+  }
+
+  #noteWhyNoHold(line: string): void {
+    if (this.#transitions > 0 || this.#whyNoHold !== undefined) return;
+    if (this.#from(line) === null) this.#whyNoHold = this.#formatHintOf(line);
+    else if (this.#until(line) !== null) this.#whyNoHold = "a line also matched `leads.until`, which takes precedence";
   }
 
   /** Returns whether the line begins or ends a hold. A repeated line does neither. */
@@ -228,6 +263,7 @@ export class AppRecorder {
   #readProbedHolds(name: string, instance: Instance, lines: readonly string[], { startNs, code }: CommandResult): void {
     const shown = new Map<string | undefined, { readonly line: string; readonly token: string | undefined }>();
     for (const line of lines) {
+      this.#noteWhyNoHold(line);
       const fields = this.#until(line) === null ? this.#from(line) : null;
       if (fields !== null)
         shown.set(fieldText(fields, this.#app.leads?.lock), { line, token: fieldText(fields, this.#app.leads?.token) });
@@ -314,7 +350,7 @@ export class AppRecorder {
       pausedNs: Number.NEGATIVE_INFINITY,
       sightings: new Map(),
       probeLines: new Set<string>(),
-      hasAnsweredProbe: false,
+      answeredNs: null,
     };
     this.#instances.set(name, instance);
     return instance;

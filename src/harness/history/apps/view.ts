@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type { View, ViewDifference } from "../../model/app-checks.ts";
 import { clip } from "../../model/format.ts";
-import { type Fields, matcherOf, objectOf, scalarText } from "./lines.ts";
+import { type Fields, formatHinterOf, matcherOf, objectOf, scalarText } from "./lines.ts";
 
 const VALUE_MAX_CHARACTERS = 100;
 const KEY_MAX_CHARACTERS = 1000;
@@ -55,6 +55,11 @@ export class PrintedView {
   #probedNs: number | null;
   /** The former values of the keys that the current line or probe has touched. */
   readonly #touched = new Map<string, ViewedValue>();
+  /** The plan has `view.delete`, and no line has matched it. */
+  #isDeleteUnmatched: boolean;
+  #snapshotLacksEntries = false;
+  #formatHint: string | undefined;
+  readonly #formatHintOf: ReturnType<typeof formatHinterOf>;
   readonly #prefix: string;
   readonly #keysMax: number;
   readonly #match: Readonly<Record<"put" | "delete" | "snapshot", (line: string) => Fields | null>>;
@@ -65,6 +70,8 @@ export class PrintedView {
     this.#probedNs = isProbed ? Number.NEGATIVE_INFINITY : null;
     this.#prefix = view.prefix;
     this.#keysMax = keysMax;
+    this.#isDeleteUnmatched = view.delete !== undefined;
+    this.#formatHintOf = formatHinterOf(view.put, view.delete, view.snapshot);
     this.#match = { put: matcherOf(view.put), delete: matcherOf(view.delete), snapshot: matcherOf(view.snapshot) };
   }
 
@@ -107,13 +114,23 @@ export class PrintedView {
   differences(store: Listing, keys: readonly string[]): readonly ViewDifference[] {
     return keys.slice(0, DIFFERENCES_MAX).map((key) => {
       const viewed = this.#entries.get(key);
+      const isInBoth = viewed !== undefined && store.has(key);
+      const hint = isInBoth ? undefined : this.hintFor(viewed === undefined ? "missing" : "surplus");
       return {
         key: clip(key, KEY_MAX_CHARACTERS),
         viewed: viewed === undefined ? null : (viewed.value ?? ""),
         viewedNs: viewed?.atNs ?? null,
         stored: store.get(key)?.value ?? null,
+        ...(hint === undefined ? {} : { hint }),
       };
     });
+  }
+
+  /** Names a pattern that may be the reason why the view has a `surplus` key, or why a key is `missing` from it. */
+  hintFor(symptom: "surplus" | "missing"): string | undefined {
+    if (symptom === "surplus") return this.#isDeleteUnmatched ? "no line matched `view.delete`" : undefined;
+    if (this.#snapshotLacksEntries) return "`view.snapshot` matched a line without `entries`, which empties the view";
+    return this.#formatHint;
   }
 
   /** Returns whether the line is about the view. */
@@ -123,12 +140,17 @@ export class PrintedView {
       this.#clear();
       const entries = objectOf(snapshot("entries") ?? {});
       this.isIncomplete = entries === null;
+      this.#snapshotLacksEntries = snapshot("entries") === undefined;
       for (const [key, value] of Object.entries(entries ?? {})) this.#put(key, value, atNs);
       return true;
     }
     const deleted = this.#match.delete(line);
     const fields = deleted ?? this.#match.put(line);
-    if (fields === null) return false;
+    if (fields === null) {
+      this.#formatHint ??= this.#formatHintOf(line);
+      return false;
+    }
+    if (deleted !== null) this.#isDeleteUnmatched = false;
     const key = scalarText(fields("key"));
     if (key === undefined) this.isIncomplete = true;
     else if (deleted === null) this.#put(key, fields("value"), atNs);

@@ -94,6 +94,7 @@ const difference = z.object({
   viewed: text.nullable(),
   viewedNs: number.nullable(),
   stored: text.nullable(),
+  hint: text.optional(),
 });
 const viewLag = z.object({ key: text, state: z.enum(["behind", "diverged"]), startNs: number, endNs: number });
 const viewChanges = z.object({
@@ -152,6 +153,6 @@ export const APP_RECORD: Format<AppRecord> = format(
       output: text,
       of: text.optional(),
     }),
-    ofApp.extend({ kind: z.literal("ended"), omitted: number }),
+    ofApp.extend({ kind: z.literal("ended"), omitted: number, whyNoHold: text.optional() }),
   ]),
 );

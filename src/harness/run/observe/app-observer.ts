@@ -53,9 +53,10 @@ export class AppObserver {
     apps.holderOf = (app) => this.#recorders.get(app)?.holder ?? null;
     apps.outlastLease = (name, instances, sinceNs, signal) => {
       const { app } = apps.clusterOf(name);
-      const { records } = this.#recorders.get(name) as AppRecorder;
+      const recorder = this.#recorders.get(name) as AppRecorder;
+      const seen = { records: recorder.records, isSilentSince: recorder.isSilentSince.bind(recorder) };
       const note = (text: string): void => journal.note(text);
-      return outlastLease({ app, records, instances, sinceNs, signal, note, clock: nodeClock, nowNs: journal.nowNs });
+      return outlastLease({ app, ...seen, instances, sinceNs, signal, note, clock: nodeClock, nowNs: journal.nowNs });
     };
     apps.awaitStepDown = (name, signal) => {
       const { app } = apps.clusterOf(name);

@@ -44,7 +44,8 @@ async function healsAt(
   advance(1000);
   const app = { name: "a", count: 2, leads: { outputDelayMs: 500 }, ...settings };
   const times = { sinceNs: 1e9, nowNs: () => nowMs * 1e6, clock, signal };
-  await outlastLease({ app, records, instances: ["a-n1"], note: () => undefined, ...times } as never);
+  const callbacks = { note: () => undefined, isSilentSince: () => false };
+  await outlastLease({ app, records, instances: ["a-n1"], ...callbacks, ...times } as never);
   return nowMs / 1000;
 }
 

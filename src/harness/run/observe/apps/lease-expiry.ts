@@ -4,7 +4,7 @@ import { pollUntil } from "../../../../env/poll.ts";
 import { limitNs } from "../../../checks/apps/failover.ts";
 import { isSteppingDown } from "../../../checks/apps/holders.ts";
 import { endedAt } from "../../../checks/apps/kind.ts";
-import { type Hold, holdsByLock, holdsOf, isOpen } from "../../../metrics/holds.ts";
+import { endsUnseen, type Hold, holdsByLock, holdsOf, isOpen } from "../../../metrics/holds.ts";
 import { longestTtlMs, recoveryMs } from "../../../metrics/locks.ts";
 import {
   type AppRecord,
@@ -31,6 +31,8 @@ interface LeaseFault {
   readonly signal: AbortSignal;
   nowNs(): number;
   note(text: string): void;
+  /** Whether a running instance has left its probes unanswered since then. */
+  isSilentSince(instance: string, sinceNs: number): boolean;
 }
 
 /**
@@ -102,7 +104,10 @@ async function outlastHolds(fault: LeaseFault, leads: Leads, lost: readonly Hold
   await waitFor(fault, () => false, (leads.stepDownMs ?? STEP_DOWN_MS) + leads.outputDelayMs);
   // A revocation allows more time than that.
   await waitFor(fault, () => !isSteppingDown(leads, records, nowNs(), succeededNs), recoveryMs(ttlMs));
-  const hasSteppedDown = await waitFor(fault, () => !isStillHeld(), marginMs(app));
+  const silentHold = (): Hold | undefined => lost.find((hold) => isFateUnknown(fault, hold, succeededNs));
+  const hasSteppedDown = await waitFor(fault, () => !isStillHeld() && silentHold() === undefined, marginMs(app));
+  const silent = silentHold()?.acquired.instance;
+  if (silent !== undefined) throw new Error(`${silent} stopped answering its probe, so it was not seen to step down`);
   if (succeeded().length > 0) return;
   const subject = instances.join(", ");
   if (!hasSteppedDown)
@@ -111,11 +116,21 @@ async function outlastHolds(fault: LeaseFault, leads: Leads, lost: readonly Hold
   if (hasStandby) throw new Error(`no other instance took over after the lease of ${subject} had ended`);
 }
 
+/** Whether probes that failed, or that hang since the successor appeared, hide what the former holder is doing. */
+function isFateUnknown(fault: LeaseFault, { acquired: { instance, lock } }: Hold, succeededNs: number): boolean {
+  // A single failed probe splits a hold in two.
+  const last = holdsNow(fault).findLast(({ acquired }) => acquired.instance === instance && acquired.lock === lock);
+  if (last === undefined || !(endsUnseen(last) || isOpen(last))) return false;
+  return fault.isSilentSince(instance, isOpen(last) ? succeededNs : last.endNs);
+}
+
 /**
  * Call once a frozen instance has resumed, which is when its time to step down begins. Resolves when no lock has two
  * holders, or that time has clearly passed. An earlier fault on either holder would end the overlap, and so excuse it.
  */
-export async function awaitStepDown(fault: Omit<LeaseFault, "instances" | "sinceNs" | "note">): Promise<void> {
+export async function awaitStepDown(
+  fault: Omit<LeaseFault, "instances" | "sinceNs" | "note" | "isSilentSince">,
+): Promise<void> {
   const { app, records, nowNs } = fault;
   if (app.leads === undefined) return;
   const { stepDownMs = STEP_DOWN_MS, outputDelayMs } = app.leads;

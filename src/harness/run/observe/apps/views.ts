@@ -209,7 +209,10 @@ export class ViewObserver {
     // An early answer does not show that the view stayed wrong.
     if (view.knownUntilNs(this.#context.journal.nowNs()) < startNs + (isStale ? withinMs * 0.5e6 : 0))
       return "answered no probe at the end";
-    if (!view.hasReported) return `printed no key under ${prefix} in a line that matches \`view\``;
+    if (!view.hasReported) {
+      const hint = view.hintFor("missing");
+      return `printed no key under ${prefix} in a line that matches \`view\`${hint === undefined ? "" : ` (${hint})`}`;
+    }
     return isStale && view.startedNs > startNs ? "restarted during the comparison" : null;
   }
 

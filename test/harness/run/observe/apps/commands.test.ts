@@ -134,3 +134,29 @@ test("an instance that answers no probe may be a second holder", async () => {
   equal(gist(result), "missing-data");
   match(result.summary, /w-n2 answered no probe \(the last exited with code 7: refused\)/);
 });
+
+test("a probe may answer with indented JSON, whose lines a plain pattern still matches", async () => {
+  const answer: Rig["answer"] = (instance) => JSON.stringify({ leader: instance === FIRST }, null, 2);
+  for (const from of [{ leader: "true" }, '^  "leader": true$'])
+    equal(actingTimes(await probed(answer, undefined, { from, token: undefined })).length, 1);
+});
+
+test("output that begins no hold is explained", async () => {
+  for (const [leads, output, cause] of [
+    [{ from: "^up$" }, "\u001b[32mup\u001b[0m", /without its colour codes/],
+    [{ from: "^up$" }, "\u001b[32mother\u001b[0m\n{", /no line matched `leads.from`\.$/],
+    [{ from: { role: "up" } }, '{\n  "role": "up"\n}', /indented JSON/],
+    [{ from: "up", until: "u" }, "up", /also matched `leads.until`/],
+  ] as const) {
+    const rig = new Rig({ leads });
+    rig.print(FIRST, output);
+    match(rig.check("app-exclusion").summary, cause);
+  }
+  match((await probed(() => "\u001b[1mleader")).check("app-failover").summary, /colour codes/);
+});
+
+test("a silent `verify` that fails is described by its exit code", () => {
+  const rig = new Rig({ verify: ["v"] });
+  rig.recorder.add({ kind: "verified", startNs: 0, code: 3, output: "\n" });
+  match(rig.check("app-verify").summary, /; it failed with code 3 and no output\.$/);
+});

@@ -162,3 +162,21 @@ test("a probed view passes between slow probes, fails if it is stale, and is inc
   equal(gist(silent), "missing-data");
   match(silent.summary, /w-n1 answered no probe at the end/);
 });
+
+test("a view that differs or stays empty names the pattern that may be the cause", async () => {
+  const summaryOf = async (view: object, isWatching = true): Promise<string> => {
+    const result = await run(view, async (cache) => {
+      await cache.etcd.put("k/a", "1");
+      await cache.etcd.delete("k/a");
+      await cache.rig.time.sleep(100);
+      cache.isWatching = isWatching;
+      if (!isWatching) await cache.etcd.delete("k/old");
+    });
+    return result.summary;
+  };
+  match(await summaryOf({ delete: "^DEL (?<key>.*)" }), /differs; no line matched `view.delete`\)/);
+  match(await summaryOf({ snapshot: "^all" }), /differs; `view.snapshot` matched a line without `entries`/);
+  match(await summaryOf({}, false), /\(1 key differs\)/);
+  const coloured = await run({ snapshot: undefined }, async ({ rig }) => rig.print(FIRST, "\u001b[32mput k/old 0"));
+  match(coloured.summary, /printed no key .* without its colour codes/);
+});
