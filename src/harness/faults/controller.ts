@@ -77,7 +77,7 @@ export class FaultController {
       });
     else await injection.lastUntil(() => this.#fired(planned.until as string, durationMs, until));
     const result = await injection.end(over);
-    if (planned.until === LEASE_EXPIRED && planned.fault.kind === "pause")
+    if (planned.until === LEASE_EXPIRED)
       await this.#options.apps?.awaitStepDown(planned.fault["app"] as string, signal);
     return result;
   }

@@ -60,6 +60,11 @@ test("a holder that goes on stays cut off until it is clearly late", async () =>
   equal(await healsAt([...HOLDER, ended(60), successor(61, "another"), successor(70)]), 74.75);
 });
 
+test("a hold that a failed probe has split is not its own successor", async () => {
+  const split = [...HOLDER, at(10, "released", { probeFailed: true }), at(11, "acquired")];
+  equal(await healsAt([...split, ended(60), successor(70)]), 74.75);
+});
+
 test("after a revocation, the holder has its TTL to notice", async () => {
   equal(await healsAt([...HOLDER, at(1, "lease-revoked", LEASE), ended(1, "fault"), successor(2)]), 63.75);
 });

@@ -88,15 +88,19 @@ function leasesAtStake({ records, instances, sinceNs }: LeaseFault): readonly Ap
 
 async function outlastHolds(fault: LeaseFault, leads: Leads, lost: readonly Hold[], ttlMs: number): Promise<void> {
   const { app, records, instances, nowNs } = fault;
-  const isStillHeld = (): boolean =>
-    holdsNow(fault).some(
-      ({ acquired, end }) => end.kind === "ended" && lost.some((hold) => hold.acquired === acquired),
-    );
+  const isStillHeld = (): boolean => {
+    const holds = holdsNow(fault);
+    return lost.some((hold) => partsOf(hold, holds).some(isOpen));
+  };
   const succeeded = (): readonly Hold[] => {
     const holds = holdsNow(fault);
-    return lost.filter(({ acquired: { lock }, startNs }) =>
-      holds.some((next) => next.acquired.lock === lock && next.startNs > startNs),
-    );
+    return lost.filter((hold) => {
+      const parts = partsOf(hold, holds);
+      const { acquired, startNs } = hold;
+      return holds.some(
+        (next) => next.acquired.lock === acquired.lock && next.startNs > startNs && !parts.includes(next),
+      );
+    });
   };
   const hasStandby = instances.length < app.count;
   if (hasStandby) await waitFor(fault, () => succeeded().length === lost.length, limitNs(app, ttlMs) / 1e6);
@@ -116,17 +120,25 @@ async function outlastHolds(fault: LeaseFault, leads: Leads, lost: readonly Hold
   if (hasStandby) throw new Error(`no other instance took over after the lease of ${subject} had ended`);
 }
 
+/** A hold as it stands in `holds`, and those that continue it: each failed probe splits a hold in two. */
+function partsOf({ acquired: { instance, lock }, startNs }: Hold, holds: readonly Hold[]): readonly Hold[] {
+  const own = holds.filter(
+    (hold) => hold.acquired.instance === instance && hold.acquired.lock === lock && hold.startNs >= startNs,
+  );
+  const last = own.findIndex((hold) => !endsUnseen(hold));
+  return last < 0 ? own : own.slice(0, last + 1);
+}
+
 /** Whether probes that failed, or that hang since the successor appeared, hide what the former holder is doing. */
-function isFateUnknown(fault: LeaseFault, { acquired: { instance, lock } }: Hold, succeededNs: number): boolean {
-  // A single failed probe splits a hold in two.
-  const last = holdsNow(fault).findLast(({ acquired }) => acquired.instance === instance && acquired.lock === lock);
+function isFateUnknown(fault: LeaseFault, hold: Hold, succeededNs: number): boolean {
+  const last = partsOf(hold, holdsNow(fault)).at(-1);
   if (last === undefined || !(endsUnseen(last) || isOpen(last))) return false;
-  return fault.isSilentSince(instance, isOpen(last) ? succeededNs : last.endNs);
+  return fault.isSilentSince(hold.acquired.instance, isOpen(last) ? succeededNs : last.endNs);
 }
 
 /**
- * Call once a frozen instance has resumed, which is when its time to step down begins. Resolves when no lock has two
- * holders, or that time has clearly passed. An earlier fault on either holder would end the overlap, and so excuse it.
+ * Call once the fault has healed, which is when a frozen instance's time to step down begins. Resolves when no lock has
+ * two holders, or that time has clearly passed. An earlier fault on either holder would end the overlap, and excuse it.
  */
 export async function awaitStepDown(
   fault: Omit<LeaseFault, "instances" | "sinceNs" | "note" | "isSilentSince">,
