@@ -32,7 +32,15 @@ const NOT_ENABLED = "etcdserver: authentication is not enabled";
 export const OLD_REVISION = "etcdserver: revision of auth store is old";
 export const LOGIN_LATE = "deadline exceeded while logging in";
 /** The errors that mean a token is no longer valid. */
-const STALE = ["etcdserver: user name is empty", "etcdserver: invalid auth token", OLD_REVISION] as const;
+const STALE = [
+  "etcdserver: user name is empty",
+  "etcdserver: invalid auth token",
+  OLD_REVISION,
+  // The Maintenance service of etcd 3.4 and early 3.5 passes on the auth store's own errors.
+  "auth: user name is empty",
+  "auth: invalid auth token",
+  "auth: revision in header is old",
+] as const;
 
 /** Whether an error with this message means that the token is no longer valid. */
 export function isStaleToken(reason: string): boolean {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Calls, LoggedInChannel, Login } from "../../src/client/login.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
-import { KV } from "../../src/proto/gen/rpc.ts";
+import { Auth, KV, Maintenance } from "../../src/proto/gen/rpc.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
 /** A fake member that holds each login until `go` is called, and then responds with `answer`. */
@@ -33,6 +33,20 @@ test("concurrent callers share one login, and retry through another member if it
   alive.go();
   assert.deepEqual(await Promise.all(others), ["t1", "t1"]);
   assert.deepEqual([dead.logins.count, alive.logins.count, login.token], [1, 1, "t1"]);
+});
+
+test("a call logs in again after each token error of the Maintenance service of etcd 3.4", async () => {
+  const errors = ["user name is empty", "invalid auth token", "revision in header is old", "permission denied"];
+  let logins = 0;
+  const unary = (method: unknown, _: unknown, __: unknown, done: (error: unknown, response: unknown) => void) => {
+    if (method === Auth.Authenticate) done(null, { token: `t${++logins}` });
+    else done(new GrpcError(StatusCode.UNKNOWN, `auth: ${errors.shift()}`), null);
+    return { cancel: () => {} };
+  };
+  const login = new Login({ username: "u", password: "p" });
+  const loggedIn = new LoggedInChannel({ unary } as unknown as Calls, login, new ManualClock());
+  const error = await new Promise<GrpcError | null>((done) => loggedIn.unary(Maintenance.Defragment, {}, {}, done));
+  assert.deepEqual([error?.message, logins], ["auth: permission denied", 4]);
 });
 
 test("a call's timeout also covers its login", async () => {
