@@ -33,8 +33,8 @@ export const RULES_MAX = 16;
 export const SITE = { hash: 0, visits: 4, name: 8, bytes: 128 } as const;
 
 /**
- * What one fault does at lock sites; every field has 32 bits. The harness writes the fields before `killedAt`, and the
- * hashes in `listed`. The member counts its sleeps or visits at each site in `hits`.
+ * What one fault does at lock sites; every field has 32 bits. The harness writes the fields before `stoppedAt`, and
+ * the hashes in `listed`. The member counts its sleeps or visits at each site in `hits`.
  */
 export const RULE = {
   seed: 0,
@@ -43,12 +43,14 @@ export const RULE = {
   /** Sites with more visits than this are not selected. */
   visitsMax: 8,
   sleepUs: 12,
-  /** The visit at which the process is killed. 0 for a rule that sleeps. */
-  killAtVisit: 16,
+  /** The visit at which the rule stops the member, once. 0 for a rule that sleeps. */
+  stopAtVisit: 16,
   /** The number of hashes in `listed`. 0 stands for all sites. */
   listedCount: 20,
-  /** The index of the site at which the process was killed, plus 1. */
-  killedAt: 24,
+  /** 1 if stopping kills the process. 0 if it pauses the visiting goroutine until the rule is disarmed. */
+  kills: 24,
+  /** The index of the site at which the rule stopped the member, plus 1. */
+  stoppedAt: 28,
   listed: 32,
   hits: (32 + 4 * SITES_MAX) as number,
   bytes: (32 + 8 * SITES_MAX) as number,

@@ -34,10 +34,13 @@ export interface SiteSelection {
   readonly visitsMax?: number;
 }
 
-/** What a member does at a selected site, among `sites` if given: it sleeps for up to `sleepMs`, or is killed. */
+/** What a rule stops: it kills the process, or holds the visiting goroutine until the rule is disarmed. */
+export type SiteStop = "process" | "goroutine";
+
+/** What a member does at a selected site, among `sites` if given: it sleeps for up to `sleepMs`, or is stopped once. */
 type SiteAction = { readonly sites?: readonly string[] | undefined } & (
   | { readonly sleepMs: number }
-  | { readonly killAtVisit: number }
+  | { readonly stop: SiteStop; readonly visit: number }
 );
 
 /** An action that one fault has armed on one member. It selects no site at first, and outlasts restarts. */
@@ -45,8 +48,10 @@ interface SiteRule {
   select(selection: SiteSelection): void;
   /** The number of sleeps so far, by site. */
   sleeps(): ReadonlyMap<string, number>;
-  /** The site at which the member was killed, once its exit has been seen. Otherwise null. */
-  killedAt(): string | null;
+  /** Lifts the restriction to the action's `sites`. */
+  allowAllSites(): void;
+  /** The site at which the member was stopped, or null. A kill counts once the exit has been seen. */
+  stoppedAt(): string | null;
   /** Ends the action. The other methods must not be called afterwards. */
   disarm(): void;
 }
@@ -121,7 +126,9 @@ export class ControlFile {
     const hashes = (action.sites ?? []).map(siteHash);
     const rule = Buffer.alloc(RULE.bytes);
     if ("sleepMs" in action) rule.writeUInt32LE(action.sleepMs * 1000, RULE.sleepUs);
-    else rule.writeUInt32LE(action.killAtVisit, RULE.killAtVisit);
+    else rule.writeUInt32LE(action.visit, RULE.stopAtVisit);
+    const kills = "stop" in action && action.stop === "process";
+    rule.writeUInt32LE(Number(kills), RULE.kills);
     rule.writeUInt32LE(hashes.length, RULE.listedCount);
     rule.set(words(hashes), RULE.listed);
     this.#write(at, rule);
@@ -136,7 +143,8 @@ export class ControlFile {
         const counts = this.#siteNames().map((name, site) => [name, hits.readUInt32LE(4 * site)] as const);
         return new Map(counts.filter(([, count]) => count > 0));
       },
-      killedAt: () => this.#armed.get(index) ?? null,
+      allowAllSites: () => this.#write(at + RULE.listedCount, words([0])),
+      stoppedAt: () => (kills ? (this.#armed.get(index) ?? null) : this.#stopSiteOf(index)),
       disarm: () => {
         // The index may belong to another rule by the time of a second call.
         if (isArmed) this.#armed.delete(index);
@@ -149,11 +157,17 @@ export class ControlFile {
   /** Call at each exit of the member. Returns whether a rule has killed it. */
   acceptKill(): boolean {
     const kills = [...this.#armed].flatMap(([index, known]) => {
-      const site = this.#read(ruleOffset(index) + RULE.killedAt, 4).readUInt32LE() - 1;
-      return known === null && site >= 0 ? [{ index, site }] : [];
+      const isKill = this.#read(ruleOffset(index) + RULE.kills, 4).readUInt32LE() !== 0;
+      const site = isKill && known === null ? this.#stopSiteOf(index) : null;
+      return site === null ? [] : [{ index, site }];
     });
-    for (const { index, site } of kills) this.#armed.set(index, this.#siteNames()[site] as string);
+    for (const { index, site } of kills) this.#armed.set(index, site);
     return kills.length > 0;
+  }
+
+  #stopSiteOf(rule: number): string | null {
+    const site = this.#read(ruleOffset(rule) + RULE.stoppedAt, 4).readUInt32LE() - 1;
+    return site < 0 ? null : (this.#siteNames()[site] as string);
   }
 
   /** The name of each entry of the table of sites; "" for a free one. */

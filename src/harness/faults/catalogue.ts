@@ -19,7 +19,6 @@ import { FAILPOINT } from "./kinds/failpoint.ts";
 import { FALL_BEHIND } from "./kinds/fall-behind.ts";
 import { GROW } from "./kinds/grow.ts";
 import { KILL } from "./kinds/kill.ts";
-import { KILL_AT_LOCK } from "./kinds/kill-at-lock.ts";
 import { LATENCY } from "./kinds/latency.ts";
 import { LOSE_RESPONSE } from "./kinds/lose-response.ts";
 import { MOVE_LEADER } from "./kinds/move-leader.ts";
@@ -37,6 +36,7 @@ import { ROLLING_RESTART } from "./kinds/rolling-restart.ts";
 import { SAVE_SNAPSHOTS } from "./kinds/save-snapshots.ts";
 import { SHRINK } from "./kinds/shrink.ts";
 import { STOP } from "./kinds/stop.ts";
+import { KILL_AT_LOCK, PAUSE_AT_LOCK } from "./kinds/stop-at-lock.ts";
 import { UPGRADE } from "./kinds/upgrade.ts";
 
 /** Makes a fault that needs the profile `etcd` refuse the builds of any other. */
@@ -94,6 +94,7 @@ const LATER_KINDS: readonly FaultKind[] = [
   CLOCK,
   DELAY_LOCKS,
   KILL_AT_LOCK,
+  PAUSE_AT_LOCK,
 ].map(withProfileCheck);
 
 /** Every built-in fault, including a nemesis that chooses among the others. */

@@ -43,6 +43,8 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
    * there are none. Any list in them is then narrowed to what the failure needs.
    */
   pinned?(settings: Settings, events: readonly RunEvent[]): Settings | null;
+  /** For `shrink`: the nearest fault that a build without instruments can take. Default: the fault is left out. */
+  onStock?(settings: Settings): Fault;
   /** Injects the fault. A rejection makes the run inconclusive; the registered undo steps run either way. */
   inject(settings: Settings, context: FaultContext): Promise<ActiveFault>;
 }

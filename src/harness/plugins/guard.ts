@@ -74,10 +74,11 @@ export function guardFault(kind: FaultKind): FaultKind {
     "usesEmbeddedProxy",
     "refuse",
     "refuseRole",
+    "onStock",
   ] as const;
   return {
     ...withHooks(kind, `fault ${kind.name}`, hooks),
-    ...(kind.ranges && { ranges: withHooks(kind.ranges, `fault ${kind.name}`, ["settings", "until"]) }),
+    ...(kind.ranges && { ranges: withHooks(kind.ranges, `fault ${kind.name}`, ["settings", "until", "sweep"]) }),
     async inject(settings, context) {
       const undo = (step: () => Promise<void>): void => context.undo(() => settle("undo", step));
       const active = await settle("inject", () => kind.inject(settings, { ...context, undo }));

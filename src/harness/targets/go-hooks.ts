@@ -1,5 +1,5 @@
 /** The Go files that an instrumented build adds to the standard library. go-overlay.ts connects them to it. */
-import { CERTAIN, CONTROL, CONTROL_VARIABLE, RULE, RULES_MAX, SITE, SITES_MAX } from "../../base/control-file.ts";
+import { CERTAIN, CONTROL, CONTROL_VARIABLE, RULES_MAX, SITE, SITES_MAX } from "../../base/control-file.ts";
 
 /** For package `runtime`: maps the control file, and derives the clocks from it. */
 export const CLOCK_HOOKS: string = `package runtime
@@ -126,8 +126,7 @@ type flSite struct {
 }
 
 type flRule struct {
-	seed, chance, visitsMax, sleepUs, killAtVisit, listedCount, killedAt uint32
-	_            [${RULE.listed - RULE.killedAt - 4}]byte
+	seed, chance, visitsMax, sleepUs, stopAtVisit, listedCount, kills, stoppedAt uint32
 	listed, hits [${SITES_MAX}]uint32
 }
 
@@ -157,10 +156,17 @@ func flVisit(pc uintptr) {
 		if armed&1 == 0 || uint32(random%${CERTAIN}) >= rule.chance || visits > rule.visitsMax || !rule.lists(hash) {
 			continue
 		}
-		if rule.killAtVisit == 0 {
+		if rule.stopAtVisit == 0 {
 			rule.sleep(index, int64(rule.sleepUs)*1000>>(random>>32%7))
-		} else if atomic.Xadd(&rule.hits[index], 1) >= rule.killAtVisit && atomic.Cas(&rule.killedAt, 0, index+1) {
-			raiseproc(_SIGKILL)
+		} else if atomic.Xadd(&rule.hits[index], 1) >= rule.stopAtVisit && atomic.Cas(&rule.stoppedAt, 0, index+1) {
+			if rule.kills != 0 {
+				raiseproc(_SIGKILL)
+			}
+			// A rule that takes over this slot clears stoppedAt.
+			for atomic.Load(&file.armed)>>i&1 != 0 && atomic.Load(&rule.stoppedAt) == index+1 {
+				timeSleep(2e6)
+			}
+			return
 		}
 	}
 }

@@ -1,18 +1,11 @@
 /** The fault `delay-locks`: widens the windows of races, by sleeping where the server locks and unlocks its mutexes. */
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import { SITES_MAX } from "../../../base/control-file.ts";
 import { plural } from "../../model/format.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
 import { type MembersChoice, someMembers, validateMember } from "../members/choose.ts";
-import {
-  chooseInstrumented,
-  lockSite,
-  recordedSites,
-  SITE_EXAMPLE,
-  whyNotInstrumented,
-} from "../members/instrumented.ts";
+import { chooseInstrumented, lockSites, recordedSites, whyNotInstrumented } from "../members/instrumented.ts";
 
 const SLEEP_MAX_MS = 2000;
 /** How long one random selection of sites lasts. */
@@ -39,13 +32,7 @@ const settings: z.ZodType<Settings> = z.strictObject({
     .max(100)
     .default(10)
     .describe(`The share of the sites that sleep, drawn anew every ${TURN_MS} ms.`),
-  sites: z
-    .array(lockSite)
-    .min(1)
-    .max(SITES_MAX)
-    .meta({ title: "a list of lock sites", examples: [[SITE_EXAMPLE]] })
-    .describe(`Only these sites sleep, at least ${LISTED_PER_TURN} at a time. Default: all.`)
-    .optional(),
+  sites: lockSites.describe(`Only these sites sleep, at least ${LISTED_PER_TURN} at a time. Default: all.`).optional(),
 });
 
 export const DELAY_LOCKS: FaultKind<Settings> = {

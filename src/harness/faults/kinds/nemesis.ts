@@ -16,7 +16,7 @@ import { byName, randomSettings } from "../random-settings.ts";
 export const NEMESIS = "nemesis";
 const TRIES = 100;
 const DEFAULT_WEIGHTS =
-  "By default all kinds are equally likely, except those that change how members are started (`quota`, `disk`, `power-loss`, `corrupt`, `fall-behind`, `grow`, `failpoint`, `clock`, `delay-locks`, `kill-at-lock`), `cut-link` and `packet-loss`: these are chosen only if they are listed.";
+  "By default all kinds are equally likely, except those that change how members are started (`quota`, `disk`, `power-loss`, `corrupt`, `fall-behind`, `grow`, `failpoint`, `clock`, `delay-locks`, `kill-at-lock`, `pause-at-lock`), `cut-link` and `packet-loss`: these are chosen only if they are listed.";
 
 interface Nemesis {
   /** Relative weights by kind. Default: see `DEFAULT_WEIGHTS`. */

@@ -1,6 +1,6 @@
 /** What the faults that need an instrumented build share. */
 import { z } from "zod";
-import { SITE } from "../../../base/control-file.ts";
+import { SITE, SITES_MAX } from "../../../base/control-file.ts";
 import { allMemberNames, type ClusterBuilds } from "../../cluster/cluster.ts";
 import type { ControlFile } from "../../cluster/instruments.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -46,10 +46,16 @@ export function recordedSites(events: readonly RunEvent[]): readonly string[] {
   return events.flatMap((event) => (event.kind === "lock-sites" ? event.sites : []));
 }
 
-export const SITE_EXAMPLE = "mvcc.(*store).Read:42";
+const SITE_EXAMPLE = "mvcc.(*store).Read:42";
 
 export const lockSite: z.ZodType<string> = z
   .string()
   .max(SITE.bytes - SITE.name)
   .regex(/^[!-~]+:\d+$/, `expected a function and a line, such as ${SITE_EXAMPLE}`)
   .meta({ title: "a lock site", examples: [SITE_EXAMPLE] });
+
+export const lockSites: z.ZodType<readonly string[]> = z
+  .array(lockSite)
+  .min(1)
+  .max(SITES_MAX)
+  .meta({ title: "a list of lock sites", examples: [[SITE_EXAMPLE]] });

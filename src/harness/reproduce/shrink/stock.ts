@@ -1,6 +1,4 @@
 /** Finds out whether a failure of an instrumented build also shows on the unmodified one. */
-import { KILL } from "../../faults/kinds/kill.ts";
-import { KILL_AT_LOCK } from "../../faults/kinds/kill-at-lock.ts";
 import { plural } from "../../model/format.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
 import { formatTarget } from "../../plan/target.ts";
@@ -22,7 +20,7 @@ export interface StockResult {
 }
 
 /**
- * The plan on the stock build, without the faults that it cannot take. A kill at a lock site becomes a plain one. Null
+ * The plan on the stock build, where each fault that needs instruments is replaced by its `onStock` or left out. Null
  * unless the plan's target is instrumented.
  */
 export function stockPlan(plan: Plan, { targets, faults: kinds }: Registry): Plan | null {
@@ -30,8 +28,8 @@ export function stockPlan(plan: Plan, { targets, faults: kinds }: Registry): Pla
   if (target === undefined) return null;
   const builds = { initial: describeTarget(target, targets), others: new Map() };
   const faults = plan.faults.map((planned) => {
-    const { kind, member } = planned.fault;
-    return kind === KILL_AT_LOCK.name ? { ...planned, fault: { kind: KILL.name, member } } : planned;
+    const kind = kinds.find(({ name }) => name === planned.fault.kind);
+    return { ...planned, fault: kind?.onStock?.(planned.fault) ?? planned.fault };
   });
   const kept = faults.filter(({ fault }) => {
     const kind = kinds.find(({ name }) => name === fault.kind);

@@ -14,4 +14,5 @@ faults:
   # On a leader of 3.4, a jump would keep leases from expiring (bugs/etcd-12292).
   - { clock: { member: follower, jump: 1h }, phase: steady, at: 1s, duration: 2s }
   - { kill-at-lock: { member: follower, visit: 2 }, phase: steady, at: 3s, duration: 2s }
+  - { pause-at-lock: { member: follower }, phase: steady, at: 9s, duration: 800ms }
   - { clock: { member: all, rate: 3 }, phase: steady, at: 6s, duration: 3s }

@@ -5,7 +5,7 @@ import { type TestContext, test } from "node:test";
 import { CERTAIN, CONTROL, CONTROL_VARIABLE, RULE, SITE, siteHash } from "../../../../src/base/control-file.ts";
 import { MemberInstruments } from "../../../../src/harness/cluster/instruments.ts";
 import { DELAY_LOCKS } from "../../../../src/harness/faults/kinds/delay-locks.ts";
-import { KILL_AT_LOCK } from "../../../../src/harness/faults/kinds/kill-at-lock.ts";
+import { KILL_AT_LOCK, randomSelection } from "../../../../src/harness/faults/kinds/stop-at-lock.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { begin, fakeCluster, killable } from "../support.ts";
 
@@ -50,7 +50,7 @@ test("kill-at-lock explains one exit, names its site, and restarts the member", 
   const fault = begin({ kind: "kill-at-lock", member: "n1", visit: 2 }, cluster);
   const sustained = (await fault.effect).sustain?.(new AbortController().signal);
   assert.equal(file.acceptKill(), false);
-  act(RULE.killedAt, 1);
+  act(RULE.stoppedAt, 1);
   await cluster.kill("n1");
   assert.deepEqual([file.acceptKill(), file.acceptKill()], [true, false]);
   await sustained;
@@ -59,11 +59,32 @@ test("kill-at-lock explains one exit, names its site, and restarts the member", 
   assert.notEqual(cluster.members[0]?.pid, null);
 });
 
+test("pause-at-lock names its site, explains no exit, and releases the goroutine when it heals", async (t) => {
+  const { cluster, file, word, act } = await setup(t);
+  const fault = begin({ kind: "pause-at-lock", member: "n1", visit: 1 }, cluster);
+  const sustained = (await fault.effect).sustain?.(new AbortController().signal);
+  act(RULE.stoppedAt, 2);
+  await sustained;
+  assert.deepEqual(fault.sites, [SITES[1]]);
+  assert.equal(file.acceptKill(), false);
+  assert.equal(word(CONTROL.armed), 1);
+  await fault.heal();
+  assert.equal(word(CONTROL.armed), 0);
+});
+
+test("a stop waits for its preferred sites first, then for a rare one, and at last for any", () => {
+  const settings = { member: "n1", visit: 1, prefer: SITES } as const;
+  assert.equal(randomSelection(settings, 0.5, 7), null);
+  assert.deepEqual(randomSelection(settings, 0.6, 7), { seed: 7, chance: 1 / 8, visitsMax: 1 });
+  assert.deepEqual(randomSelection(settings, 1, 7), { seed: 7, chance: 1 });
+  assert.equal(randomSelection({ member: "n1", visit: 1, site: SITES[0] }, 2, 7), null);
+});
+
 test("for shrinking, the faults pin the sites of their events", () => {
   const events = [{ atNs: 0, kind: "lock-sites", fault: "f", sites: SITES }] as const;
   const [delays, kill] = [{ member: "all", sleep: 5, percent: 10 } as const, { member: "n1", visit: 2 } as const];
   assert.deepEqual(DELAY_LOCKS.pinned?.(delays, events), { ...delays, sites: SITES });
-  assert.deepEqual(KILL_AT_LOCK.pinned?.(kill, events), { ...kill, site: SITES[0] });
+  assert.deepEqual(KILL_AT_LOCK.pinned?.({ ...kill, prefer: SITES }, events), { ...kill, site: SITES[0] });
   assert.deepEqual([DELAY_LOCKS.pinned?.(delays, []), KILL_AT_LOCK.pinned?.(kill, [])], [null, null]);
 });
 
@@ -72,6 +93,7 @@ test("a fault that reaches no site is unverified, whatever an earlier one reache
   for (const settings of [
     { kind: "delay-locks", sleep: 5, percent: 10 },
     { kind: "kill-at-lock", visit: 1 },
+    { kind: "pause-at-lock", visit: 1 },
   ]) {
     act(RULE.hits, 1);
     const fault = begin({ ...settings, member: "n1" }, cluster);

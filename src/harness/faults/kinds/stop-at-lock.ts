@@ -1,0 +1,131 @@
+/** The faults `kill-at-lock` and `pause-at-lock`: they stop a member in mid-work, where it locks or unlocks a mutex. */
+import { z } from "zod";
+import { assert } from "../../../base/assert.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
+import type { SiteSelection, SiteStop } from "../../cluster/instruments.ts";
+import type { MemberChoice } from "../../model/plan.ts";
+import type { Draw } from "../../plan/ranges.ts";
+import type { ActiveFault, FaultContext, FaultKind } from "../fault.ts";
+import { oneMember, validateMember } from "../members/choose.ts";
+import { keepDown } from "../members/down.ts";
+import { chooseInstrumented, lockSite, lockSites, recordedSites, whyNotInstrumented } from "../members/instrumented.ts";
+import { KILL } from "./kill.ts";
+import { PAUSE } from "./pause.ts";
+
+const POLL_INTERVAL_MS = 10;
+/** The share of the fault's duration after which any site will do. A pause needs the rest to outlast an election. */
+const SELECTIVE_SHARE: Readonly<Record<SiteStop, number>> = { process: 0.7, goroutine: 0.5 };
+/** The share of that time in which only the preferred sites will do. */
+const PREFERRED_SHARE = 0.6;
+
+interface Settings {
+  readonly member: MemberChoice;
+  readonly site?: string | undefined;
+  readonly prefer?: readonly string[] | undefined;
+  readonly visit: number;
+}
+
+const settings: z.ZodType<Settings> = z
+  .strictObject({
+    member: oneMember,
+    site: lockSite.describe("Default: a random site, preferably one that the member has rarely visited.").optional(),
+    prefer: lockSites
+      .describe("The sites to wait for before a random one will do.")
+      .optional()
+      .meta({ "x-random": false }),
+    visit: z
+      .int()
+      .min(1)
+      .max(1_000_000)
+      .default(1)
+      .describe("The visit of the site at which the fault acts.")
+      .meta({ examples: [1, 2, 5] }),
+  })
+  .refine(({ site, prefer }) => site === undefined || prefer === undefined, "give either site or prefer, not both");
+
+const SHARED: Omit<FaultKind<Settings>, "name" | "description" | "inject"> = {
+  settings,
+  usesInstruments: () => true,
+  minMembers: ({ member }) => (member === "follower" ? 2 : 1),
+  validate: validateMember,
+  refuse: (_, builds) => whyNotInstrumented("lock-sites", builds),
+  pinned({ prefer: _prefer, ...fault }, events) {
+    const [site] = recordedSites(events);
+    return site === undefined ? null : { ...fault, site };
+  },
+};
+
+export const KILL_AT_LOCK: FaultKind<Settings> = {
+  ...SHARED,
+  name: "kill-at-lock",
+  description:
+    "Kills a member with SIGKILL at a [lock site](#clocks-and-lock-sites), and restarts it when the fault ends.",
+  ranges: { weight: 10, durationMs: [300, 3000], settings: drawSettings, sweep },
+  onStock: ({ member }) => ({ kind: KILL.name, member }),
+  inject: (fault, context) => stopAtLock("process", fault, context),
+};
+
+export const PAUSE_AT_LOCK: FaultKind<Settings> = {
+  ...SHARED,
+  name: "pause-at-lock",
+  description: "Makes one goroutine sleep at a [lock site](#clocks-and-lock-sites) until the fault ends.",
+  ranges: { weight: 15, durationMs: [1500, 5000], settings: drawSettings, sweep },
+  onStock: ({ member }) => ({ kind: PAUSE.name, member }),
+  inject: (fault, context) => stopAtLock("goroutine", fault, context),
+};
+
+function drawSettings(draw: Draw): object {
+  return { member: draw.pick(["leader", "follower"]), visit: draw.integer(1, 8) };
+}
+
+/** A rare site may be visited only once. */
+function sweep(untried: readonly string[]): Partial<Settings> {
+  return { prefer: untried, visit: 1 };
+}
+
+async function stopAtLock(stop: SiteStop, fault: Settings, context: FaultContext): Promise<ActiveFault> {
+  const { member: choice, site, prefer, visit } = fault;
+  const { cluster, prng, durationMs, undo, recordSites } = context;
+  const { members, who, files } = await chooseInstrumented(choice, context);
+  const [file] = files.values();
+  assert(file !== undefined, "a role or a name stands for one member");
+  const rule = file.arm({ stop, visit, sites: site === undefined ? prefer : [site] });
+  undo(async () => rule.disarm());
+  const seed = prng.uint32();
+  const startMs = nodeClock.monotonicMs();
+  const where = `visit ${visit} of ${site ?? "a random lock site"}`;
+  const selectUntilStopped = (): boolean => {
+    const progress = (nodeClock.monotonicMs() - startMs) / (SELECTIVE_SHARE[stop] * durationMs);
+    const selection = randomSelection(fault, progress, seed);
+    rule.select(selection ?? { seed, chance: 1 });
+    if (selection !== null) rule.allowAllSites();
+    return rule.stoppedAt() !== null;
+  };
+  return {
+    members,
+    description: stop === "process" ? `${who} is killed at ${where}` : `a goroutine of ${who} is paused at ${where}`,
+    async sustain(ended) {
+      await pollUntil(selectUntilStopped, { clock: nodeClock, intervalMs: POLL_INTERVAL_MS, signal: ended });
+      const reached = rule.stoppedAt();
+      if (reached === null) throw new Error(`${who} did not reach ${where}`);
+      recordSites([reached]);
+      if (stop === "process") undo(await keepDown(cluster, members));
+    },
+  };
+}
+
+/**
+ * The random sites to stop at as `progress` goes from 0 to 1, or null while only the named ones will do. Most visits go
+ * to the write path, so only rare sites, such as those of a snapshot, are selected at first, and then ever hotter ones.
+ */
+export function randomSelection(
+  { site, prefer, visit }: Settings,
+  progress: number,
+  seed: number,
+): SiteSelection | null {
+  const start = prefer === undefined ? 0 : PREFERRED_SHARE;
+  if (site !== undefined || progress < start) return null;
+  const heat = (progress - start) / (1 - start);
+  return heat >= 1 ? { seed, chance: 1 } : { seed, chance: 1 / 8, visitsMax: visit * Math.ceil(4096 ** heat) };
+}
