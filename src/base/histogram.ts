@@ -1,4 +1,4 @@
-/** A fixed-size latency histogram in the style of HdrHistogram. */
+/** A bounded latency histogram in the style of HdrHistogram. */
 import { assert } from "./assert.ts";
 
 /** 2^7 buckets per power of two: a bucket is under 0.8% wide, so its midpoint is within 0.4% of any value in it. */
@@ -8,6 +8,8 @@ const LOWEST_EXPONENT = 9;
 const HIGHEST_EXPONENT = 42;
 const FIRST_PATTERN: number = (1023 + LOWEST_EXPONENT) << SUBBUCKET_BITS;
 const BUCKETS: number = ((HIGHEST_EXPONENT - LOWEST_EXPONENT) << SUBBUCKET_BITS) + 1;
+
+const PAGE_BUCKETS: number = 1 << SUBBUCKET_BITS;
 
 const scratch = new DataView(new ArrayBuffer(8));
 
@@ -19,11 +21,13 @@ export interface HistogramBucket {
 }
 
 /**
- * A log-linear histogram of latencies in nanoseconds, for 1 us to 1 h: constant memory (33 KiB), mergeable, quantiles
- * within 0.4%. The bucket index is a double's exponent and leading mantissa bits, read as one integer.
+ * A log-linear histogram of latencies in nanoseconds, for 1 us to 1 h: mergeable, with quantiles within 0.4%. It takes
+ * 1 KiB for each power of two that has a value.
+ * The bucket index is a double's exponent and leading mantissa bits, read as one integer.
  */
 export class Histogram {
-  readonly #counts: Float64Array = new Float64Array(BUCKETS);
+  /** The counts, in pages that are allocated on first use. */
+  readonly #pages: (Float64Array | undefined)[] = [];
   #count = 0;
   #sum = 0;
   #min = Number.POSITIVE_INFINITY;
@@ -33,7 +37,7 @@ export class Histogram {
   record(value: number): void {
     assert(value >= 0, "a latency is not negative", { value });
     const index = bucketOf(value);
-    this.#counts[index] = (this.#counts[index] as number) + 1;
+    (this.#page(index >> SUBBUCKET_BITS)[index % PAGE_BUCKETS] as number)++;
     this.#count += 1;
     this.#sum += value;
     if (value < this.#min) this.#min = value;
@@ -41,7 +45,11 @@ export class Histogram {
   }
 
   merge(other: Histogram): void {
-    for (let i = 0; i < BUCKETS; i++) this.#counts[i] = (this.#counts[i] as number) + (other.#counts[i] as number);
+    for (const [position, counts] of other.#pages.entries()) {
+      if (counts === undefined) continue;
+      const page = this.#page(position);
+      for (let i = 0; i < PAGE_BUCKETS; i++) (page[i] as number) += counts[i] as number;
+    }
     this.#count += other.#count;
     this.#sum += other.#sum;
     this.#min = Math.min(this.#min, other.#min);
@@ -67,8 +75,8 @@ export class Histogram {
     assert(q >= 0 && q <= 1, "a quantile lies in [0, 1]", { q });
     assert(this.#count > 0, "an empty histogram has no quantiles");
     let left = Math.max(1, Math.ceil(q * this.#count));
-    for (let i = 0; i < BUCKETS; i++) {
-      left -= this.#counts[i] as number;
+    for (let i = bucketOf(this.#min); i < BUCKETS; i++) {
+      left -= this.#countAt(i);
       if (left > 0) continue;
       const middle = (lowerEdge(i) + lowerEdge(i + 1)) / 2;
       return Math.min(this.#max, Math.max(this.#min, middle));
@@ -84,13 +92,22 @@ export class Histogram {
     const width = (1 << SUBBUCKET_BITS) / perOctave;
     assert(Number.isInteger(width) && width >= 1, "buckets divide evenly", { perOctave });
     const out: HistogramBucket[] = [];
-    if ((this.#counts[0] as number) > 0) out.push({ lower: 0, upper: lowerEdge(1), count: this.#counts[0] as number });
+    if (this.#countAt(0) > 0) out.push({ lower: 0, upper: lowerEdge(1), count: this.#countAt(0) });
     for (let i = 1; i < BUCKETS; i += width) {
       let count = 0;
-      for (let j = i; j < i + width; j++) count += this.#counts[j] as number;
+      for (let j = i; j < i + width; j++) count += this.#countAt(j);
       if (count > 0) out.push({ lower: lowerEdge(i), upper: lowerEdge(i + width), count });
     }
     return out;
+  }
+
+  #countAt(index: number): number {
+    return this.#pages[index >> SUBBUCKET_BITS]?.[index % PAGE_BUCKETS] ?? 0;
+  }
+
+  #page(position: number): Float64Array {
+    this.#pages[position] ??= new Float64Array(PAGE_BUCKETS);
+    return this.#pages[position];
   }
 }
 

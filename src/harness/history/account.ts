@@ -54,9 +54,14 @@ export class Account {
   }
 }
 
-/** Sums the entries by workload and shape, in alphabetical order. */
-export function shapeTotals(entries: readonly AccountEntry[]): readonly ShapeTotal[] {
+/** Sums the entries by workload and shape, on top of any `earlier` totals, in alphabetical order. */
+export function shapeTotals(
+  entries: readonly AccountEntry[],
+  earlier: readonly ShapeTotal[] = [],
+): readonly ShapeTotal[] {
   const totals = new Map<string, ShapeTotal & { readonly outcomes: Record<AccountOutcome, number> }>();
+  for (const total of earlier)
+    totals.set(`${total.workload} ${total.shape}`, { ...total, outcomes: { ...total.outcomes } });
   for (const { workload, shape, outcome, count } of entries) {
     const key = `${workload} ${shape}`;
     const none = (): Record<AccountOutcome, number> =>

@@ -1,6 +1,7 @@
 /** The CPU time and memory that members used in an interval. */
 import type { IntervalSummary } from "../model/samples.ts";
 import type { Span } from "./intervals.ts";
+import { SpanSet } from "./span-set.ts";
 
 /**
  * Cumulative CPU time (user and system) and current memory, read at each interval boundary. Between two boundaries, one
@@ -29,9 +30,11 @@ interface CpuUsed {
 export function cpuIn(spans: readonly Span[], readings: readonly CpuReading[]): CpuUsed | null {
   let serverMicros: number | null = 0;
   let clientMicros = 0;
+  // Reversed, so that the first reading of each instant is kept.
+  const byTime = new Map(readings.toReversed().map((reading) => [reading.atNs, reading]));
   for (const { startNs, endNs } of spans) {
-    const start = readings.find(({ atNs }) => atNs === startNs);
-    const end = readings.find(({ atNs }) => atNs === endNs);
+    const start = byTime.get(startNs);
+    const end = byTime.get(endNs);
     if (start === undefined || end === undefined) return null;
     const server = start.starts === end.starts ? membersCpuMicros(start.members, end.members) : null;
     serverMicros = serverMicros === null || server === null ? null : serverMicros + server;
@@ -45,8 +48,9 @@ export function memoryIn(
   spans: readonly Span[],
   readings: readonly CpuReading[],
 ): NonNullable<IntervalSummary["memory"]> | null {
+  const measured = new SpanSet(spans);
   const sizes = readings
-    .filter(({ atNs }) => spans.some(({ startNs, endNs }) => atNs >= startNs && atNs <= endNs))
+    .filter(({ atNs }) => measured.touches(atNs - 1, atNs))
     .flatMap(({ residentBytes = [] }) => residentBytes);
   return sizes.length === 0 ? null : { peakBytes: sizes.reduce((a, b) => Math.max(a, b)), readings: sizes.length };
 }

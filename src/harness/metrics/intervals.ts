@@ -57,9 +57,9 @@ export function timedGroups(
 
 function spansOf(what: "phase" | "slice", phase: Phase, events: readonly RunEvent[], runNs: number): TimedPhase[] {
   const timesOf = (kind: RunEvent["kind"]): number[] =>
-    events.flatMap((event) =>
-      event.kind === kind && "phase" in event && event.phase === phase.name ? event.atNs : [],
-    );
+    events
+      .filter((event) => event.kind === kind && "phase" in event && event.phase === phase.name)
+      .map(({ atNs }) => atNs);
   const ends = timesOf(`${what}-ended`);
   return timesOf(`${what}-started`).map((startNs, i) => ({ phase, startNs, endNs: ends[i] ?? runNs }));
 }
@@ -112,7 +112,8 @@ export function splitIntoIntervals(phases: readonly TimedPhase[], events: readon
 
 /** Each phase's name in metrics: its slug, with a numeric suffix if a fault, another phase or "run" has that name. */
 function namesOf(phases: readonly TimedPhase[], events: readonly RunEvent[]): ReadonlyMap<string, string> {
-  const taken = new Set(["run", ...events.flatMap((event) => (event.kind === "fault-injected" ? [event.fault] : []))]);
+  const taken = new Set(["run"]);
+  for (const event of events) if (event.kind === "fault-injected") taken.add(event.fault);
   return new Map(
     [...new Set(phases.map(({ phase }) => phase))].map((phase) => {
       const plain = slugOf(phase.name);
@@ -142,4 +143,8 @@ export function conditionOf(
 ): Condition {
   if (faults.length > 0) return "faults";
   return events.some(({ kind, atNs }) => kind === "fault-injected" && atNs <= startNs) ? "recovery" : "healthy";
+}
+
+export function isWithin(atNs: number, { startNs, endNs }: Span): boolean {
+  return atNs >= startNs && atNs < endNs;
 }

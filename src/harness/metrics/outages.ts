@@ -1,82 +1,152 @@
 /** Finds outages: the longest gaps between successful operations. */
+import { getOrAdd } from "../../base/get-or-add.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import { IntColumn } from "../history/numbers.ts";
-import type { OperationClass } from "../model/operations.ts";
+import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
 import type { Outage } from "../model/samples.ts";
-import { idleNs, type Span, type TimedPhase } from "./intervals.ts";
+import { idleNs, lengthOf, type Span, type TimedPhase } from "./intervals.ts";
+import type { Periods } from "./periods.ts";
+import { SpanSet } from "./span-set.ts";
+
+/** The operations of which any success ends an outage. */
+type Subject = OperationClass | "writes" | "requests";
 
 interface ClassAcknowledgements {
   /** The phases in which the class was sent, with or without success. */
   readonly sentIn: Set<Phase>;
-  readonly instants: IntColumn;
+  /** The completion times that have not been settled. */
+  instants: IntColumn;
   count: number;
 }
 
-/** The completion times of successful open-loop operations, by class. */
+/** Takes the completion times of successful open-loop operations, and keeps the gaps that may be an outage. */
 export class Acknowledgements {
   readonly #byClass = new Map<OperationClass, ClassAcknowledgements>();
-  /** Cache of sorted completion times, keyed by the list of classes. */
-  readonly #sorted = new Map<string, Float64Array>();
+  readonly #gaps = new Map<Subject, Gaps>();
 
   add(name: OperationClass, phase: Phase, isOk: boolean, endNs: number): void {
-    let own = this.#byClass.get(name);
-    if (own === undefined) {
-      own = { sentIn: new Set(), instants: new IntColumn(), count: 0 };
-      this.#byClass.set(name, own);
-    }
+    const own = getOrAdd(this.#byClass, name, () => ({
+      sentIn: new Set<Phase>(),
+      instants: new IntColumn(),
+      count: 0,
+    }));
     own.sentIn.add(phase);
     if (isOk) own.instants.set(own.count++, endNs);
+  }
+
+  /** Reduces the successes up to `untilNs`, which must all have been added, to their longest gaps. */
+  settle(untilNs: number, periods: Periods): void {
+    for (const subject of [...this.#byClass.keys(), "writes", "requests"] as const)
+      getOrAdd(this.#gaps, subject, () => new Gaps()).add(this.#sortedInstants(subject), untilNs, periods);
+    for (const own of this.#byClass.values()) {
+      const { instants, count } = own;
+      own.instants = new IntColumn();
+      own.count = 0;
+      for (let i = 0; i < count; i++) if (instants.get(i) > untilNs) own.instants.set(own.count++, instants.get(i));
+    }
   }
 
   /** The length of the longest outage of each class that was sent. */
   outagesIn(spans: readonly Span[], phases: readonly TimedPhase[]): Partial<Record<OperationClass, number>> {
     const entries = [...this.#byClass.keys()].flatMap((name) => {
-      const longest = this.outage([name], spans, phases);
+      const longest = this.outage(name, spans, phases);
       return longest === null ? [] : [[name, longest.endNs - longest.startNs]];
     });
     return Object.fromEntries(entries);
   }
 
   /**
-   * The longest gap between successful operations of the given classes that overlaps one of the spans. Only the time
-   * within phases that sent one of the classes counts. Returns null if no such phase overlaps a span.
+   * The longest settled gap between the subject's successes that overlaps one of the spans, which must cover whole
+   * groups of intervals. Only the time within phases that sent the subject counts. Returns null if no such phase
+   * overlaps a span.
    */
-  outage(names: readonly OperationClass[], spans: readonly Span[], allPhases: readonly TimedPhase[]): Outage | null {
-    const phases = allPhases.filter(({ phase }) => names.some((name) => this.#byClass.get(name)?.sentIn.has(phase)));
-    const [first, last] = [phases[0], phases.at(-1)];
+  outage(subject: Subject, spans: readonly Span[], phases: readonly TimedPhase[]): Outage | null {
+    const classes = this.#classesOf(subject);
+    const sending = new SpanSet(phases.filter(({ phase }) => classes.some(({ sentIn }) => sentIn.has(phase))));
+    const first = sending.spans[0];
+    const last = sending.spans.at(-1);
     if (first === undefined || last === undefined) return null;
-    const instants = this.#instants(names);
+    const wanted = new SpanSet(spans.filter((span) => sending.overlaps(span)));
     let longest: Outage = { startNs: 0, endNs: 0 };
-    for (const span of spans) {
-      if (!phases.some(({ startNs, endNs }) => startNs < span.endNs && endNs > span.startNs)) continue;
-      // Binary search for the span's start: there are many spans, and millions of timestamps.
-      let next = partitionPoint(instants, (instant) => instant <= span.startNs);
-      let previousNs = Math.max(first.startNs, instants[next - 1] ?? 0);
-      while (previousNs < span.endNs && next <= instants.length) {
-        const instant = instants[next++] ?? last.endNs;
-        const length = longest.endNs - longest.startNs;
-        const startNs =
-          instant - previousNs <= length
-            ? previousNs
-            : previousNs + idleNs(phases, { startNs: previousNs, endNs: instant });
-        if (instant - startNs > length && instant > span.startNs) longest = { startNs, endNs: instant };
-        previousNs = Math.max(previousNs, instant);
-      }
+    for (const gap of this.#gaps.get(subject)?.between(first.startNs, last.endNs) ?? []) {
+      const longestNs = longest.endNs - longest.startNs;
+      if (gap.endNs - gap.startNs <= longestNs || !wanted.overlaps(gap)) continue;
+      const startNs = gap.startNs + idleNs(sending.spans, gap);
+      if (gap.endNs - startNs > longestNs) longest = { startNs, endNs: gap.endNs };
     }
     return longest.endNs === 0 ? null : longest;
   }
 
-  #instants(names: readonly OperationClass[]): Float64Array {
-    const name = names.join();
-    const known = this.#sorted.get(name);
-    if (known !== undefined) return known;
-    const all = names.flatMap((each) => this.#byClass.get(each) ?? []);
-    const sorted = new Float64Array(all.reduce((sum, { count }) => sum + count, 0));
+  #classesOf(subject: Subject): readonly ClassAcknowledgements[] {
+    const isIncluded = (name: OperationClass): boolean =>
+      subject === "writes" ? OPERATIONS[name].request !== "get" : subject === "requests" || subject === name;
+    return OPERATION_CLASSES.filter(isIncluded).flatMap((name) => this.#byClass.get(name) ?? []);
+  }
+
+  #sortedInstants(subject: Subject): Float64Array {
+    const classes = this.#classesOf(subject);
+    const sorted = new Float64Array(classes.reduce((sum, { count }) => sum + count, 0));
     let next = 0;
-    for (const { instants, count } of all) for (let i = 0; i < count; i++) sorted[next++] = instants.get(i);
-    sorted.sort();
-    this.#sorted.set(name, sorted);
-    return sorted;
+    for (const { instants, count } of classes) for (let i = 0; i < count; i++) sorted[next++] = instants.get(i);
+    return sorted.sort();
+  }
+}
+
+/** The gaps between one subject's successes. Of those that overlap the same groups of intervals, it keeps the longest. */
+class Gaps {
+  readonly #longest = new Map<string, Span>();
+  readonly #others: Span[] = [];
+  /** The last settled success, and the first known one after it. */
+  #lastNs = -Infinity;
+  #nextNs: number | undefined;
+
+  add(sortedInstants: Float64Array, untilNs: number, periods: Periods): void {
+    // The latest intervals may have joined a group since the last call.
+    const earlier = [...this.#longest.values()].sort((a, b) => a.startNs - b.startNs);
+    this.#longest.clear();
+    for (const gap of earlier) this.#keep(gap, periods);
+    const count = partitionPoint(sortedInstants, (instant) => instant <= untilNs);
+    // Nearly every gap is shorter than an earlier one in its interval, which two comparisons show.
+    let intervalEndNs = -Infinity;
+    let longestNs = 0;
+    for (const endNs of sortedInstants.subarray(0, count)) {
+      const startNs = this.#lastNs;
+      this.#lastNs = Math.max(startNs, endNs);
+      if (endNs <= intervalEndNs && endNs - startNs <= longestNs) continue;
+      this.#keep({ startNs, endNs }, periods);
+      longestNs = endNs <= intervalEndNs ? endNs - startNs : 0;
+      intervalEndNs = periods.intervals[periods.latestAt(endNs)]?.endNs ?? -Infinity;
+    }
+    this.#nextNs = sortedInstants[count];
+  }
+
+  /** The gaps of a load that ran from `fromNs` to `untilNs`, with those before its first and after its last success. */
+  between(fromNs: number, untilNs: number): readonly Span[] {
+    const gaps = [
+      ...this.#longest.values(),
+      ...this.#others,
+      { startNs: this.#lastNs, endNs: this.#nextNs ?? untilNs },
+    ];
+    return gaps
+      .map((gap) => (gap.startNs < fromNs ? { ...gap, startNs: fromNs } : gap))
+      .sort((a, b) => a.startNs - b.startNs);
+  }
+
+  #keep(gap: Span, { intervals, groups }: Periods): void {
+    const from = partitionPoint(intervals, ({ endNs }) => endNs <= gap.startNs);
+    const to = partitionPoint(intervals, ({ startNs }) => startNs < gap.endNs) - 1;
+    const first = intervals[from];
+    const last = intervals[to];
+    if (first === undefined || last === undefined || to < from) return;
+    // Any other gap may include time without load, which does not count. There is at most one for each interval.
+    const isComparable = to - from <= 1 && gap.startNs >= first.startNs && gap.endNs <= last.endNs;
+    if (!isComparable) {
+      this.#others.push(gap);
+      return;
+    }
+    const key = `${groups[from]} ${groups[to]}`;
+    const rival = this.#longest.get(key);
+    if (rival === undefined || lengthOf([gap]) > lengthOf([rival])) this.#longest.set(key, gap);
   }
 }

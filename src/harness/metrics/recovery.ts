@@ -1,54 +1,61 @@
 /** Measures the time to recover: from the last heal until each shape of request succeeds again through each member. */
-import type { Operations } from "../history/operations.ts";
-import { type AccountEntry, MIX, RECOVERY_STREAK } from "../model/account.ts";
+import { getOrAdd } from "../../base/get-or-add.ts";
+import { type AccountEntry, MIX, RECOVERY_STREAK, shapeLabel } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
 import { FINAL_PHASE, isCompacted } from "../model/history.ts";
-import { classesOf } from "./tally.ts";
+import type { MeasuredRequest } from "./tally.ts";
 
-/**
- * The time to recover in nanoseconds. Null if no fault was healed, or if the recovery probe did not run or failed. The
- * operations and the account must be sorted by start time.
- */
-export function recoveryNsOf(
-  events: readonly RunEvent[],
-  operations: Operations,
-  account: readonly AccountEntry[],
-): number | null {
-  const healedNs = events.findLast(({ kind }) => kind === "fault-healed")?.atNs;
-  const probe = events.find((event) => event.kind === "recovery-probed");
-  if (healedNs === undefined || probe === undefined || probe.failures.length > 0 || probe.members.length === 0)
-    return null;
-  const streaks = new Map<string, Streak>();
-  const streakOf = (workload: string, shape: string, member: string): Streak | null => {
-    if (!probe.members.includes(member)) return null;
-    const key = `${workload} ${shape} ${member}`;
-    const streak = streaks.get(key) ?? new Streak(healedNs, workload === MIX);
-    streaks.set(key, streak);
-    return streak;
-  };
-  const { texts, phase, member, startNs, endNs } = operations;
-  const classOf = classesOf(operations);
-  for (let row = 0; row < operations.length; row++) {
-    if (endNs.get(row) < healedNs || texts.phases.text(phase.get(row)) === FINAL_PHASE) continue;
-    const isOk = operations.isOk(row) || (classOf(row) === "look-back" && isCompacted(operations.reason(row)));
-    streakOf(MIX, classOf(row), texts.members.text(member.get(row)))?.add(isOk, 1, startNs.get(row), endNs.get(row));
+/** Follows the requests since the latest heal. Operations and entries must each be added in order of start time. */
+export class Recovery {
+  #healedNs = Infinity;
+  #probe: Extract<RunEvent, { kind: "recovery-probed" }> | undefined;
+  #convergenceWaitNs = 0;
+  /** By member, and then by workload and shape. */
+  readonly #streaks = new Map<string, Map<string, Streak>>();
+
+  /** Sets the events so far. A new heal starts the measurement again. */
+  cover(events: readonly RunEvent[]): void {
+    const healedNs = events.findLast(({ kind }) => kind === "fault-healed")?.atNs ?? Infinity;
+    if (healedNs !== this.#healedNs) this.#streaks.clear();
+    this.#healedNs = healedNs;
+    this.#probe = events.find((event) => event.kind === "recovery-probed");
+    this.#convergenceWaitNs = events.find((event) => event.kind === "converged")?.waitedNs ?? 0;
   }
-  for (const entry of account) {
-    const isOk = entry.outcome === "ok";
+
+  add({ name, member, phase, outcome, reason, startNs, endNs }: MeasuredRequest): void {
+    if (endNs < this.#healedNs || phase === FINAL_PHASE) return;
+    const isOk = outcome === "ok" || (name === "look-back" && isCompacted(reason));
+    this.#streakOf(MIX, name, member).add(isOk, 1, startNs, endNs);
+  }
+
+  addEntry({ workload, shape, member, outcome, count, startNs, endNs }: AccountEntry): void {
+    if (outcome === "expected" || endNs < this.#healedNs || startNs >= (this.#probe?.startNs ?? Infinity)) return;
     // The wait for a lock says nothing about recovery.
-    const isSkipped = entry.outcome === "expected" || entry.endNs < healedNs || entry.startNs >= probe.startNs;
-    if (!isSkipped && !(isOk && WAITS.includes(entry.shape)))
-      streakOf(entry.workload, entry.shape, entry.member)?.add(isOk, entry.count, entry.startNs, entry.endNs);
+    if (outcome === "ok" && WAITS.includes(shape)) return;
+    this.#streakOf(workload, shape, member).add(outcome === "ok", count, startNs, endNs);
   }
-  const all = [...streaks.values()];
-  const mix = all.filter(({ isOfMix }) => isOfMix);
-  const loadNs = Math.max(healedNs, ...all.map(({ recoveredNs }) => recoveredNs));
-  // If the load ended too early to see the recovery, the wait for the members to converge saw the rest of it.
-  const isSeen = mix.length > 0 && mix.every(({ hasSuccess }) => hasSuccess);
-  const waitedNs = isSeen ? 0 : (events.find((event) => event.kind === "converged")?.waitedNs ?? 0);
-  // An error of the probe is a new one if the load had shown the recovery already.
-  const isShown = mix.length > 0 && mix.every(({ isComplete }) => isComplete);
-  return Math.max(loadNs + waitedNs, isShown ? 0 : (probe.lastErrorNs ?? 0)) - healedNs;
+
+  /** The time to recover. Null if no fault was healed, or if the recovery probe did not run or failed. */
+  get durationNs(): number | null {
+    const healedNs = this.#healedNs;
+    const probe = this.#probe;
+    if (healedNs === Infinity || probe === undefined || probe.failures.length > 0 || probe.members.length === 0)
+      return null;
+    const all = probe.members.flatMap((member) => [...(this.#streaks.get(member)?.values() ?? [])]);
+    const mix = all.filter(({ isOfMix }) => isOfMix);
+    const loadNs = Math.max(healedNs, ...all.map(({ recoveredNs }) => recoveredNs));
+    // If the load ended too early to see the recovery, the wait for the members to converge saw the rest of it.
+    const isSeen = mix.length > 0 && mix.every(({ hasSuccess }) => hasSuccess);
+    const waitedNs = isSeen ? 0 : this.#convergenceWaitNs;
+    // An error of the probe is a new one if the load had shown the recovery already.
+    const isShown = mix.length > 0 && mix.every(({ isComplete }) => isComplete);
+    return Math.max(loadNs + waitedNs, isShown ? 0 : (probe.lastErrorNs ?? 0)) - healedNs;
+  }
+
+  #streakOf(workload: string, shape: string, member: string): Streak {
+    const ofMember = getOrAdd(this.#streaks, member, () => new Map());
+    return getOrAdd(ofMember, shapeLabel({ workload, shape }), () => new Streak(this.#healedNs, workload === MIX));
+  }
 }
 
 /** A rare shape has recovered once it has gone this long without an error, however short its streak. */

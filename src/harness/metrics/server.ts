@@ -2,6 +2,7 @@
 
 import type { Durations, MemberSamples, RaftState, SampleSpan, ServerSamples } from "../model/server.ts";
 import { lengthOf, type Span } from "./intervals.ts";
+import { SpanSet } from "./span-set.ts";
 
 /** Disk latencies. A histogram only bounds its percentiles: a bound is Infinity if it lies beyond the last bucket. */
 export interface DiskLatency {
@@ -29,13 +30,14 @@ export interface MemberUsage {
 
 /** Each member's usage in all the spans together. A sample counts if its middle lies in one of them. */
 export function serverUsageIn({ members }: ServerSamples, spans: readonly Span[]): readonly MemberUsage[] {
-  return members.map((samples) => memberUsageIn(samples, spans));
+  const measured = new SpanSet(spans);
+  return members.map((samples) => memberUsageIn(samples, measured));
 }
 
-function memberUsageIn(samples: MemberSamples, spans: readonly Span[]): MemberUsage {
+function memberUsageIn(samples: MemberSamples, measured: SpanSet): MemberUsage {
   const isInside = (sample: SampleSpan): boolean => {
     const middleNs = (sample.startNs + sample.endNs) / 2;
-    return spans.some(({ startNs, endNs }) => middleNs >= startNs && middleNs < endNs);
+    return measured.touches(middleNs, middleNs);
   };
   const process = samples.process.filter(isInside);
   const metrics = samples.metrics.filter(isInside);

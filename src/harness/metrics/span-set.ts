@@ -21,6 +21,17 @@ export class SpanSet {
     return next !== undefined && next.startNs <= endNs;
   }
 
+  /** Whether the set and `span` share any time. Logarithmic time. */
+  overlaps({ startNs, endNs }: Span): boolean {
+    const next = this.spans[partitionPoint(this.spans, (span) => span.endNs <= startNs)];
+    return next !== undefined && next.startNs < endNs;
+  }
+
+  /** How much of `span` is in the set. */
+  sharedNs(span: Span): number {
+    return span.endNs - span.startNs - this.freeNs(span);
+  }
+
   /** How much of `span` is not in the set. */
   freeNs(span: Span): number {
     return lengthOf(this.gapsIn(span));

@@ -10,6 +10,35 @@ import type { ClassSummary, RequestMeasurements, RequestSummary } from "../model
 import { type Interval, lengthOf } from "./intervals.ts";
 import { percentilesOf, summaryOf } from "./percentiles.ts";
 
+/** What the metrics need to know of a finished operation. */
+export interface MeasuredRequest {
+  readonly name: OperationClass;
+  readonly member: string;
+  readonly phase: string;
+  readonly outcome: OperationOutcome["kind"];
+  /** The error, or "" for a success. */
+  readonly reason: string;
+  readonly intendedNs: number;
+  readonly startNs: number;
+  readonly endNs: number;
+}
+
+/** Returns a function from a row to its request. */
+export function requestsOf(operations: Operations): (row: number) => MeasuredRequest {
+  const classAt = classesOf(operations);
+  const { members, phases } = operations.texts;
+  return (row) => ({
+    name: classAt(row),
+    member: members.text(operations.member.get(row)),
+    phase: phases.text(operations.phase.get(row)),
+    outcome: operations.outcome(row),
+    reason: operations.isOk(row) ? "" : operations.reason(row),
+    intendedNs: operations.intendedNs.get(row),
+    startNs: operations.startNs.get(row),
+    endNs: operations.endNs.get(row),
+  });
+}
+
 /** One class of operations over one interval. */
 export class Tally {
   ok = 0;
@@ -77,6 +106,10 @@ export class ClassTallies {
       this.classes.set(name, tally);
     }
     return tally;
+  }
+
+  add({ name, outcome, reason, intendedNs, endNs }: MeasuredRequest): void {
+    this.of(name).add(outcome, reason, endNs - intendedNs);
   }
 
   merge(other: ClassTallies): void {

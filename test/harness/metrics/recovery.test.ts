@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
-import { recoveryNsOf } from "../../../src/harness/metrics/recovery.ts";
 import { samplesOf } from "../../../src/harness/metrics/samples.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import { DEADLINE_REASON } from "../../../src/harness/model/history.ts";
@@ -42,8 +41,9 @@ function secondsToRecover(healed: number, result, { probe = {}, account = [] } =
     { atNs: 22 * S, kind: "converged", waitedNs: 2 * S },
     { ...PROBE, ...probe },
   ];
-  const ns = recoveryNsOf(events, puts(result), account);
-  return ns === null ? null : Math.round(ns / 1e8) / 10;
+  const input = { phases: [], cpu: [], durationNs: 25 * S, events, entries: account };
+  const { recoveryNs } = samplesOf(input, puts(result), new WatchEvents());
+  return recoveryNs === undefined ? null : Math.round(recoveryNs / 1e8) / 10;
 }
 
 test("recovery ends with the first success of a streak, not with the last timeout", () => {

@@ -6,6 +6,7 @@ import type { LoadDriver } from "../../load/driver.ts";
 import { saturationWarning } from "../../load/saturation.ts";
 import { failoversOf } from "../../metrics/locks.ts";
 import { placesOf } from "../../metrics/places.ts";
+import type { SamplesSettings } from "../../metrics/run-tallies.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";
 import { warmingWarnings } from "../../metrics/warm-up.ts";
@@ -77,6 +78,15 @@ export function environmentOf(
   };
 }
 
+export function samplesSettingsOf(plan: Plan): SamplesSettings {
+  return {
+    phases: plan.phases,
+    keysPerRange: keysPerRange(plan.keys),
+    placesOf: (member) => placesOf(plan, member),
+    percentiles: percentilesIn(readThresholds(plan).thresholds),
+  };
+}
+
 /** Computes the metrics of a run that has just ended. */
 export function samplesOfRun(run: string, recorded: Recorded): Samples {
   const { plan, registry, command, subject, load, journal } = recorded;
@@ -95,14 +105,11 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
       environment: environmentOf(recorded, load.saturated),
       unsent: load.unsent,
       entries: load.driver.recorder.account.entries,
-      phases: plan.phases,
+      ...samplesSettingsOf(plan),
       events,
       cpu: load.cpu,
       server: load.server,
-      keysPerRange: keysPerRange(plan.keys),
       isDisrupted: (atNs) => disrupted.touches(atNs, atNs),
-      placesOf: (member) => placesOf(plan, member),
-      percentiles: percentilesIn(readThresholds(plan).thresholds),
     },
     operations,
     watchEvents,

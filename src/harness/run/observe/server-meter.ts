@@ -50,7 +50,9 @@ interface Watched {
 export class ServerMeter {
   readonly #options: ServerMeterOptions;
   readonly #watched = new Map<string, Watched>();
-  readonly #boundaries: Promise<CpuReading>[] = [];
+  /** The reading at each boundary so far; null while it is being taken. */
+  readonly #boundaries: (CpuReading | null)[] = [];
+  #boundariesRead: Promise<unknown> = Promise.resolve();
   /** The largest resident set after each boundary and before the next, by the number of boundaries so far. */
   readonly #peaks = new Map<number, { readonly atNs: number; readonly bytes: number }>();
   readonly #abandon = new AbortController();
@@ -80,13 +82,13 @@ export class ServerMeter {
     const { kind, atNs } = event;
     if (this.#isStopped) return;
     if (kind === "leader") for (const { name } of this.#options.cluster.members) this.#scrapeIfIdle(name);
-    if (BOUNDARY_EVENTS.includes(kind)) this.#boundaries.push(this.#readAll(atNs));
+    if (BOUNDARY_EVENTS.includes(kind)) this.#addBoundary(this.#readAll(atNs));
     // A slice begins as the one before it ends, so they share a reading.
     if (kind === "slice-ended") this.#betweenSlices = this.#readAll(atNs, true);
     else if (kind === "slice-started") this.#betweenSlices ??= this.#readAll(atNs, true);
     else if (kind === "phase-ended") this.#betweenSlices = null;
     if (isSliceEvent(event) && this.#betweenSlices !== null)
-      this.#boundaries.push(this.#betweenSlices.then((reading) => ({ ...reading, atNs })));
+      this.#addBoundary(this.#betweenSlices.then((reading) => ({ ...reading, atNs })));
   }
 
   /** Waits for the readings at boundaries, and abandons the others. May be called more than once. */
@@ -94,8 +96,14 @@ export class ServerMeter {
     this.#isStopped = true;
     this.#usageTimer?.cancel();
     this.#scrapeTimer?.cancel();
-    const boundaries = await Promise.all(this.#boundaries);
+    await this.#boundariesRead;
     this.#abandon.abort();
+    return this.readings();
+  }
+
+  /** What has been read so far. */
+  readings(): ServerReadings {
+    const boundaries = this.#boundaries.filter((reading) => reading !== null);
     const peaks = [...this.#peaks.values()].map(({ atNs, bytes }) => ({
       atNs,
       members: {},
@@ -106,6 +114,13 @@ export class ServerMeter {
       server: { members: [...this.#watched.values()].map(({ track }) => track.samples) },
       cpu: [...boundaries, ...peaks],
     };
+  }
+
+  #addBoundary(pending: Promise<CpuReading>): void {
+    const index = this.#boundaries.push(null) - 1;
+    this.#boundariesRead = Promise.all([pending, this.#boundariesRead]).then(([reading]) => {
+      this.#boundaries[index] = reading;
+    });
   }
 
   async #readAll(atNs: number, isSlice = false): Promise<CpuReading> {
