@@ -135,6 +135,7 @@ function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
 
 function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: LivenessOptions | undefined): Doubt[] {
   if (event.kind === "harness-broke") return [{ cause: "harness-failed", text: event.reason }];
+  if (event.kind === "ended-early") return [{ cause: "ended-early", text: `the run ended early: ${event.reason}` }];
   if (event.kind !== "fault-unproven") return [];
   const text = `fault ${event.fault} could not be verified`;
   const stalls = liveness && stallsOf(liveness);

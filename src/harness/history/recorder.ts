@@ -1,8 +1,8 @@
-/** Records the history of a run in memory while the load runs, with a limit on every kind of record. */
+/** Records the history of a run in memory while the load runs, and says when it has reached a limit. */
+
 import { assert } from "../../base/assert.ts";
 import { hex } from "../../base/ids.ts";
 import type {
-  CallRecord,
   CompactionRecord,
   Condition,
   HistoryRecord,
@@ -16,46 +16,14 @@ import type {
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import { Account } from "./account.ts";
 import { HistoryCursor, type OtherRecord, type Reservation, type WriteRecord } from "./cursor.ts";
+import { type LimitOptions, OPERATION_IDS_MAX, Usage } from "./limits.ts";
 import { newTexts, Operations } from "./operations.ts";
 import { bytesOf, type RecordLists, recordLists } from "./record-lists.ts";
 import { TextTable, ValueTexts } from "./texts.ts";
 import { type DeliveredEvent, WatchEvents } from "./watch-events.ts";
 
-/**
- * The limit on recorded operations: three hours at 2,400 per second. Each takes about 45 bytes, and 50% more during
- * checking.
- */
-export const OPERATIONS_MAX = 25_000_000;
-const EVENTS_MAX = 25_000_000;
-/**
- * The limit on watcher records, which take about 150 bytes each. An idle watcher requests progress a few times per
- * second.
- */
-const WATCHER_RECORDS_MAX = 2_000_000;
-/**
- * The limit on lease records, which take about 150 bytes each. A run sends at most a few thousand lease requests per
- * second.
- */
-const LEASE_RECORDS_MAX = 1_000_000;
-/** The limit on lock records. One election records about 60 per second, so this lasts over two hours. */
-const LOCK_RECORDS_MAX = 500_000;
-/** Limit on list and compaction records together. A list record holds all the keys that it returned. */
-const OTHER_RECORDS_MAX = 100_000;
-/** The limit on the estimated size of all calls and reserved requests: about 500,000 of the `api` workload. */
-const CALLS_MAX_BYTES = 768 * 1024 * 1024;
-const WORKLOADS_SHARE = 0.8;
-/** Limits on what a correct store causes rarely or never. Long before either, the checks have their evidence. */
-const IDENTITY_RECORDS_MAX = 100_000;
-const UNEXPECTED_RESPONSES_MAX = 10_000;
-/** Limits on plugins' entries, which stay in memory. Sizes are characters of JSON. */
-const CUSTOM_RECORDS_MAX = 1_000_000;
+/** In characters of JSON. */
 const CUSTOM_ENTRY_MAX_BYTES = 64 * 1024;
-const CUSTOM_TOTAL_MAX_BYTES = 128 * 1024 * 1024;
-export const CUSTOM_LIMIT_TEXT =
-  "plugins recorded more than 1,000,000 history entries or 128 MiB; the rest were dropped";
-
-/** Maximum number of distinct server-supplied strings in values, keys and errors. */
-export const TEXTS_MAX = 100_000;
 
 const CLASSES = OPERATION_CLASSES.map((name) => OPERATIONS[name]);
 
@@ -87,7 +55,6 @@ export interface RecorderNames {
  */
 export type OperationLog = Pick<
   Recorder,
-  | "full"
   | "foreign"
   | "valueText"
   | "begin"
@@ -118,6 +85,9 @@ export interface Handover extends Pick<OperationLog, "begin"> {
  * generated key, the number of a generated value, or the negative code that `foreign` returned for any other text.
  *
  * The number that makes a put's value unique is the put's id.
+ *
+ * At a limit the recorder calls `onLimit`, which must end the load, and goes on recording the requests in flight. The
+ * history therefore has no holes, and no caller needs to know of the limits.
  */
 export class Recorder {
   readonly operations: Operations;
@@ -130,23 +100,17 @@ export class Recorder {
   readonly reserved: Reservation[] = [];
   /** How the requests ended that are not among `operations`. It is not part of the history. */
   readonly account: Account = new Account();
-  readonly operationsMax: number;
+  readonly usage: Usage;
   /** During a handover, returns the number of operations that have started, on any thread. */
   #started: (() => number) | null = null;
-  #listedRecords = 0;
-  #lockRecords = 0;
-  #callBytes = 0;
   #addedClients = 0;
-  #identities = 0;
-  #unexpectedResponses = 0;
   /** The header of each member's latest response. */
   readonly #responders = new Map<string, Responder>();
   /** The member code of each watcher. */
   readonly #watcherMembers: number[];
-  #customRecords = 0;
-  #customBytes = 0;
   readonly #names: RecorderNames;
-  readonly #foreign = new TextTable(TEXTS_MAX);
+  readonly #foreign = new TextTable();
+  readonly #reasons = new TextTable();
   /**
    * The column code of each of the load generator's keys, by index. `#members` and `#phases` are the same for their
    * names.
@@ -154,40 +118,27 @@ export class Recorder {
   readonly #keys: number[] = [];
   readonly #members: readonly number[];
   readonly #phases: readonly number[];
-  readonly #callsMaxBytes: number;
-  #eventsLost = 0;
 
-  constructor(names: RecorderNames, operationsMax: number = OPERATIONS_MAX, callsMaxBytes: number = CALLS_MAX_BYTES) {
-    const [reasons, leases] = [new TextTable(TEXTS_MAX), new TextTable(LEASE_RECORDS_MAX + TEXTS_MAX)];
-    const texts = { ...newTexts(), values: new ValueTexts(this.#foreign), reasons, leases };
+  constructor(names: RecorderNames, options: LimitOptions = {}) {
+    const texts = { ...newTexts(), values: new ValueTexts(this.#foreign), reasons: this.#reasons };
     this.operations = new Operations(texts);
     this.watchEvents = new WatchEvents(texts);
     this.#names = names;
     this.#members = names.members.map((name) => texts.members.code(name));
     this.#phases = names.phases.map((name) => texts.phases.code(name));
     this.#watcherMembers = names.watchers.map((member) => this.#members[member] as number);
-    this.operationsMax = operationsMax;
-    this.#callsMaxBytes = callsMaxBytes;
-  }
-
-  /** Whether the operation limit is reached. The caller then counts further operations as dropped. */
-  get full(): boolean {
-    return this.operations.length >= this.operationsMax;
-  }
-
-  /** Number of watch records dropped at their limit. The watch check cannot pass if there are any. */
-  get eventsLost(): number {
-    return this.#eventsLost;
+    this.usage = new Usage(options);
   }
 
   /** The code of a key or value that the load generator did not produce. */
   foreign(text: string): number {
+    if (!this.#foreign.has(text)) this.usage.add("texts");
     return -1 - this.#foreign.code(text);
   }
 
-  /** Exempts a value that a workload writes from the limit on distinct strings, so that it is recorded in events. */
+  /** Exempts a value that a workload writes from the limit on distinct strings. */
   admit(value: string): void {
-    this.#foreign.admit(value);
+    this.#foreign.code(value);
   }
 
   /** The text that the history stores for a value code. */
@@ -195,7 +146,7 @@ export class Recorder {
     return this.operations.texts.values.text(code);
   }
 
-  /** Records the start of an operation and returns its id. The recorder must not be full. */
+  /** Records the start of an operation and returns its id. */
   begin(phase: number, client: number, kind: number, key: number, intendedNs: number, startNs: number): number {
     assert(this.#started === null, "with several workers, a workload cannot add operations to the mix");
     return this.#begin(phase, client, kind, key, intendedNs, startNs);
@@ -219,11 +170,12 @@ export class Recorder {
   }
 
   #begin(phase: number, client: number, kind: number, key: number, intendedNs: number, startNs: number): number {
-    assert(!this.full, "the recorder is full");
     const traits = CLASSES[kind] as (typeof CLASSES)[number];
     const [member, phaseCode] = [this.#memberOfClient(client), this.#phases[phase] as number];
     const id = this.operations.begin(client, member, phaseCode, this.#key(key), intendedNs, startNs, traits);
     if (traits.request === "put") this.operations.value.set(id, id);
+    this.usage.add("operations");
+    if (id === OPERATION_IDS_MAX) this.usage.exceed("operations", OPERATION_IDS_MAX);
     return id;
   }
 
@@ -288,7 +240,8 @@ export class Recorder {
 
   /** Records the fields of the response to operation `id` that no correct store sends. */
   unexpected(id: number, fields: readonly UnexpectedField[]): void {
-    if (this.#unexpectedResponses++ < UNEXPECTED_RESPONSES_MAX) this.operations.setUnexpected(id, fields);
+    this.usage.add("oddResponses", fields.length);
+    this.operations.setUnexpected(id, fields);
   }
 
   /**
@@ -300,7 +253,7 @@ export class Recorder {
     const last = this.#responders.get(member);
     if (last?.raftTerm === term && last.memberId === memberId && last.clusterId === clusterId) return;
     this.#responders.set(member, header);
-    if (this.#identities++ >= IDENTITY_RECORDS_MAX) return;
+    this.usage.add("oddResponses");
     const ids = { clusterId: hex(clusterId), memberId: hex(memberId) };
     this.otherRecords.push({ type: "identity", member, ...ids, term, startNs, endNs });
   }
@@ -338,6 +291,7 @@ export class Recorder {
   }
 
   fail(id: number, endNs: number, outcome: "failed" | "unknown", reason: string): void {
+    if (!this.#reasons.has(reason)) this.usage.add("texts");
     this.operations.fail(id, endNs, outcome, reason);
   }
 
@@ -351,26 +305,9 @@ export class Recorder {
     return this.#names.clients.length + this.#addedClients++;
   }
 
-  /**
-   * Whether a workload may go on sending calls and lease requests and opening watches. The rest of each limit is left
-   * for its final reads, for compactions, and for the plan's own watchers and leases.
-   */
-  get hasRoomForWorkloads(): boolean {
-    const shares = [
-      this.#callBytes / this.#callsMaxBytes,
-      this.watchers.length / WATCHER_RECORDS_MAX,
-      this.watchEvents.length / EVENTS_MAX,
-      this.leases.length / LEASE_RECORDS_MAX,
-    ];
-    return Math.max(...shares) < WORKLOADS_SHARE;
-  }
-
   /** Records a watch event. Its `key`, `value` and `previous.value` are numeric codes, not text. */
   event(watcher: number, atNs: number, event: DeliveredEvent): void {
-    if (this.watchEvents.length >= EVENTS_MAX) {
-      this.#eventsLost++;
-      return;
-    }
+    this.usage.add("events");
     const member = this.#memberOfWatcher(watcher);
     this.watchEvents.write(watcher, member, atNs, event, this.#key(event.key));
   }
@@ -383,51 +320,35 @@ export class Recorder {
     reason: string,
     detail: WatcherDetail = {},
   ): void {
-    if (this.watchers.length >= WATCHER_RECORDS_MAX) {
-      this.#eventsLost++;
-      return;
-    }
+    this.usage.add("watcherRecords");
     const member = this.operations.texts.members.text(this.#memberOfWatcher(watcher));
     this.watchers.push({ type: "watcher", watcher, member, atNs, what, revision, reason, ...detail });
   }
 
-  /** Records a finished lease request. Returns false if the limit is reached. */
-  lease(record: LeaseRecord): boolean {
-    if (this.leases.length >= LEASE_RECORDS_MAX) return false;
+  /** Records a finished lease request. */
+  lease(record: LeaseRecord): void {
     this.leases.push(record);
-    return true;
+    this.usage.add("leaseRecords");
   }
 
-  /** Records a finished list, compaction or lock request. Returns false if the limit is reached. */
-  other(record: ListRecord | CompactionRecord | LockRecord): boolean {
-    const isFull =
-      record.type === "lock" ? this.#lockRecords++ >= LOCK_RECORDS_MAX : this.#listedRecords++ >= OTHER_RECORDS_MAX;
-    if (isFull) return false;
+  /** Records a finished list, compaction or lock request. */
+  other(record: ListRecord | CompactionRecord | LockRecord): void {
     this.otherRecords.push(record);
-    return true;
-  }
-
-  /** Records a call that has just ended. Returns false if the limit is reached. For a write, use `reserve`. */
-  call(record: CallRecord): boolean {
-    if (this.#callBytes >= this.#callsMaxBytes) return false;
-    this.#callBytes += bytesOf(record);
-    this.otherRecords.push(record);
-    return true;
+    if (record.type === "lock") this.usage.add("lockRecords");
+    else this.usage.add("listBytes", bytesOf(record));
   }
 
   /**
-   * Reserves the place of a request that starts now and can change the store, so that neither a limit nor a killed run
-   * can leave its effect in the history without it. Returns null at the limit; the request must then not be sent.
-   * Otherwise the caller must pass the finished record to the returned function, once.
+   * Reserves the place of a request that starts now and can change the store, so that a killed run cannot leave its
+   * effect in the history without it. The caller must pass the finished record to the returned function, once.
    */
-  reserve(startNs: number): ((record: WriteRecord) => void) | null {
-    if (this.#callBytes >= this.#callsMaxBytes) return null;
+  reserve(startNs: number): (record: WriteRecord) => void {
     const reservation: Reservation = { startNs, record: null };
     this.reserved.push(reservation);
     return (record) => {
       assert(reservation.record === null && record.startNs === startNs, "a reserved request ends once");
       reservation.record = record;
-      this.#callBytes += bytesOf(record);
+      this.usage.add("callBytes", bytesOf(record));
     };
   }
 
@@ -437,7 +358,10 @@ export class Recorder {
     return recordLists([...this.watchers, ...this.leases, ...this.otherRecords, ...reserved]);
   }
 
-  /** Records a plugin's entry. Returns false if the limit is reached. Throws `TypeError` for an invalid entry. */
+  /**
+   * Records a plugin's entry. Beyond the limit it drops the entry and returns false, because a plugin may ignore the
+   * end of the load. Throws `TypeError` for an invalid entry.
+   */
   custom(name: string, data: unknown, startNs: number, endNs: number): boolean {
     if (typeof name !== "string" || name === "") throw new TypeError("a history entry needs a name");
     if (!Number.isSafeInteger(startNs) || startNs < 0 || startNs > endNs)
@@ -446,9 +370,7 @@ export class Recorder {
     const json = JSON.stringify(data) ?? "null";
     const bytes = name.length + json.length;
     if (bytes > CUSTOM_ENTRY_MAX_BYTES) throw new TypeError(`history entry ${name.slice(0, 60)}: larger than 64 KiB`);
-    if (this.#customRecords >= CUSTOM_RECORDS_MAX || this.#customBytes + bytes > CUSTOM_TOTAL_MAX_BYTES) return false;
-    this.#customRecords++;
-    this.#customBytes += bytes;
+    if (!this.usage.add("customRecords") || !this.usage.add("customBytes", bytes)) return false;
     this.otherRecords.push({ type: "custom", name, startNs, endNs, data: JSON.parse(json) });
     return true;
   }

@@ -11,7 +11,7 @@ export interface Texts {
 export class TextTable implements Texts {
   readonly #codes = new Map<string, number>();
   readonly #texts: string[] = ["(too many distinct strings)"];
-  #limit: number;
+  readonly #limit: number;
 
   constructor(limit: number = Number.POSITIVE_INFINITY) {
     this.#limit = limit;
@@ -25,11 +25,8 @@ export class TextTable implements Texts {
     return this.#texts.push(text) - 1;
   }
 
-  /** Adds a string that does not count against the limit. The caller must bound their number. */
-  admit(text: string): void {
-    if (this.#codes.has(text)) return;
-    this.#limit++;
-    this.code(text);
+  has(text: string): boolean {
+    return this.#codes.has(text);
   }
 
   text(code: number): string {

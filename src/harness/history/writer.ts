@@ -1,5 +1,5 @@
 /** Writes a history to a gzip file while the run is in progress. */
-import { createReadStream, createWriteStream, renameSync, type WriteStream } from "node:fs";
+import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip, type Gzip, gzipSync } from "node:zlib";
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
@@ -19,17 +19,15 @@ const COMPRESSION_LEVEL = 1;
  * by `written` and `end`, and later records are discarded.
  */
 export class HistoryWriter {
-  readonly #file: string;
-  readonly #headerBytes: number;
   readonly #gzip: Gzip = createGzip({ level: COMPRESSION_LEVEL, chunkSize: BATCH_BYTES });
   readonly #lines = new Lines();
   /** Resolves with null when the file is complete, or with the first write error. Never rejects. */
   readonly written: Promise<Error | null>;
 
   constructor(file: string, header: HistoryHeader) {
-    this.#file = file;
     const output = createWriteStream(file);
-    this.#headerBytes = writeHeader(output, header);
+    // A gzip member of its own (RFC 1952, section 2.2), which is readable however early the process is killed.
+    output.write(gzipSync(`${JSON.stringify(header)}\n`));
     this.written = pipeline(this.#gzip, output).then(
       () => null,
       (error: Error) => error,
@@ -59,14 +57,11 @@ export class HistoryWriter {
     if (this.#gzip.writable) this.#gzip.flush(constants.Z_SYNC_FLUSH);
   }
 
-  /**
-   * Finishes the file. Pass `header` to replace the one that was written first. Rejects with the write error, if any.
-   */
-  async end(header?: HistoryHeader): Promise<void> {
+  /** Finishes the file. Rejects with the write error, if any. */
+  async end(): Promise<void> {
     if (this.#gzip.writable) this.#gzip.end();
     const error = await this.written;
     if (error !== null) throw error;
-    if (header !== undefined) await this.#replaceHeader(header);
   }
 
   /** Returns whether the batch is full. */
@@ -81,23 +76,4 @@ export class HistoryWriter {
     const taken = new Promise<void>((resolve) => this.#gzip.write(batch, () => resolve()));
     await Promise.race([taken, this.written]);
   }
-
-  /**
-   * Replaces the header line. It is a separate gzip member (RFC 1952, section 2.2), so the rest is copied without
-   * recompression.
-   */
-  async #replaceHeader(header: HistoryHeader): Promise<void> {
-    const whole = `${this.#file}.new`;
-    const output = createWriteStream(whole);
-    writeHeader(output, header);
-    await pipeline(createReadStream(this.#file, { start: this.#headerBytes }), output);
-    renameSync(whole, this.#file);
-  }
-}
-
-/** Writes the header as a separate gzip member, and returns its size in bytes. */
-function writeHeader(output: WriteStream, header: HistoryHeader): number {
-  const bytes = gzipSync(`${JSON.stringify(header)}\n`);
-  output.write(bytes);
-  return bytes.length;
 }

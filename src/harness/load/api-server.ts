@@ -265,7 +265,6 @@ export class ApiServer {
   /** Like `CompactKey.claim`, on a key that lists and watches cover. */
   async #claimLastKey(connection: Connection): Promise<Claim | null> {
     const { keys, client, nowNs, recorder, kv, deadlineMs } = this.#options;
-    if (recorder.full) return null;
     const key = keys.count - 1;
     const startNs = nowNs();
     const id = recorder.begin(this.#phase, client, UPDATE, key, startNs, startNs);
@@ -297,7 +296,7 @@ export class ApiServer {
     });
     if (granted === null) return;
     const [lease, outcome] = [leaseName(granted.id), { kind: "ok", ttlSeconds: granted.ttl } as const];
-    if (!recorder.lease({ type: "lease", lease, action: "grant", member, startNs, endNs: nowNs(), outcome })) return;
+    recorder.lease({ type: "lease", lease, action: "grant", member, startNs, endNs: nowNs(), outcome });
     kv.lease = granted.id;
     kv.leased = 0;
   }

@@ -105,7 +105,7 @@ export class Calls {
 
   /** Whether another operation may start. If not, an open loop counts it as dropped. */
   get hasCapacity(): boolean {
-    return this.#inFlight < this.#inFlightMax && !this.#options.recorder.full;
+    return this.#inFlight < this.#inFlightMax;
   }
 
   /**
@@ -156,14 +156,14 @@ export class Calls {
    * flight have on average waited longer for it than for the load generator, which starts a burst after a stall.
    */
   drop(client: number, kind: number, dueNs: number): void {
-    const { account, members, recorder, nowNs } = this.#options;
-    const isStore = !recorder.full && nowNs() * this.#inFlight > this.#breakEvenSumNs;
+    const { account, members, nowNs } = this.#options;
+    const isStore = nowNs() * this.#inFlight > this.#breakEvenSumNs;
     account.add({
       workload: MIX,
       shape: OPERATION_CLASSES[kind] as string,
       member: members[client] as string,
       outcome: "not-sent",
-      reason: recorder.full ? "dropped: the history was full" : "dropped: too many requests were in flight",
+      reason: "dropped: too many requests were in flight",
       heldUpBy: isStore ? "store" : "generator",
       count: 1,
       startNs: dueNs,

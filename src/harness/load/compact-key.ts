@@ -35,14 +35,13 @@ export class CompactKey {
   }
 
   /**
-   * Tries to store `target`, the revision to compact to. Resolves with null on an error, or if the history is full. The
+   * Tries to store `target`, the revision to compact to. Resolves with null on an error. The
    * record has only the branch and the revision, because such stores leave the key's revisions out of the result.
    */
   claim(connection: Connection, target: number): Promise<Claim | null> {
     const { member, client, recorder, nowNs, deadlineMs } = this.#options;
     const startNs = nowNs();
     const record = recorder.reserve(startNs);
-    if (record === null) return Promise.resolve(null);
     const [key, value, version] = [encoder.encode(KEY), String(target), this.#version];
     const message = TxnRequest.create({
       compare: [compare(key, { version })],

@@ -11,7 +11,7 @@ interface CompactOptions {
   readonly deadlineMs: number;
 }
 
-/** Resolves with whether `member` acknowledged the compaction. Nothing is sent if the history is full. */
+/** Resolves with whether `member` acknowledged the compaction. */
 export function compact(
   connection: Connection,
   member: string,
@@ -20,7 +20,6 @@ export function compact(
 ): Promise<boolean> {
   const startNs = nowNs();
   const record = recorder.reserve(startNs);
-  if (record === null) return Promise.resolve(false);
   return new Promise((resolve) => {
     connection.unary(KV.Compact, CompactionRequest.create({ revision }), { timeoutMs: deadlineMs }, (error) => {
       const outcome = error === null ? ({ kind: "ok" } as const) : { kind: outcomeOf(error), reason: reasonOf(error) };

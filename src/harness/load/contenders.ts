@@ -100,7 +100,6 @@ export abstract class Contenders {
   /** The interval between keepalives: a third of the TTL, as in etcd's own client. */
   readonly #keepEveryNs: number;
   #timer: Timer;
-  #full = false;
 
   /** `label` distinguishes the names of this workload's wait queues from another's. */
   protected constructor(plan: LockPlan, context: LocksContext, label: string) {
@@ -133,7 +132,7 @@ export abstract class Contenders {
       for (const call of this.waiting) call.cancel();
     });
     const clients = this.#clients.map(async (prng, client) => {
-      while (!ended.aborted && !this.#full)
+      while (!ended.aborted)
         if (!(await this.#attempt(client % members.length, prng, pauses))) await pauses.wait(RETRY_MS);
     });
     await Promise.all(clients);
@@ -184,7 +183,7 @@ export abstract class Contenders {
   }
 
   protected record(member: number, record: Omit<LockRecord, "type" | "member">): void {
-    if (!this.#context.recorder.other({ type: "lock", ...record, member: this.#nameOf(member) })) this.#full = true;
+    this.#context.recorder.other({ type: "lock", ...record, member: this.#nameOf(member) });
   }
 
   /** The ready connection to a member, or null if there is none. */
@@ -259,7 +258,7 @@ export abstract class Contenders {
     outcome: LeaseRecord["outcome"],
   ): void {
     const record = { type: "lease", lease: leaseName(lease), action, member, startNs, endNs, outcome } as const;
-    if (!this.#context.recorder.lease(record)) this.#full = true;
+    this.#context.recorder.lease(record);
   }
 
   #nameOf(member: number): string {

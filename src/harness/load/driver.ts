@@ -10,8 +10,9 @@ import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { RangeRequest, type RangeResponse } from "../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../proto/gen/rpc.ts";
+import type { LimitOptions } from "../history/limits.ts";
 import type { Operations } from "../history/operations.ts";
-import { CUSTOM_LIMIT_TEXT, Recorder, type RecorderNames } from "../history/recorder.ts";
+import { Recorder, type RecorderNames } from "../history/recorder.ts";
 import type { RecoveryFailure } from "../model/account.ts";
 import type { PhaseGroup } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -50,7 +51,7 @@ const OPEN_MS = 10_000;
 
 const LARGE_IN_FLIGHT_MAX = 2;
 
-export interface LoadOptions {
+export interface LoadOptions extends LimitOptions {
   readonly members: readonly LoadMember[];
   /** Members that may join later. They get operations while they respond, but no watchers, workloads or final reads. */
   readonly spares?: readonly LoadMember[];
@@ -117,7 +118,6 @@ export class LoadDriver {
    */
   readonly #otherPrng: Prng;
   #initialRevision = 0;
-  #hasDroppedCustom = false;
   #hasLargeValues = false;
   #lastProgress: { readonly atNs: number; readonly ok: number } = { atNs: 0, ok: 0 };
 
@@ -161,7 +161,7 @@ export class LoadDriver {
       phases: [...plan.phases.map(({ name }) => name), FINAL_PHASE, ...(plan.keys.preload ? [PRELOAD_PHASE] : [])],
       keyText: (key) => this.#keys.text(key),
     };
-    this.recorder = new Recorder(this.#names);
+    this.recorder = new Recorder(this.#names, options);
     this.#otherPrng = prng.fork();
     const values = new Values(plan.keys.valueBytes);
     this.#workload = this.#newWorkload(values, this.recorder);
@@ -216,7 +216,7 @@ export class LoadDriver {
       workloads: this.#workloads,
       send: (order, stopped) => this.#pool?.run(order, stopped) ?? this.#mix.run({ ...order, signal, stopped }),
       successes: () => this.#total("ok"),
-      isOver: () => signal.aborted || this.hasCrashed || this.recorder.full,
+      isOver: () => signal.aborted || this.hasCrashed,
     });
   }
 
@@ -228,12 +228,10 @@ export class LoadDriver {
     ).flat();
   }
 
-  /** Adds a plugin's entry to the history. Once the history is full, the run is inconclusive. */
+  /** Adds a plugin's entry to the history. */
   readonly recordCustom: RecordCustom = (name, data, startNs) => {
     const endNs = this.#nowNs();
-    if (this.recorder.custom(name, data, startNs ?? endNs, endNs) || this.#hasDroppedCustom) return;
-    this.#hasDroppedCustom = true;
-    this.#options.onEvent({ atNs: endNs, kind: "harness-broke", reason: CUSTOM_LIMIT_TEXT });
+    this.recorder.custom(name, data, startNs ?? endNs, endNs);
   };
 
   /** The store's revision before the first operation. */
@@ -438,9 +436,9 @@ export class LoadDriver {
       phase.loop.kind === "open"
         ? { ...phase.loop, ratePerSecond: phase.loop.ratePerSecond / workers }
         : { ...phase.loop, concurrency: Math.ceil(phase.loop.concurrency / workers) };
-    const recorder = new Recorder(this.#names);
-    const workload = this.#newWorkload(new Values(keys.valueBytes), recorder);
     const ended = new AbortController();
+    const recorder = new Recorder(this.#names, { onLimit: () => ended.abort() });
+    const workload = this.#newWorkload(new Values(keys.valueBytes), recorder);
     await Promise.all([
       this.#mix.runApart({ ...phase, loop }, { workload, recorder, account: recorder.account }, ended.signal),
       watch(recorder.operations).finally(() => ended.abort()),

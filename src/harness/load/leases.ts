@@ -117,7 +117,6 @@ export class Leases {
   /** Whether the abandoned lease was alive at its last query, which came after its TTL. */
   #isExpiryPending = false;
   #timer: Timer | null = null;
-  #full = false;
   #closed = false;
 
   /**
@@ -178,7 +177,7 @@ export class Leases {
   async end(): Promise<void> {
     const { clock, signal } = this.#options;
     const polling = { clock, intervalMs: RETRY_MS, timeoutMs: FIRST_EXPIRY_TIMEOUT_MS, signal };
-    await pollUntil(() => this.#hasSeenExpiry || !this.#isExpiryPending || this.#full, polling);
+    await pollUntil(() => this.#hasSeenExpiry || !this.#isExpiryPending, polling);
     this.#stopKeeping();
     await Promise.all([...this.#replacing, this.#abandoning]);
     const held = this.#leases.filter((lease) => !this.#replaced.has(lease));
@@ -236,7 +235,7 @@ export class Leases {
     const everyNs = this.#options.plan.keepAliveEveryMs * 1e6;
     let done = 0;
     for (const keep of this.#keeps) {
-      if (keep.dueNs > now || this.#full) break;
+      if (keep.dueNs > now) break;
       done++;
       if (this.#gone.has(keep.lease) || this.#replaced.has(keep.lease)) continue;
       keep.stream.keep(keep.lease);
@@ -255,7 +254,7 @@ export class Leases {
     const { count, replaceEveryMs } = this.#options.plan;
     if (replaceEveryMs === undefined) return;
     const everyNs = (replaceEveryMs * 1e6) / count;
-    while (this.#replaceNs + everyNs <= now && this.#oldest < this.#leases.length && !this.#full) {
+    while (this.#replaceNs + everyNs <= now && this.#oldest < this.#leases.length) {
       this.#replaceNs += everyNs;
       const index = this.#oldest++;
       const replacing = this.#replace(this.#leases[index] as bigint, index % this.#members.length);
@@ -267,7 +266,7 @@ export class Leases {
   /** Grants one short lease after another, never renews it, and queries it from the end of its TTL until it is gone. */
   async #abandonLeases(): Promise<void> {
     const pauses = new Pauses(this.#options.clock, this.#stopped.signal);
-    for (let turn = 0; !pauses.over && !this.#full; turn++) {
+    for (let turn = 0; !pauses.over; turn++) {
       const member = turn % this.#members.length;
       if (this.#abandoned === null) {
         const { error, lease, ttlSeconds } = await this.#requestLease(
@@ -395,7 +394,6 @@ export class Leases {
     for (let turn = 0; turn < this.#members.length; turn++) {
       const [member, startNs] = [((first ?? 0) + turn) % this.#members.length, this.#nowNs()];
       const record = first === undefined ? () => {} : recorder.reserve(startNs);
-      if (record === null) return false;
       let revision = 0;
       const result = await this.#call(
         member,
@@ -456,7 +454,7 @@ export class Leases {
     outcome: LeaseRecord["outcome"],
   ): void {
     if (action === "keepalive" && outcome.kind === "ok" && outcome.ttlSeconds <= 0) this.#gone.add(lease);
-    const taken = this.#options.recorder.lease({
+    this.#options.recorder.lease({
       type: "lease",
       lease: leaseName(lease),
       action,
@@ -465,9 +463,6 @@ export class Leases {
       endNs,
       outcome,
     });
-    // Stop sending keepalives when the history is full. Unrecorded ones would mislead the lease check, whereas expiring
-    // leases do not.
-    if (!taken) this.#full = true;
   }
 
   /**

@@ -2,7 +2,8 @@
 import { op } from "../../client/txn.ts";
 import type { TxnRequest } from "../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../proto/gen/rpc.ts";
-import { OPERATIONS_MAX, type Recorder } from "../history/recorder.ts";
+import { OPERATION_IDS_MAX } from "../history/limits.ts";
+import type { Recorder } from "../history/recorder.ts";
 import type { TxnCall } from "../model/calls.ts";
 import { type CallRecord, NOT_CONNECTED_REASON } from "../model/history.ts";
 import { txnRequest, txnResult } from "./api/messages.ts";
@@ -68,7 +69,6 @@ export async function createBatch(
   };
   const startNs = nowNs();
   const record = recorder.reserve(startNs);
-  if (record === null) return false;
   const outcome = await new Promise<CallRecord["outcome"]>((resolve) => {
     if (link.connection === null) return resolve({ kind: "failed", reason: NOT_CONNECTED_REASON });
     link.connection.unary(KV.Txn, message, { timeoutMs }, (error, response) => {
@@ -86,5 +86,6 @@ export async function createBatch(
 
 /** An operation's value is its id, so the values of batches are numbered after all operations. */
 function valueIdOf(key: number): number {
-  return OPERATIONS_MAX + key;
+  // The margin is for the operations that start while a run ends at that limit.
+  return OPERATION_IDS_MAX + 100_000_000 + key;
 }

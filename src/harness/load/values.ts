@@ -1,6 +1,5 @@
 /** Generates unique values, and maps a value that was read back to the put that wrote it. */
 import { assert } from "../../base/assert.ts";
-import { OPERATIONS_MAX } from "../history/recorder.ts";
 import type { KeySpace } from "../model/plan.ts";
 import { decimal } from "./keys.ts";
 
@@ -13,13 +12,15 @@ const decoder = new TextDecoder();
 
 /** The value size for filling a store. Most servers accept at most 1.5 MiB per request. */
 const LARGE_BYTES = 512 * 1024;
+/** The most large values of a run, which make 256 GiB. Later puts have their usual size. */
+const LARGE_PUTS_MAX = 2 ** 19;
 
 /** A value is its put's operation id in decimal, padded with dots to a size that is a function of the id. */
 export class Values {
   /** While this is set, `write` returns large values regardless of the plan. */
   writesLarge = false;
-  /** One bit for each operation id, set if its put got a large value. Only one thread at a time may write those. */
-  readonly largePuts: Uint8Array;
+  /** The number of puts with a large value, then their ids in rising order. Only one thread at a time may add one. */
+  readonly largePuts: Int32Array;
   /** Padding of the largest value size, to compare values against. */
   #template: Buffer;
   /** The buffer that all puts share; `write` returns a view of it. */
@@ -32,7 +33,7 @@ export class Values {
   /** `valueBytes` is one size, or a map from sizes to weights. All threads of a run share `largePuts`. */
   constructor(
     valueBytes: KeySpace["valueBytes"],
-    largePuts: Uint8Array = new Uint8Array(new SharedArrayBuffer(Math.ceil(OPERATIONS_MAX / 8))),
+    largePuts: Int32Array = new Int32Array(new SharedArrayBuffer((1 + LARGE_PUTS_MAX) * Int32Array.BYTES_PER_ELEMENT)),
   ) {
     this.largePuts = largePuts;
     const weights = typeof valueBytes === "number" ? { [valueBytes]: 1 } : valueBytes;
@@ -51,10 +52,7 @@ export class Values {
   /** The value for put `id`. The next call overwrites it. */
   write(id: number): Uint8Array {
     const head = String(id);
-    if (this.writesLarge) {
-      this.largePuts[id >>> 3] = (this.largePuts[id >>> 3] as number) | (1 << (id & 7));
-      this.#enlarge();
-    }
+    if (this.writesLarge) this.#addLarge(id);
     this.#scratch.fill(PADDING, 0, this.#headBytes);
     for (let at = 0; at < head.length; at++) this.#scratch[at] = head.charCodeAt(at);
     this.#headBytes = head.length;
@@ -72,6 +70,27 @@ export class Values {
     return this.#template.compare(value, end, value.length, end, value.length) === 0 ? id : -1;
   }
 
+  #addLarge(id: number): void {
+    const count = Atomics.load(this.largePuts, 0);
+    if (count === LARGE_PUTS_MAX) return;
+    this.largePuts[count + 1] = id;
+    Atomics.store(this.largePuts, 0, count + 1);
+    this.#enlarge();
+  }
+
+  #isLarge(id: number): boolean {
+    let low = 1;
+    let high = Atomics.load(this.largePuts, 0);
+    while (low <= high) {
+      const middle = (low + high) >>> 1;
+      const found = this.largePuts[middle] as number;
+      if (found === id) return true;
+      if (found < id) low = middle + 1;
+      else high = middle - 1;
+    }
+    return false;
+  }
+
   #enlarge(): void {
     if (this.#template.length >= LARGE_BYTES) return;
     this.#template = Buffer.alloc(LARGE_BYTES, PADDING);
@@ -80,7 +99,7 @@ export class Values {
 
   /** The value size for put `id`. It is deterministic, so that `read` can verify a value's length. */
   sizeOf(id: number): number {
-    if (((this.largePuts[id >>> 3] ?? 0) & (1 << (id & 7))) !== 0) return LARGE_BYTES;
+    if (this.#isLarge(id)) return LARGE_BYTES;
     if (this.#sizes.length === 1) return this.#sizes[0] as number;
     // MurmurHash3's finalizer, so that consecutive ids get unrelated sizes.
     let mixed = Math.imul(id ^ (id >>> 16), 0x85ebca6b);

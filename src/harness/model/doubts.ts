@@ -10,6 +10,7 @@ export type DoubtCause =
   | "store-failed"
   | "fault-unverified"
   | "harness-failed"
+  | "ended-early"
   | "host-stall"
   | "generator-behind"
   | "unresponsive"
@@ -65,6 +66,10 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "harness-failed": {
     meaning: "faultline, its runtime or a plugin failed during the run, or the run was killed.",
     advice: "Remove the cause that the summary names, and run again.",
+  },
+  "ended-early": {
+    meaning: "The run ended before its plan did, at a limit of its history or because of `stopEarly`.",
+    advice: "The summary names the limit. Add `epochs: {}` and regular compaction to the plan, or lower the load.",
   },
   "host-stall": {
     meaning: "The store or an application was late while the host was measured to stall.",

@@ -141,10 +141,19 @@ export type RunEvent = { readonly atNs: number } & (
       /** Absent if it was not measured. */
       readonly latency?: LatencyAfterFaults;
     }
+  /** The run ended itself as an interrupt would: at a limit of the harness, or as the plan's `stopEarly` asks. */
+  | { readonly kind: "ended-early"; readonly cause: EarlyEnd; readonly reason: string }
   /** faultline itself failed, so the run proves nothing. */
   | { readonly kind: "harness-broke"; readonly reason: string }
   | { readonly kind: "note"; readonly text: string }
 );
+
+export type EarlyEnd = "limit" | "violation" | "threshold";
+
+/** Whether the run ended before its plan did, so that it may lack the final reads and the recovery probe. */
+export function wasCutShort(events: readonly RunEvent[]): boolean {
+  return events.some(({ kind }) => kind === "interrupted" || kind === "ended-early");
+}
 
 /** Whether the event is a boundary of a slice. There are too many of those to list for a reader. */
 export function isSliceEvent({ kind }: RunEvent): boolean {

@@ -15,7 +15,7 @@ export interface HistoryHeader extends HasTraits {
   readonly initialRevision: number;
   /** Number of watchers. Their ids start at 0, and each must appear in the history. */
   readonly watchers: number;
-  /** Number of watch events dropped because the recorder was full. The watch check cannot pass if there are any. */
+  /** Watch events that an earlier release dropped at its limit. The watch check cannot pass if there are any. */
   readonly watchEventsLost: number;
   /** False if other clients may write other keys, which advances the revision outside the history. Default: true. */
   readonly exclusive?: boolean;

@@ -47,12 +47,25 @@ export interface Plan {
   readonly checks: readonly CheckName[];
   /** Thresholds on the run's metrics, as written in the plan: "put.steady.p99 < 50ms". */
   readonly thresholds?: readonly string[];
+  /** Absent unless the plan asks for epochs. `epochsOf` says whether its run has them. */
+  readonly epochs?: EpochPlan | undefined;
+  /** What ends the run before its last phase does. Default: nothing. */
+  readonly stopEarly?: readonly ("violation" | "threshold")[] | undefined;
   /**
    * The parsed settings of each additional workload, keyed by its kind (see load/). Null or absent if the workload is
    * off. `settingsOf` returns them typed.
    */
   readonly [load: string]: unknown;
 }
+
+/** How a long run is checked as it goes. */
+export interface EpochPlan {
+  readonly everyMs: number;
+  /** The disk budget for the epochs' histories. */
+  readonly keepMegabytes: number;
+}
+
+export const DEFAULT_EPOCHS: EpochPlan = { everyMs: 30_000, keepMegabytes: 2048 };
 
 export const MEMBERS_MAX = 7;
 export const WORKERS_MAX = 16;

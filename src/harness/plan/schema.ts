@@ -3,6 +3,7 @@ import { z } from "zod";
 import { SLICES_MAX, SLICES_MIN } from "../model/alternation.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import {
+  DEFAULT_EPOCHS,
   DEFAULT_KEYS,
   IDLE,
   MEMBERS_MAX,
@@ -39,6 +40,8 @@ export const VALUE_MIN_BYTES = 16;
 const MEGABYTES_MAX = 1 << 20;
 const THRESHOLDS_MAX = 200;
 const THRESHOLD_MAX_LENGTH = 200;
+const EPOCH_MIN_MS = 1000;
+const EPOCH_MAX_MS = 600_000;
 const NO_WEIGHT = "at least one weight must be above 0";
 
 /** The kinds of target, fault, workload and check that a plan may name. */
@@ -231,6 +234,18 @@ const resourcesSchema = z.strictObject({
     .describe("Puts the data directory on a tmpfs of this size, which counts towards the memory limit."),
 });
 
+const epochsSchema = z
+  .strictObject({
+    every: duration
+      .refine((ms) => ms >= EPOCH_MIN_MS && ms <= EPOCH_MAX_MS, "must be from 1s to 10m")
+      .prefault(`${DEFAULT_EPOCHS.everyMs / 1000}s`)
+      .describe("The length of an epoch. Under a heavy load, epochs end sooner."),
+    keepMegabytes: count(MEGABYTES_MAX)
+      .default(DEFAULT_EPOCHS.keepMegabytes)
+      .describe("The disk budget for checked epochs. The oldest are deleted first, and those around a finding last."),
+  })
+  .transform(({ every, keepMegabytes }) => ({ everyMs: every, keepMegabytes }));
+
 export const pluginPaths: z.ZodType<string[]> = z.array(z.string().min(1).max(4096)).max(20);
 
 const planSchema = (kinds: PlanKinds) =>
@@ -283,6 +298,14 @@ const planSchema = (kinds: PlanKinds) =>
       .array(z.enum(kinds.checks.map(({ name }) => name)))
       .min(1)
       .describe("The consistency checks to run on the history. Default: all that apply to the plan.")
+      .optional(),
+    epochs: epochsSchema
+      .describe("Checks the run as it goes, in flat memory. Default: only if the plan is too long for one history.")
+      .optional(),
+    stopEarly: z
+      .array(z.enum(["violation", "threshold"]))
+      .max(2)
+      .describe("Ends the run at the first violation, or once a threshold can no longer be met. Implies `epochs`.")
       .optional(),
     // Repeated, so that a plugin's workload replaces any key of its name. The first spread sets the keys' order.
     ...workloadFields(kinds.workloads),

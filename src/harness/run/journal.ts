@@ -1,6 +1,6 @@
 /** A run's clock and event log. */
 import { nodeClock } from "../../env/node/clock.ts";
-import { isSliceEvent, type RunEvent } from "../model/events.ts";
+import { type EarlyEnd, isSliceEvent, type RunEvent } from "../model/events.ts";
 import { eventText } from "../report/text/event.ts";
 import type { Progress } from "./hooks.ts";
 
@@ -10,6 +10,7 @@ export class Journal {
   startedAt: Date = new Date();
   originMs: number = nodeClock.monotonicMs();
   #events: RunEvent[] = [];
+  readonly #endedEarly = new AbortController();
   readonly #progress: Progress;
   readonly #onRecord: (event: RunEvent) => void;
 
@@ -37,6 +38,18 @@ export class Journal {
 
   note(text: string): void {
     this.record({ atNs: this.nowNs(), kind: "note", text });
+  }
+
+  /** Aborted by `endEarly`. */
+  get endedEarly(): AbortSignal {
+    return this.#endedEarly.signal;
+  }
+
+  /** Ends the load as an interrupt would, and records why. The run cannot pass then. Only the first call counts. */
+  endEarly(cause: EarlyEnd, reason: string): void {
+    if (this.endedEarly.aborted) return;
+    this.record({ atNs: this.nowNs(), kind: "ended-early", cause, reason });
+    this.#endedEarly.abort();
   }
 
   /** The recorded events, sorted by time. */

@@ -293,15 +293,13 @@ test("the cursor yields each record once, up to the first operation in flight", 
   assert.deepEqual(take(), []);
 });
 
-test("a full recorder rejects operations, and an operation ends exactly once", () => {
-  const recorder = new Recorder(NAMES, 1);
+test("an operation ends exactly once", () => {
+  const recorder = new Recorder(NAMES);
   const id = recorder.begin(0, 0, 0, 0, 5, 5);
-  assert.equal(recorder.full, true);
   assert.throws(() => [...recorder.records()], /has ended/);
   assert.throws(() => recorder.completePut(id, 4, 1), /after it starts/);
   recorder.fail(id, 6, "unknown", "deadline");
   assert.throws(() => recorder.fail(id, 7, "unknown", "deadline"), /ends once/);
-  assert.throws(() => recorder.begin(0, 0, 0, 0, 6, 6), /full/);
 });
 
 test("a full string table maps new strings to a placeholder and keeps the old ones", () => {
@@ -330,7 +328,7 @@ test("lease requests are ordered by response time and round-trip through the fil
   recorder.watcher(0, 1, "opened", 1, "");
   const id = recorder.begin(0, 0, OPERATION_CLASSES.indexOf("put"), 0, 10, 10);
   recorder.completePut(id, 12, 2);
-  for (const record of [first, late, last]) assert.ok(recorder.lease(record));
+  for (const record of [first, late, last]) recorder.lease(record);
   const records = [...recorder.records()];
   assert.deepEqual(
     records.map((record) => (record.type === "lease" ? record.startNs : record.type)),

@@ -9,14 +9,14 @@ import type { RelayMemory } from "../../../src/harness/history/relay/entries.ts"
 import { Merger } from "../../../src/harness/history/relay/merger.ts";
 import { RelayedLog } from "../../../src/harness/history/relay/relayed-log.ts";
 
-const OPERATIONS = 10_000;
+const OPERATIONS = 9000;
 const WORKERS = 3;
 
-/** Records reads whose fields follow from their ids, until the recorder is full. */
+/** Records reads whose fields follow from their ids. */
 function write(memory: RelayMemory): void {
   const log = new RelayedLog(memory);
   const nowNs = (): number => Math.round(performance.now() * 1e6);
-  while (!log.full) {
+  for (let count = 0; count < OPERATIONS / WORKERS; count++) {
     const startNs = nowNs();
     const id = log.begin(0, 0, 0, 0, startNs, startNs);
     log.completeGet(id, nowNs(), id + 1, id, 1, id + 2, 1, true);
@@ -28,7 +28,7 @@ if (!isMainThread) write(workerData);
 else
   test("a full ring makes its writer wait, and no operation is lost, torn or out of order", async () => {
     const names = { members: ["n1"], clients: [0], watchers: [], phases: ["p"], keyText: String };
-    const recorder = new Recorder(names, OPERATIONS);
+    const recorder = new Recorder(names);
     const merger = new Merger({ recorder, workers: WORKERS, ringEntries: 256, onChange: () => {} });
     merger.begin(0, 0);
     const url = new URL(import.meta.url);
@@ -36,7 +36,7 @@ else
     while ((await Promise.race([exits, nextTurn()])) === undefined) merger.merge();
     merger.end();
     const { length, revision, modRevision, value, startNs } = recorder.operations;
-    assert.ok(length > OPERATIONS - WORKERS && length <= OPERATIONS && merger.tally.ok === length);
+    assert.deepEqual([length, merger.tally.ok], [OPERATIONS, OPERATIONS]);
     for (let id = 0; id < length; id++) {
       assert.deepEqual([value.get(id), revision.get(id), modRevision.get(id)], [id, id + 1, id + 2]);
       assert.ok(id === 0 || startNs.get(id) >= startNs.get(id - 1));

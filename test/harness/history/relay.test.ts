@@ -1,7 +1,9 @@
 /** The relay from worker threads to the recorder, with all its ends on one thread so that tests choose the order. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HistoryCursor } from "../../../src/harness/history/cursor.ts";
+import type { LimitOptions } from "../../../src/harness/history/limits.ts";
 import { type OperationLog, Recorder } from "../../../src/harness/history/recorder.ts";
 import { Merger } from "../../../src/harness/history/relay/merger.ts";
 import { RelayedLog } from "../../../src/harness/history/relay/relayed-log.ts";
@@ -20,8 +22,8 @@ const HEADER = { clusterId: 2n ** 64n - 1n, memberId: 0x7ff8_0000_0000_0001n, ra
 const kindOf = (name: OperationClass): number => OPERATION_CLASSES.indexOf(name);
 const [GET, PUT] = [kindOf("get-linearizable"), kindOf("put")];
 
-function relay(operationsMax?: number) {
-  const recorder = new Recorder(NAMES, operationsMax);
+function relay(options?: LimitOptions) {
+  const recorder = new Recorder(NAMES, options);
   const changes: unknown[] = [];
   const merger = new Merger({ recorder, workers: 2, ringEntries: 64, onChange: (...change) => changes.push(change) });
   const [a, b] = merger.memories.map((memory) => new RelayedLog(memory)) as [RelayedLog, RelayedLog];
@@ -153,14 +155,12 @@ test("after a crash, requests in flight are unknown, and an id that was never pu
   );
 });
 
-test("workers that all find room for one more operation do not exceed the recorder's limit", () => {
-  const { recorder, merger, a, b } = relay(3);
-  acknowledge(a, a.begin(0, 0, PUT, 0, 1, 1), 2);
-  assert.deepEqual([a.full, b.full], [false, false]);
-  for (const log of [a, b]) acknowledge(log, log.begin(0, 0, PUT, 0, 3, 3), 4);
-  assert.deepEqual([a.full, b.full], [true, true]);
+test("the operations of all workers count towards the recorder's limit", () => {
+  const reached: string[] = [];
+  const { recorder, merger, a, b } = relay({ limits: { operations: 2 }, onLimit: (limit) => reached.push(limit) });
+  for (const log of [a, b, a]) acknowledge(log, log.begin(0, 0, PUT, 0, 3, 3), 4);
   merger.end();
-  assert.equal(recorder.operations.length, 3);
+  assert.deepEqual([recorder.operations.length, reached], [3, ["2 operations"]]);
 });
 
 test("the main thread may begin operations only between phases, and workers continue after its ids", () => {

@@ -79,13 +79,13 @@ test("a history that ends anywhere has no response that a missing write could ex
   const cursor = new HistoryCursor(recorder);
   const slow = recorder.reserve(10);
   recorder.completePut(recorder.begin(0, 0, PUT_KIND, 0, 20, 20), 45, 4);
-  recorder.reserve(30)?.(put(30, 35, 3));
+  recorder.reserve(30)(put(30, 35, 3));
   recorder.watcher(0, 36, "progress", 3, "");
   const revoke = { type: "lease", lease: LEASE, action: "revoke", member: "n1", startNs: 40, endNs: 70 } as const;
-  recorder.reserve(40)?.({ ...revoke, outcome: { kind: "ok", ttlSeconds: 0, revision: 6 } });
-  recorder.reserve(50)?.(put(50, 55, 5));
+  recorder.reserve(40)({ ...revoke, outcome: { kind: "ok", ttlSeconds: 0, revision: 6 } });
+  recorder.reserve(50)(put(50, 55, 5));
   assert.deepEqual([...cursor.take()], []);
-  slow?.(put(10, 60));
+  slow(put(10, 60));
   const lines = [HEADER, ...cursor.take()].map((record) => `${JSON.stringify(record)}\n`);
   const outcomes = async (kept: number): Promise<string> => {
     const { operations, calls = [], leases } = await read(`${lines.slice(0, 1 + kept).join("")}{"ty`);
@@ -106,15 +106,6 @@ test("a write that starts while the cursor is paused precedes what arrives later
   recorder.reserve(2);
   recorder.watcher(0, 3, "progress", 2, "");
   assert.deepEqual([...taken, ...cursor.take()], []);
-});
-
-test("at the limit no request is admitted, but those in flight are still recorded", () => {
-  const recorder = new Recorder(NAMES, 10, 1);
-  const inFlight = recorder.reserve(1);
-  assert.equal(recorder.call(put(2, 3)), true);
-  assert.deepEqual([recorder.call(put(3, 4)), recorder.reserve(4)], [false, null]);
-  inFlight?.(put(1, 5));
-  assert.deepEqual(recorder.lists().calls, [put(1, 5), put(2, 3)]);
 });
 
 test("an identity is recorded for a member's first response and for each change", () => {

@@ -51,15 +51,6 @@ test("flushed records are readable while the file is still open", async () => {
   assert.deepEqual(await read(file), [HEADER, [0, 1], false]);
 });
 
-test("a header passed to end() replaces the initial one", async () => {
-  const file = join(folder, "lost.jsonl.gz");
-  const writer = new HistoryWriter(file, HEADER);
-  await writer.write(operations);
-  const header = { ...HEADER, watchEventsLost: 12_345 };
-  await writer.end(header);
-  assert.deepEqual(await read(file), [header, [0, 1], false]);
-});
-
 test("a write error is reported by end() and does not block writes", async () => {
   const writer = new HistoryWriter(join(folder, "absent", "history.jsonl.gz"), HEADER);
   await writer.write(operations);

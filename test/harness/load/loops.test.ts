@@ -73,7 +73,7 @@ test("operations beyond the in-flight limit are counted as dropped", async () =>
   assert.deepEqual(droppedBy(bench), { store: 49_999 - IN_FLIGHT_MAX });
 });
 
-test("the drops of the burst after a stall, and of a full history, are the load generator's", async () => {
+test("the drops of the burst after a stall are the load generator's", async () => {
   const stalled = new Bench(1000);
   const loop = openLoop(stalled, 500_000);
   stalled.clock.nowMs = 100;
@@ -81,12 +81,6 @@ test("the drops of the burst after a stall, and of a full history, are the load 
   for (const done of [...stalled.waiting]) stalled.answer(done);
   stalled.clock.advanceTo(200);
   assert.deepEqual(droppedBy(stalled), { generator: await loop });
-
-  const full = new Bench(1000, 40);
-  full.serve = (done) => full.answer(done);
-  const short = openLoop(full);
-  full.clock.advanceTo(200);
-  assert.deepEqual([await short, droppedBy(full)], [59, { generator: 59 }]);
 });
 
 test("at its deadline an operation is recorded as unknown, canceled, and a late response is ignored", async () => {
@@ -168,17 +162,6 @@ test("lanes stop when their source has nothing left", async () => {
   }
   await loop;
   assert.equal(bench.calls.tally.ok, 5);
-});
-
-test("a full recorder ends a closed loop", async () => {
-  const bench = new Bench(1000, 20);
-  const loop = runLanes(bench.options, 4, endless(), Number.POSITIVE_INFINITY);
-  for (let ms = 0; ms < 100; ms += 10) {
-    bench.clock.advanceTo(ms);
-    for (const done of bench.waiting.splice(0)) bench.answer(done);
-  }
-  await loop;
-  assert.equal(bench.operations().length, 20);
 });
 
 test("an update that finds no connection is still recorded as an update", () => {

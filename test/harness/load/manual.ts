@@ -32,7 +32,7 @@ export class Bench {
   readonly options: LoopOptions;
   readonly nowNs = (): number => Math.round(this.clock.monotonicMs() * 1e6);
 
-  constructor(deadlineMs: number, operationsMax?: number) {
+  constructor(deadlineMs: number) {
     const keys = new Keys({ prefix: "k", count: 10 });
     const names = {
       members: ["n1"],
@@ -41,7 +41,7 @@ export class Bench {
       phases: ["p"],
       keyText: (key: number) => keys.text(key),
     };
-    this.recorder = new Recorder(names, operationsMax);
+    this.recorder = new Recorder(names);
     const connection = {
       unary: (_method: unknown, _request: unknown, _options: unknown, done: Done) => {
         const number = this.canceled.length + this.waiting.length;

@@ -161,7 +161,9 @@ export class Bench implements ClusterTarget {
    */
   #ended(journal: Journal, liveness: readonly Evidence[]): Pick<BenchResult, "reasons" | "durationMs"> {
     const { events } = journal;
-    const broken = events.flatMap((event) => (event.kind === "harness-broke" ? [event.reason] : []));
+    const broken = events.flatMap((event) =>
+      event.kind === "harness-broke" || event.kind === "ended-early" ? [event.reason] : [],
+    );
     // Requests that a dead proxy lost say nothing about the store.
     const served =
       broken.length === 0

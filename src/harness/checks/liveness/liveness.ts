@@ -8,7 +8,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import type { Interval, Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { type AccountEntry, MIX, shapeLabel } from "../../model/account.ts";
-import type { RunEvent } from "../../model/events.ts";
+import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import { standardName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -110,7 +110,7 @@ export function checkLiveness(run: LivenessHistory, options: LivenessOptions): r
   const notes = [...plannedErrors(all, late.whileOverloaded, options), ...refusedMembers(events)];
   if (noSpaceErrors > 0 && options.hasQuota)
     notes.push(...tolerated("planned-errors", [`${noSpace}, which the plan's quota allows`], noSpaceErrors));
-  if (found.length > 0 || has("interrupted")) return [...found, ...notes];
+  if (found.length > 0 || wasCutShort(events)) return [...found, ...notes];
   const preload = events.find((event) => event.kind === "preloaded");
   if (preload?.failure !== undefined) {
     const summary = `No phase ran: the preload gave up after ${plural(preload.keys, "key")} (${oneLine(preload.failure)})`;

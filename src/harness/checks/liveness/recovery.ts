@@ -2,7 +2,7 @@
 import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { RecoveryFailure } from "../../model/account.ts";
-import type { RunEvent } from "../../model/events.ts";
+import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { exemptMembers } from "../../model/exempt.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Disruptions } from "./disruptions.ts";
@@ -85,7 +85,7 @@ function unservedText({ header, events }: LivenessHistory, final: Converged, { l
  * which a crash or a signal also explains.
  */
 function unservedOfRelease({ revisions }: Converged, events: readonly RunEvent[]): Readonly<Record<string, "reads">> {
-  if (events.some(({ kind }) => kind === "member-exited" || kind === "interrupted")) return {};
+  if (events.some(({ kind }) => kind === "member-exited") || wasCutShort(events)) return {};
   return Object.fromEntries(
     Object.keys(revisions).flatMap((name) => (revisions[name] === -1 ? [[name, "reads"]] : [])),
   );

@@ -81,6 +81,7 @@ export const EVENT: Format<StoredEvent> = format(
         })
         .optional(),
     }),
+    event.extend({ kind: z.literal("ended-early"), cause: z.enum(["limit", "violation", "threshold"]), reason: text }),
     event.extend({ kind: z.literal("harness-broke"), reason: text }),
     event.extend({ kind: z.literal("note"), text: anyValue as z.ZodType<string> }),
   ]),

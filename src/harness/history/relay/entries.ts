@@ -35,6 +35,4 @@ export interface RelayMemory {
   readonly ring: SharedArrayBuffer;
   /** The id of the next operation, which all workers share. */
   readonly nextId: Int32Array;
-  /** No operation may start once `nextId` has reached this. */
-  readonly idLimit: number;
 }

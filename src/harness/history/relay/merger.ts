@@ -41,11 +41,9 @@ export class Merger {
   #lastStartNs = 0;
 
   constructor(options: MergerOptions) {
-    const { recorder, workers, ringEntries } = options;
+    const { workers, ringEntries } = options;
     this.#options = options;
-    // Every worker may pass the test for the last id at the same time.
-    const idLimit = recorder.operationsMax - (workers - 1);
-    const memory = (): RelayMemory => ({ ring: newRingMemory(ringEntries), nextId: this.#nextId, idLimit });
+    const memory = (): RelayMemory => ({ ring: newRingMemory(ringEntries), nextId: this.#nextId });
     this.memories = Array.from({ length: workers }, memory);
     this.#sources = this.memories.map(({ ring }) => ({ ring: new Ring(ring), foreign: [-1], text: "" }));
   }

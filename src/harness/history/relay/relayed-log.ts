@@ -1,6 +1,7 @@
 /** Records a worker thread's operations by passing them to the main thread, where `Merger` receives them. */
 import type { Condition, ObservedKeyValue, UnexpectedField } from "../../model/history.ts";
-import { type OperationLog, type Responder, TEXTS_MAX } from "../recorder.ts";
+import { HISTORY_LIMITS } from "../limits.ts";
+import type { OperationLog, Responder } from "../recorder.ts";
 import { TextTable, ValueTexts } from "../texts.ts";
 import { CHARACTERS_PER_WORD, Entry, type RelayMemory, TEXT_CHARACTERS, TEXT_WORD } from "./entries.ts";
 import { Ring } from "./ring.ts";
@@ -12,22 +13,16 @@ import { Ring } from "./ring.ts";
 export class RelayedLog implements OperationLog {
   readonly #ring: Ring;
   readonly #nextId: Int32Array;
-  readonly #idLimit: number;
-  /** Codes for foreign texts are this worker's own. The merger translates them. */
-  readonly #foreign = new TextTable(TEXTS_MAX);
+  /** Codes for foreign texts are this worker's own. The merger translates them, and reaches its limit first. */
+  readonly #foreign = new TextTable(2 * HISTORY_LIMITS.texts);
   readonly #values = new ValueTexts(this.#foreign);
   #lastForeign = 0;
   /** The transactions in flight that expect their key not to exist. */
   readonly #expectingNone = new Set<number>();
 
-  constructor({ ring, nextId, idLimit }: RelayMemory) {
+  constructor({ ring, nextId }: RelayMemory) {
     this.#ring = new Ring(ring);
     this.#nextId = nextId;
-    this.#idLimit = idLimit;
-  }
-
-  get full(): boolean {
-    return Atomics.load(this.#nextId, 0) >= this.#idLimit;
   }
 
   foreign(text: string): number {

@@ -40,7 +40,6 @@ type Done<Response> = (error: GrpcError | null, response: Response | null) => vo
 type Headed = { readonly header: ResponseHeader | null };
 
 const NOT_CONNECTED: Unsuccessful = { kind: "failed", reason: "not connected" };
-const HISTORY_FULL: Unsuccessful = { kind: "failed", reason: "the history is full" };
 
 /** Never retries, so each request has at most one effect. Every method resolves by the deadline, and never rejects. */
 export class ApiClient {
@@ -66,7 +65,6 @@ export class ApiClient {
     const { recorder, nowNs } = this.#context;
     const startNs = nowNs();
     const record = recorder.reserve(startNs);
-    if (record === null) return HISTORY_FULL;
     const outcome = await this.#kv(request);
     record({ type: "call", client: this.#number, member: this.member, request, startNs, endNs: nowNs(), outcome });
     return outcome;
@@ -100,7 +98,6 @@ export class ApiClient {
     const { recorder, nowNs } = this.#context;
     const startNs = nowNs();
     const record = recorder.reserve(startNs);
-    if (record === null) return HISTORY_FULL;
     const sent = await this.#unary(Lease.LeaseRevoke, LeaseRevokeRequest.create({ id: leaseId(lease) }));
     const outcome = sent.kind === "ok" ? { kind: sent.kind, ttlSeconds: 0, revision: sent.revision } : sent;
     record({ type: "lease", lease, action: "revoke", member: this.member, startNs, endNs: nowNs(), outcome });
@@ -140,8 +137,8 @@ export class ApiClient {
     const keys = sent.kind === "ok" ? sent.response.attached : undefined;
     const outcome =
       sent.kind === "ok" ? { kind: sent.kind, ttlSeconds: sent.response.ttl, ...(keys && { keys }) } : sent;
-    const record = { type: "lease", lease, action, member: this.member, startNs, endNs: nowNs(), outcome } as const;
-    return recorder.lease(record) ? outcome : HISTORY_FULL;
+    recorder.lease({ type: "lease", lease, action, member: this.member, startNs, endNs: nowNs(), outcome });
+    return outcome;
   }
 
   /** Sends one keepalive on a stream of its own. */

@@ -32,8 +32,6 @@ export class ApiWorkload implements Workload {
   readonly #prngs: readonly Prng[];
   readonly #leases: ApiLeases;
   readonly #watches: ApiWatches;
-  /** Aborted when the history has no more room for the workload. */
-  readonly #full = new AbortController();
   /** The keys that the last final read returned. */
   #finalState: readonly RecordedKeyValue[] = [];
 
@@ -65,7 +63,7 @@ export class ApiWorkload implements Workload {
 
   async during(_phase: number, ended: AbortSignal): Promise<void> {
     const { clock, signal } = this.#context;
-    const pauses = new Pauses(clock, AbortSignal.any([ended, signal, this.#full.signal]));
+    const pauses = new Pauses(clock, AbortSignal.any([ended, signal]));
     await Promise.all([
       ...this.#clients.map((client, i) => this.#run(client, this.#prngs[i] as Prng, pauses)),
       ...(hasStep(this.#plan.mix, "lease") ? [this.#leases.run(pauses)] : []),
@@ -122,14 +120,13 @@ export class ApiWorkload implements Workload {
   /** A client takes one step at a time, on a Poisson schedule. It skips the steps that come due while it is busy. */
   async #run(client: ApiClient, prng: Prng, pauses: Pauses): Promise<void> {
     const { clients, ratePerSecond, mix } = this.#plan;
-    const { clock, recorder } = this.#context;
+    const { clock } = this.#context;
     const generator = new Generator(mix, this.#space, prng);
     const send = this.#sender(client);
     for (let dueMs = clock.monotonicMs(); ; ) {
       const nowMs = clock.monotonicMs();
       dueMs = Math.max(nowMs, dueMs + prng.exponential((1000 * clients) / ratePerSecond));
       await pauses.wait(dueMs - nowMs);
-      if (!recorder.hasRoomForWorkloads) this.#stop();
       if (pauses.over) return;
       const step = generator.step();
       if (step === "append") await append(send, this.#space, prng);
@@ -156,12 +153,6 @@ export class ApiWorkload implements Workload {
     if (result?.kind === "range") this.#finalState = result.kvs;
     if (result === null) this.#note(`no final read through ${observer.member}`);
     else if (hasStep(this.#plan.mix, "serializable")) await send({ ...read, serializable: true });
-  }
-
-  #stop(): void {
-    if (this.#full.signal.aborted) return;
-    this.#full.abort();
-    this.#note("the history is nearly full, so the workload sends no more requests");
   }
 
   #retry<Result>(attempt: () => Promise<Result | false | null> | false): Promise<Result | null> {

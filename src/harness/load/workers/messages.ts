@@ -24,7 +24,7 @@ export interface WorkerSetup {
   readonly relay: RelayMemory;
   /** The memory of `KvWorkload`, `Values` and `NoSpaceTracker`, through which the workers act as one generator. */
   readonly keyStates: SharedArrayBuffer;
-  readonly largePuts: Uint8Array;
+  readonly largePuts: Int32Array;
   readonly refusals: Int32Array;
 }
 

@@ -79,6 +79,8 @@ export function eventText(event: RunEvent): string {
       return `expired leases revoked, from the members' counters: ${formatCounts(event.counts)}`;
     case "observed":
       return event.text;
+    case "ended-early":
+      return `the run ends early: ${event.reason}`;
     case "harness-broke":
       return event.reason;
     case "note":

@@ -23,7 +23,7 @@ import { measuredIntervals } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import type { AppRecord } from "../../model/app-checks.ts";
-import type { RunEvent } from "../../model/events.ts";
+import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import type { HistoryHeader } from "../../model/history.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";
 import { isIdle, type Plan } from "../../model/plan.ts";
@@ -165,7 +165,7 @@ function checkTables(
   const measured = thresholds.length === 0 ? samples : currentSamples({ plan, events, samples }, tables);
   const results = evaluateRunThresholds(thresholds, measured, checked);
   // A crashed load worker cuts the phases short, as an interrupt does.
-  const mayBeCutShort = interrupted !== undefined || events.some(({ kind }) => kind === "harness-broke");
+  const mayBeCutShort = wasCutShort(events) || events.some(({ kind }) => kind === "harness-broke");
   const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry) * 1e6;
   const stability = { plan, members: tables.header.members, events, samples, recoveryNs };
   return gate(

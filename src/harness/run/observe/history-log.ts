@@ -16,28 +16,20 @@ const FLUSH_INTERVAL_MS = 1000;
  * also makes `end` reject.
  */
 export class HistoryLog {
-  readonly #header: HistoryHeader;
-  readonly #recorder: Recorder;
+  readonly header: HistoryHeader;
   readonly #cursor: HistoryCursor;
   readonly #writer: HistoryWriter;
   readonly #timer: NodeJS.Timeout;
   #writing: Promise<void> | null = null;
 
   constructor(folder: string, header: HistoryHeader, recorder: Recorder, onError: (error: Error) => void) {
-    this.#header = header;
-    this.#recorder = recorder;
+    this.header = header;
     this.#cursor = new HistoryCursor(recorder);
     this.#writer = new HistoryWriter(join(folder, RUN_FILES.history), header);
     void this.#writer.written.then((error) => {
       if (error !== null) onError(error);
     });
     this.#timer = setInterval(() => this.flush().catch(() => undefined), FLUSH_INTERVAL_MS);
-  }
-
-  /** The current header, including the number of watch events that the recorder dropped at its limit. */
-  get header(): HistoryHeader {
-    const { eventsLost } = this.#recorder;
-    return eventsLost === 0 ? this.#header : { ...this.#header, watchEventsLost: eventsLost };
   }
 
   /**
@@ -48,7 +40,7 @@ export class HistoryLog {
     clearInterval(this.#timer);
     await this.#writing;
     await this.#writer.writeFrom(this.#cursor);
-    await this.#writer.end(this.header === this.#header ? undefined : this.header);
+    await this.#writer.end();
   }
 
   /** Writes the completed records now, unless a write is in progress. Resolves when the write has ended. */

@@ -94,7 +94,16 @@ export interface LoadResult extends ServerReadings, HostReadings {
  * Runs the load and faults phase by phase. Then, unless interrupted, waits for members to converge and watchers to
  * catch up, and makes the final reads. The returned driver is closed; only its records remain usable.
  */
-export async function runLoad(context: LoadContext): Promise<LoadResult> {
+export function runLoad(context: LoadContext): Promise<LoadResult> {
+  return driveLoad({ ...context, signal: AbortSignal.any([context.signal, context.journal.endedEarly]) });
+}
+
+/** Ends the run once the caller of the recorder has returned, since it may be in the middle of a request. */
+function endAtLimit(journal: Journal, limit: string): void {
+  queueMicrotask(() => journal.endEarly("limit", `the history reached its limit of ${limit}`));
+}
+
+async function driveLoad(context: LoadContext): Promise<LoadResult> {
   const { plan, cluster, prng, signal, journal } = context;
   journal.startLoad();
   const { originMs, nowNs } = journal;
@@ -144,6 +153,7 @@ export async function runLoad(context: LoadContext): Promise<LoadResult> {
       prng: prng.fork(),
       signal,
       onEvent: record,
+      onLimit: (limit) => endAtLimit(journal, limit),
       leader: async () => (await cluster.leader())?.member ?? null,
     });
     const opened = driver;

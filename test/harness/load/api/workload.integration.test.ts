@@ -1,9 +1,11 @@
 /** The `api` workload against one etcd-ts member: its records, its limit, interrupts, and what it leaves behind. */
+
 import assert from "node:assert/strict";
 import { after, before, type TestContext, test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
 import { nodeClock } from "../../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../../src/env/node/streams.ts";
+import type { LimitOptions } from "../../../../src/harness/history/limits.ts";
 import { Recorder } from "../../../../src/harness/history/recorder.ts";
 import { readRecord } from "../../../../src/harness/history/records.ts";
 import { Keys } from "../../../../src/harness/load/keys.ts";
@@ -23,9 +25,9 @@ before(async () => {
 });
 after(() => cleanups.run());
 
-async function open(t: TestContext, prefix: string, callsMaxBytes?: number) {
+async function open(t: TestContext, prefix: string, options?: LimitOptions) {
   const names = { members: ["n1"], clients: [0], watchers: [], phases: [], keyText: String };
-  const recorder = new Recorder(names, undefined, callsMaxBytes);
+  const recorder = new Recorder(names, options);
   const [notes, interrupt, workloads] = [[] as string[], new AbortController(), new Workloads()];
   t.after(() => workloads.close());
   const context: Partial<DriverContext> = {
@@ -44,15 +46,14 @@ async function open(t: TestContext, prefix: string, callsMaxBytes?: number) {
   return { recorder, workloads, notes, interrupt };
 }
 
-test("at its limit the workload stops, revokes its leases and reads its keys; the file loses nothing", async (t) => {
-  const { recorder, workloads, notes } = await open(t, "full/", 600_000);
-  await workloads.during(0, new AbortController().signal);
+test("at its end the workload revokes its leases and reads its keys; the file loses nothing", async (t) => {
+  const ended = new AbortController();
+  const options = { limits: { callBytes: 480_000 }, onLimit: () => ended.abort() };
+  const { recorder, workloads, notes } = await open(t, "full/", options);
+  await workloads.during(0, ended.signal);
   await workloads.finish();
   workloads.close();
-  assert.match(
-    notes.join("\n"),
-    /^api: the history is nearly full.*\napi: requests: \d+ ok, \d+ failed, 0 unknown; watches: \d+$/,
-  );
+  assert.match(notes.join("\n"), /^api: requests: \d+ ok, \d+ failed, 0 unknown; watches: \d+$/);
   const records = [...recorder.records()];
   assert.deepEqual(
     records.map((record) => readRecord(JSON.parse(JSON.stringify(record)))),
