@@ -29,7 +29,7 @@ import { Prover } from "./search/prover.ts";
 /** The size of the largest history that is compared with more than one complete log. */
 const REPEATED_RECORDS_MAX = 20_000;
 
-interface AnalysisOptions {
+export interface AnalysisOptions {
   /** The checks whose results are wanted. An anomaly is explained by a finding of one of these only. */
   readonly checks: readonly string[];
   readonly budget: Budget;

@@ -25,6 +25,7 @@ export const CONVERGED: ModelCheckKind = {
   whyNotApplicable: (plan) => (plan.keys.preload === true ? null : lacksWrites(plan)),
   needsEvents: true,
   needsFinalReads: true,
+  checksEpochs: true,
   check({ events, header }, options) {
     const analysis = options.analysis();
     const { history } = analysis.replay;

@@ -24,6 +24,8 @@ export interface CheckKind extends CheckSpec {
   readonly needsEvents?: true;
   /** The check needs every key read through every member after the load, which is slow with many keys. */
   readonly needsFinalReads?: true;
+  /** @internal The check can be given a history one segment at a time, with `CheckOptions.epoch`. */
+  readonly checksEpochs?: true;
   /** Checks the history; it must be synchronous and deterministic. If it throws, the check is inconclusive. */
   check(history: RunHistory, options: CheckOptions): CheckResult | CheckReport;
   /**
@@ -61,7 +63,20 @@ export interface AppEvidence {
   readonly starvation: readonly Starvation[];
 }
 
+/** @internal One check's view of an epoch. */
+export interface Epoch {
+  /** What the check passed to `carry` in the previous epoch. Undefined in the first. */
+  readonly carried: unknown;
+  /** The time at which the segment ends. */
+  readonly untilNs: number;
+  readonly isLast: boolean;
+  /** Keeps `state` for the next epoch. It must survive JSON. */
+  carry(state: unknown): void;
+}
+
 interface CheckOptions {
+  /** @internal Set if the history is one segment of a longer one. */
+  readonly epoch?: Epoch | undefined;
   /** Limits the steps and time of a linearization search. */
   readonly budget: Budget;
   /** The number of leases that the plan holds. */

@@ -14,6 +14,7 @@ export const LINEARIZABLE: ModelCheckKind = {
   whyNotApplicable: () => null,
   isIdle: (plan) => !hasAnyOperation(plan, ({ serializable }) => !serializable),
   needsFinalReads: true,
+  checksEpochs: true,
   check({ header, identities = [], events }, options) {
     const analysis = options.analysis();
     const { history, gaps } = analysis.replay;

@@ -10,6 +10,7 @@ export const LISTS: ModelCheckKind = {
     "Every multi-key read returns a consistent snapshot, and only compacted revisions are rejected as compacted.",
   whenEmpty: "No list request succeeded",
   whyNotApplicable: (plan) => (hasOperation(plan, "look-back") ? null : lacksWorkload(plan, "kubernetes")),
+  checksEpochs: true,
   check({ compactions = [] }, options) {
     const analysis = options.analysis();
     const done = compactions.filter(({ outcome }) => outcome.kind === "ok").length;

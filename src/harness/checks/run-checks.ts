@@ -8,12 +8,12 @@ import type { RunEvent } from "../model/events.ts";
 import { formatCount, plural } from "../model/format.ts";
 import type { WindowSummary } from "../model/samples.ts";
 import type { CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
-import { Analysis } from "./analysis.ts";
+import { Analysis, type AnalysisOptions } from "./analysis.ts";
 import { type Budget, DEFAULT_STEPS } from "./budget.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
 import { withinTraits } from "./deviations.ts";
 import { Findings } from "./findings.ts";
-import type { AppEvidence, CheckKind, CheckReport } from "./kind.ts";
+import type { AppEvidence, CheckKind, CheckReport, Epoch } from "./kind.ts";
 import { checkLiveness, type LivenessOptions, stallsOf } from "./liveness/liveness.ts";
 import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
 import { unresponsivePhases } from "./unresponsive.ts";
@@ -68,26 +68,12 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
   const watchEvents = WatchEvents.of(all.watchEvents, operations.texts);
   const records = { ...all, operations, watchEvents, events: usableEvents(all.events) };
   const reads = staleness(operations);
-  // Only the plan tells whether faultline recorded every compaction of a run.
-  const { checks: names, hasUnrecordedCompactions = records.header.run !== "", leases = 1 } = options;
-  const { compactingFaults = [], isShared = false, apps } = options;
   let analysed: Analysis | null = null;
   const analysis = (): Analysis => {
-    const budget = budgetOf(options, operations.length);
-    const unrecorded = { anyTime: hasUnrecordedCompactions, faults: compactingFaults, isShared };
-    analysed ??= new Analysis(withinTraits(records), { checks: names, budget, unrecorded });
+    analysed ??= new Analysis(withinTraits(records), analysisOptionsOf(records, options));
     return analysed;
   };
-  const checks = names
-    .flatMap((name) => (options.kinds ?? CHECK_KINDS).filter((kind) => kind.name === name))
-    .map((kind) => ({
-      ...guarded(kind.name, options.nowMs, () =>
-        resultOf(kind, kind.check(records, { budget: budgetOf(options, operations.length), leases, analysis, apps })),
-      ),
-      ...(CHECK_KINDS.includes(kind) ? {} : { label: kind.label }),
-      ...(kind.subject === undefined ? {} : { subject: kind.subject }),
-    }))
-    .filter(({ judged, verdict }) => !(options.unplanned && judged === 0 && verdict === "unknown"));
+  const checks = resultsOf(records, options, analysis);
   const crashes = records.events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event] : []));
   return combine({
     run: records.header.run,
@@ -107,9 +93,38 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
       ...(options.doubts ?? []).map((text): Doubt => ({ cause: "harness-failed", text })),
       ...records.events.flatMap((event) => doubtOf(event, records.events, options.liveness)),
     ],
-    isUnobserved: checks.length === 0 && (apps?.planned.length ?? 0) > 0,
+    isUnobserved: checks.length === 0 && (options.apps?.planned.length ?? 0) > 0,
     liveness: options.liveness === undefined ? [] : checkLiveness(records, options.liveness),
   });
+}
+
+export function analysisOptionsOf({ header, operations }: RunHistory, options: RunChecksOptions): AnalysisOptions {
+  // Only the plan tells whether faultline recorded every compaction of a run.
+  const { checks, hasUnrecordedCompactions = header.run !== "", compactingFaults = [], isShared = false } = options;
+  const unrecorded = { anyTime: hasUnrecordedCompactions, faults: compactingFaults, isShared };
+  return { checks, budget: budgetOf(options, operations.length), unrecorded };
+}
+
+/** Runs each of the named checks over a whole history or, with `epochOf`, over one segment. */
+export function resultsOf(
+  history: RunHistory,
+  options: RunChecksOptions,
+  analysis: () => Analysis,
+  epochOf?: (check: string) => Epoch,
+): CheckResult[] {
+  const { leases = 1, apps } = options;
+  const run = (kind: CheckKind): CheckResult => {
+    const budget = budgetOf(options, history.operations.length);
+    return resultOf(kind, kind.check(history, { budget, leases, analysis, apps, epoch: epochOf?.(kind.name) }));
+  };
+  return options.checks
+    .flatMap((name) => (options.kinds ?? CHECK_KINDS).filter((kind) => kind.name === name))
+    .map((kind) => ({
+      ...guarded(kind.name, options.nowMs, () => run(kind)),
+      ...(CHECK_KINDS.includes(kind) ? {} : { label: kind.label }),
+      ...(kind.subject === undefined ? {} : { subject: kind.subject }),
+    }))
+    .filter(({ judged, verdict }) => !(options.unplanned && judged === 0 && verdict === "unknown"));
 }
 
 /** Expands the short form of a result, and gives a cause to a plugin's `unknown`. */
@@ -128,7 +143,7 @@ function resultOf(kind: CheckKind, report: CheckResult | CheckReport): CheckResu
  * Drops the convergence events if the harness itself failed (its proxy died, for example): members that could not catch
  * up then say nothing about the store.
  */
-function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
+export function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
   if (!events.some((event) => event.kind === "harness-broke")) return events;
   return events.filter((event) => event.kind !== "converged" && event.kind !== "watchers-waited");
 }

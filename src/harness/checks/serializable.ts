@@ -12,6 +12,7 @@ export const SERIALIZABLE: ModelCheckKind = {
   whenEmpty: "No serializable read succeeded",
   whyNotApplicable: () => null,
   isIdle: (plan) => !hasAnyOperation(plan, ({ serializable }) => serializable),
+  checksEpochs: true,
   check({ header }, options) {
     const analysis = options.analysis();
     const reads = plural(analysis.uses("serializable"), "serializable read");

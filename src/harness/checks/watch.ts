@@ -19,6 +19,7 @@ export const WATCH: ModelCheckKind = {
   rules: RULES,
   whyNotApplicable: (plan) =>
     plan.clients.watchersPerMember === 0 ? "requires watchers (clients.watchersPerMember)" : lacksWrites(plan),
+  checksEpochs: true,
   check({ header: { watchEventsLost }, watchEvents, watchers: records, events }, options) {
     if (watchEventsLost > 0) {
       const summary = `${plural(watchEventsLost, "event")} could not be recorded: the history was full.`;
