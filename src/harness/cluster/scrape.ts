@@ -1,6 +1,6 @@
 /** Extracts the few series that a run records from a member's /metrics. */
 import { Exposition } from "../../base/exposition.ts";
-import type { Durations, RaftState } from "../model/server.ts";
+import { type Counters, countersOf, type Durations, type RaftState } from "../model/server.ts";
 
 /** The recorded metrics, under the names that Go etcd has used since 3.4. */
 const NAMES = {
@@ -15,6 +15,12 @@ const NAMES = {
   dbInUse: "etcd_mvcc_db_total_size_in_use_in_bytes",
   walFsync: "etcd_disk_wal_fsync_duration_seconds",
   backendCommit: "etcd_disk_backend_commit_duration_seconds",
+  peerSentBytes: "etcd_network_peer_sent_bytes_total",
+  clientSentBytes: "etcd_network_client_grpc_sent_bytes_total",
+  walBytes: "etcd_disk_wal_write_bytes_total",
+  allocatedBytes: "go_memstats_alloc_bytes_total",
+  gcCycles: "go_gc_duration_seconds_count",
+  gcPauseSeconds: "go_gc_duration_seconds_sum",
 } as const;
 /** Asks for only these metrics. Servers without the filter ignore it, and send about 150 KB. */
 export const SCRAPE_PATH: string = `/metrics?${Object.values(NAMES)
@@ -33,6 +39,7 @@ export interface Scrape {
   readonly pendingProposals: number | undefined;
   readonly walFsync: Durations | undefined;
   readonly backendCommit: Durations | undefined;
+  readonly counters: Counters | undefined;
 }
 
 /** Skips all other series, to spare the load generator. */
@@ -59,6 +66,7 @@ export function parseScrape(text: string): Scrape {
     pendingProposals: values.get(NAMES.pending),
     walFsync: durations(NAMES.walFsync),
     backendCommit: durations(NAMES.backendCommit),
+    counters: countersOf((counter) => values.get(NAMES[counter])),
   };
 }
 

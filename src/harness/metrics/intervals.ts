@@ -136,6 +136,11 @@ export function lengthOf(spans: readonly Span[]): number {
   return spans.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0);
 }
 
+/** The time that two spans share, in nanoseconds. */
+export function overlapNs(a: Span, b: Span): number {
+  return Math.max(0, Math.min(a.endNs, b.endNs) - Math.max(a.startNs, b.startNs));
+}
+
 /** The condition of the cluster in an interval. */
 export function conditionOf(
   { faults, startNs }: Pick<Interval, "faults" | "startNs">,

@@ -32,6 +32,24 @@ export interface Durations {
   readonly buckets: Readonly<Record<string, number>>;
 }
 
+/** The recorded counters. Only Go etcd exports those of the WAL, of allocation and of garbage collection. */
+export const COUNTERS = [
+  "peerSentBytes",
+  "clientSentBytes",
+  "walBytes",
+  "allocatedBytes",
+  "gcCycles",
+  "gcPauseSeconds",
+] as const;
+export type Counter = (typeof COUNTERS)[number];
+export type Counters = Readonly<Partial<Record<Counter, number>>>;
+
+/** The counters for which `read` has a value. Undefined if there is none. */
+export function countersOf(read: (counter: Counter) => number | undefined): Counters | undefined {
+  const entries = COUNTERS.map((counter) => [counter, read(counter)]).filter(([, value]) => value !== undefined);
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
 /**
  * What a member's /metrics reports. A field is absent if the server does not export it. The first sample after a gap
  * has no duration, and therefore no `Durations`. Gauges are read at `endNs`; merged samples keep the largest value.
@@ -46,6 +64,8 @@ export interface MetricsSample extends SampleSpan {
   readonly pendingProposals?: number;
   readonly walFsync?: Durations;
   readonly backendCommit?: Durations;
+  /** How much each counter grew during the sample. Absent in runs up to release 4da1c54c. */
+  readonly counters?: Counters;
 }
 
 /** One member's samples, in time order. They continue across restarts, upgrades and replacements. */

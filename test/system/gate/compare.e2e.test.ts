@@ -91,12 +91,14 @@ describe("compare fails a build that", { concurrency: 2 }, () => {
   });
 
   test("has a hundred times the latency", async () => {
-    const { pairs } = await failing(
+    const { pairs, judged, diagnosis } = await failing(
       "slow",
       "mutant:high-latency",
       /Regression in mutant:high-latency .*request\.steady\.p50 \+/,
     );
     assert.ok(pairs.length <= 10, `${pairs.length} pairs`);
+    assert.ok(diagnosis?.server, `one more pair was run: ${diagnosis?.notes}`);
+    assert.equal(Math.max(...judged.map((limit) => limit.pairs)), pairs.length);
   });
 
   test("has a tenth of the capacity", async () => {

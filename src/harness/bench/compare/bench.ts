@@ -3,8 +3,11 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
 import { checkLiveness } from "../../checks/liveness/liveness.ts";
+import type { MemberProfile } from "../../history/profiles/files.ts";
 import { RUN_FILES } from "../../history/run-files.ts";
+import type { ObservedPhase } from "../../metrics/difference/server.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { samplesOf } from "../../metrics/samples.ts";
@@ -15,6 +18,7 @@ import { ABOUT_RUN, type Evidence, statusOf } from "../../model/outcome.ts";
 import { memberCount, type Phase, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Registry } from "../../registry.ts";
+import { RunError } from "../../run/error.ts";
 import { livenessOptionsOf } from "../../run/evaluate/evaluate.ts";
 import { headerOf } from "../../run/evaluate/samples.ts";
 import { type Interruption, type Progress, throwIfInterrupted } from "../../run/hooks.ts";
@@ -23,6 +27,7 @@ import type { SystemUnderTest } from "../../run/launch/launch.ts";
 import type { Runtime } from "../../run/launch/model.ts";
 import type { ClusterTarget } from "../../run/launch/with-cluster.ts";
 import { type LoadResult, runLoad } from "../../run/observe/load.ts";
+import { Profiler } from "../../run/observe/profiler.ts";
 
 /** The metrics of a run without checks, which therefore has no staleness. */
 export function uncheckedMetrics(samples: Samples): readonly Metric[] {
@@ -41,11 +46,17 @@ export interface BenchResult {
   /** Whether the load generator was saturated in that phase. */
   readonly wasSaturated?: boolean;
   readonly durationMs: number;
+  /** The measured open-loop phase, if the run had one. */
+  readonly observed?: ObservedPhase | undefined;
+  /** Why profiles are missing or incomplete. */
+  readonly profilerNotes?: readonly string[];
 }
 
 export interface BenchOptions {
   readonly registry: Registry;
   readonly interruption: Interruption;
+  /** Whether to take the members' CPU profiles in the open-loop phase. Default: false. */
+  readonly profile?: boolean;
 }
 
 /** Throws `RunError` after the first signal. */
@@ -60,6 +71,7 @@ export class Bench implements ClusterTarget {
   readonly plan: Plan;
   readonly journal: Journal = new Journal(statusOnly(() => {}));
   readonly #options: BenchOptions;
+  readonly #profilerNotes: string[] = [];
 
   constructor(folder: string, runtime: Runtime, plan: Plan, options: BenchOptions) {
     this.folder = folder;
@@ -86,8 +98,8 @@ export class Bench implements ClusterTarget {
   ): Promise<BenchResult> {
     const { journal } = this;
     const { registry, interruption } = this.#options;
-    const { plan, machine, description, cluster } = subject;
-    const prng = new Prng(plan.seed);
+    const prng = new Prng(subject.plan.seed);
+    const profiler = this.#options.profile ? await this.#openProfiler(subject) : null;
     const context = {
       ...subject,
       prng,
@@ -96,19 +108,47 @@ export class Bench implements ClusterTarget {
       progress: statusOnly(status),
       registry,
       preloaded,
+      onEvent: (event: RunEvent) => profiler?.happened(event),
       diskFolder: this.folder,
       // Builds differ in what a scrape costs them, which must not show in their CPU per request.
       scrapeEveryMs: 10_000,
     };
     let load: LoadResult;
+    let profiles: readonly MemberProfile[];
     try {
       load = await runLoad(context);
     } catch (error) {
       if (!journal.events.some(({ kind }) => kind === "member-exited")) throw error;
       return { ...this.#ended(journal, []), waived: [], samples: null, capacityPerSecond: 0 };
     } finally {
+      profiles = (await profiler?.stop()) ?? [];
       stopComparingIfInterrupted(this.#options);
     }
+    const result = this.#evaluate(subject, load, percentiles);
+    const { events } = journal;
+    const { topology } = subject.plan;
+    const [span] = measuredIntervals(measuringOnly("open", subject.plan), events, journal.nowNs());
+    const buckets = result.samples?.timeline?.buckets ?? [];
+    const observed = span && { span, events, buckets, server: load.server, topology, profiles };
+    return { ...result, observed, profilerNotes: this.#profilerNotes };
+  }
+
+  /** Null if a member serves no profiles. The run's other measurements are still of use. */
+  async #openProfiler({ cluster, plan }: SystemUnderTest): Promise<Profiler | null> {
+    const note = (text: string): void => void this.#profilerNotes.push(text);
+    try {
+      return await Profiler.open({ cluster, phases: measuringOnly("open", plan), clock: nodeClock, note });
+    } catch (error) {
+      if (!(error instanceof RunError)) throw error;
+      note(error.message);
+      return null;
+    }
+  }
+
+  #evaluate(subject: SystemUnderTest, load: LoadResult, percentiles: readonly number[]): BenchResult {
+    const { journal } = this;
+    const { registry } = this.#options;
+    const { plan, machine, description, cluster } = subject;
     const { operations, watchEvents } = load.driver.recorder;
     const measured = {
       run: "",
@@ -126,12 +166,10 @@ export class Bench implements ClusterTarget {
       percentiles,
     };
     const { events } = journal;
-    const phasesOf = (kind: Phase["loop"]["kind"]): readonly Phase[] =>
-      plan.phases.map((phase) => (phase.loop.kind === kind ? phase : { ...phase, measured: false }));
     // Summarize open-loop and closed-loop phases separately, so that the deliberately saturated closed loop stays out
     // of the run's metrics.
-    const open = samplesOf({ ...measured, phases: phasesOf("open") }, operations, watchEvents);
-    const closed = samplesOf({ ...measured, phases: phasesOf("closed") }, operations, watchEvents);
+    const open = samplesOf({ ...measured, phases: measuringOnly("open", plan) }, operations, watchEvents);
+    const closed = samplesOf({ ...measured, phases: measuringOnly("closed", plan) }, operations, watchEvents);
     const capacityPerSecond = capacityIn(closed);
     const run = { header: headerOf("", plan, registry, load.driver, subject), operations, events };
     const options = livenessOptionsOf(
@@ -181,6 +219,11 @@ export class Bench implements ClusterTarget {
   #remove(name: string): void {
     rmSync(join(this.folder, name), { recursive: true, force: true });
   }
+}
+
+/** The plan's phases, of which only those with this kind of loop are measured. */
+function measuringOnly(kind: Phase["loop"]["kind"], { phases }: Plan): readonly Phase[] {
+  return phases.map((phase) => (phase.loop.kind === kind ? phase : { ...phase, measured: false }));
 }
 
 /**

@@ -18,6 +18,7 @@ import { resultOf, Series } from "../../run/series/series.ts";
 import { type BenchResult, stopComparingIfInterrupted, uncheckedMetrics } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "./conclude.ts";
+import { diagnose, diagnoseWithin } from "./diagnose.ts";
 import { runDuet } from "./duet.ts";
 import { capacityMetric } from "./limits.ts";
 import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
@@ -33,6 +34,7 @@ import {
 } from "./qualify.ts";
 import { expectedPairMs, plannedLooks } from "./schedule.ts";
 import { namesOf } from "./text.ts";
+import { leadershipCaveat } from "./work.ts";
 
 /**
  * Compares two builds and leaves a folder, which `saveComparison` completes. A crash, hang or violation in any run ends
@@ -97,7 +99,7 @@ class ComparisonRunner {
       await this.#measure({ a, b }, rate);
       // After an interrupt, there is something to report only if a pair failed or was measured.
       if (this.#pairs.length === 0 && this.#series.runs === this.#discarded.length) stopComparingIfInterrupted(options);
-      return this.#end(builds, rate);
+      return await this.#withDiagnosis(this.#end(builds, rate));
     } catch (error) {
       if (this.#name !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
       throw error;
@@ -110,12 +112,11 @@ class ComparisonRunner {
 
   /** Runs pairs until the comparison is decided, a run fails or the budget is spent. */
   async #measure(builds: Readonly<Record<"a" | "b", ResolvedBuild>>, rate: number): Promise<void> {
-    const { plan, phase, limits, durationMs, progress } = this.#options;
+    const { plan, progress } = this.#options;
     const series = this.#series;
     const looks = this.#looks;
     const pairsMax = looks.at(-1) as number;
-    const required = limits.filter(({ required }) => required).map(({ figure }) => figure);
-    const load = pairPlan(plan, phase, rate, durationMs ?? measuredMs(phase, rate, required));
+    const load = this.#pairPlan(rate);
     progress.log(`up to ${pairsMax} pairs at ${rate} requests per second`);
     const pairMs = (): number =>
       series.runs === 0 ? expectedPairMs(preloadMs(plan.keys)) : series.runningMs / series.runs;
@@ -131,6 +132,27 @@ class ComparisonRunner {
       if (result === "failed" || (result === "measured" && isDecided(this.#findings(), looks.includes(done + 1))))
         return;
     }
+  }
+
+  #pairPlan(rate: number): Plan {
+    const { plan, phase, limits, durationMs } = this.#options;
+    const required = limits.filter(({ required }) => required).map(({ figure }) => figure);
+    return pairPlan(plan, phase, rate, durationMs ?? measuredMs(phase, rate, required));
+  }
+
+  /** Profiles one more pair after a regression. The comparison is already concluded, so that pair cannot change it. */
+  async #withDiagnosis(comparison: Comparison): Promise<Comparison> {
+    if (!comparison.judged.some(({ decision }) => decision === "fail")) return comparison;
+    // One more pair would overwrite the logs of a pair that crashed or hung.
+    if (this.#series.runs > this.#pairs.length + this.#discarded.length && !this.#series.isInterrupted)
+      return comparison;
+    const { a, b } = this.#options;
+    const series = this.#series;
+    const load = { ...this.#pairPlan(comparison.ratePerSecond), seed: this.#nextSeed() };
+    const diagnosis = await diagnoseWithin(series, series.runningMs / series.runs, (status) =>
+      diagnose({ folder: this.#folder, builds: { a, b }, load, first: "a", status }, this.#options),
+    );
+    return { ...comparison, diagnosis, tookMs: Math.round(series.elapsedMs) };
   }
 
   /** Runs one pair. An inconclusive pair is discarded, but a failed one never is. */
@@ -160,7 +182,8 @@ class ComparisonRunner {
     }
     const ofA = this.#metrics(a.samples, a);
     const ofB = this.#metrics(b.samples, b);
-    this.#pairs.push({ first, seed, a: valuesOf(ofA), b: valuesOf(ofB), caveats: caveatsOf([...ofA, ...ofB]) });
+    const caveats = caveatsOf([...ofA, ...ofB], leadershipCaveat(a.observed, b.observed));
+    this.#pairs.push({ first, seed, a: valuesOf(ofA), b: valuesOf(ofB), caveats });
     this.#thresholdRuns.push(evaluateRunThresholds(thresholds, b.samples, { staleness: [] }));
     return "measured";
   }
@@ -222,6 +245,8 @@ function valuesOf(metrics: readonly Metric[]): Measured {
   return Object.fromEntries(metrics.map(({ name, value }) => [name, value]));
 }
 
-function caveatsOf(metrics: readonly Metric[]): Readonly<Record<string, string>> {
-  return Object.fromEntries(metrics.flatMap(({ name, caveat }) => (caveat === undefined ? [] : [[name, caveat]])));
+/** A caveat of the whole pair overrides those of single metrics. */
+function caveatsOf(metrics: readonly Metric[], ofPair: string | null): Readonly<Record<string, string>> {
+  const caveats = metrics.map(({ name, caveat }) => [name, ofPair ?? caveat]);
+  return Object.fromEntries(caveats.filter(([, caveat]) => caveat !== undefined));
 }

@@ -2,6 +2,7 @@
  * The result of comparing a baseline A with a build under test B. `Comparison` is stored as comparison.json, so the
  * field names here are part of that format.
  */
+import type { ServerDifference } from "../../metrics/difference/server.ts";
 import type { BuildIdentity } from "../../model/build.ts";
 import type { Metric } from "../../model/metric.ts";
 import type { Outcome } from "../../model/outcome.ts";
@@ -86,6 +87,14 @@ export interface Build {
   readonly capacityPerSecond: number | null;
 }
 
+/** What one more pair of runs, under the profiler, shows about a regression. */
+export interface Diagnosis {
+  /** Null if the pair did not run, or measured nothing. */
+  readonly server: ServerDifference | null;
+  /** What is missing and why, and whatever went wrong in the pair. */
+  readonly notes: readonly string[];
+}
+
 export interface Comparison {
   readonly version: 1;
   /** The name of the comparison's folder. */
@@ -115,4 +124,6 @@ export interface Comparison {
   /** The exit code of `outcome`. */
   readonly exitCode: number;
   readonly interrupted: boolean;
+  /** Present after a regression. It does not affect the outcome. Its flame graph is only on the page. */
+  readonly diagnosis?: Diagnosis;
 }

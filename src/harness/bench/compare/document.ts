@@ -6,12 +6,21 @@ import { formatDuration, formatRate, NO_VALUE } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import { decideOutcome, evidenceOf, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import { THRESHOLD_STATUS } from "../../model/threshold.ts";
-import { type Block, type ResultDocument, statusText, type Text } from "../../report/document/result.ts";
+import { costBlocks, profileBlocks } from "../../report/difference/blocks.ts";
+import { FLAME_STYLE } from "../../report/difference/flame.ts";
+import {
+  type Block,
+  type ResultDocument,
+  type ResultSection,
+  statusText,
+  type Text,
+} from "../../report/document/result.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { saveResult } from "../../run/series/save-result.ts";
+import { redact } from "../../secrets/known.ts";
 import type { Calibration } from "./calibration.ts";
 import { limitChart } from "./chart.ts";
-import type { Build, Change, Comparison, LimitResult } from "./comparison.ts";
+import type { Build, Change, Comparison, Diagnosis, LimitResult } from "./comparison.ts";
 import { buildTexts, caveatNotes, intervalText, namesOf, signed, syncText, valuesText } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
@@ -20,16 +29,17 @@ const STATUSES = { pass: "PASS", fail: "FAIL", inconclusive: "INCONCLUSIVE" } as
 
 /** Writes comparison.json and the report into the comparison's folder. */
 export async function saveComparison(comparison: Comparison, reportsDir: string): Promise<ResultDocument> {
-  const saved = await saveResult(comparisonDocument(comparison), {
+  const document = comparisonDocument(comparison);
+  const saved = await saveResult(document, {
     folder: () => join(reportsDir, comparison.run),
     page: COMPARISON_FILES.page,
-    json: [COMPARISON_FILES.comparison, comparison],
+    json: [COMPARISON_FILES.comparison, document.json],
   });
-  return { ...saved, json: { ...comparison, headline: saved.headline, exitCode: saved.outcome.exitCode } };
+  return { ...saved, json: { ...document.json, headline: saved.headline, exitCode: saved.outcome.exitCode } };
 }
 
 export function comparisonDocument(comparison: Comparison): ResultDocument {
-  const { run, outcome, headline, command, judged, thresholds, pairs, startedAt, interrupted } = comparison;
+  const { run, outcome, headline, command, judged, thresholds, pairs, startedAt, interrupted, diagnosis } = comparison;
   const names = namesOf(comparison);
   const others = comparison.others.filter(({ figure }) => figure === standardName(figure));
   const mainOthers = others.filter(({ figure }) => /\.(p50|p99|max|errors)$/.test(figure));
@@ -63,10 +73,10 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
     outcome,
     headline,
     command,
-    json: comparison,
+    json: diagnosis === undefined ? comparison : { ...comparison, diagnosis: diagnosisJson(diagnosis) },
     // Each summary already names its subject.
     evidence: evidenceOf(outcome).map(({ source: _, ...one }) => ({ ...one, subject: "" })),
-    page: { about: `${run}, ${startedAt}, ${took}${interrupted ? ", interrupted" : ""}` },
+    page: { about: `${run}, ${startedAt}, ${took}${interrupted ? ", interrupted" : ""}`, style: FLAME_STYLE },
     sections: [
       ...[comparison.a, comparison.b].map((build, i) => ({
         title: `${names[i]}: ${buildTexts(comparison)[i]}`,
@@ -76,6 +86,7 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
         title: "Metrics with a limit",
         blocks: [decisions, ...caveatNotes(judged, pairs), ...measured.map((one) => limitChart(one, pairs))],
       },
+      ...diagnosisSections(diagnosis),
       { title: `Thresholds on ${names[1]}`, only: ["page"], blocks: [thresholdTable] },
       { title: "Metrics without a limit", only: ["terminal", "markdown"], folded: true, blocks: table(mainOthers) },
       {
@@ -87,6 +98,25 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
       { title: "Method", only: ["page"], blocks: [method] },
     ],
   };
+}
+
+/** The page needs `FLAME_STYLE`. */
+export function diagnosisSections(diagnosis: Diagnosis | undefined): readonly ResultSection[] {
+  if (diagnosis === undefined) return [];
+  const { server, notes } = redact(diagnosis);
+  const warnings = notes.map((text): Text => ({ text, style: "warning" }));
+  const source = "From one more pair of runs, which is no part of the statistics. A is the baseline.";
+  return [
+    { title: "What moved in the server", blocks: server ? [source, ...warnings, ...costBlocks(server)] : warnings },
+    { title: "Where the CPU time went", blocks: server?.profile ? profileBlocks(server.profile) : [] },
+  ];
+}
+
+/** Leaves out the flame graph, which would be most of the file. The profiles themselves are kept beside it. */
+function diagnosisJson(diagnosis: Diagnosis): object {
+  const { server } = diagnosis;
+  if (!server?.profile) return diagnosis;
+  return { ...diagnosis, server: { ...server, profile: { functions: server.profile.functions } } };
 }
 
 function buildFacts(build: Build): Block {

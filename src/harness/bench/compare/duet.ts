@@ -11,7 +11,7 @@ interface DuetBuild {
   readonly target: LaunchedTarget;
 }
 
-interface Duet {
+export interface Duet {
   /** Each build gets its own subfolder of this one. */
   readonly folder: string;
   readonly builds: { readonly a: DuetBuild; readonly b: DuetBuild };

@@ -10,6 +10,7 @@ import { memberFlags } from "../../run/launch/extra-targets.ts";
 import { findRuntime } from "../../run/launch/find-runtime.ts";
 import type { Runtime } from "../../run/launch/model.ts";
 import { refuseImpossible } from "../../run/launch/possible.ts";
+import { PROFILE_FLAGS } from "../../run/launch/prepare.ts";
 import { withCluster } from "../../run/launch/with-cluster.ts";
 import type { RunResult } from "../../run/options.ts";
 import { runPlan } from "../../run-plan.ts";
@@ -33,16 +34,16 @@ interface ComparedBuild extends ResolvedBuild {
   readonly seed: number;
 }
 
+export type FindOptions = BenchOptions & Pick<CompareOptions, "plan" | "environment" | "reportsDir" | "progress">;
+
 /** Finds or builds the target's program. Rejects as `findRuntime` does. */
-export async function findBuild(
-  named: NamedTarget,
-  options: Pick<CompareOptions, "registry" | "plan" | "environment" | "reportsDir" | "progress" | "interruption">,
-): Promise<ResolvedBuild> {
+export async function findBuild(named: NamedTarget, options: FindOptions): Promise<ResolvedBuild> {
   const { plan, registry, environment, reportsDir, progress, interruption } = options;
   const log = (text: string): void => progress.log(text);
   // A comparison applies only the plan's load.
   refuseImpossible({ plan: { ...withTarget(plan, named.target, registry), faults: [] }, registry });
-  const launch = { ...plan, target: named.target, flags: memberFlags(plan, registry), keep: false };
+  const flags = { ...memberFlags(plan, registry), ...(options.profile && PROFILE_FLAGS) };
+  const launch = { ...plan, target: named.target, flags, keep: false };
   const request = { ...launch, registry, environment, log, signal: interruption.signal };
   return { ...named, runtime: await findRuntime(request, reportsDir) };
 }

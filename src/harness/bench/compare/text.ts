@@ -57,8 +57,10 @@ export function syncText({ promises: { flushed } }: Build): string {
 export function caveatNotes(changes: readonly Pick<Change, "figure">[], pairs: readonly Pair[]): readonly string[] {
   const doubted = changes.flatMap(({ figure }) => {
     const caveats = pairs.flatMap((pair) => pair.caveats?.[figure] ?? []);
-    const [caveat] = caveats;
-    return caveat === undefined ? [] : { caveat, text: `${figure} (${caveats.length} of ${pairs.length} pairs)` };
+    return [...groupBy(caveats, (caveat) => caveat)].map(([caveat, { length }]) => ({
+      caveat,
+      text: `${figure} (${length} of ${pairs.length} pairs)`,
+    }));
   });
   return [...groupBy(doubted, ({ caveat }) => caveat)].map(
     ([caveat, metrics]) => `Caveat on ${metrics.map(({ text }) => text).join(", ")}: ${caveat}.`,

@@ -1,5 +1,7 @@
 /** Whether both builds did the same work. A build that rejects requests saves CPU and time, and would look faster. */
 
+import { leadershipIn, unlikeLeadership } from "../../metrics/difference/leadership.ts";
+import type { ObservedPhase } from "../../metrics/difference/server.ts";
 import { formatMetric } from "../../model/format.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { classified, type Evidence } from "../../model/outcome.ts";
@@ -43,4 +45,12 @@ export function compareErrorRates(
   return [
     { subject: WORK_SUBJECT, kind: "pass", summary: "Both builds did the same work: equal error rates in every class" },
   ];
+}
+
+/** The caveat for the metrics of a pair whose leaders made the builds' work unlike. Null for any other pair. */
+export function leadershipCaveat(a: ObservedPhase | undefined, b: ObservedPhase | undefined): string | null {
+  if (a === undefined || b === undefined) return null;
+  const leadership = ({ events, span, topology }: ObservedPhase) => leadershipIn(events, [span], topology);
+  if (unlikeLeadership(leadership(a), leadership(b)) === null) return null;
+  return "the builds did unlike work, because their leaders were in different sites or only one changed its leader";
 }

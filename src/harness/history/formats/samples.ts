@@ -3,7 +3,7 @@ import { z } from "zod";
 import { ACCOUNT_OUTCOMES, type AccountEntry } from "../../model/account.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { CONDITIONS, type Samples, STARVATION_CAUSES } from "../../model/samples.ts";
-import type { ServerSamples } from "../../model/server.ts";
+import { COUNTERS, type ServerSamples } from "../../model/server.ts";
 import { type Format, format, number, numbers, text, texts, timestamp } from "./format.ts";
 import { BUILD, WINDOW } from "./shared.ts";
 
@@ -177,6 +177,7 @@ const metricsSample = span.extend({
   pendingProposals: number.optional(),
   walFsync: durations.optional(),
   backendCommit: durations.optional(),
+  counters: z.partialRecord(z.enum(COUNTERS), number).optional(),
 });
 
 const memberSamples = z.object({

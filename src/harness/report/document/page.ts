@@ -2,7 +2,7 @@
 import { statusOf } from "../../model/outcome.ts";
 import { policyLines } from "../text/policy.ts";
 import { statusBadge } from "./badge.ts";
-import { chartFigure } from "./chart.ts";
+import { type Chart, chartFigure } from "./chart.ts";
 import { reportPage } from "./frame.ts";
 import { type Html, hrefOf, html } from "./html.ts";
 import { type Block, listedEvidence, type ResultDocument, sectionsFor, styled, type Text } from "./result.ts";
@@ -21,7 +21,7 @@ export async function resultPage(document: ResultDocument): Promise<string> {
   const sections = await Promise.all(
     sectionsFor("page", document.sections).map(async ({ title, blocks }) => ({
       title,
-      body: html`${await Promise.all(blocks.map(blockHtml))}`,
+      body: html`${await Promise.all(blocks.map((block) => (isChart(block) ? chartFigure(block) : blockHtml(block))))}`,
     })),
   );
   const remarks = listedEvidence(document)
@@ -46,7 +46,11 @@ ${remarks}${policy}${sections.flatMap((section) => (section.title === undefined 
   });
 }
 
-async function blockHtml(block: Block): Promise<Html> {
+function isChart(block: Block): block is Chart {
+  return typeof block !== "string" && "spec" in block;
+}
+
+export function blockHtml(block: Exclude<Block, Chart>): Html {
   if (typeof block === "string" || "text" in block) {
     const { text, style } = styled(block);
     return style === "warning" ? html`<p class="warning">${text}</p>` : html`<p>${textHtml(block)}</p>`;
@@ -57,7 +61,7 @@ async function blockHtml(block: Block): Promise<Html> {
       block.columns,
       block.rows.map((row) => row.map(textHtml)),
     );
-  return "spec" in block ? await chartFigure(block) : block;
+  return block;
 }
 
 function textHtml(given: Text): Html {

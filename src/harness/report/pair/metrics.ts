@@ -1,14 +1,15 @@
 /** The pair report's tables of metrics: the changes beyond the noise, and then all metrics. */
 
+import { type Leadership, leadershipIn, unlikeLeadership } from "../../metrics/difference/leadership.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
 import { MEASURES, type MeasureName } from "../../model/measures.ts";
-import { type Metric, type MetricName, percentileOf, splitMetricName } from "../../model/metric.ts";
+import { type Metric, type MetricName, percentileOf, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
 import { differenceOf, type RunDifference } from "./noise.ts";
-import type { RunPair } from "./runs.ts";
+import type { PairedRun, RunPair } from "./runs.ts";
 
 /** The measures that get a column, in display order. */
 const COLUMNS: readonly string[] = [
@@ -39,6 +40,8 @@ interface ComparedRow {
   readonly what: string;
   readonly where: string;
   readonly cells: Map<string, Cell>;
+  /** Why the runs did unlike work in the interval, if they did. */
+  readonly unlike: string | null;
 }
 
 /** Every displayed metric of either run, grouped by interval. */
@@ -48,7 +51,7 @@ export function comparedRows(pair: RunPair): readonly ComparedRow[] {
   for (const name of new Set([...(a?.keys() ?? []), ...(b?.keys() ?? [])])) {
     const { what, place, where, measure } = splitMetricName(name) as MetricName;
     if (place !== undefined || !COLUMNS.includes(measure)) continue;
-    const row = rows.get(`${what}.${where}`) ?? { what, where, cells: new Map() };
+    const row = rows.get(`${what}.${where}`) ?? { what, where, cells: new Map(), unlike: unlikeWork(pair, where) };
     const [inA, inB] = [a?.get(name) ?? null, b?.get(name) ?? null];
     const difference = inA === null || inB === null ? null : differenceOf(pair, inA, inB);
     row.cells.set(measure, { both: [inA, inB], difference });
@@ -59,12 +62,26 @@ export function comparedRows(pair: RunPair): readonly ComparedRow[] {
   return intervals.flatMap((interval) => [...rows.values()].filter(({ where }) => where === interval));
 }
 
-type Change = RunDifference & Pick<Cell, "both">;
+function unlikeWork([a, b]: RunPair, where: string): string | null {
+  const leadership = ({ events, intervals, plan }: PairedRun): Leadership => {
+    const spans = intervals.filter(({ name }) => where === WHOLE_RUN || name === where);
+    return leadershipIn(events, spans, plan.topology);
+  };
+  return unlikeLeadership(leadership(a), leadership(b));
+}
+
+function unlikeNote(unlike: string | null): Html | null {
+  return unlike === null ? null : html`<small class="unlike">Unlike work: ${unlike}.</small>`;
+}
+
+type Change = RunDifference & Pick<Cell, "both"> & Pick<ComparedRow, "unlike">;
 
 function changesIn(rows: readonly ComparedRow[]): readonly Change[] {
-  return rows
-    .flatMap(({ cells }) => [...cells.values()])
-    .flatMap(({ both, difference }): Change[] => (difference === null ? [] : [{ both, ...difference }]));
+  return rows.flatMap(({ cells, unlike }) =>
+    [...cells.values()].flatMap(({ both, difference }) =>
+      difference === null ? [] : [{ both, unlike, ...difference }],
+    ),
+  );
 }
 
 function isTested({ noise, kind }: Change): boolean {
@@ -115,7 +132,7 @@ function changeList(summary: string, changes: readonly Change[]): Html {
     changes
       .slice(0, CHANGES_MAX)
       .map((one) => [
-        html`<code>${one.both[0]?.name ?? ""}</code>`,
+        html`<code>${one.both[0]?.name ?? ""}</code>${unlikeNote(one.unlike)}`,
         ...one.both.map(valueText),
         changeText(one),
         noiseText(one),
@@ -134,8 +151,8 @@ export function metricsTable(rows: readonly ComparedRow[]): Html {
   if (rows.length === 0) return html`<p>Neither run measured anything.</p>`;
   const table = dataTable(
     [{ title: "request", kind: "name" }, ...measures.map(headingOf)],
-    rows.flatMap(({ what, where, cells }, i): Row[] => [
-      ...(rows[i - 1]?.where === where ? [] : [{ heading: where }]),
+    rows.flatMap(({ what, where, cells, unlike }, i): Row[] => [
+      ...(rows[i - 1]?.where === where ? [] : [{ heading: html`${where}${unlikeNote(unlike)}` }]),
       [labelOf(what), ...measures.map((measure) => cellText(cells.get(measure)))],
     ]),
   );

@@ -5,7 +5,7 @@
  */
 import { sum } from "../../../base/sum.ts";
 import { busyHost } from "../../metrics/indicative.ts";
-import type { Span } from "../../metrics/intervals.ts";
+import { overlapNs } from "../../metrics/intervals.ts";
 import { largest } from "../../metrics/server.ts";
 import { FLOORS } from "../../metrics/trends/trends.ts";
 import { type Metric, type MetricName, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
@@ -138,8 +138,4 @@ function valueIn({ server }: PairedRun, batch: Batch, what: string, measure: str
     default:
       return null;
   }
-}
-
-function overlapNs(a: Span, b: Span): number {
-  return Math.max(0, Math.min(a.endNs, b.endNs) - Math.max(a.startNs, b.startNs));
 }

@@ -1,7 +1,9 @@
 /** Assembles the pair report, which compares two runs. */
+
 import { busyHost } from "../../metrics/indicative.ts";
 import { commitText, labelledBuildText } from "../../model/build.ts";
 import { formatDuration } from "../../model/format.ts";
+import { FLAME_STYLE } from "../difference/flame.ts";
 import { statusBadge } from "../document/badge.ts";
 import { reportPage } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
@@ -11,6 +13,7 @@ import { distributionCharts, timeCharts } from "./charts.ts";
 import { changesTable, comparedRows, metricsTable, relationOf } from "./metrics.ts";
 import { isTooBusyToCompare } from "./noise.ts";
 import type { PairedRun, RunPair } from "./runs.ts";
+import { serverChanges } from "./server.ts";
 import { checksTable, environmentTable, hostOf, thresholdsTable } from "./tables.ts";
 
 /** A colour for each run, and tables with a column for each. */
@@ -23,6 +26,7 @@ body { max-width: 1320px; } header { overflow-wrap: anywhere; } .warning { max-w
 .runs article { background: var(--card); padding: 10px 14px; } .runs h2 { font-size: 15px; margin: 0 0 4px; } .runs p { margin: 2px 0; }
 .runs .soft { font-size: 13px; } .run-a { border-left: 4px solid var(--run-a); } .run-b { border-left: 4px solid var(--run-b); }
 .changes { max-width: 900px; } .changes td.name { font-weight: 400; }
+.server .scroll { max-width: 900px; margin-bottom: 12px; } .unlike { display: block; font-weight: 400; color: var(--unknown); }
 .pairs td { line-height: 1.35; white-space: normal; } .pairs small { font-size: 12px; } .pairs small:not([class]) { color: var(--soft); }
 .sides td, .sides th { text-align: left; white-space: normal; overflow-wrap: anywhere; } .sides th + th { width: 38%; }
 @media screen and (min-width: 821px) { .pairs td, .pairs th { padding: 5px 6px; } }
@@ -47,12 +51,13 @@ ${differences(pair).map((text) => html`<p class="warning">${text}</p>`)}`,
       { id: "thresholds", title: "Thresholds", body: thresholdsTable(pair) },
       { id: "changes", title: "Beyond the noise", body: changesTable(rows, isTooBusyToCompare(pair)) },
       { id: "charts", title: "Over time", body: timeCharts(pair) },
+      { id: "server", title: "In the server", body: serverChanges(pair) },
       { id: "checks", title: "Checks", body: checksTable(pair) },
       { id: "metrics", title: "Metrics", body: metricsTable(rows), folded: true },
       { id: "distribution", title: "Latency distribution", body: distributionCharts(pair), folded: true },
       { id: "environment", title: "Environment", body: environmentTable(pair), folded: true },
     ],
-    style: PAIR_STYLE,
+    style: PAIR_STYLE + FLAME_STYLE,
   });
 }
 

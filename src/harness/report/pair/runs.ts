@@ -1,4 +1,5 @@
 /** Reads the two run folders of a pair report. */
+
 import {
   type OptionalServer,
   readEvents,
@@ -13,6 +14,7 @@ import type { Plan } from "../../model/plan.ts";
 import type { Samples, Timeline } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { releasedTimeline } from "../run/request-plots.ts";
+import { type PhaseProfiles, readPhaseProfiles } from "../run/server/profiles.ts";
 
 /** One of the two runs being compared. */
 export interface PairedRun extends OptionalServer {
@@ -24,6 +26,7 @@ export interface PairedRun extends OptionalServer {
   readonly timeline: Timeline;
   readonly intervals: readonly Interval[];
   readonly verdict: Verdict;
+  readonly profiles: readonly PhaseProfiles[];
 }
 
 export type RunPair = readonly [PairedRun, PairedRun];
@@ -35,6 +38,7 @@ export function readPaired(letter: PairedRun["letter"], folder: string): PairedR
     readSamples(folder),
     readVerdict(folder),
   ];
+  const sampled = readOptionalServer(folder);
   return {
     letter,
     plan,
@@ -42,7 +46,8 @@ export function readPaired(letter: PairedRun["letter"], folder: string): PairedR
     samples,
     timeline: samples.timeline ?? releasedTimeline({ plan, events, samples, verdict }),
     intervals: measuredIntervals(plan.phases, events, samples.durationNs),
-    ...readOptionalServer(folder),
+    ...sampled,
+    profiles: sampled.server === null ? [] : readPhaseProfiles(folder, plan.phases, sampled.server),
     verdict,
   };
 }

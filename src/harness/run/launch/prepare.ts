@@ -6,6 +6,9 @@ import { findRuntime } from "./find-runtime.ts";
 import type { Runtime, RuntimeOptions } from "./model.ts";
 import { refuseImpossible } from "./possible.ts";
 
+/** The flags with which a member serves CPU profiles. */
+export const PROFILE_FLAGS = { "--enable-pprof": true } as const;
+
 export interface PlanRuntimeOptions
   extends LoadedPlan,
     Pick<RuntimeOptions, "target" | "port" | "keep" | "environment" | "log" | "signal" | "measuresSyncs"> {
@@ -43,7 +46,7 @@ export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
     registry,
     target,
     others: otherTargets(plan, registry),
-    flags: { ...memberFlags(plan, registry), ...(profile && { "--enable-pprof": true }) },
+    flags: { ...memberFlags(plan, registry), ...(profile && PROFILE_FLAGS) },
     disks: diskNeeds(plan, registry),
     failpoints: usesFailpoints(plan, registry),
     instruments: usesInstruments(plan, registry),

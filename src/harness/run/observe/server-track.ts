@@ -2,7 +2,15 @@
 import type { Scrape } from "../../cluster/scrape.ts";
 import type { ProcessUsage } from "../../host/pid.ts";
 import { addDurations, largest } from "../../metrics/server.ts";
-import type { Durations, MemberSamples, MetricsSample, ProcessSample, SampleSpan } from "../../model/server.ts";
+import {
+  type Counters,
+  countersOf,
+  type Durations,
+  type MemberSamples,
+  type MetricsSample,
+  type ProcessSample,
+  type SampleSpan,
+} from "../../model/server.ts";
 
 /** The most samples in a series. Beyond it, neighbours are merged, which halves the resolution of the whole run. */
 export const SAMPLES_MAX = 1000;
@@ -50,6 +58,7 @@ export class ServerTrack {
       pendingProposals,
       walFsync: durationsBetween(before?.walFsync, scrape.walFsync),
       backendCommit: durationsBetween(before?.backendCommit, scrape.backendCommit),
+      counters: countersBetween(before?.counters, scrape.counters),
     });
     if (Object.keys(fields).length > 0) this.#metrics.add({ startNs: before?.atNs ?? atNs, endNs: atNs, ...fields });
   }
@@ -120,6 +129,7 @@ function mergeMetrics(a: MetricsSample, b: MetricsSample): MetricsSample {
     pendingProposals: largest([a.pendingProposals, b.pendingProposals]),
     walFsync: addDurations(a.walFsync, b.walFsync),
     backendCommit: addDurations(a.backendCommit, b.backendCommit),
+    counters: addCounters(a.counters, b.counters),
   });
   return { startNs: a.startNs, endNs: b.endNs, ...fields };
 }
@@ -144,6 +154,19 @@ function durationsBetween(before: Durations | undefined, after: Durations | unde
     sumSeconds: after.sumSeconds - before.sumSeconds,
     buckets: Object.fromEntries(buckets),
   };
+}
+
+/** Leaves out a counter that fell, as the sum over a member's peers can when one is removed. */
+function countersBetween(before: Counters = {}, after: Counters = {}): Counters | undefined {
+  return countersOf((counter) => {
+    const start = before[counter];
+    const end = after[counter];
+    return start === undefined || end === undefined || end < start ? undefined : end - start;
+  });
+}
+
+function addCounters(a: Counters = {}, b: Counters = {}): Counters | undefined {
+  return countersOf((counter) => (a[counter] === undefined ? b[counter] : a[counter] + (b[counter] ?? 0)));
 }
 
 /** Drops the fields that are undefined. */

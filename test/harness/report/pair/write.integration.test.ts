@@ -1,9 +1,11 @@
 /** The pair report, on the shipped example run and on copies that differ in one respect. */
+
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { writeProfiles } from "../../../../src/harness/history/profiles/files.ts";
 import {
   readEvents,
   readPlan,
@@ -14,8 +16,10 @@ import {
   writeSamples,
   writeVerdict,
 } from "../../../../src/harness/history/run-files.ts";
+import { profileFolders } from "../../../../src/harness/metrics/profiles.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
 import { writePair } from "../../../../src/harness/report/pair/write.ts";
+import { observedPhase } from "../../metrics/difference/observed.ts";
 import { exampleRun, HOSTILE } from "../example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../in-browser.ts";
 import { unpackedPage } from "../pages.ts";
@@ -141,5 +145,38 @@ test("Chromium opens two hostile runs without errors, with charts for each class
     await fitsItsWindow(page);
     const scrolls = "[...document.querySelectorAll('.scroll')].some((one) => one.scrollWidth > one.clientWidth)";
     assert.equal(await page.evaluate(scrolls), false, "every value is visible without scrolling sideways");
+  });
+});
+
+test("the metrics of an interval in which different sites led are marked as unlike work", () => {
+  const ledBy = (member: string): typeof example => ({
+    ...example,
+    plan: { ...example.plan, topology: { sites: ["east", "west"], rttMs: 40 } },
+    events: example.events.map((event) => (event.kind === "leader" ? { ...event, member } : event)),
+  });
+  const pageWith = (member: string): string => readFileSync(beside(ledBy("n1"), ledBy(member)), "utf8");
+  assert.match(pageWith("n2"), /Unlike work: the leader was in east for A and in west for B/);
+  assert.doesNotMatch(pageWith("n3"), /Unlike work/);
+});
+
+test("two profiled runs get a flame graph that zooms, and whose names stay text", { skip: NO_BROWSER }, async () => {
+  const planted = "<img/src=x>";
+  const phase = [...profileFolders(example.plan.phases).values()].at(-1) as string;
+  const profiled = (name: string, stacks: Readonly<Record<string, number>>): string => {
+    const path = join(folder, name);
+    cpSync(EXAMPLE, path, { recursive: true });
+    writeProfiles(
+      path,
+      observedPhase(1, 1, stacks).profiles.map((profile) => ({ ...profile, phase })),
+    );
+    return path;
+  };
+  const path = writePair(profiled("before", { put: 1000 }), profiled("after", { put: 800, [planted]: 200 }));
+  await inBrowser(path, { width: 400, dark: false }, async (page) => {
+    const frame = "document.querySelector('.flame .grew')";
+    const percent = `Math.round(100 * ${frame}.offsetWidth / document.querySelector('.flame').offsetWidth)`;
+    assert.deepEqual(await page.evaluate(`[${frame}.textContent, ${percent}]`), [planted, 20]);
+    assert.equal(await page.evaluate(`${frame}.click(), ${percent}`), 100);
+    await fitsItsWindow(page);
   });
 });

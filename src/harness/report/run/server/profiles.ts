@@ -1,4 +1,5 @@
 /** The run report's section on CPU profiles: the top functions of each profiled phase. */
+
 import {
   type MemberProfile,
   profilePath,
@@ -6,15 +7,15 @@ import {
   type UnreadableProfile,
 } from "../../../history/profiles/files.ts";
 import type { Frame } from "../../../history/profiles/profile.ts";
+import { functionOf } from "../../../metrics/difference/functions.ts";
 import { profileFolders, topFunctions } from "../../../metrics/profiles.ts";
-import { clip, formatCount, formatDuration } from "../../../model/format.ts";
+import { formatCount, formatDuration } from "../../../model/format.ts";
 import type { Phase } from "../../../model/plan.ts";
 import type { MemberSamples } from "../../../model/server.ts";
 import { type Html, hrefOf, html } from "../../document/html.ts";
 import { dataTable } from "../../document/table.ts";
 
 const FUNCTIONS_MAX = 15;
-const NAME_MAX_LENGTH = 200;
 
 export interface PhaseProfiles {
   readonly phase: string;
@@ -58,9 +59,7 @@ ${rows.length === 0 ? null : dataTable([{ title: "function", kind: "name" }, "se
 `;
 }
 
-/** A function without its Go import path, and only the end of its file's path: reports get shared. */
-function frameText({ name, file, line }: Frame): Html {
-  const short = /\.(go|s)$/.test(file) ? name.replace(/^[^([]*\//, "") : name;
-  const place = `${file.split("/").slice(-2).join("/")}${line > 0 ? `:${line}` : ""}`;
-  return html`<code>${clip(short, NAME_MAX_LENGTH)}</code> <small class="soft">${clip(place, NAME_MAX_LENGTH)}</small>`;
+function frameText(frame: Frame): Html {
+  const { name, place } = functionOf(frame);
+  return html`<code>${name}</code> <small class="soft">${place}</small>`;
 }
