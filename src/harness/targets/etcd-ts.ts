@@ -41,6 +41,8 @@ const ANY_PACKAGE = {
   dataFormat: "etcd-ts",
   capabilities: ["membership", "disk-faults", "cpu-profiles"],
   peerDialing: "routes",
+  // V8 charges the samples of an inlined function to its caller, and no two processes inline alike.
+  profilerOptions: ["--no-turbo-inlining"],
   flags: etcdTsFlags,
 } as const satisfies Partial<ServerBuild>;
 

@@ -43,7 +43,9 @@ export async function findProgram(target: LaunchedTarget, kinds: Kinds, context:
   const found = await kindOf(target, kinds).resolve(target, context);
   const scope = context.diskHooks === true ? "files-with-hooks" : "files";
   const hash = found.identity?.hash ?? buildHash(scope, commandChecksums(found.command, context.environment));
-  return { ...withHash(describeFound(target, kinds, found), hash), command: found.command };
+  const build = withHash(describeFound(target, kinds, found), hash);
+  const options = context.profile ? (build.profilerOptions ?? []) : [];
+  return { ...build, command: found.command.toSpliced(1, 0, ...options) };
 }
 
 /** Sets the hash of a build's identity. */

@@ -33,6 +33,8 @@ export interface ResolveContext {
   readonly signal: AbortSignal;
   /** The plan's faults will use the "disk-hooks", "failpoints" or "clock" capability. Default: false. */
   readonly diskHooks?: boolean;
+  /** The members will be profiled. Default: false. */
+  readonly profile?: boolean | undefined;
 }
 
 /** Names the build in reports. */
@@ -133,6 +135,8 @@ export interface ServerBuild extends HasTraits {
   readonly knownIssues: readonly KnownIssue[];
   /** What `faultline hunt` varies in how members are started. Default: nothing. */
   readonly variations?: ServerVariations;
+  /** Options that make CPU profiles exact. They directly follow the program of a profiled process. Default: none. */
+  readonly profilerOptions?: readonly string[];
   /**
    * How a process is made to dial its peers through the proxies. "socks5", the default, sets HTTP_PROXY, which Go etcd
    * honours. With "routes", `flags` must pass `MemberSettings.peerRoutes` to the server.

@@ -43,7 +43,7 @@ export async function findBuild(named: NamedTarget, options: FindOptions): Promi
   // A comparison applies only the plan's load.
   refuseImpossible({ plan: { ...withTarget(plan, named.target, registry), faults: [] }, registry });
   const flags = { ...memberFlags(plan, registry), ...(options.profile && PROFILE_FLAGS) };
-  const launch = { ...plan, target: named.target, flags, keep: false };
+  const launch = { ...plan, target: named.target, flags, profile: options.profile, keep: false };
   const request = { ...launch, registry, environment, log, signal: interruption.signal };
   return { ...named, runtime: await findRuntime(request, reportsDir) };
 }

@@ -101,7 +101,8 @@ export function profileDifference(stacks: Readonly<Record<"a" | "b", readonly We
         .filter((call, i, all) => call !== all[i - 1]);
       topDown.add(side, stack, calls.toReversed().slice(0, FLAME_LIMITS.depth));
       const ownCalls = calls.filter(({ isRuntime }) => !isRuntime);
-      bottomUp.add(side, stack, (ownCalls.length > 0 ? ownCalls : calls).slice(0, 2));
+      // The runtime's own work goes to its entry point, because its inner functions change with each release.
+      bottomUp.add(side, stack, ownCalls.length > 0 ? ownCalls.slice(0, 2) : calls.slice(-1));
     }
   return { functions: changedFunctions(bottomUp), flame: flameOf(topDown) };
 }

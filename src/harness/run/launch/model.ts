@@ -24,6 +24,8 @@ export interface RuntimeOptions
   readonly failpoints?: boolean;
   /** Whether the plan's faults control clocks or lock sites. */
   readonly instruments?: boolean;
+  /** Whether the members will be profiled. */
+  readonly profile?: boolean | undefined;
   /** The number of members that faults may add. */
   readonly spares?: number;
   /** The users that the harness logs in as. Absent if authentication is disabled. */

@@ -47,6 +47,7 @@ export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
     target,
     others: otherTargets(plan, registry),
     flags: { ...memberFlags(plan, registry), ...(profile && PROFILE_FLAGS) },
+    profile,
     disks: diskNeeds(plan, registry),
     failpoints: usesFailpoints(plan, registry),
     instruments: usesInstruments(plan, registry),

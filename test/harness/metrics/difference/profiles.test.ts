@@ -62,6 +62,11 @@ test("namesakes in different files stay apart, and a name keeps its own digits",
     assert.equal(functionOf({ name, file: "a.ts", line: 1 }).name, name);
 });
 
+test("the scheduler of two releases of Go is the same work", () => {
+  const polling = (call: string) => [stack(500, "runtime.mcall /go/runtime/asm.s", `${call} /go/runtime/sys.s`)];
+  assert.deepEqual(changes(polling("runtime.epollwait"), polling("internal/runtime/syscall.Syscall6")), []);
+});
+
 test("a change within the sampling error is not listed", () => {
   assert.deepEqual(changes([stack(100, "put a.ts")], [stack(160, "put a.ts")]), []);
   assert.deepEqual(changes([stack(100, "put a.ts")], [stack(170, "put a.ts")]), [["put", 70, null]]);
