@@ -41,7 +41,7 @@ export const COUNTERS = [
   "gcCycles",
   "gcPauseSeconds",
 ] as const;
-export type Counter = (typeof COUNTERS)[number];
+type Counter = (typeof COUNTERS)[number];
 export type Counters = Readonly<Partial<Record<Counter, number>>>;
 
 /** The counters for which `read` has a value. Undefined if there is none. */

@@ -93,6 +93,7 @@ export function profileDifference(stacks: Readonly<Record<"a" | "b", readonly We
   const matches = matchFunctions(framesIn(stacks.a), framesIn(stacks.b));
   const topDown = new CostTree({ name: "all", place: "" });
   const bottomUp = new CostTree(topDown.named);
+  const totals = new Map<Named, CostTree>();
   for (const side of ["a", "b"] as const)
     for (const stack of stacks[side]) {
       // Direct recursion counts as one call, so that stacks match whatever their depth.
@@ -100,11 +101,15 @@ export function profileDifference(stacks: Readonly<Record<"a" | "b", readonly We
         .map((frame) => matches.get(frame) as ProfiledFunction)
         .filter((call, i, all) => call !== all[i - 1]);
       topDown.add(side, stack, calls.toReversed().slice(0, FLAME_LIMITS.depth));
+      for (const call of new Set(calls)) {
+        if (!totals.has(call)) totals.set(call, new CostTree(call));
+        totals.get(call)?.add(side, stack, []);
+      }
       const ownCalls = calls.filter(({ isRuntime }) => !isRuntime);
       // The runtime's own work goes to its entry point, because its inner functions change with each release.
       bottomUp.add(side, stack, ownCalls.length > 0 ? ownCalls.slice(0, 2) : calls.slice(-1));
     }
-  return { functions: changedFunctions(bottomUp), flame: flameOf(topDown) };
+  return { functions: changedFunctions(bottomUp), flame: flameOf(topDown, totals) };
 }
 
 function framesIn(stacks: readonly Stack[]): ReadonlySet<Frame> {
@@ -122,12 +127,15 @@ function changedFunctions(bottomUp: CostTree): readonly FunctionChange[] {
 }
 
 /** Keeps the widest frames. The sort is stable and no callee is wider than its caller, so they form a tree. */
-function flameOf(root: CostTree): FlameFrame {
+function flameOf(root: CostTree, totals: ReadonlyMap<Named, CostTree>): FlameFrame {
   const visible = root.descendants().filter(({ widthNs }) => widthNs >= FLAME_LIMITS.shareMin * root.widthNs);
   const kept = new Set(visible.sort((x, y) => y.widthNs - x.widthNs).slice(0, FLAME_LIMITS.frames));
   const frameOf = (node: CostTree): FlameFrame => {
     const callees = node.childrenByGrowth().filter((child) => kept.has(child));
-    return { ...node.change, callees: callees.map(frameOf) };
+    // Below a new or renamed caller every stack is new, so a frame counts only if its function changed as a whole.
+    const total = totals.get(node.named) ?? node;
+    const isSignificant = node.change.isSignificant && total.change.isSignificant && total.growthNs * node.growthNs > 0;
+    return { ...node.change, isSignificant, callees: callees.map(frameOf) };
   };
   return frameOf(root);
 }

@@ -3,7 +3,7 @@ import type { CostChange, FlameFrame } from "../../metrics/difference/profiles.t
 import { formatDuration } from "../../model/format.ts";
 import { type Html, html } from "../document/html.ts";
 
-/** The share of red or blue in a frame's colour, in percent: for the least change, and for a frame of one build only. */
+/** The percentage of red or blue in a frame: for the least change, and for a frame that only one build has. */
 const TINT = { min: 12, max: 65 } as const;
 
 export const FLAME_STYLE = `
@@ -23,7 +23,7 @@ export const FLAME_STYLE = `
 export function flameFigure(root: FlameFrame): Html {
   const graph = (side: "aNs" | "bNs"): Html => html`<form class="flame">${frameHtml(root, null, side)}</form>`;
   return html`<figure><h3>Differential flame graph</h3>
-<figcaption>Width is B's CPU per request, and callers are above their callees. Red grew, blue shrank, and grey is within the sampling error. What grew the most is on the left. Click a frame to zoom in, and the top one to zoom out.</figcaption>
+<figcaption>Width is B's CPU per request, and callers are above their callees. Red grew, blue shrank, and grey is within the sampling error or only has another caller. What grew the most is on the left. Click a frame to zoom in, and the top one to zoom out.</figcaption>
 ${graph("bNs")}
 <details><summary>With A's widths, which shows the code that B no longer runs</summary>${graph("aNs")}</details></figure>
 `;

@@ -67,6 +67,15 @@ test("the scheduler of two releases of Go is the same work", () => {
   assert.deepEqual(changes(polling("runtime.epollwait"), polling("internal/runtime/syscall.Syscall6")), []);
 });
 
+test("a function that only got another caller has not changed", () => {
+  const { functions, flame } = profileDifference({
+    a: [stack(500, "put a.ts")],
+    b: [stack(500, "wrap a.ts", "put a.ts")],
+  });
+  const [wrap, before] = flame.callees;
+  assert.deepEqual([functions, before?.isSignificant, wrap?.callees[0]?.isSignificant], [[], false, false]);
+});
+
 test("a change within the sampling error is not listed", () => {
   assert.deepEqual(changes([stack(100, "put a.ts")], [stack(160, "put a.ts")]), []);
   assert.deepEqual(changes([stack(100, "put a.ts")], [stack(170, "put a.ts")]), [["put", 70, null]]);
