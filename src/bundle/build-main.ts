@@ -1,7 +1,7 @@
 /**
  * The step of `npm run build` that bundles each program into one script, with its position table, its code cache and
  * the licences of the packages in it, and does the same for testcontainers. A bundle is rebuilt only if one of its
- * inputs has changed.
+ * inputs has changed. `--servers` builds only what a source target runs.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -170,10 +170,12 @@ function licences(inputs: readonly string[]): string {
 }
 
 const update = incrementalUpdate(ROOT, COMMON_INPUTS);
-await Promise.all([
-  ...PROGRAMS.map((program) =>
-    update(program, [bundleFile(program), cacheFile(bundleFile(program))], () => writeBundle(program)),
-  ),
-  update("faultline", [bundleFile("faultline")], () => writeBundle("faultline")),
-  update("testcontainers", [TESTCONTAINERS_FILE], writeTestcontainers),
-]);
+const updateProgram = (program: Program): Promise<void> =>
+  update(program, [bundleFile(program), cacheFile(bundleFile(program))], () => writeBundle(program));
+if (process.argv.includes("--servers")) await Promise.all([updateProgram("etcd"), updateProgram("mutants")]);
+else
+  await Promise.all([
+    ...PROGRAMS.map(updateProgram),
+    update("faultline", [bundleFile("faultline")], () => writeBundle("faultline")),
+    update("testcontainers", [TESTCONTAINERS_FILE], writeTestcontainers),
+  ]);

@@ -3,6 +3,7 @@
 import * as commander from "commander";
 import { EXIT } from "../../harness/model/exit.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { withPinnedSources } from "../../harness/targets/source/pinned.ts";
 import { type Declarations, flagOf, type Option, type Values } from "./option.ts";
 import { publishResult, publishUnfinished } from "./outputs.ts";
 import { print } from "./print.ts";
@@ -61,7 +62,7 @@ export function defineCommand<All extends Declarations>(definition: Definition<A
       }
       publishUnfinished(name, values);
       const path = parent.parent === null ? [name] : [parent.name(), name];
-      const result = await run(values as Values<All>, commandLine(path, options, texts));
+      const result = await withPinnedSources(() => run(values as Values<All>, commandLine(path, options, texts)));
       if (typeof result === "number") return exit(result);
       if ("outcome" in result) return exit(await publishResult(result, values));
       await print(values["json"] ? JSON.stringify(result.json, null, 2) : result.text);

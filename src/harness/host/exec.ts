@@ -14,6 +14,8 @@ export interface CommandOptions {
   readonly folder?: string;
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
+  /** How much of the end of stdout is kept. Default: 65,536. */
+  readonly keptCharacters?: number;
 }
 
 /** A command failed. The message is one line with the command, how it ended, and the last line of its stderr. */
@@ -21,9 +23,12 @@ export class CommandFailure extends Error {
   override readonly name = "CommandFailure";
   /** The end of the command's stderr. */
   readonly stderr: string;
-  constructor(message: string, stderr = "") {
+  /** The end of its stdout. */
+  readonly stdout: string;
+  constructor(message: string, stderr = "", stdout = "") {
     super(message);
     this.stderr = stderr;
+    this.stdout = stdout;
   }
 }
 
@@ -43,7 +48,7 @@ export async function runCommand(command: readonly string[], options: CommandOpt
     stdio: ["ignore", "pipe", "pipe"],
   });
   watchChild(child, "tree");
-  const output = collect(child.stdout);
+  const output = collect(child.stdout, options.keptCharacters);
   const errors = collect(child.stderr);
   const end = (): void => {
     if (child.pid !== undefined) killGroup(child.pid);
@@ -60,18 +65,18 @@ export async function runCommand(command: readonly string[], options: CommandOpt
       throw new CommandFailure(`${command.join(" ")}: ${outcome.message}`);
     }
     const why = options.signal.aborted ? "was interrupted" : ends.aborted ? "timed out" : `exited with ${outcome}`;
-    throw new CommandFailure(`${command.join(" ")} ${why}: ${lastLine(errors()) || "no output"}`, errors());
+    throw new CommandFailure(`${command.join(" ")} ${why}: ${lastLine(errors()) || "no output"}`, errors(), output());
   } finally {
     ends.removeEventListener("abort", end);
   }
 }
 
 /** Keeps the end of a stream's output. */
-function collect(stream: NodeJS.ReadableStream): () => string {
+function collect(stream: NodeJS.ReadableStream, keptCharacters = OUTPUT_KEPT_CHARACTERS): () => string {
   let text = "";
   stream.setEncoding("utf8");
   stream.on("data", (part: string) => {
-    text = (text + part).slice(-OUTPUT_KEPT_CHARACTERS);
+    text = (text + part).slice(-keptCharacters);
   });
   return () => text;
 }

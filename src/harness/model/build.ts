@@ -12,6 +12,8 @@ export interface BuildIdentity {
    * the records of releases up to 4da1c54c.
    */
   readonly hash?: string;
+  /** For a source target, the hash of the git tree that was built, with any uncommitted changes. */
+  readonly tree?: string;
 }
 
 /**
@@ -52,7 +54,7 @@ export function hashedBuildText(build: BuildIdentity): string {
 }
 
 /** Formats a build's commit: "f09421d" or "f09421d-dirty". Null if it has none. */
-export function commitText({ commit, dirty }: BuildIdentity): string | null {
+export function commitText({ commit, dirty }: Pick<BuildIdentity, "commit" | "dirty">): string | null {
   return commit === null ? null : `${commit.slice(0, SHORT_HASH_DIGITS)}${dirty ? "-dirty" : ""}`;
 }
 

@@ -105,6 +105,17 @@ export interface EtcdTsTarget extends HasTraits {
   readonly kind: "ts";
   /** A built checkout or an installed package of faultline. Default: this package. */
   readonly directory?: string;
+  /** The source to build, in place of `directory`. */
+  readonly source?: GitSource;
+}
+
+/** Source code in a git repository on this machine. */
+export interface GitSource {
+  readonly kind: "git";
+  /** The path of a checkout or of a bare repository. */
+  readonly repository: string;
+  /** A branch, a tag or any other name of a commit. Default: the working tree, with its uncommitted changes. */
+  readonly revision?: string;
 }
 
 /** This package's server with one of the seeded bugs in src/mutants. */
@@ -118,7 +129,7 @@ export interface GoEtcdTarget extends HasTraits {
   readonly source: EtcdSource;
   /** The server is built with gofail's failpoints. */
   readonly failpoints?: true;
-  /** The release is built with hooks in Go's clocks and mutexes. */
+  /** The server is built with hooks in Go's clocks and mutexes. */
   readonly instrumented?: true;
 }
 
@@ -180,12 +191,13 @@ export function memberCount(target: Target, planned: number): number {
   return roleOf(target)?.count ?? planned;
 }
 
-/** Where a Go etcd comes from: an existing binary, or a release that is found or built. */
+/** Where a Go etcd comes from: an existing binary, a release that is found or built, or a repository. */
 export type EtcdSource =
   /** A path, or a name looked up on the PATH. */
   | { readonly kind: "binary"; readonly binary: string }
   /** An etcd release, such as "3.7.3". */
-  | { readonly kind: "version"; readonly version: string };
+  | { readonly kind: "version"; readonly version: string }
+  | GitSource;
 
 /** Flags for every member, keyed by etcd's flag name without the leading dashes. */
 export type PlanFlags = Readonly<Record<string, string | number | boolean>>;

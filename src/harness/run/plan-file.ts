@@ -27,6 +27,8 @@ import { secretsIn } from "../secrets/find.ts";
 import { addSecrets, addSecretsOfPlan } from "../secrets/known.ts";
 import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { isTargetPath } from "../targets/file/kind.ts";
+import { shellWord } from "../../base/shell-word.ts";
+import { isSourceTarget } from "../targets/source/spec.ts";
 import { unpackFiles } from "./embedded-files.ts";
 
 /** Random seeds have at most six digits, so that they are easy to copy. */
@@ -39,7 +41,7 @@ export interface PlanFileOptions extends PlanOverrides {
   readonly thresholdFile?: string | undefined;
   /** The kinds of target, fault, workload and check that the plan may name. Default: the built-in ones. */
   readonly registry?: Registry | undefined;
-  /** The user's consent to the plan's plugins, target file, commands, variables and flags. Default: false. */
+  /** The user's consent to the plan's plugins, targets, commands, variables and flags. Default: false. */
   readonly trust?: boolean | undefined;
   /** The file's content, if the caller has read it already. */
   readonly text?: string | undefined;
@@ -95,6 +97,7 @@ export async function loadPlanText(
     if (error instanceof PlanError || registry === BUILT_IN) throw error;
     throw new PluginError(`${name}: a plugin failed while the plan was validated: ${messageOf(error)}`);
   }
+  if (!trust) refuseUntrustedSources({ plan, registry }, options, source);
   if (!trust) refuseUntrustedApps(plan, source);
   if (trust && plan.apps !== undefined) unpackFiles(text, name, folder);
   if (!trust) refuseUntrustedEnv(plan, source);
@@ -103,6 +106,17 @@ export async function loadPlanText(
   refuseRedacted(plan, source);
   if (thresholdFile === undefined) return { plan, registry };
   return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };
+}
+
+/** Throws `PlanError` if the plan would build source code that the overrides do not name. */
+function refuseUntrustedSources({ plan, registry }: LoadedPlan, overrides: PlanOverrides, source: string): void {
+  const initial = formatTarget(plan.target, registry.targets);
+  if (overrides.target == null && isSourceTarget(initial)) refuseUntrusted(initial, source);
+  const others = plan.faults.flatMap(
+    ({ fault }) => registry.faults.find(({ name }) => name === fault.kind)?.programs?.(fault) ?? [],
+  );
+  for (const text of others.filter(isSourceTarget))
+    if (text !== overrides.upgradeTo) refuseUntrusted(text, source, `--upgrade-to ${shellWord(text)} or --trust`);
 }
 
 /** Throws `PlanError` for a setting that another override would silently replace. */

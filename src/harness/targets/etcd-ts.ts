@@ -1,5 +1,6 @@
 /**
- * The targets `ts`, `ts=DIR` and `mutant:NAME`: this package's etcd-ts, another package's, and one with a seeded bug.
+ * The targets `ts`, `ts=DIR`, `ts@git:DIR` and `mutant:NAME`: this package's etcd-ts, another package's, one that is
+ * built from source, and one with a seeded bug.
  */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
@@ -9,7 +10,11 @@ import { MEMBER_NODE_OPTIONS, nodeCommand } from "../../base/node-options.ts";
 import { MUTANT_NAMES } from "../../mutants/names.ts";
 import { CommandFailure, runCommand } from "../host/exec.ts";
 import { type BuildIdentity, buildText } from "../model/build.ts";
-import type { EtcdTsTarget, MutantTarget } from "../model/plan.ts";
+import type { EtcdTsTarget, GitSource, MutantTarget } from "../model/plan.ts";
+import { withBuildErrors } from "./build-errors.ts";
+import { buildTsSource } from "./source/build-ts.ts";
+import { pinned } from "./source/pinned.ts";
+import { formatSource, parseSource, whyNotSource } from "./source/spec.ts";
 import { buildHash, fileChecksum } from "./build-hash.ts";
 import { etcdFlags } from "./command-line.ts";
 import { OWN_ROOT, packageIdentity } from "./package-identity.ts";
@@ -46,23 +51,43 @@ const ANY_PACKAGE = {
   flags: etcdTsFlags,
 } as const satisfies Partial<ServerBuild>;
 
+/** A build that has the mutants' program too. */
+const WITH_HOOKS = {
+  ...ANY_PACKAGE,
+  capabilities: [...ANY_PACKAGE.capabilities, "disk-hooks", "catch-up-entries", "failpoints", "clock", "peer-tls"],
+  variations: { flags: variedFlags(7, 0) },
+} as const satisfies Partial<ServerBuild>;
+/** Go etcd's suffixes are accepted, and change nothing: the hooks are used whenever a plan needs them. */
+const HOOK_SUFFIXES = /(\+failpoints|\+instrumented){1,2}$/;
+
 export const ETCD_TS: TargetKind<EtcdTsTarget> = {
   name: "ts",
   implementation: "other",
-  description: "etcd-ts: this package's, or that of the built checkout or installed package in DIR.",
-  forms: ["ts", "ts=DIR"],
+  description: "etcd-ts: this package's, that of a built package in DIR, or a checkout, which is built on first use.",
+  forms: ["ts", "ts=DIR", "ts@git:DIR[#REVISION]"],
   parse(text) {
     if (text === "ts") return { kind: "ts" };
+    const source = parseSource(text.replace(HOOK_SUFFIXES, ""));
+    if (source !== null) return { kind: "ts", source };
     return text.startsWith("ts=") && text !== "ts=" ? { kind: "ts", directory: text.slice("ts=".length) } : null;
   },
+  whyInvalid: whyNotSource,
   guess(text) {
     if (text === "etcd-ts") return "ts";
     return text !== "" && existsSync(join(text, "package.json")) ? `ts=${text}` : null;
   },
-  format: ({ directory }) => (directory === undefined ? "ts" : `ts=${directory}`),
-  resolve: ({ directory }, context) =>
-    directory === undefined ? ownExecutable(null, context) : findInPackage(directory, context),
-  describe: ({ directory }) => (directory === undefined ? ownBuild(null) : ANY_PACKAGE),
+  format({ directory, source }) {
+    if (source) return formatSource("ts", source);
+    return directory === undefined ? "ts" : `ts=${directory}`;
+  },
+  resolve({ directory, source }, context) {
+    if (source) return findSourceBuild(source, context);
+    return directory === undefined ? ownExecutable(null, context) : findInPackage(directory, context);
+  },
+  describe({ directory, source }) {
+    if (source) return WITH_HOOKS;
+    return directory === undefined ? ownBuild(null) : ANY_PACKAGE;
+  },
 };
 
 export const MUTANT: TargetKind<MutantTarget> = {
@@ -86,10 +111,10 @@ export const MUTANT: TargetKind<MutantTarget> = {
   describe: ({ name }) => ownBuild(name),
 };
 
-/** The command that starts this package's server: the regular one if `mutant` is null. */
-export function etcdTsCommand(mutant: string | null): readonly string[] {
-  if (mutant === null) return memberCommand(join(SOURCE_ROOT, "etcd", "main.js"));
-  return [...memberCommand(join(SOURCE_ROOT, "mutants", "main.js")), mutant];
+/** The command that starts a server of this package, or of that in `folder`: the regular one if `mutant` is null. */
+export function etcdTsCommand(mutant: string | null, folder: string = SOURCE_ROOT): readonly string[] {
+  if (mutant === null) return memberCommand(join(folder, "etcd", "main.js"));
+  return [...memberCommand(join(folder, "mutants", "main.js")), mutant];
 }
 
 function memberCommand(main: string): readonly string[] {
@@ -106,10 +131,9 @@ function etcdTsFlags(member: MemberSettings): readonly string[] {
 
 function ownBuild(mutant: string | null): Partial<ServerBuild> {
   return {
-    ...ANY_PACKAGE,
-    capabilities: [...ANY_PACKAGE.capabilities, "disk-hooks", "catch-up-entries", "failpoints", "clock", "peer-tls"],
+    ...WITH_HOOKS,
     flagCheck: [...etcdTsCommand(null), "--version"],
-    variations: { flags: variedFlags(7, 0), ...(mutant === "tiny-knobs" && { seedVariable: "FAULTLINE_KNOBS" }) },
+    variations: { ...WITH_HOOKS.variations, ...(mutant === "tiny-knobs" && { seedVariable: "FAULTLINE_KNOBS" }) },
     async image(context, builder) {
       const variant = variantOf(mutant, context);
       const image = await builder.fromStage(variant === null ? "etcd-ts" : "etcd-ts-mutant");
@@ -149,6 +173,14 @@ async function findInPackage(directory: string, context: ResolveContext): Promis
   }
   const identity = await serverIdentity(root, context);
   return { command: memberCommand(main), label: `etcd-ts ${buildText(identity)}`, identity };
+}
+
+async function findSourceBuild(source: GitSource, context: ResolveContext): Promise<Executable> {
+  const building = pinned(formatSource("ts", source), () => buildTsSource(source, context));
+  const built = await withBuildErrors(building, context.signal);
+  const identity = { ...(await serverIdentity(built.root, context)), ...built.identity };
+  const command = etcdTsCommand(variantOf(null, context), join(built.root, "dist", "src"));
+  return { command, label: `etcd-ts ${buildText(identity)}`, identity };
 }
 
 async function serverIdentity(root: string, context: ResolveContext): Promise<BuildIdentity> {

@@ -1,11 +1,11 @@
 /** Builds releases of Go etcd from source into the user's cache. */
 import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { homedir } from "node:os";
-import { isAbsolute, join } from "node:path";
+import { join } from "node:path";
 import { makeDirectories } from "../../env/node/directories.ts";
 import { type CommandOptions, runCommand } from "../host/exec.ts";
-import { enableFailpoints, type Go } from "./go-etcd-failpoints.ts";
-import { writeOverlay } from "./go-overlay.ts";
+import { cacheRoot } from "./cache.ts";
+import { copyWithFailpoints } from "./go-etcd-failpoints.ts";
+import { BUILD_TIMEOUT_MS, goFor, instrumentingGo } from "./go-toolchain.ts";
 import { TargetError } from "./target.ts";
 
 const MODULE = "go.etcd.io/etcd/server/v3";
@@ -14,7 +14,6 @@ const BUILDABLE = /^3\.([4-9]|\d\d+)\./;
 /** Go cannot download 3.4 by its version, because the path of its module lacks "/v3". It is cloned from here. */
 const REPOSITORY = "https://github.com/etcd-io/etcd";
 const CHECKOUT = "checkout";
-const BUILD_TIMEOUT_MS = 20 * 60_000;
 const BUILD_PREFIX = ".building-";
 /** A build folder older than this was left by a killed process. */
 const ABANDONED_MS = 60 * 60_000;
@@ -36,14 +35,9 @@ interface BuildOptions {
   readonly signal: AbortSignal;
 }
 
-/**
- * The cache of Go etcd releases, with a folder for each version. As the XDG specification says, a relative
- * XDG_CACHE_HOME is ignored.
- */
+/** The cache of Go etcd releases, with a folder for each version. */
 export function cacheFolder(environment: NodeJS.ProcessEnv): string {
-  const configured = environment["XDG_CACHE_HOME"] ?? "";
-  const base = isAbsolute(configured) ? configured : join(environment["HOME"] ?? homedir(), ".cache");
-  return join(base, "faultline", "etcd");
+  return join(cacheRoot(environment), "etcd");
 }
 
 /** What a build adds to a release. */
@@ -97,30 +91,21 @@ export async function buildGoProgram(program: GoProgram, folder: string, options
   makeDirectories(cache);
   removeAbandoned(cache);
   const work = mkdtempSync(join(cache, `${BUILD_PREFIX}${version}-`));
-  const environment = {
-    ...options.environment,
-    CGO_ENABLED: program.cgoTags === undefined ? "0" : "1",
-    GO111MODULE: "on",
-    GOWORK: "off",
-  };
-  const command = { environment, folder: work, signal: options.signal, timeoutMs: BUILD_TIMEOUT_MS };
+  const command = { ...options, folder: work, timeoutMs: BUILD_TIMEOUT_MS };
   const root = "repository" in main ? join(work, CHECKOUT) : work;
-  const go: Go = async (...args) => {
-    const output = await runCommand(["go", ...args], { ...command, folder: root });
-    if (output === null) throw new TargetError(program.withoutGo);
-    return output;
-  };
+  const build = { ...options, folder: root, usesCgo: program.cgoTags !== undefined, withoutGo: program.withoutGo };
+  const go = goFor(build);
   try {
     if ("source" in main) writeFileSync(join(work, "main.go"), main.source);
     if ("repository" in main) await clone(main.repository, `v${version}`, command);
     else await go("mod", "init", `faultline/${name}`);
     options.log(`building ${name} ${version} from its source: this takes a minute or more, and is cached`);
     if (root === work) await go("get", `${module}@v${version}`);
-    const flags = program.instrumented === true ? [await writeOverlay(join(work, "overlay"), go)] : [];
-    const copy = program.failpoints === true ? await enableFailpoints(module, work, go) : null;
-    if (program.cgoTags !== undefined) flags.push(`-tags=${program.cgoTags.join(",")}`);
+    const compiler = program.instrumented === true ? await instrumentingGo(build, join(work, "overlay")) : go;
+    const copy = program.failpoints === true ? await copyWithFailpoints(module, work, go) : null;
+    const flags = program.cgoTags === undefined ? [] : [`-tags=${program.cgoTags.join(",")}`];
     flags.push("-ldflags=-s -w", "-o", root === work ? name : join("..", name));
-    await go("build", "-mod=mod", "-trimpath", ...flags, "path" in main ? main.path : ".");
+    await compiler("build", "-mod=mod", "-trimpath", ...flags, "path" in main ? main.path : ".");
     if (copy !== null) rmSync(copy, { recursive: true });
     for (const used of [CHECKOUT, "overlay"]) rmSync(join(work, used), { recursive: true, force: true });
     moveInto(work, folder, name);

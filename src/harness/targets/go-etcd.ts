@@ -1,15 +1,20 @@
 /**
- * The targets `etcd`, `etcd=BINARY` and `etcd@VERSION`: Go etcd, with `+failpoints` if it is built with gofail, and
- * `+instrumented` for a release with the hooks of go-overlay.ts.
+ * The targets `etcd`, `etcd=BINARY`, `etcd@VERSION` and `etcd@git:DIR`: Go etcd, with `+failpoints` if it is built with
+ * gofail, and `+instrumented` if it is built with the hooks of go-overlay.ts.
  */
 
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { CommandFailure, runCommand } from "../host/exec.ts";
-import { isSystemError } from "../model/exit.ts";
+import { runCommand } from "../host/exec.ts";
+import { commitText } from "../model/build.ts";
 import { knownIssuesOf } from "../model/known-issues.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
-import type { EtcdSource, GoEtcdTarget } from "../model/plan.ts";
+import type { EtcdSource, GitSource, GoEtcdTarget } from "../model/plan.ts";
+import { withBuildErrors } from "./build-errors.ts";
+import { buildGoSource } from "./source/build-go.ts";
+import { pinned } from "./source/pinned.ts";
+import type { SourceIdentity } from "./source/snapshot.ts";
+import { formatSource, parseSource, whyNotSource } from "./source/spec.ts";
 import { buildHash, commandChecksums } from "./build-hash.ts";
 import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
 import { overlayDigest } from "./go-overlay.ts";
@@ -32,6 +37,7 @@ const WITH_FAILPOINTS = "+failpoints";
 const INSTRUMENTED = "+instrumented";
 /** Earlier releases lack many of the points, and the flags that trigger them. */
 const HAS_FAILPOINTS = /^3\.([6-9]|\d\d+)\./;
+const NO_FAILPOINTS = "failpoints need etcd 3.6 or newer";
 const VERSION_TIMEOUT_MS = 20_000;
 const ADVICE = `name another with --target etcd=BINARY, or build one with --target etcd@${NEWEST_ETCD}`;
 
@@ -44,18 +50,21 @@ export interface GoEtcd {
   readonly compiler: string;
   /** The `Git SHA` that `--version` prints. Absent if the binary was built without one, as by a plain `go build`. */
   readonly commit?: string;
+  /** What a source target was built from. */
+  readonly builtFrom?: SourceIdentity;
 }
 
 export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   name: "etcd",
   implementation: "go-etcd",
-  description: "Go etcd: the one on the PATH, a given binary, or a release, which is built on first use.",
+  description: "Go etcd: the one on the PATH, a given binary, or a release or checkout, which is built on first use.",
   forms: [
     "etcd",
     "etcd=BINARY",
     `etcd@${NEWEST_ETCD}`,
     `etcd@${NEWEST_ETCD}+failpoints`,
     `etcd@${NEWEST_ETCD}+instrumented`,
+    "etcd@git:DIR[#REVISION]",
   ],
   parse(text) {
     const target = parseVariant(text);
@@ -65,7 +74,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     const target = parseVariant(text);
     if (target !== null) return `"${text}": ${whyImpossible(target)}`;
     const [, minor, suffix = ""] = /^etcd@v?(\d+\.\d+)(?:\.x)?(\+[a-z+]+)?$/.exec(text) ?? [];
-    return minor === undefined ? null : `"${text}" lacks the patch version, as in etcd@${minor}.0${suffix}`;
+    return minor === undefined ? whyNotSource(text) : `"${text}" lacks the patch version, as in etcd@${minor}.0${suffix}`;
   },
   guess(text) {
     const [, version] = /^(?:etcd[-@:]?)?v?(\d+\.\d+\.\d+(?:[-+].*)?)$/.exec(text) ?? [];
@@ -75,6 +84,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   format(target) {
     const { source, failpoints } = target;
     const suffix = suffixOf(target);
+    if (source.kind === "git") return `${formatSource("etcd", source)}${suffix}`;
     if ("version" in source) return `etcd@${source.version}${suffix}`;
     return source.binary === "etcd" && !failpoints ? "etcd" : `etcd=${source.binary}${suffix}`;
   },
@@ -99,12 +109,13 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     return {
       dataFormat: "Go etcd",
       ...(version === undefined ? {} : { version }),
+      ...(version !== undefined && source.kind !== "git" && { release: version }),
       ...(instrumented && { stock: { kind: "etcd", source } }),
       capabilities,
       knownIssues: knownIssuesOf(version),
       variations: { ...(minor >= 5 && { assertions: { ETCD_VERIFY: "all" } }), flags: variedFlags(minor, patch) },
       image: (context, builder) => findImage(target, context, builder),
-      hasLocalImage: source.kind === "binary" || suffixOf(target) !== "",
+      hasLocalImage: source.kind !== "version" || suffixOf(target) !== "",
     };
   },
 };
@@ -123,9 +134,10 @@ function parseVariant(text: string): GoEtcdTarget | null {
 }
 
 function whyImpossible({ source, failpoints, instrumented }: GoEtcdTarget): string | null {
+  if (source.kind === "git") return null;
   if (source.kind === "binary")
-    return instrumented ? `only a release can be instrumented, as in etcd@${NEWEST_ETCD}${INSTRUMENTED}` : null;
-  return failpoints && !HAS_FAILPOINTS.test(source.version) ? "failpoints need etcd 3.6 or newer" : null;
+    return instrumented ? `only a release or a checkout can be instrumented, as in etcd@${NEWEST_ETCD}${INSTRUMENTED}` : null;
+  return failpoints && !HAS_FAILPOINTS.test(source.version) ? NO_FAILPOINTS : null;
 }
 
 function suffixOf({ failpoints, instrumented }: BuildVariant): string {
@@ -133,6 +145,8 @@ function suffixOf({ failpoints, instrumented }: BuildVariant): string {
 }
 
 function parsePlain(text: string): GoEtcdTarget | null {
+  const source = parseSource(text);
+  if (source !== null) return { kind: "etcd", source };
   const argument = text.slice("etcd=".length);
   if (text === "etcd" || (text.startsWith("etcd=") && argument !== ""))
     return { kind: "etcd", source: { kind: "binary", binary: argument || "etcd" } };
@@ -161,13 +175,14 @@ async function findImage(
 }
 
 function nameOf(
-  { binary, version, compiler, commit }: GoEtcd,
+  { binary, version, compiler, commit, builtFrom }: GoEtcd,
   variant: BuildVariant,
   context: ResolveContext,
 ): BuildName {
-  const label = `etcd ${version}${suffixOf(variant)} (${compiler})`;
+  const origin = builtFrom === undefined ? "" : `${commitText(builtFrom)}, `;
+  const label = `etcd ${version}${suffixOf(variant)} (${origin}${compiler})`;
   const hash = buildHash("files", commandChecksums([binary], context.environment));
-  return { label, identity: { version, commit: commit ?? null, dirty: false, hash } };
+  return { label, identity: { version, commit: commit ?? null, dirty: false, ...builtFrom, hash } };
 }
 
 /**
@@ -179,17 +194,19 @@ export async function findGoEtcd(
   context: ResolveContext,
   variant: BuildVariant = {},
 ): Promise<GoEtcd> {
-  try {
-    return await (source.kind === "binary"
-      ? findBinary(source.binary, context)
-      : findRelease(source.version, variant, context));
-  } catch (error) {
-    context.signal.throwIfAborted();
-    if (error instanceof CommandFailure) throw new TargetError(error.message);
-    // A failed system call means that the cache is not writable.
-    if (isSystemError(error)) throw new TargetError(`${error.message}; set XDG_CACHE_HOME to a writable folder`);
-    throw error;
-  }
+  const { signal } = context;
+  if (source.kind === "binary") return await withBuildErrors(findBinary(source.binary, context), signal);
+  if (source.kind === "version") return await withBuildErrors(findRelease(source.version, variant, context), signal);
+  return await withBuildErrors(findSourceBuild(source, variant, context), signal);
+}
+
+async function findSourceBuild(source: GitSource, variant: BuildVariant, context: ResolveContext): Promise<GoEtcd> {
+  const text = `${formatSource("etcd", source)}${suffixOf(variant)}`;
+  const { binary, identity } = await pinned(text, () => buildGoSource(source, variant, context));
+  const etcd = await findBinary(binary, context);
+  if (variant.failpoints && !HAS_FAILPOINTS.test(etcd.version))
+    throw new TargetError(`${text} is etcd ${etcd.version}, but ${NO_FAILPOINTS}`);
+  return { ...etcd, builtFrom: identity };
 }
 
 /** Finds the binary that `etcd=BINARY` names. A relative path starts at the working directory. */

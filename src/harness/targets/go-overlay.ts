@@ -5,12 +5,13 @@
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Go } from "./go-etcd-failpoints.ts";
 import { CLOCK_HOOKS, LOCK_HOOKS, SITE_HOOKS } from "./go-hooks.ts";
 import { TargetError } from "./target.ts";
 
 /** The hooks use the runtime's internals, so an anchor that still matches does not show that a release works. */
 const GO_RELEASE = "1.26";
+/** The toolchain to download if the user has another release. */
+const GO_DOWNLOAD = `go${GO_RELEASE}.8`;
 const PLATFORM = "linux/amd64";
 
 /** Text that must occur exactly once in its file, and its replacement, in which `$&` stands for it. */
@@ -44,18 +45,40 @@ export function overlayDigest(): string {
 }
 
 /** What `go env -json` reports of a toolchain. */
-export type GoEnvironment = Readonly<Record<(typeof VARIABLES)[number], string>>;
-const VARIABLES = ["GOVERSION", "GOOS", "GOARCH", "GOROOT", "GOMODCACHE"] as const;
+export type GoEnvironment = Readonly<Record<(typeof GO_VARIABLES)[number], string>>;
+export const GO_VARIABLES = ["GOVERSION", "GOOS", "GOARCH", "GOROOT", "GOMODCACHE"] as const;
+
+/**
+ * The toolchain to download and copy for an instrumented build, such as "go1.26.8". Null if `go` will do as it is, or
+ * if no toolchain would on its platform.
+ */
+export function toolchainFor(go: GoEnvironment): string | null {
+  if (platformOf(go) !== PLATFORM) return null;
+  if (!isSupportedRelease(go)) return GO_DOWNLOAD;
+  return go.GOROOT.startsWith(`${go.GOMODCACHE}/`) ? go.GOVERSION : null;
+}
+
+/** Throws `TargetError` unless the hooks were written for this release and platform. */
+export function refuseUnsupported(go: GoEnvironment): void {
+  if (!isSupportedRelease(go) || platformOf(go) !== PLATFORM)
+    throw refusal(`this build would use ${go.GOVERSION} for ${platformOf(go)}`);
+}
+
+function isSupportedRelease({ GOVERSION }: GoEnvironment): boolean {
+  return /^go(\d+\.\d+)/.exec(GOVERSION)?.[1] === GO_RELEASE;
+}
+
+function platformOf({ GOOS, GOARCH }: GoEnvironment): string {
+  return `${GOOS}/${GOARCH}`;
+}
+
+function refusal(why: string): TargetError {
+  return new TargetError(`+instrumented needs Go ${GO_RELEASE} for ${PLATFORM}, but ${why}`);
+}
 
 /** The overlay's files by their paths in GOROOT. Throws `TargetError` if this toolchain cannot be instrumented. */
 export function overlayFiles(go: GoEnvironment, read: (path: string) => string): ReadonlyMap<string, string> {
-  const refusal = (why: string): TargetError =>
-    new TargetError(`+instrumented needs an installed Go ${GO_RELEASE} for ${PLATFORM} on the PATH, but ${why}`);
-  const platform = `${go.GOOS}/${go.GOARCH}`;
-  if (/^go(\d+\.\d+)/.exec(go.GOVERSION)?.[1] !== GO_RELEASE || platform !== PLATFORM)
-    throw refusal(`this build would use ${go.GOVERSION} for ${platform}`);
-  if (go.GOROOT.startsWith(`${go.GOMODCACHE}/`))
-    throw refusal(`${go.GOVERSION} is a downloaded toolchain, whose files Go does not overlay`);
+  refuseUnsupported(go);
   const files = new Map(Object.entries(ADDED));
   for (const [file, patches] of Object.entries(PATCHES)) {
     let text = read(join(go.GOROOT, "src", file));
@@ -69,10 +92,9 @@ export function overlayFiles(go: GoEnvironment, read: (path: string) => string):
   return new Map([...files].map(([file, text]) => [join(go.GOROOT, "src", file), text]));
 }
 
-/** Writes the overlay into the new `folder`, and resolves with the flag for `go build`. Rejects with `TargetError`. */
-export async function writeOverlay(folder: string, go: Go): Promise<string> {
-  const environment: GoEnvironment = JSON.parse(await go("env", "-json", ...VARIABLES));
-  const files = overlayFiles(environment, (path) => readFileSync(path, "utf8"));
+/** Writes the overlay into the new `folder`, and returns the flag for `go build`. Throws `TargetError`. */
+export function writeOverlay(folder: string, go: GoEnvironment): string {
+  const files = overlayFiles(go, (path) => readFileSync(path, "utf8"));
   mkdirSync(folder);
   const copies = [...files].map(([path, text], i) => {
     writeFileSync(join(folder, `${i}.txt`), text);

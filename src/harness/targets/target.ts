@@ -127,6 +127,8 @@ export interface ServerBuild extends HasTraits {
   readonly dataFormat: string;
   /** The etcd release, as the Status RPC reports it. If set, upgrades follow etcd's version skew rules. */
   readonly version?: string;
+  /** The release of Go etcd that this build is. Absent for a build from a checkout, whatever version it reports. */
+  readonly release?: string;
   /** For an instrumented build, the unmodified one, on which its failures are tried again. */
   readonly stock?: LaunchedTarget;
   /** The optional features that the server supports. Default: none. */

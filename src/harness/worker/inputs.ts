@@ -19,6 +19,7 @@ import { descriptionOf, isTargetPath } from "../targets/file/kind.ts";
 import { commandsOf } from "../targets/file/parse.ts";
 import { findRoles } from "../targets/file/programs.ts";
 import { findProgram } from "../targets/resolve.ts";
+import { isSourceTarget } from "../targets/source/spec.ts";
 import type { Task } from "./protocol.ts";
 
 const INPUTS_MAX_BYTES = 16 * 2 ** 20;
@@ -82,7 +83,7 @@ export class InputCollector {
     const target = readTarget(text, registry.targets, "faultline: --target");
     if (isExternal(target)) throw refusal(`${text} is a running cluster, but each shard launches its own`);
     if (isFileTarget(target) && isTargetPath(text)) this.#addTargetFile(target);
-    else if (LOCAL_BUILD.test(text))
+    else if (LOCAL_BUILD.test(text) || isSourceTarget(text))
       throw refusal(`${text} is a build on this machine: add it to the image, and name it by its absolute path there`);
     this.addPlugins(registry);
     const needed = { text: portableTarget(text), plugins: portablePlugins(registry) };

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatTarget, readTarget } from "../../../src/harness/plan/target.ts";
 import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
-import { type GoEnvironment, overlayFiles, PATCHES } from "../../../src/harness/targets/go-overlay.ts";
+import { type GoEnvironment, overlayFiles, PATCHES, toolchainFor } from "../../../src/harness/targets/go-overlay.ts";
 import { buildOf } from "../cluster/programs.ts";
 
 const GO: GoEnvironment = { GOVERSION: "go1.26.8", GOOS: "linux", GOARCH: "amd64", GOROOT: "/go", GOMODCACHE: "/mod" };
@@ -22,10 +22,9 @@ test("each anchor is replaced in place, and the added files define what the patc
 
 test("a toolchain that the hooks were not written for is refused, and the message says why", () => {
   const refusals: readonly (readonly [Partial<GoEnvironment>, (path: string) => string, RegExp])[] = [
-    [{ GOVERSION: "go1.27.0" }, anchorsOf, /needs an installed Go 1\.26 .* would use go1\.27\.0/],
+    [{ GOVERSION: "go1.27.0" }, anchorsOf, /needs Go 1\.26 .* would use go1\.27\.0/],
     [{ GOVERSION: "go1.261" }, anchorsOf, /would use go1\.261/],
     [{ GOOS: "darwin" }, anchorsOf, /for darwin\/amd64$/],
-    [{ GOROOT: "/mod/golang.org/toolchain" }, anchorsOf, /is a downloaded toolchain/],
     [{}, () => "", /runtime\/proc\.go of go1\.26\.8 has "checkfds\(\)" 0 times/],
     [{}, (path) => anchorsOf(path).repeat(2), /2 times, not once$/],
   ];
@@ -33,11 +32,18 @@ test("a toolchain that the hooks were not written for is refused, and the messag
     assert.throws(() => overlayFiles({ ...GO, ...changes }, read), { name: "TargetError", message });
 });
 
+test("another release of Go is replaced, and a downloaded toolchain is copied", () => {
+  assert.equal(toolchainFor(GO), null);
+  assert.equal(toolchainFor({ ...GO, GOVERSION: "go1.27.0" }), "go1.26.8");
+  assert.equal(toolchainFor({ ...GO, GOVERSION: "go1.26.9", GOROOT: "/mod/golang.org/toolchain" }), "go1.26.9");
+  assert.equal(toolchainFor({ ...GO, GOVERSION: "go1.27.0", GOOS: "darwin" }), null);
+});
+
 test("+instrumented is part of a release's name, and its stock build is the plain release", () => {
   const normal = (text: string): string => formatTarget(readTarget(text, TARGET_KINDS, "t"), TARGET_KINDS);
   assert.equal(normal("etcd@3.4.23+instrumented"), "etcd@3.4.23+instrumented");
   assert.equal(normal("etcd@3.7.5+instrumented+failpoints"), "etcd@3.7.5+failpoints+instrumented");
-  assert.throws(() => normal("etcd=bin/etcd+instrumented"), /only a release can be instrumented/);
+  assert.throws(() => normal("etcd=bin/etcd+instrumented"), /only a release or a checkout can be instrumented/);
   assert.throws(() => normal("etcd@3.5.4+failpoints+instrumented"), /failpoints need etcd 3.6/);
   assert.deepEqual(buildOf("etcd@3.7.5+instrumented").stock, {
     kind: "etcd",

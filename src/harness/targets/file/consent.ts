@@ -1,7 +1,11 @@
-/** A target file runs commands, so one that only a plan or a suite names needs the user's consent, as a plugin does. */
+/**
+ * A target file runs commands, and a source target builds and runs code. So one that only a plan or a suite names needs
+ * the user's consent, as a plugin does.
+ */
 import { isAbsolute, join } from "node:path";
 import { pathArgument, shellWord } from "../../../base/shell-word.ts";
 import { PlanError } from "../../plan/error.ts";
+import { isSourceTarget } from "../source/spec.ts";
 import { isTargetPath } from "./kind.ts";
 
 /** A target that a plan or a suite in `folder` names, as it must be written in the working directory. */
@@ -12,8 +16,12 @@ export function locatedTarget(text: string, folder: string): string {
   return isTargetPath(path) ? path : `./${path}`;
 }
 
-/** Throws `PlanError` if `text` is the path of a target file. `source` names it, and `flags` would allow it. */
+/** Throws `PlanError` if `text` is a target that needs consent. `source` names it, and `flags` would allow it. */
 export function refuseUntrusted(text: string, source: string, flags = `--target ${shellWord(text)} or --trust`): void {
+  if (isSourceTarget(text))
+    throw new PlanError(
+      `${source} names the source target ${text}, whose code is built and run with your permissions; to allow it, add ${flags}`,
+    );
   if (!isTargetPath(text)) return;
   throw new PlanError(
     `${source} names the target file ${text}, whose commands run with your permissions; to allow it, add ${flags}`,

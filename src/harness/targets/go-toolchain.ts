@@ -1,0 +1,85 @@
+/** Runs Go for a build: the user's own, or for an instrumented build one that the hooks were written for. */
+import { chmodSync, copyFileSync, mkdirSync, readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { runCommand } from "../host/exec.ts";
+import { type CacheSection, cached } from "./cache.ts";
+import { GO_VARIABLES, type GoEnvironment, refuseUnsupported, toolchainFor, writeOverlay } from "./go-overlay.ts";
+import { type ResolveContext, TargetError } from "./target.ts";
+
+export const BUILD_TIMEOUT_MS: number = 20 * 60_000;
+const TOOLCHAINS: CacheSection = { name: "go-toolchains", entriesMax: 2 };
+
+/** Runs `go` in the folder of the build, and resolves with its stdout. */
+export type Go = (...args: readonly string[]) => Promise<string>;
+
+export interface GoBuild extends ResolveContext {
+  /** The folder of the main module. */
+  readonly folder: string;
+  /** Default: false. */
+  readonly usesCgo?: boolean;
+  /** The error message if there is no Go toolchain. */
+  readonly withoutGo: string;
+}
+
+/** The returned function rejects with `TargetError` if there is no Go, and with `CommandFailure` if it fails. */
+export function goFor(build: GoBuild, variables: NodeJS.ProcessEnv = {}, program = "go"): Go {
+  const environment = {
+    ...build.environment,
+    CGO_ENABLED: build.usesCgo === true ? "1" : "0",
+    GO111MODULE: "on",
+    GOWORK: "off",
+    ...variables,
+  };
+  return async (...args) => {
+    const output = await runCommand([program, ...args], { ...build, environment, timeoutMs: BUILD_TIMEOUT_MS });
+    if (output === null) throw new TargetError(build.withoutGo);
+    return output;
+  };
+}
+
+/**
+ * Prepares an instrumented build, with its overlay in the new folder `overlay`. Resolves with a `Go` whose subcommand
+ * must be "build". Rejects as `Go` does, and with `TargetError` if no toolchain for this platform can be instrumented.
+ */
+export async function instrumentingGo(build: GoBuild, overlay: string): Promise<Go> {
+  let go = goFor(build);
+  let toolchain = await environmentOf(go);
+  const wanted = toolchainFor(toolchain);
+  if (wanted !== null) {
+    const root = await copyOfToolchain(wanted, build);
+    go = goFor(build, { GOROOT: root, GOTOOLCHAIN: "local" }, join(root, "bin", "go"));
+    toolchain = await environmentOf(go);
+  }
+  const flag = writeOverlay(overlay, toolchain);
+  return (...args) => go(...args.toSpliced(1, 0, flag));
+}
+
+/** Go downloads and verifies a toolchain itself, but into its module cache, whose files it refuses to overlay. */
+function copyOfToolchain(version: string, build: GoBuild): Promise<string> {
+  return cached(TOOLCHAINS, [version], build.environment, async (folder) => {
+    build.log(`fetching ${version} for the instrumented build`);
+    const downloaded = await environmentOf(goFor({ ...build, folder }, { GOTOOLCHAIN: version }));
+    // Go before 1.21 ignores GOTOOLCHAIN.
+    refuseUnsupported(downloaded);
+    copyWritable(downloaded.GOROOT, folder);
+  });
+}
+
+async function environmentOf(go: Go): Promise<GoEnvironment> {
+  return JSON.parse(await go("env", "-json", ...GO_VARIABLES));
+}
+
+/** Copies a folder of Go's read-only module cache, so that the copy can be changed and removed. */
+export function copyWritable(from: string, to: string): void {
+  mkdirSync(to, { recursive: true });
+  for (const name of readdirSync(from)) {
+    const original = join(from, name);
+    const copy = join(to, name);
+    const stats = statSync(original);
+    if (stats.isDirectory()) copyWritable(original, copy);
+    else {
+      copyFileSync(original, copy);
+      chmodSync(copy, stats.mode | 0o200);
+    }
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * Builds etcd-ts from a commit or a working tree into the cache. A bisection builds many commits, so this compiles only
+ * the servers, checks no types, and installs the dependencies once for each lock file.
+ */
+import { existsSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { runCommand } from "../../host/exec.ts";
+import { commitText } from "../../model/build.ts";
+import type { GitSource } from "../../model/plan.ts";
+import { type CacheSection, cached, SOURCE_BUILDS } from "../cache.ts";
+import { type ResolveContext, TargetError } from "../target.ts";
+import { type Project, type Snapshot, type SourceIdentity, withSnapshot } from "./snapshot.ts";
+
+const ETCD_TS: Project = { name: "etcd-ts", markers: ["src/etcd/main.ts"], untracked: "src" };
+const DEPENDENCIES: CacheSection = { name: "source-dependencies", entriesMax: 3 };
+const STEP_TIMEOUT_MS = 20 * 60_000;
+const LOCK_FILE = "package-lock.json";
+const INPUTS = ["src", "package.json", LOCK_FILE, "tsconfig.json"];
+/** Native modules and V8's code cache depend on these. */
+const PLATFORM = [process.version, process.platform, process.arch];
+const BUNDLER = join("dist", "src", "bundle", "build-main.js");
+
+const SERVERS_ONLY = {
+  extends: "./tsconfig.original.json",
+  compilerOptions: { noCheck: true, declaration: false, isolatedDeclarations: false, sourceMap: false },
+  include: ["src/etcd", "src/mutants", "src/bundle"],
+};
+
+/** Finds or builds a package with the servers. Rejects with the errors that `withBuildErrors` expects. */
+export function buildTsSource(
+  source: GitSource,
+  context: ResolveContext,
+): Promise<{ readonly root: string; readonly identity: SourceIdentity }> {
+  return withSnapshot(source, ETCD_TS, context, async (snapshot) => {
+    const { identity } = snapshot;
+    // A cached build needs them too, for its native modules, and they may have been evicted before it.
+    const dependencies = await installDependencies(snapshot, context);
+    const inputs = [await snapshot.fingerprint(INPUTS), JSON.stringify(SERVERS_ONLY), ...PLATFORM];
+    const root = await cached(SOURCE_BUILDS, inputs, context.environment, async (work) => {
+      context.log(`building etcd-ts ${commitText(identity)} from ${source.repository}`);
+      await snapshot.extract(work, INPUTS);
+      symlinkSync(relative(work, join(dependencies, "node_modules")), join(work, "node_modules"));
+      renameSync(join(work, "tsconfig.json"), join(work, SERVERS_ONLY.extends));
+      writeFileSync(join(work, "tsconfig.json"), JSON.stringify(SERVERS_ONLY));
+      await runStep([join(work, "node_modules", ".bin", "tsc")], work, context);
+      // The first releases have no bundles.
+      if (existsSync(join(work, BUNDLER))) await runStep([process.execPath, BUNDLER, "--servers"], work, context);
+      rmSync(join(work, "src"), { recursive: true });
+    });
+    return { root, identity };
+  });
+}
+
+async function installDependencies(snapshot: Snapshot, context: ResolveContext): Promise<string> {
+  const inputs = [await snapshot.fingerprint([LOCK_FILE]), ...PLATFORM];
+  return await cached(DEPENDENCIES, inputs, context.environment, async (work) => {
+    context.log(`installing the dependencies of etcd-ts ${commitText(snapshot.identity)}, once for this lock file`);
+    await snapshot.extract(work, ["package.json", LOCK_FILE]);
+    const flags = ["--include=dev", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"];
+    await runStep(["npm", "ci", ...flags], work, context);
+  });
+}
+
+async function runStep(command: readonly string[], folder: string, context: ResolveContext): Promise<void> {
+  if ((await runCommand(command, { ...context, folder, timeoutMs: STEP_TIMEOUT_MS })) === null)
+    throw new TargetError(`building etcd-ts needs ${command[0]}, which is not installed`);
+}

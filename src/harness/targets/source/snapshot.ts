@@ -1,0 +1,77 @@
+/**
+ * Captures a commit or a working tree as a git tree, whose hash identifies the content. git gets an index and an object
+ * store of its own for that, so the user's files, index, objects and refs stay as they are.
+ */
+import { cpSync, existsSync, mkdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import type { BuildIdentity } from "../../model/build.ts";
+import type { GitSource } from "../../model/plan.ts";
+import { makeWorkFolder, SOURCE_BUILDS } from "../cache.ts";
+import { type ResolveContext, TargetError } from "../target.ts";
+import { Repository } from "./repository.ts";
+
+/** The part of a build's identity that its source decides. */
+export type SourceIdentity = Required<Pick<BuildIdentity, "commit" | "dirty" | "tree">>;
+
+export interface Snapshot {
+  readonly identity: SourceIdentity;
+  /** A text that changes exactly if the content of one of these files or folders does. */
+  fingerprint(paths: readonly string[]): Promise<string>;
+  /** Writes these files and folders, or else all, into `folder`. */
+  extract(folder: string, paths?: readonly string[]): Promise<void>;
+}
+
+/** What a repository is expected to hold. */
+export interface Project {
+  readonly name: string;
+  /** Every commit that can be built has one of these paths. */
+  readonly markers: readonly string[];
+  /** A pathspec of the untracked files that count. Others, such as faultline's reports, must not cause a rebuild. */
+  readonly untracked: string;
+}
+
+/** Calls `use` with a snapshot that is valid until it settles. Rejects as `Repository` and `use` do. */
+export async function withSnapshot<Result>(
+  source: GitSource,
+  project: Project,
+  context: ResolveContext,
+  use: (snapshot: Snapshot) => Promise<Result>,
+): Promise<Result> {
+  const repository = await Repository.open(source.repository, context);
+  const commit = await repository.commitOf(source.revision ?? "HEAD");
+  if ((await repository.git(["ls-tree", commit, "--", ...project.markers])) === "")
+    throw new TargetError(`${repository.root} does not hold ${project.name}: it has no ${project.markers[0]}`);
+  const committed = await repository.git(["rev-parse", `${commit}^{tree}`]);
+  const scratch = makeWorkFolder(SOURCE_BUILDS, context.environment);
+  try {
+    const index = join(scratch, "index");
+    const variables = {
+      GIT_INDEX_FILE: index,
+      GIT_OBJECT_DIRECTORY: scratch,
+      // The quotes allow a colon in the path.
+      GIT_ALTERNATE_OBJECT_DIRECTORIES: JSON.stringify(await repository.pathOf("objects")),
+    };
+    const git = (...args: readonly string[]): Promise<string> => repository.git(args, variables);
+    let tree = committed;
+    if (source.revision === undefined) {
+      const original = await repository.pathOf("index");
+      if (!existsSync(original)) throw new TargetError(`${repository.root} has no working tree: add #REVISION`);
+      // git trusts a file's recorded size and time only if the index is newer than the file.
+      cpSync(original, index, { preserveTimestamps: true });
+      await git("add", "--update");
+      await git("add", "--", project.untracked);
+      tree = await git("write-tree");
+    }
+    return await use({
+      identity: { commit, dirty: tree !== committed, tree },
+      fingerprint: (paths) => git("ls-tree", tree, "--", ...paths),
+      async extract(folder, paths = ["."]) {
+        mkdirSync(folder, { recursive: true });
+        rmSync(index, { force: true });
+        await git(`--work-tree=${folder}`, "restore", `--source=${tree}`, "--", ...paths);
+      },
+    });
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}

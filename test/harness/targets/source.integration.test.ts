@@ -1,0 +1,165 @@
+/** Source targets, with a real git, and compilers that are shell scripts. `.ci/nightly` uses the real ones. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { formatTarget, readLaunchedTarget } from "../../../src/harness/plan/target.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
+import { loadSuite } from "../../../src/harness/suite/load.ts";
+import { PATCHES } from "../../../src/harness/targets/go-overlay.ts";
+import { findProgram } from "../../../src/harness/targets/resolve.ts";
+import { withPinnedSources } from "../../../src/harness/targets/source/pinned.ts";
+import { ScratchRepository } from "../../support/git.ts";
+import { temporaryDirectory } from "../cluster/support.ts";
+
+const KINDS = BUILT_IN.targets;
+const GO_FILES = { "server/main.go": "echo first\n", "server/etcdmain/main.go": "", ".gitignore": "ignored.go\n" };
+/** Its "binary" is a script that consists of the main package's files. */
+const GO_BUILD = `
+  [ "$1" = build ] || exit 0
+  if grep -q broken main.go; then printf './main.go:1:1: undefined: broken\\ntoo many errors\\n' >&2; exit 1; fi
+  while [ "$1" != -o ]; do shift; done
+  { echo '#!/bin/sh'; echo 'echo etcd Version: 3.5.4'; cat *.go; } >"$2"
+  chmod +x "$2"`;
+
+function setUp(t: TestContext, files: Readonly<Record<string, string>> = GO_FILES) {
+  const folder = temporaryDirectory(t);
+  const repository = new ScratchRepository(join(folder, "my: store"));
+  const commit = repository.commit("first", files);
+  const messages: string[] = [];
+  const environment = { PATH: `${folder}/bin:${process.env["PATH"]}`, XDG_CACHE_HOME: folder, GIT_DIR: "/elsewhere" };
+  const context = { environment, log: (text: string) => messages.push(text), signal: new AbortController().signal };
+  const write = (path: string, content: string): void => {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), content);
+    chmodSync(join(folder, path), 0o755);
+  };
+  write("bin/go", `#!/bin/sh${GO_BUILD}`);
+  const find = (text: string, diskHooks = false) =>
+    findProgram(readLaunchedTarget(text.replace("DIR", repository.root), KINDS, "t"), KINDS, { ...context, diskHooks });
+  const printedBy = async (text: string): Promise<readonly string[]> => {
+    const [binary = ""] = (await find(text)).command;
+    return execFileSync(binary, { encoding: "utf8" }).trim().split("\n").slice(1);
+  };
+  return { folder, repository, commit, messages, write, find, printedBy };
+}
+
+function contentsOf(root: string): readonly (readonly [string, string])[] {
+  return readdirSync(root, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => [join(parentPath, name), readFileSync(join(parentPath, name), "latin1")]);
+}
+
+test("a working tree is built with its uncommitted changes, and nothing in the repository changes", async (t) => {
+  const { repository, commit, write, find, printedBy } = setUp(t, { ...GO_FILES, "server/gone.go": "echo gone\n" });
+  repository.write({ "server/staged.go": "echo staged\n" });
+  repository.git("add", "server/staged.go");
+  repository.git("update-index", "--split-index");
+  repository.write({ "server/main.go": "echo edited\n", "server/new.go": "echo new\n", "server/ignored.go": "echo x\n" });
+  rmSync(join(repository.root, "server/gone.go"));
+  write("my: store/.git/hooks/post-index-change", `#!/bin/sh\ntouch "${repository.root}/hooked"`);
+  const before = contentsOf(repository.root);
+  assert.deepEqual(await printedBy("etcd@git:DIR"), ["edited", "new", "staged"]);
+  assert.deepEqual(await printedBy("etcd@git:DIR#main"), ["gone", "first"]);
+  const { identity, version, release } = await find("etcd@git:DIR");
+  assert.deepEqual([identity.commit, identity.dirty, version, release], [commit, true, "3.5.4", undefined]);
+  assert.deepEqual(contentsOf(repository.root), before);
+});
+
+test("equal content is built once, whatever names it, and reports in the checkout do not count", async (t) => {
+  const { folder, repository, messages, find } = setUp(t);
+  await find("etcd@git:DIR#HEAD");
+  const second = repository.commit("empty");
+  repository.git("clone", "--bare", ".", join(folder, "bare"));
+  repository.write({ "reports/verdict.json": "{}" });
+  const { identity } = await find("etcd@git:DIR");
+  await find(`etcd@git:${folder}/bare#main`);
+  assert.deepEqual([identity.commit, identity.dirty, messages.length], [second, false, 1]);
+  await assert.rejects(find(`etcd@git:${folder}/bare`), /has no working tree: add #REVISION$/);
+});
+
+test("an edit does not change the target of a command that is running", async (t) => {
+  const { repository, printedBy } = setUp(t);
+  await withPinnedSources(async () => {
+    await printedBy("etcd@git:DIR");
+    repository.write({ "server/main.go": "echo later\n" });
+    assert.deepEqual(await printedBy("etcd@git:DIR"), ["first"]);
+  });
+  assert.deepEqual(await printedBy("etcd@git:DIR"), ["later"]);
+});
+
+test("a source that cannot be built gets one line with the cause, and leaves nothing in the cache", async (t) => {
+  const { folder, find } = setUp(t, { ...GO_FILES, "server/main.go": "broken" });
+  for (const [text, message] of [
+    ["etcd@git:DIR", /^the build failed: \.\/main\.go:1:1: undefined: broken$/],
+    ["etcd@git:DIR#nowhere", /has no commit "nowhere"$/],
+    ["etcd@git:DIR/server", /is not a repository, but a folder of .*store$/],
+    ["etcd@git:DIR/missing", /does not exist/],
+    ["etcd@git:DIR+failpoints", /has no failpoints$/],
+    ["ts@git:DIR", /does not hold etcd-ts/],
+  ] as const)
+    await assert.rejects(find(text), { name: "TargetError", message });
+  assert.deepEqual(readdirSync(join(folder, "faultline/source-builds")), []);
+});
+
+test("with a newer Go, an instrumented build uses a copy of a downloaded toolchain", async (t) => {
+  const { folder, write, printedBy } = setUp(t);
+  const report = (version: string, root: string): string =>
+    `printf '{"GOVERSION":"%s","GOOS":"linux","GOARCH":"amd64","GOROOT":"%s"}' "${version}" "${root}"`;
+  write("bin/go", `#!/bin/sh\n${report("$(printenv GOTOOLCHAIN || echo go1.27.0)", `${folder}/modules/go`)}`);
+  write("modules/go/bin/go", `#!/bin/sh\n${report("go1.26.8", "$GOROOT")}\necho "echo $0 $2" >main.go${GO_BUILD}`);
+  for (const [file, patches] of Object.entries(PATCHES))
+    write(`modules/go/src/${file}`, patches.map(([anchor]) => anchor).join(" "));
+  const [compiledWith = ""] = await printedBy("etcd@git:DIR+instrumented");
+  assert.match(compiledWith, /\/faultline\/go-toolchains\/\w+\/bin\/go -overlay=/);
+});
+
+test("commits of etcd-ts share their dependencies by lock file, and their build by its inputs", async (t) => {
+  const manifests = { "package.json": '{"version":"9.0.0"}', "package-lock.json": "1", "tsconfig.json": "{}" };
+  const { folder, repository, messages, write, find } = setUp(t, { ...manifests, "src/etcd/main.ts": "first" });
+  write("tsc", "#!/bin/sh\nmkdir -p dist/src/etcd && cp src/etcd/main.ts dist/src/etcd/main.js");
+  write("bin/npm", `#!/bin/sh\nmkdir -p node_modules/.bin && cp ${folder}/tsc node_modules/.bin`);
+  const stepsAfter = async (files: Readonly<Record<string, string>>): Promise<unknown> => {
+    repository.write(files);
+    repository.git("add", "--all");
+    await find("ts@git:DIR");
+    return messages.splice(0).map((message) => message.split(" ")[0]);
+  };
+  assert.deepEqual(await stepsAfter({}), ["installing", "building"]);
+  assert.deepEqual(await stepsAfter({ "README.md": "" }), []);
+  assert.deepEqual(await stepsAfter({ "src/etcd/main.ts": "second" }), ["building"]);
+  assert.deepEqual(await stepsAfter({ "package-lock.json": "2" }), ["installing", "building"]);
+  rmSync(join(folder, "faultline/source-dependencies"), { recursive: true });
+  const { command, label } = await find("ts@git:DIR", true);
+  assert.match(`${label}: ${command.join(" ")}`, /^etcd-ts 9\.0\.0 \(\w{7}-dirty\): .*mutants\/main\.js healthy$/);
+  assert.ok(existsSync(join(command.at(-2) as string, "../../../../node_modules/.bin/tsc")));
+});
+
+test("source targets are written back as they were read, and malformed ones are explained", () => {
+  const normal = (text: string): string => formatTarget(readLaunchedTarget(text, KINDS, "t"), KINDS);
+  for (const text of ["ts@git:.", "ts@git:../a b#fix/#12~2", "etcd@git:/etcd#v3.6.0+failpoints+instrumented"])
+    assert.equal(normal(text), text);
+  assert.equal(normal("ts@git:.#main+instrumented"), "ts@git:.#main");
+  for (const text of ["ts@git:", "etcd@git:.#", "etcd@git:#main", "ts@git:.#--all", "etcd@git:https://example.com/e"])
+    assert.throws(() => normal(text), /must name a clone on this machine/);
+});
+
+test("a source target that a file names needs consent, and loading the file does not look for it", async () => {
+  const source = "etcd@git:/missing";
+  const phases = "name: p\nphases: [{ name: a, open: { ratePerSecond: 1 }, duration: 60s, mix: { put: 1 } }]\n";
+  const load = (text: string, options = {}) => loadPlanText(text, "p.yaml", ".", options);
+  const named = `${phases}target: ${source}`;
+  const stored = JSON.stringify((await load(named, { trust: true })).plan);
+  for (const text of [named, stored]) {
+    await assert.rejects(load(text), /names the source target .* add --target \S+ or --trust$/);
+    await load(text, { target: source });
+  }
+  await assert.rejects(load(phases, { set: [`target=${source}`] }), /names the source target/);
+  const upgrading = `${phases}faults: [{ upgrade: { to: "${source}" }, phase: a }]`;
+  await assert.rejects(load(upgrading, { target: "etcd" }), /add --upgrade-to \S+ or --trust$/);
+  await load(upgrading, { target: "etcd", upgradeTo: source });
+  const suite = `name: s\nbudget: 1h\ntargets: ["${source}"]\nchaos: [short]`;
+  await assert.rejects(loadSuite("-", { registry: BUILT_IN }, suite), /names the source target .* add --trust$/);
+});
