@@ -404,7 +404,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/harness/worker": [...LOCAL_RUN, "src/harness/runtimes", "src/toxiproxy"],
   "src/harness/run-plan.ts": [...LOCAL_RUN, "src/harness/worker"],
   "src/harness/bench": FEATURE,
-  "src/harness/reproduce": [...FEATURE, "src/harness/worker"],
+  "src/harness/reproduce": [...FEATURE, "src/harness/worker", "src/harness/bench"],
   "src/harness/suite": [...FEATURE, "src/harness/worker", "src/harness/bench", "src/harness/reproduce"],
   // The conformance rows send raw gRPC requests.
   "src/harness/conformance": [...FEATURE, "src/harness/bench", "src/grpc", "src/proto"],

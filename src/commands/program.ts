@@ -80,6 +80,11 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
       load: async () => (await import("./fixed.ts")).FIXED,
     },
     {
+      usage: "bisect [options] <plan>",
+      description: "find the release or commit that introduced or fixed a failure, or made a metric worse",
+      load: async () => (await import("./bisect.ts")).BISECT,
+    },
+    {
       usage: "pack [options] <run>",
       description: "export a run as one small file for a bug report: plan, findings, relevant operations and logs",
       load: async () => (await import("./pack.ts")).PACK,

@@ -4,6 +4,7 @@ import { randomInt } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { nearest } from "../../base/nearest.ts";
+import { shellWord } from "../../base/shell-word.ts";
 import { TextError } from "../../base/text.ts";
 import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { requireConfined } from "../history/confined-path.ts";
@@ -27,7 +28,6 @@ import { secretsIn } from "../secrets/find.ts";
 import { addSecrets, addSecretsOfPlan } from "../secrets/known.ts";
 import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { isTargetPath } from "../targets/file/kind.ts";
-import { shellWord } from "../../base/shell-word.ts";
 import { isSourceTarget } from "../targets/source/spec.ts";
 import { unpackFiles } from "./embedded-files.ts";
 

@@ -1,7 +1,7 @@
 /**
- * The bounded parts of faultline's cache, which many processes use at once without a lock. An entry appears by a rename,
- * so it is always complete. A process claims an entry with a file in its folder of claims, and an eviction starts by
- * removing that folder. The file system lets only one of the two succeed.
+ * The bounded parts of faultline's cache, which many processes use at once without a lock. An entry appears by a
+ * rename, so it is always complete. A process claims an entry with a file in its folder of claims, and an eviction
+ * starts by removing that folder. The file system lets only one of the two succeed.
  */
 import { createHash, randomUUID } from "node:crypto";
 import {

@@ -12,12 +12,12 @@ import { CommandFailure, runCommand } from "../host/exec.ts";
 import { type BuildIdentity, buildText } from "../model/build.ts";
 import type { EtcdTsTarget, GitSource, MutantTarget } from "../model/plan.ts";
 import { withBuildErrors } from "./build-errors.ts";
-import { buildTsSource } from "./source/build-ts.ts";
-import { pinned } from "./source/pinned.ts";
-import { formatSource, parseSource, whyNotSource } from "./source/spec.ts";
 import { buildHash, fileChecksum } from "./build-hash.ts";
 import { etcdFlags } from "./command-line.ts";
 import { OWN_ROOT, packageIdentity } from "./package-identity.ts";
+import { buildTsSource } from "./source/build-ts.ts";
+import { pinned } from "./source/pinned.ts";
+import { formatSource, parseSource, whyNotSource } from "./source/spec.ts";
 import {
   type BuildName,
   type Executable,

@@ -11,13 +11,13 @@ import { knownIssuesOf } from "../model/known-issues.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
 import type { EtcdSource, GitSource, GoEtcdTarget } from "../model/plan.ts";
 import { withBuildErrors } from "./build-errors.ts";
+import { buildHash, commandChecksums } from "./build-hash.ts";
+import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
+import { overlayDigest } from "./go-overlay.ts";
 import { buildGoSource } from "./source/build-go.ts";
 import { pinned } from "./source/pinned.ts";
 import type { SourceIdentity } from "./source/snapshot.ts";
 import { formatSource, parseSource, whyNotSource } from "./source/spec.ts";
-import { buildHash, commandChecksums } from "./build-hash.ts";
-import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
-import { overlayDigest } from "./go-overlay.ts";
 import {
   type BuildName,
   type ContainerImage,
@@ -74,7 +74,9 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     const target = parseVariant(text);
     if (target !== null) return `"${text}": ${whyImpossible(target)}`;
     const [, minor, suffix = ""] = /^etcd@v?(\d+\.\d+)(?:\.x)?(\+[a-z+]+)?$/.exec(text) ?? [];
-    return minor === undefined ? whyNotSource(text) : `"${text}" lacks the patch version, as in etcd@${minor}.0${suffix}`;
+    return minor === undefined
+      ? whyNotSource(text)
+      : `"${text}" lacks the patch version, as in etcd@${minor}.0${suffix}`;
   },
   guess(text) {
     const [, version] = /^(?:etcd[-@:]?)?v?(\d+\.\d+\.\d+(?:[-+].*)?)$/.exec(text) ?? [];
@@ -136,7 +138,9 @@ function parseVariant(text: string): GoEtcdTarget | null {
 function whyImpossible({ source, failpoints, instrumented }: GoEtcdTarget): string | null {
   if (source.kind === "git") return null;
   if (source.kind === "binary")
-    return instrumented ? `only a release or a checkout can be instrumented, as in etcd@${NEWEST_ETCD}${INSTRUMENTED}` : null;
+    return instrumented
+      ? `only a release or a checkout can be instrumented, as in etcd@${NEWEST_ETCD}${INSTRUMENTED}`
+      : null;
   return failpoints && !HAS_FAILPOINTS.test(source.version) ? NO_FAILPOINTS : null;
 }
 

@@ -12,7 +12,7 @@ const TOOLCHAINS: CacheSection = { name: "go-toolchains", entriesMax: 2 };
 /** Runs `go` in the folder of the build, and resolves with its stdout. */
 export type Go = (...args: readonly string[]) => Promise<string>;
 
-export interface GoBuild extends ResolveContext {
+interface GoBuild extends ResolveContext {
   /** The folder of the main module. */
   readonly folder: string;
   /** Default: false. */

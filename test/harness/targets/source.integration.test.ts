@@ -57,7 +57,11 @@ test("a working tree is built with its uncommitted changes, and nothing in the r
   repository.write({ "server/staged.go": "echo staged\n" });
   repository.git("add", "server/staged.go");
   repository.git("update-index", "--split-index");
-  repository.write({ "server/main.go": "echo edited\n", "server/new.go": "echo new\n", "server/ignored.go": "echo x\n" });
+  repository.write({
+    "server/main.go": "echo edited\n",
+    "server/new.go": "echo new\n",
+    "server/ignored.go": "echo x\n",
+  });
   rmSync(join(repository.root, "server/gone.go"));
   write("my: store/.git/hooks/post-index-change", `#!/bin/sh\ntouch "${repository.root}/hooked"`);
   const before = contentsOf(repository.root);
@@ -160,6 +164,6 @@ test("a source target that a file names needs consent, and loading the file does
   const upgrading = `${phases}faults: [{ upgrade: { to: "${source}" }, phase: a }]`;
   await assert.rejects(load(upgrading, { target: "etcd" }), /add --upgrade-to \S+ or --trust$/);
   await load(upgrading, { target: "etcd", upgradeTo: source });
-  const suite = `name: s\nbudget: 1h\ntargets: ["${source}"]\nchaos: [short]`;
+  const suite = `name: s\nbudget: 1h\ntargets: ["${source}"]\nplans: [short]`;
   await assert.rejects(loadSuite("-", { registry: BUILT_IN }, suite), /names the source target .* add --trust$/);
 });

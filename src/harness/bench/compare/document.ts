@@ -113,7 +113,7 @@ export function diagnosisSections(diagnosis: Diagnosis | undefined): readonly Re
 }
 
 /** Leaves out the flame graph, which would be most of the file. The profiles themselves are kept beside it. */
-function diagnosisJson(diagnosis: Diagnosis): object {
+export function diagnosisJson(diagnosis: Diagnosis): object {
   const { server } = diagnosis;
   if (!server?.profile) return diagnosis;
   return { ...diagnosis, server: { ...server, profile: { functions: server.profile.functions } } };

@@ -14,7 +14,13 @@ export const UNIT: Format<MetricUnit> = format(z.enum(["ns", "share", "per-secon
 export const COMPARISON: Format<Threshold["comparison"]> = format(z.enum(["<", "<=", ">", ">="]));
 export const WINDOW: Format<WindowSummary["name"]> = format(z.enum(["before", "during", "after"]));
 export const BUILD: Format<BuildIdentity> = format(
-  z.object({ version: text, commit: text.nullable(), dirty: z.boolean(), hash: text.optional(), tree: text.optional() }),
+  z.object({
+    version: text,
+    commit: text.nullable(),
+    dirty: z.boolean(),
+    hash: text.optional(),
+    tree: text.optional(),
+  }),
 );
 export const TRAITS: Format<StoreTraits> = format(
   z.object({ profile: z.enum(PROFILES), deviations: z.array(z.enum(DEVIATIONS)) }),

@@ -1,0 +1,85 @@
+/** `faultline bisect`: its options, and the question that they ask. */
+
+import { readLimits } from "../harness/bench/compare/limits.ts";
+import { comparedPhase, NO_COMPARED_PHASE } from "../harness/bench/compare/load.ts";
+import { addQuotedSecrets } from "../harness/history/quoted-secrets.ts";
+import type { Plan } from "../harness/model/plan.ts";
+import { readLaunchedTarget } from "../harness/plan/target.ts";
+import type { ResultDocument } from "../harness/report/document/result.ts";
+import { bisect } from "../harness/reproduce/bisect/bisect.ts";
+import { saveBisection } from "../harness/reproduce/bisect/document.ts";
+import { type FailureQuestion, failureInRun } from "../harness/reproduce/bisect/failure.ts";
+import type { RegressionQuestion } from "../harness/reproduce/bisect/regression.ts";
+import { recordedFailures } from "../harness/reproduce/trials/runner.ts";
+import { loadPlanFile } from "../harness/run/plan-file.ts";
+import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
+import { CommandError } from "./shared/exit.ts";
+import { argument, option, type Values } from "./shared/option.ts";
+import { longBudgetOption, outOption, SET, seedOption, timeBetween } from "./shared/options.ts";
+import { outputOptions } from "./shared/outputs.ts";
+import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
+import { withSeriesContext } from "./shared/series-context.ts";
+
+const OPTIONS = {
+  plan: argument("<plan>", "the folder of a failed run, a plan that fails, or with --limit the plan of the load"),
+  good: option(
+    "<target>",
+    "a release or commit without the problem: etcd@VERSION, etcd@git:DIR#REVISION or ts@git:DIR#REVISION",
+  ).required(),
+  bad: option("<target>", "one with the problem; if it is the older one, the search is for the fix").required(),
+  check: option("<name>", "the failure to follow, if there are several: linearizable, 'watch (Ordered)', crash"),
+  limit: option("<limit>", "follow a metric instead, in which the bad end exceeds this: 'request.steady.cpu +5%'"),
+  duration: option(
+    "<time>",
+    "with --limit, the length of each run's measured phase (default: 20s)",
+    timeBetween(1000, 60_000, "must be between 1s and 1m"),
+  ),
+  set: SET,
+  budget: longBudgetOption("time limit; the remaining range is then printed").default("2h"),
+  resume: option("<dir>", "continue the bisection in this folder, with a new budget"),
+  seed: seedOption("the seed of the first run (default: the plan's)"),
+  out: outOption("directory for the folder of the bisection"),
+  ...outputOptions("print the result as JSON"),
+  ...PLUGIN_OPTIONS,
+};
+type Options = Values<typeof OPTIONS>;
+
+/** `faultline bisect <plan> --good A --bad B`: finds the release or commit between them that made the difference. */
+export const BISECT: Command = defineCommand({ name: "bisect", options: OPTIONS, run });
+
+async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
+  const { set, seed, limit, resume } = options;
+  addQuotedSecrets(options.plan);
+  const plugins = await pluginsOf(options);
+  const good = readLaunchedTarget(options.good, plugins.registry.targets, "faultline: --good");
+  const bad = readLaunchedTarget(options.bad, plugins.registry.targets, "faultline: --bad");
+  const loaded = await loadPlanFile(options.plan, { ...plugins, set, seed, target: bad });
+  const request = {
+    ...loaded,
+    good,
+    bad,
+    question: limit === undefined ? failureQuestion(options) : regressionQuestion(limit, loaded.plan, options),
+    budgetMs: options.budget,
+    reportsDir: options.out,
+    resume,
+    pluginArguments: line.words(PLUGIN_OPTIONS),
+  };
+  return await withSeriesContext("stopping", async (context) =>
+    saveBisection(await bisect({ ...request, ...context }), line.repeat),
+  );
+}
+
+function failureQuestion({ plan, check, duration }: Options): FailureQuestion {
+  if (duration !== undefined) throw new CommandError("faultline: --duration needs --limit; change a plan with --set");
+  return { failure: recordedFailures(plan) === null ? null : failureInRun(plan, check), check };
+}
+
+function regressionQuestion(text: string, plan: Plan, options: Options): RegressionQuestion {
+  if (options.check !== undefined) throw new CommandError("faultline: follow either --check or --limit, not both");
+  const phase = comparedPhase(plan);
+  if (phase === null) throw new CommandError(`${options.plan}: ${NO_COMPARED_PHASE}`);
+  const { limits, errors } = readLimits([text], plan, phase);
+  const [limit] = limits;
+  if (limit === undefined) throw new CommandError(`faultline: --limit: ${errors[0]?.message}`);
+  return { limit, phase, durationMs: options.duration };
+}

@@ -1,0 +1,123 @@
+/** Executes a bisection: builds and runs what the search asks for, within a budget, and records each run. */
+import { createHash } from "node:crypto";
+import { join } from "node:path";
+import { sum } from "../../../base/sum.ts";
+import { findBuild, type ResolvedBuild } from "../../bench/compare/qualify.ts";
+import { EnvironmentError } from "../../model/exit.ts";
+import { plural } from "../../model/format.ts";
+import type { LaunchedTarget } from "../../model/plan.ts";
+import { formatTarget } from "../../plan/target.ts";
+import { exitCodeOfError } from "../../run/error.ts";
+import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
+import { unlessForced, unlessInterrupted } from "../../run/hooks.ts";
+import type { LoadedPlan } from "../../run/plan-file.ts";
+import { Series, type SeriesContext } from "../../run/series/series.ts";
+import { type Lineage, lineageOf, type Revision } from "../../targets/lineage.ts";
+import { type FailureQuestion, FailureSymptom } from "./failure.ts";
+import { type BisectionRecord, type Observation, observationsOf, resumeRecord, saveRecord } from "./record.ts";
+import { type RegressionQuestion, RegressionSymptom } from "./regression.ts";
+import { goodToBad, type SearchResult } from "./search.ts";
+import { type Explanation, resultText, type Session, type Symptom, searchFor } from "./symptom.ts";
+
+interface BisectOptions extends LoadedPlan, SeriesContext {
+  readonly good: LaunchedTarget;
+  readonly bad: LaunchedTarget;
+  readonly question: FailureQuestion | RegressionQuestion;
+  /** No run or build starts after this time. */
+  readonly budgetMs: number;
+  readonly reportsDir: string;
+  /** The folder of the bisection to continue. */
+  readonly resume: string | undefined;
+  readonly pluginArguments: readonly string[];
+}
+
+export interface Bisection {
+  readonly session: Session;
+  readonly lineage: Lineage;
+  readonly symptom: Symptom;
+  readonly result: SearchResult;
+  readonly explanation: Explanation | undefined;
+}
+
+/**
+ * Resolves with what is known when the search ends, the budget is spent or the first signal arrives. Rejects as
+ * `lineageOf` and `resumeRecord` do, if an end cannot be built or its first run cannot start, and at a second signal.
+ */
+export async function bisect(options: BisectOptions): Promise<Bisection> {
+  return await unlessForced(execute(options), options.interruption);
+}
+
+async function execute(options: BisectOptions): Promise<Bisection> {
+  const { question, environment, progress, interruption } = options;
+  checkReportsDir(options.reportsDir);
+  const context = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
+  const lineage = await unlessInterrupted(lineageOf(options.good, options.bad, context), interruption, "the first run");
+  const session = await unlessInterrupted(openSession(lineage, options), interruption, "the first run");
+  const { series, folder, record } = session;
+  progress.log(`bisecting ${plural(lineage.line.length - 1, lineage.unit)}; --resume ${folder} continues after a stop`);
+  const symptom: Symptom =
+    "limit" in question
+      ? new RegressionSymptom(session, question)
+      : new FailureSymptom(session, question, options.pluginArguments);
+  const run = async (revision: Revision): Promise<boolean> => {
+    if (series.isInterrupted || series.leftMs <= 0) return false;
+    const observation = await observe(revision, symptom, session).catch((error: unknown) => {
+      if (!series.isInterrupted) throw error;
+    });
+    // A run that was cut short would count as clean.
+    if (observation === undefined || series.isInterrupted) return false;
+    const observations = [...observationsOf(record, revision.id), observation];
+    record.builds[revision.id] = { title: revision.title, observations };
+    saveRecord(folder, record);
+    const reason = "reason" in observation ? ` (${observation.reason})` : "";
+    progress.log(`${revision.title}: ${resultText(observations, symptom)}${reason}`);
+    return true;
+  };
+  const result = await searchFor(symptom, lineage, record, run);
+  const explanation = result.kind === "found" ? await symptom.explain?.(result) : undefined;
+  return { session, lineage, symptom, result, explanation };
+}
+
+/** Builds both ends before it creates a folder, so that a mistaken command leaves nothing behind. */
+async function openSession(lineage: Lineage, options: BisectOptions): Promise<Session> {
+  const { plan, registry, resume, reportsDir, budgetMs } = options;
+  const line = goodToBad(lineage);
+  const good = line[0] as Revision;
+  const bad = line.at(-1) as Revision;
+  // The path of the repository may be written in another way next time.
+  const asked = [good.id, bad.id, options.question, { ...plan, seed: 0, target: { ...options.good, source: null } }];
+  const question = createHash("sha256").update(JSON.stringify(asked)).digest("hex");
+  const record: BisectionRecord =
+    resume === undefined ? { version: 1, question, seed: plan.seed, builds: {} } : resumeRecord(resume, question);
+  const earlierRuns = sum(Object.values(record.builds).map(({ observations }) => observations.length));
+  // One run at a time: a failure rate depends on the load of the host, which must be the same for all builds.
+  const series = new Series(options, { budgetMs, firstSeed: record.seed + earlierRuns });
+  const builds = new Map<string, ResolvedBuild>();
+  const build = async (revision: Revision): Promise<ResolvedBuild> => {
+    const target = lineage.targetOf(revision);
+    const text = formatTarget(target, registry.targets);
+    const found = builds.get(revision.id) ?? (await findBuild({ text, target }, options));
+    builds.set(revision.id, found);
+    return found;
+  };
+  for (const end of [bad, good]) await build(end);
+  const folder = resume ?? join(reportsDir, makeRunFolder(reportsDir, `bisect-${plan.name}`, new Date()));
+  saveRecord(folder, record);
+  return { plan, registry, series, folder, record, good, bad, build };
+}
+
+async function observe(revision: Revision, symptom: Symptom, session: Session): Promise<Observation> {
+  try {
+    await session.build(revision);
+  } catch (error) {
+    if (!(error instanceof EnvironmentError)) throw error;
+    return { kind: "unbuildable", reason: error.message };
+  }
+  try {
+    return await symptom.observe(revision);
+  } catch (error) {
+    // Once any run has started, one that cannot is the problem of its build, and not of the plan or the host.
+    if (exitCodeOfError(error) === null || Object.keys(session.record.builds).length === 0) throw error;
+    return { kind: "inconclusive", reason: (error as Error).message.split("\n", 1)[0] as string };
+  }
+}

@@ -1,0 +1,174 @@
+/** The result of a bisection, for the terminal, as JSON and as a page. */
+import { diagnosisJson, diagnosisSections } from "../../bench/compare/document.ts";
+import { RUN_FILES } from "../../history/run-files.ts";
+import type { DoubtCause } from "../../model/doubts.ts";
+import { clip, plural } from "../../model/format.ts";
+import { type Classification, decideOutcome, type Evidence, interruptEvidence } from "../../model/outcome.ts";
+import { formatTarget } from "../../plan/target.ts";
+import { FLAME_STYLE } from "../../report/difference/flame.ts";
+import type { Fact, ResultDocument, ResultSection } from "../../report/document/result.ts";
+import { saveResult } from "../../run/series/save-result.ts";
+import type { Revision } from "../../targets/lineage.ts";
+import type { Bisection } from "./bisect.ts";
+import { isSkipped } from "./policy.ts";
+import { type Observation, observationsOf } from "./record.ts";
+import type { Location, SearchResult } from "./search.ts";
+import { resultText, tallyOf } from "./symptom.ts";
+
+const SUBJECT = "bisection";
+const TITLE_MAX_CHARACTERS = 72;
+
+const CAUSES: Readonly<Record<Exclude<SearchResult["kind"], "found">, DoubtCause>> = {
+  skipped: "no-result",
+  unfinished: "too-few-runs",
+  "ends-undecided": "too-few-runs",
+  "good-is-bad": "not-comparable",
+  "bad-is-good": "bug-undetected",
+  "good-untestable": "no-result",
+  "bad-untestable": "no-result",
+};
+
+/** Gives the command line of this bisection with some of its options replaced. */
+type Repeat = (changes: { readonly good: string; readonly bad: string; readonly resume?: string }) => string;
+
+interface TriedBuild extends Revision {
+  readonly observations: readonly Observation[];
+}
+
+/** Writes the page and the JSON into the bisection's folder, as `saveResult` does. */
+export async function saveBisection(bisection: Bisection, repeat: Repeat): Promise<ResultDocument> {
+  const { session, result, explanation } = bisection;
+  const { folder, series } = session;
+  const builds = triedBuilds(bisection);
+  const headline = headlineOf(bisection);
+  const answer: Classification =
+    result.kind === "found" ? { kind: "pass" } : { kind: "inconclusive", cause: CAUSES[result.kind] };
+  const evidence = [...interruptEvidence(SUBJECT, series.context.interruption.by), ...skipWarnings(builds, bisection)];
+  const outcome = decideOutcome([SUBJECT], [{ subject: SUBJECT, ...answer, summary: headline }, ...evidence]);
+  // A branch may have moved by the time that the command is used.
+  const ends = { good: targetText(session.good, bisection), bad: targetText(session.bad, bisection) };
+  const footer: Fact[] = answer.cause === "too-few-runs" ? [["resume", repeat({ ...ends, resume: folder })]] : [];
+  const json = jsonOf(bisection, builds, headline);
+  const sections = [
+    { blocks: [{ facts: factsOf(bisection) }, explanation?.text ?? null] },
+    buildsSection(builds, bisection),
+    ...diagnosisSections(explanation?.diagnosis),
+  ];
+  return await saveResult(
+    {
+      name: "bisect",
+      outcome,
+      headline,
+      command: repeat(ends),
+      json,
+      evidence,
+      sections,
+      terminal: { footer },
+      page: { style: FLAME_STYLE },
+    },
+    { folder: () => folder, page: "bisect.html", json: ["bisect.json", { ...json, outcome }] },
+  );
+}
+
+function headlineOf({ session, lineage, symptom, result }: Bisection): string {
+  const endText = (name: string, { id, title }: Revision): string =>
+    `the ${name} end (${title}: ${resultText(observationsOf(session.record, id), symptom) || "not run"})`;
+  const good = endText("good", session.good);
+  const bad = endText("bad", session.bad);
+  switch (result.kind) {
+    case "good-is-bad":
+      return `${good} is bad; choose another with --good`;
+    case "bad-is-good":
+      return `the ${symptom.kind} does not reproduce on ${bad}`;
+    case "good-untestable":
+      return `${good} cannot be tested with this plan`;
+    case "bad-untestable":
+      return `${bad} cannot be tested with this plan`;
+    case "ends-undecided":
+      return `stopped before the ${symptom.kind} was reproduced on ${bad}`;
+    default:
+      return `the first ${lineage.isFix ? "fixed" : "bad"} ${lineage.unit} is ${locationText(result)}`;
+  }
+}
+
+function locationText({ kind, candidates, confidence }: Location): string {
+  // Rounded down and capped, because no number of runs makes it certain.
+  const certainty = `${Math.min(99.9, Math.floor(confidence * 1000) / 10)} % confidence`;
+  const oldest = candidates[0]?.title;
+  if (kind === "found") return `${oldest} (${certainty})`;
+  const why = kind === "skipped" ? "skipped builds hide which" : "the search is unfinished";
+  if (candidates.length === 1) return `probably ${oldest} (${certainty}); ${why}`;
+  return `one of ${candidates.length}, from ${oldest} to ${candidates.at(-1)?.title} (${certainty}); ${why}`;
+}
+
+function factsOf(bisection: Bisection): readonly Fact[] {
+  const { symptom, result } = bisection;
+  const followed: Fact[] = symptom.name === null ? [] : [[symptom.kind, symptom.name]];
+  if (!("candidates" in result)) return followed;
+  return [
+    ...followed,
+    ...result.merges.map(({ title }): Fact => ["merged by", title]),
+    ["good side", { text: targetText(result.good, bisection), style: "code" }],
+    ["bad side", { text: targetText(result.bad, bisection), style: "code" }],
+  ];
+}
+
+/** The builds of the main line, oldest first, and then those of merged branches. */
+function triedBuilds({ session, lineage }: Bisection): readonly TriedBuild[] {
+  const positions = new Map(lineage.line.map(({ id }, position) => [id, position]));
+  const positionOf = ({ id }: Revision): number => positions.get(id) ?? positions.size;
+  return Object.entries(session.record.builds)
+    .map(([id, { title, observations }]) => ({ id, title, observations }))
+    .filter(({ observations }) => observations.length > 0)
+    .sort((a, b) => positionOf(a) - positionOf(b));
+}
+
+function buildsSection(builds: readonly TriedBuild[], { lineage, symptom, result }: Bisection): ResultSection {
+  const change = result.kind === "found" ? result.candidates[0]?.id : undefined;
+  const rows = builds.map(({ id, title, observations }) => {
+    const run = observations.find((observation) => observation.kind === "failed")?.run;
+    return [
+      clip(title, TITLE_MAX_CHARACTERS),
+      { text: resultText(observations, symptom), ...(run !== undefined && { link: `${run}/${RUN_FILES.report}` }) },
+      id === change ? `first ${lineage.isFix ? "fixed" : "bad"}` : "",
+    ];
+  });
+  const columns = [
+    { title: lineage.unit, kind: "name" },
+    { title: "result", kind: "text" },
+    { title: "", kind: "text" },
+  ] as const;
+  return { title: `${plural(builds.length, "build")} tried`, blocks: [{ columns, rows }] };
+}
+
+function skipWarnings(builds: readonly TriedBuild[], { symptom }: Bisection): readonly Evidence[] {
+  return builds
+    .filter(({ observations }) => isSkipped(tallyOf(observations, symptom)))
+    .map(({ title, observations }) => {
+      const reason = observations.findLast((observation) => "reason" in observation)?.reason;
+      return { subject: title, kind: "warning", summary: `Skipped ${title}: ${reason}` };
+    });
+}
+
+function jsonOf(bisection: Bisection, builds: readonly TriedBuild[], text: string): object {
+  const { session, lineage, symptom, result, explanation } = bisection;
+  const location = "candidates" in result ? result : null;
+  return {
+    kind: result.kind,
+    text,
+    sought: lineage.isFix ? "first-fixed" : "first-bad",
+    symptom: symptom.name,
+    candidates: location?.candidates ?? [],
+    confidence: location?.confidence ?? null,
+    merges: location?.merges ?? [],
+    good: location && targetText(location.good, bisection),
+    bad: location && targetText(location.bad, bisection),
+    builds,
+    ...(explanation && { diagnosis: diagnosisJson(explanation.diagnosis) }),
+    folder: session.folder,
+  };
+}
+
+function targetText(revision: Revision, { lineage, session }: Bisection): string {
+  return formatTarget(lineage.targetOf(revision), session.registry.targets);
+}

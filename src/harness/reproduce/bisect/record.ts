@@ -1,0 +1,76 @@
+/** The runs of a bisection, which are saved after each one so that it can resume. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { z } from "zod";
+import { replaceFile } from "../../../env/node/replace-file.ts";
+import { requireConfined } from "../../history/confined-path.ts";
+import { type Format, fileName, format, parseStored, text } from "../../history/formats/format.ts";
+import { RunError } from "../../run/error.ts";
+import { redact } from "../../secrets/known.ts";
+
+const RECORD_FILE = "bisect-runs.json";
+
+/** What one run, or one pair of runs, showed. `run` names its folder, if that was kept. */
+export type Observation =
+  | { readonly kind: "clean" }
+  | { readonly kind: "failed"; readonly run?: string }
+  /** The metric's value on the good end, `a`, and on the build that ran beside it, `b`. */
+  | { readonly kind: "measured"; readonly a: number; readonly b: number }
+  | { readonly kind: "inconclusive"; readonly reason: string; readonly run?: string }
+  | { readonly kind: "unbuildable"; readonly reason: string };
+
+export interface BisectionRecord {
+  readonly version: 1;
+  /** A hash of the ends, the plan and the symptom. Runs of another question must not be mixed in. */
+  readonly question: string;
+  readonly seed: number;
+  /** The rate of requests in all pairs, once it is known. */
+  ratePerSecond?: number;
+  /** By the revision's ID, in the order of their first runs. */
+  readonly builds: Record<string, { readonly title: string; readonly observations: readonly Observation[] }>;
+}
+
+const observation = z.discriminatedUnion("kind", [
+  z.object({ kind: z.literal("clean") }),
+  z.object({ kind: z.literal("failed"), run: fileName.optional() }),
+  z.object({ kind: z.literal("measured"), a: z.number().positive(), b: z.number().positive() }),
+  z.object({ kind: z.literal("inconclusive"), reason: text, run: fileName.optional() }),
+  z.object({ kind: z.literal("unbuildable"), reason: text }),
+]);
+
+const RECORD: Format<BisectionRecord> = format(
+  z.object({
+    version: z.literal(1),
+    question: text,
+    seed: z.int().nonnegative(),
+    ratePerSecond: z.number().positive().optional(),
+    builds: z.record(text, z.object({ title: text, observations: z.array(observation) })),
+  }),
+);
+
+export function observationsOf({ builds }: BisectionRecord, id: string): readonly Observation[] {
+  return builds[id]?.observations ?? [];
+}
+
+/** Throws system errors. */
+export function saveRecord(folder: string, record: BisectionRecord): void {
+  replaceFile(join(folder, RECORD_FILE), `${JSON.stringify(redact(record))}\n`);
+}
+
+/**
+ * Reads a record to continue it. A failed build is forgotten, because its cause may have been the network or the disk.
+ * Throws `RunError` if the folder has no record of `question`, and `RunFileError` if that is damaged.
+ */
+export function resumeRecord(folder: string, question: string): BisectionRecord {
+  const file = requireConfined(folder, RECORD_FILE);
+  if (!existsSync(file)) throw new RunError(`--resume: ${folder} is not the folder of a bisection`, "usage");
+  const record = parseStored(readFileSync(file, "utf8"), RECORD, file);
+  if (record.question !== question)
+    throw new RunError(
+      `--resume: ${folder} is a bisection with other ends, or another plan, failure or limit`,
+      "usage",
+    );
+  for (const [id, { title, observations }] of Object.entries(record.builds))
+    record.builds[id] = { title, observations: observations.filter(({ kind }) => kind !== "unbuildable") };
+  return record;
+}

@@ -1,0 +1,129 @@
+/** Follows the regression of one metric through the builds of a bisection, with the paired runs of `compare`. */
+import { Prng } from "../../../base/prng.ts";
+import { type BenchResult, uncheckedMetrics } from "../../bench/compare/bench.ts";
+import type { Limit } from "../../bench/compare/comparison.ts";
+import { diagnose, diagnoseWithin } from "../../bench/compare/diagnose.ts";
+import { type Duet, runDuet } from "../../bench/compare/duet.ts";
+import { capacityMetric } from "../../bench/compare/limits.ts";
+import { capacityPlan, fixedRate, MEASURED_MS, measuredMs, pairPlan } from "../../bench/compare/load.ts";
+import { type FindOptions, type ResolvedBuild, runAlone } from "../../bench/compare/qualify.ts";
+import { percentilesIn } from "../../metrics/thresholds.ts";
+import { formatChange, plural } from "../../model/format.ts";
+import type { Phase } from "../../model/plan.ts";
+import { RunError } from "../../run/error.ts";
+import { resultOf } from "../../run/series/series.ts";
+import type { Revision } from "../../targets/lineage.ts";
+import { countRegressed, differenceOf, measured, medianLogRatio } from "./ratios.ts";
+import { type Observation, observationsOf } from "./record.ts";
+import type { Location } from "./search.ts";
+import type { Explanation, Session, Symptom } from "./symptom.ts";
+
+export interface RegressionQuestion {
+  readonly limit: Limit;
+  readonly phase: Phase;
+  /** The duration of each run's measured phase. Default: that of `compare`. */
+  readonly durationMs: number | undefined;
+}
+
+interface PlannedPair extends Omit<Duet, "status"> {
+  readonly builds: Readonly<Record<"a" | "b", ResolvedBuild>>;
+}
+
+/** A change that explains less of the whole regression than this is probably not its only cause. */
+const SOLE_CAUSE_SHARE = 2 / 3;
+
+export class RegressionSymptom implements Symptom {
+  readonly kind = "regression";
+  readonly name: string;
+  readonly #session: Session;
+  readonly #question: RegressionQuestion;
+  readonly #options: FindOptions;
+
+  constructor(session: Session, question: RegressionQuestion) {
+    const { series, plan, registry, folder } = session;
+    this.name = question.limit.text;
+    this.#session = session;
+    this.#question = question;
+    this.#options = { ...series.context, plan, registry, reportsDir: folder };
+  }
+
+  get difference(): Symptom["difference"] {
+    return differenceOf(this.#pairsOf(this.#session.bad), this.#question.limit);
+  }
+
+  async observe(revision: Revision): Promise<Observation> {
+    const { series, good } = this.#session;
+    const duet = await this.#duetOf(good, revision);
+    const runs = resultOf(
+      await series.run(`pair ${series.runs + 1}`, ({ status }) => runDuet({ ...duet, status }, this.#options)),
+    );
+    const [reason] = [...runs.b.reasons, ...runs.a.reasons];
+    if (reason !== undefined) return { kind: "inconclusive", reason: reason.summary };
+    const a = this.#valueIn(runs.a);
+    const b = this.#valueIn(runs.b);
+    if (a > 0 && b > 0) return { kind: "measured", a, b };
+    return { kind: "inconclusive", reason: `${this.#question.limit.figure} was not measured; try a longer --duration` };
+  }
+
+  countShown(observations: readonly Observation[]): number {
+    return countRegressed(observations, this.#pairsOf(this.#session.bad));
+  }
+
+  summarize(observations: readonly Observation[]): string {
+    return `${changeText(medianLogRatio(observations))} in ${plural(measured(observations).length, "pair")}`;
+  }
+
+  async explain({ good, bad }: Location): Promise<Explanation> {
+    const { series } = this.#session;
+    const whole = medianLogRatio(this.#pairsOf(this.#session.bad));
+    const step = medianLogRatio(this.#pairsOf(bad)) - medianLogRatio(this.#pairsOf(good));
+    const sizes = `This change accounts for ${changeText(step)} of the ${changeText(whole)} between the ends.`;
+    const advice =
+      step / whole < SOLE_CAUSE_SHARE ? " Other changes may contribute: bisect each side of this one." : "";
+    const diagnosis = await diagnoseWithin(series, series.runningMs / Math.max(1, series.runs), async (status) =>
+      diagnose({ ...(await this.#duetOf(good, bad)), status }, this.#options),
+    );
+    return { text: `${sizes}${advice} Below, A is its good side and B its bad side.`, diagnosis };
+  }
+
+  #pairsOf({ id }: Revision): readonly Observation[] {
+    return observationsOf(this.#session.record, id);
+  }
+
+  async #duetOf(a: Revision, b: Revision): Promise<PlannedPair> {
+    const { plan, series, folder, record, good, bad } = this.#session;
+    const { limit, phase, durationMs } = this.#question;
+    record.ratePerSecond ??= fixedRate(phase, [await this.#capacityOf(good), await this.#capacityOf(bad)]);
+    const rate = record.ratePerSecond;
+    const seed = series.nextSeed();
+    return {
+      folder,
+      builds: { a: await this.#session.build(a), b: await this.#session.build(b) },
+      load: { ...pairPlan(plan, phase, rate, durationMs ?? measuredMs(phase, rate, [limit.figure])), seed },
+      first: new Prng(seed).pick(["a", "b"] as const),
+      percentiles: percentilesIn([limit]),
+    };
+  }
+
+  async #capacityOf(end: Revision): Promise<number> {
+    const { plan, series, folder } = this.#session;
+    const { phase, durationMs = MEASURED_MS } = this.#question;
+    const { runtime, target } = await this.#session.build(end);
+    const status = (state: string): void => series.context.progress.status(`capacity of ${end.title}: ${state}`);
+    const load = { ...capacityPlan(plan, phase, durationMs), target };
+    const { capacityPerSecond, reasons } = await runAlone(folder, runtime, load, status, this.#options);
+    if (capacityPerSecond > 0) return capacityPerSecond;
+    throw new RunError(`cannot measure the capacity of ${end.title}: ${reasons[0]?.summary}`, "inconclusive");
+  }
+
+  /** 0 if the run lacks the metric. */
+  #valueIn({ samples, capacityPerSecond }: BenchResult): number {
+    const { limit, phase } = this.#question;
+    if (limit.figure === capacityMetric(phase)) return capacityPerSecond;
+    return (samples && uncheckedMetrics(samples).find(({ name }) => name === limit.figure)?.value) ?? 0;
+  }
+}
+
+function changeText(logRatio: number): string {
+  return formatChange(Math.exp(logRatio));
+}

@@ -1,0 +1,34 @@
+/** What a run says about the failure that a bisection follows. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Evidence } from "../../../../src/harness/model/outcome.ts";
+import { type Followed, observationOf } from "../../../../src/harness/reproduce/bisect/failure.ts";
+import type { Trial } from "../../../../src/harness/reproduce/trials/trial.ts";
+
+const STALE = { kind: "violation", check: "linearizable", class: "stale read" } as const;
+const CRASH = { kind: "crash", site: "index out of range" } as const;
+const STUCK = { kind: "liveness", cause: "unavailable" } as const;
+
+const evidence = (kind: Evidence["kind"], type = "run", name = ""): readonly Evidence[] => [
+  { kind, source: { type, name }, subject: "", summary: "" } as Evidence,
+];
+
+test("only the same failure counts, and a run is clean only if nothing could have hidden it", () => {
+  const ownViolation = evidence("violation", "check", "linearizable");
+  const cases: readonly (readonly [string, Followed, Partial<Trial>])[] = [
+    ["failed", STALE, { failures: [CRASH, { ...STALE, shape: "txn" }], evidence: evidence("crash") }],
+    ["failed", STUCK, { anomalies: [STUCK], evidence: evidence("liveness") }],
+    ["clean", STALE, { evidence: evidence("warning") }],
+    ["clean", STALE, { evidence: evidence("violation", "check", "watch") }],
+    ["clean", STALE, { evidence: evidence("threshold", "threshold") }],
+    ["inconclusive", STALE, { failures: [{ ...STALE, class: "lost write" }], evidence: ownViolation }],
+    ["inconclusive", STALE, { evidence: evidence("inconclusive", "check", "linearizable") }],
+    ["inconclusive", STALE, { evidence: evidence("inconclusive") }],
+    ["inconclusive", STALE, { anomalies: [STUCK], evidence: evidence("liveness") }],
+    ["inconclusive", CRASH, { failures: [{ kind: "crash", site: "nil pointer" }], evidence: evidence("crash") }],
+  ];
+  for (const [kind, wanted, parts] of cases) {
+    const trial: Trial = { status: "FAIL", failures: [], anomalies: [], evidence: [], ...parts };
+    assert.equal(observationOf(trial, wanted).kind, kind, JSON.stringify(parts));
+  }
+});
