@@ -5,7 +5,7 @@ targets: [ts, etcd, etcd@NEWEST]
 hunts:
   - budget: HUNT_BUDGET
 
-# Bugs of Go etcd that random plans do not avoid. Each has a plan in workloads/bugs/. `etcd` is Debian's 3.4.
+# Bugs of Go etcd that hunts do not waive. Each has a plan in workloads/bugs/. `etcd` is Debian's 3.4.
 known:
   - { target: etcd, plan: hunt, check: linearizable, class: stale read, issue: 20418 }
   - { target: etcd, plan: hunt, check: linearizable, class: lost write, issue: 17780 }

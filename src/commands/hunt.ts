@@ -39,7 +39,7 @@ const OPTIONS = {
   plans: option("<n>", "maximum number of plans", countUpTo(PLANS_MAX, "plans")),
   seed: seedOption("seed of the first plan; each further plan uses the next one (default: random)"),
   upgradeTo: option("<target>", "a second build, to which some plans upgrade, so that they run mixed versions"),
-  includeKnownBugs: toggle("also use the features that trigger the target's known bugs"),
+  includeKnownBugs: toggle("trigger the target's known bugs often, and fail for them"),
   findings: option("<file>", "continue the hunts that this file records, and add this one to it"),
   skipShrinking: toggle("spend the whole budget on random plans"),
   jobs: JOBS,
@@ -48,6 +48,7 @@ const OPTIONS = {
   ...PLUGIN_OPTIONS,
   ...PARALLEL_OPTIONS,
 };
+type Example = Pick<FailureGroup, "first" | "shrunk">;
 type Options = Values<typeof OPTIONS>;
 
 /** `faultline hunt`: runs random plans until the budget is spent, and shrinks those that fail. */
@@ -93,7 +94,7 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
       ? await huntInPods(request, trials, await fanOutRuntime("hunt", options, context), context)
       : { result: await huntTarget(request, trials, context), shards: null };
     const interruptedBy = context.interruption.by;
-    const detailsOf = (kind: FailureGroup): readonly string[] => reproductionLines(kind, options.out, line, isInPods);
+    const detailsOf = (example: Example): readonly string[] => reproductionLines(example, options.out, line, isInPods);
     const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
     const outcome = shards === null ? ofRuns : withShards(ofRuns, shards);
     return huntResult(result, outcome, targetText, seed);
@@ -108,7 +109,7 @@ export function huntResult(result: TargetHuntResult, outcome: Outcome, target: s
 }
 
 function reproductionLines(
-  { first: { plan, folder }, shrunk }: FailureGroup,
+  { first: { plan, folder }, shrunk }: Example,
   out: string,
   line: CommandLine<typeof OPTIONS>,
   isInPods: boolean,

@@ -182,8 +182,8 @@ export class Injection {
       return;
     }
     const { members, description } = this.#effect;
-    const onlyDelays = kind.onlyDelays === true;
-    record({ atNs: atNs ?? nowNs(), kind: "fault-injected", fault: name, members, description, onlyDelays });
+    const effects = { onlyDelays: kind.onlyDelays === true, ...(kind.pauses && { pauses: kind.pauses }) };
+    record({ atNs: atNs ?? nowNs(), kind: "fault-injected", fault: name, members, description, ...effects });
     const { signal } = this.#ended;
     this.#sustained =
       this.#effect.sustain?.(signal).then(

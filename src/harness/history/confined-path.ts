@@ -50,6 +50,14 @@ export function filesIn(folder: ConfinedPath): readonly ConfinedPath[] {
   });
 }
 
+/** The unit of `Stats.blocks`, whatever the file system's block size. */
+const BLOCK_BYTES = 512;
+
+/** The disk space of these files. It counts blocks rather than lengths, because a member's files are sparse. */
+export function allocatedBytes(files: readonly ConfinedPath[]): number {
+  return files.reduce((sum, file) => sum + lstatSync(file).blocks * BLOCK_BYTES, 0);
+}
+
 /** Deletes a file, or a folder with its content, if it exists. Throws system errors. */
 export function removeConfined(path: ConfinedPath): void {
   rmSync(path, { recursive: true, force: true });

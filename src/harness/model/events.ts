@@ -66,6 +66,8 @@ export type RunEvent = { readonly atNs: number } & (
       readonly description: string;
       /** Whether its kind declares `onlyDelays`. Absent in the runs of releases up to 4da1c54c. */
       readonly onlyDelays?: boolean;
+      /** Set if its kind declares `pauses`. Absent in the runs of releases up to 4da1c54c. */
+      readonly pauses?: true;
     }
   /** The fault had no observable effect, so surviving it proves nothing. */
   | ({ readonly kind: "fault-unproven"; readonly fault: string } & Unverified)

@@ -1,10 +1,12 @@
 /**
- * The catalogue of Go etcd's defects. A bug fails a run like any other violation: the catalogue only lets hunts avoid
- * it, and lets conformance rows and a suite's `known` list name it. A deviation is a defect that the checks count and
- * tolerate in Go etcd, and in no other store.
+ * The catalogue of Go etcd's defects. A bug fails a run like any other violation: the catalogue only lets hunts,
+ * conformance rows and a suite's `known` list name it. A deviation is a defect that the checks count and tolerate in
+ * Go etcd, and in no other store.
  */
 
-/** What a target declares so that `faultline hunt` avoids it: the `trigger` of a bug, or a limit of its design. */
+import type { AnomalyClass } from "./anomaly-classes.ts";
+
+/** What a target declares so that hunts draw it rarely or never: the `trigger` of a bug, or a limit of its design. */
 export type KnownIssue =
   | "progress-overtakes-events"
   | "watch-start-revision"
@@ -18,37 +20,66 @@ export type KnownIssue =
   /** The database has no checksums, so corrupted data is served. */
   | "no-checksums";
 
-/** How a bug shows, in the terms of a `known` entry: as a failed check or "liveness", or in a crash signature. */
-type Symptom = { readonly check: string; readonly rule?: string; readonly class?: string } | { readonly crash: string };
+/** How a bug shows: as a failed check or "liveness", or in a crash signature. An absent field stands for any value. */
+export type ListedSymptom =
+  | {
+      readonly check: string;
+      readonly rule?: string;
+      /** Null for a violation without a class, which the checker has traced to the finding of another check. */
+      readonly class?: AnomalyClass | null;
+      readonly shape?: string;
+    }
+  | { readonly crash: string };
 
 interface Bug {
   /** The number in etcd-io/etcd, or a name if we found no report. */
   readonly id: string;
   readonly summary: string;
-  /** The release before which none is affected. Absent if that is not known. */
-  readonly since?: string;
-  /** The first fixed release of each minor version that got the fix. Later minor versions have it from the start. */
+  /** The first affected release of each minor version that got the bug, in order. Absent if that is not known. */
+  readonly since?: readonly string[];
+  /**
+   * The first fixed release or prerelease of each minor version that got the fix, in order. Later minor versions have
+   * it from their first prerelease.
+   */
   readonly fixedIn: readonly string[];
-  readonly symptoms: readonly Symptom[];
+  readonly symptoms: readonly ListedSymptom[];
+  /** What can follow from one of `symptoms` in the same run, but is no sign of the bug on its own. */
+  readonly consequences?: readonly ListedSymptom[];
   /** The plans in workloads/bugs that reproduce it. */
   readonly plans: readonly string[];
-  /** What hunts leave out on an affected release. Absent if they do not avoid the bug. */
+  /** What hunts draw less often on an affected release. They waive only the bugs that have one. */
   readonly trigger?: KnownIssue;
 }
+
+const READ_CHECKS = ["linearizable", "serializable", "lists", "converged"];
+
+function classesOf(check: string, ...classes: readonly (AnomalyClass | null)[]): readonly ListedSymptom[] {
+  return classes.map((name) => ({ check, class: name }));
+}
+
+/** A member with wrong contents or a wrong revision shows in whichever response touches them first. */
+const WRONG_STATE: readonly ListedSymptom[] = [
+  ...[...READ_CHECKS, "hashes"].map((check) => ({ check })),
+  ...classesOf("watch", "wrong event", "future revision", "wrong prev_kv", "missed event", "wrong cancellation"),
+];
+
+/** Watches, locks and recipes rely on revisions meaning the same on every member. */
+const AFTER_WRONG_STATE: readonly ListedSymptom[] = [{ check: "watch" }, { check: "lock" }, { check: "recipes" }];
 
 export const BUGS: readonly Bug[] = [
   {
     id: "11456",
     summary: "A lock is granted to a waiter whose lease has expired.",
-    fixedIn: ["3.5.0"],
+    fixedIn: ["3.5.0-alpha.0"],
     symptoms: [{ check: "lock", rule: "FirstWaiter", class: "holder without a lease" }],
+    consequences: classesOf("lock", "two lock holders"),
     plans: ["etcd-11456"],
     trigger: "lock-without-lease",
   },
   {
     id: "12292",
     summary: "A lease does not expire after the wall clock was set back.",
-    fixedIn: ["3.5.0"],
+    fixedIn: ["3.5.0-alpha.0"],
     symptoms: [{ check: "liveness" }],
     plans: ["etcd-12292"],
     trigger: "lease-wall-clock",
@@ -56,38 +87,47 @@ export const BUGS: readonly Bug[] = [
   {
     id: "13766",
     summary: "After a crash under load, a member skips an acknowledged write or applies it twice.",
-    since: "3.5.0",
-    fixedIn: ["3.5.3"],
-    symptoms: [{ check: "linearizable" }, { check: "converged" }],
+    since: ["3.5.0-alpha.0"],
+    fixedIn: ["3.5.3", "3.6.0-rc.0"],
+    symptoms: WRONG_STATE,
+    consequences: AFTER_WRONG_STATE,
     plans: ["etcd-13766"],
   },
   {
     id: "14370",
     summary: "A single member acknowledges writes before they are in its WAL, and loses them on power loss.",
-    fixedIn: ["3.4.21", "3.5.5"],
-    symptoms: [{ check: "linearizable" }, { check: "converged" }],
+    fixedIn: ["3.4.21", "3.5.5", "3.6.0-rc.0"],
+    symptoms: WRONG_STATE,
+    consequences: AFTER_WRONG_STATE,
     plans: ["etcd-14370"],
   },
   {
     id: "14571",
     summary: "A member that starts from a snapshot rejects authorized users, and does not apply their writes.",
+    since: ["3.4.20", "3.5.5"],
     fixedIn: ["3.4.22", "3.5.6"],
-    symptoms: [{ check: "auth" }, { check: "converged" }],
+    symptoms: [{ check: "auth" }, ...WRONG_STATE],
+    consequences: AFTER_WRONG_STATE,
     plans: ["etcd-14571"],
   },
   {
     id: "14685",
     summary: "After a crash during defragmentation, a member skips an acknowledged write or applies it twice.",
-    since: "3.5.0",
-    fixedIn: ["3.5.6"],
-    symptoms: [{ check: "linearizable" }, { check: "converged" }],
+    since: ["3.5.0-alpha.0"],
+    fixedIn: ["3.5.6", "3.6.0-rc.0"],
+    symptoms: WRONG_STATE,
+    consequences: AFTER_WRONG_STATE,
     plans: ["etcd-14685"],
   },
   {
     id: "15220",
     summary: "A requested progress notification overtakes events that it covers.",
-    fixedIn: ["3.4.31", "3.5.13"],
-    symptoms: [{ check: "watch", rule: "Bookmarkable" }],
+    fixedIn: ["3.4.31", "3.5.13", "3.6.0-rc.0"],
+    symptoms: [
+      { check: "watch", rule: "Bookmarkable" },
+      { check: "watch", class: "missed event", shape: "progress notification" },
+    ],
+    consequences: classesOf("watch", "premature progress notification"),
     plans: ["etcd-15220"],
     trigger: "progress-overtakes-events",
   },
@@ -95,14 +135,19 @@ export const BUGS: readonly Bug[] = [
     id: "15247",
     summary: "A paused leader resumes, considers live leases expired, and revokes them.",
     fixedIn: [],
-    symptoms: [{ check: "lease", rule: "Expiry", class: "premature expiry" }],
+    symptoms: ["lease", ...READ_CHECKS].flatMap((check) => classesOf(check, "premature expiry")),
+    consequences: [
+      ...["watch", ...READ_CHECKS].flatMap((check) => classesOf(check, null)),
+      ...classesOf("lock", "two lock holders", "two leaders"),
+      ...classesOf("recipes", "two holders", "lost registration"),
+    ],
     plans: ["etcd-15247"],
     trigger: "deposed-leader-revokes",
   },
   {
     id: "15271",
     summary: "After catching up from a snapshot, a member sends watch events again.",
-    fixedIn: ["3.4.25", "3.5.8"],
+    fixedIn: ["3.4.25", "3.5.8", "3.6.0-rc.0"],
     symptoms: [
       { check: "watch", rule: "Ordered" },
       { check: "watch", rule: "Unique" },
@@ -113,15 +158,16 @@ export const BUGS: readonly Bug[] = [
   {
     id: "17529",
     summary: "A slow watcher silently skips compacted events.",
-    fixedIn: ["3.4.31", "3.5.13"],
-    symptoms: [{ check: "watch", rule: "Reliable" }],
+    fixedIn: ["3.4.31", "3.5.13", "3.6.0-rc.0"],
+    symptoms: [{ check: "watch", rule: "Reliable", class: "missed event" }],
     plans: ["etcd-17529"],
   },
   {
     id: "17780",
     summary: "The revision decreases after a crash during compaction.",
-    fixedIn: ["3.4.32", "3.5.14"],
-    symptoms: [{ check: "linearizable" }, { check: "converged" }],
+    fixedIn: ["3.4.32", "3.5.14", "3.6.0-rc.0"],
+    symptoms: WRONG_STATE,
+    consequences: AFTER_WRONG_STATE,
     plans: ["etcd-17780"],
   },
   {
@@ -134,10 +180,10 @@ export const BUGS: readonly Bug[] = [
   {
     id: "18089",
     summary: "A watch that starts at the compaction revision misses that revision's delete event.",
-    fixedIn: ["3.4.34", "3.5.16"],
+    fixedIn: ["3.4.34", "3.5.16", "3.6.0-rc.0"],
     symptoms: [
-      { check: "watch", rule: "Resumable" },
-      { check: "watch", rule: "Reliable" },
+      { check: "watch", rule: "Resumable", class: "missed event" },
+      { check: "watch", rule: "Reliable", class: "missed event" },
     ],
     plans: ["etcd-18089"],
     trigger: "watch-start-revision",
@@ -145,8 +191,9 @@ export const BUGS: readonly Bug[] = [
   {
     id: "18667",
     summary: "A transaction that puts a key and reads a compacted revision is applied on some members only.",
-    fixedIn: ["3.7.0"],
-    symptoms: [{ check: "linearizable" }, { check: "lists" }, { check: "converged" }, { check: "hashes" }],
+    fixedIn: ["3.7.0-rc.0"],
+    symptoms: WRONG_STATE,
+    consequences: AFTER_WRONG_STATE,
     plans: ["etcd-18667"],
     trigger: "compacted-read-in-txn",
   },
@@ -154,17 +201,18 @@ export const BUGS: readonly Bug[] = [
     id: "19179",
     summary:
       "A member killed during compaction drops the tombstone at the compaction revision, so watches miss that delete.",
-    fixedIn: ["3.4.36", "3.5.18"],
+    fixedIn: ["3.4.36", "3.5.18", "3.6.0-rc.0"],
     symptoms: [
-      { check: "watch", rule: "Resumable" },
-      { check: "watch", rule: "Reliable" },
+      { check: "watch", rule: "Resumable", class: "missed event" },
+      { check: "watch", rule: "Reliable", class: "missed event" },
     ],
     plans: ["etcd-19179"],
+    trigger: "watch-start-revision",
   },
   {
     id: "19557",
     summary: "Members that were promoted from learners do not start after an upgrade from 3.5 to 3.6.",
-    since: "3.5.0",
+    since: ["3.5.0-alpha.0"],
     fixedIn: ["3.5.20"],
     symptoms: [{ crash: "too many learner members in cluster" }],
     plans: ["etcd-19557"],
@@ -179,23 +227,24 @@ export const BUGS: readonly Bug[] = [
   {
     id: "20221",
     summary: "After catching up from a snapshot, a member sends old events to watches that start at a future revision.",
-    fixedIn: ["3.4.38", "3.5.22", "3.6.2"],
-    symptoms: [{ check: "watch", rule: "Resumable" }],
+    fixedIn: ["3.4.38", "3.5.22", "3.6.2", "3.7.0-beta.0"],
+    symptoms: [{ check: "watch", rule: "Resumable", class: "early event" }],
     plans: ["etcd-20221"],
     trigger: "watch-start-revision",
   },
   {
     id: "20271",
     summary: "A member that is defragmented while it applies a snapshot later lacks those writes, or does not start.",
-    fixedIn: ["3.4.38", "3.5.23", "3.6.5"],
-    symptoms: [{ crash: "failed to find database snapshot file" }, { check: "linearizable" }, { check: "converged" }],
+    fixedIn: ["3.4.38", "3.5.23", "3.6.5", "3.7.0-beta.0"],
+    symptoms: [{ crash: "failed to find database snapshot file" }, ...WRONG_STATE],
+    consequences: AFTER_WRONG_STATE,
     plans: ["etcd-20271"],
   },
   {
     id: "20418",
     summary: "A deposed leader that learns of its successor late serves stale linearizable reads.",
-    fixedIn: ["3.4.42", "3.5.28", "3.6.9"],
-    symptoms: [{ check: "linearizable", class: "stale read" }],
+    fixedIn: ["3.4.42", "3.5.28", "3.6.9", "3.7.0-beta.0"],
+    symptoms: ["linearizable", "lists"].flatMap((check) => classesOf(check, "stale read")),
     plans: ["etcd-20418"],
   },
   {
@@ -210,7 +259,7 @@ export const BUGS: readonly Bug[] = [
     id: "21966",
     summary: "A member that is removed while running panics on a Status request.",
     fixedIn: [],
-    symptoms: [{ crash: "failed to find local ID in cluster" }],
+    symptoms: [{ crash: "failed to find local ID" }],
     plans: ["etcd-21966"],
     trigger: "removed-member-panics",
   },
@@ -218,7 +267,8 @@ export const BUGS: readonly Bug[] = [
     id: "22376",
     summary: "A key that one transaction deletes and re-creates is lost when exactly that revision is compacted.",
     fixedIn: [],
-    symptoms: [{ check: "linearizable" }, { check: "converged" }, { crash: "range failed to find revision pair" }],
+    symptoms: [{ crash: "range failed to find revision pair" }, { crash: "range cannot find rev" }, ...WRONG_STATE],
+    consequences: AFTER_WRONG_STATE,
     plans: ["etcd-22376", "etcd-22376-members"],
     trigger: "compaction-loses-rewrite",
   },
@@ -287,18 +337,17 @@ export function findBug(id: string): Bug | undefined {
   return BUGS.find((bug) => bug.id === id);
 }
 
-/** Whether a release of Go etcd, such as "3.5.12", has the bug. An unknown version counts as older than all others. */
-export function affects({ since, fixedIn }: Bug, version: string | undefined): boolean {
-  const { minor, patch } = releaseOf(version);
-  const first = releaseOf(since);
-  if (minor < first.minor || (minor === first.minor && patch < first.patch)) return false;
-  const fixes = fixedIn.map(releaseOf);
-  const ownFix = fixes.find((fix) => fix.minor === minor);
-  if (ownFix !== undefined) return patch < ownFix.patch;
-  return fixes.length === 0 || fixes.some((fix) => fix.minor > minor);
+/** Whether a version such as "3.5.12" or "3.6.0-rc.1" has the bug. An unknown one counts as older than all others. */
+export function affects({ since, fixedIn }: Bug, version = ""): boolean {
+  return (since === undefined || hasChange(version, since)) && !hasChange(version, fixedIn);
 }
 
-/** What hunts avoid on a release of Go etcd. */
+/** The first release after `version` with the bug's fix; null if there is none. It is never a prerelease. */
+export function firstFixAfter({ fixedIn }: Bug, version = ""): string | null {
+  return fixedIn.find((fix) => compareVersions(fix, version) > 0)?.replace(/-.*/, "") ?? null;
+}
+
+/** What hunts draw rarely or never on a release of Go etcd. */
 export function knownIssuesOf(version: string | undefined): readonly KnownIssue[] {
   const triggers = BUGS.filter((bug) => affects(bug, version)).flatMap(({ trigger }) => trigger ?? []);
   return [...new Set(triggers), "no-checksums"];
@@ -312,7 +361,15 @@ export function watchRulesOf(id: string): readonly string[] | undefined {
   return rules.length === 0 ? undefined : rules;
 }
 
-function releaseOf(version = ""): { readonly minor: number; readonly patch: number } {
-  const [, minor = 0, patch = 0] = version.split(".").map(Number);
-  return { minor, patch };
+/** Whether `version` has a change that first appeared in these releases, one for each minor version. */
+function hasChange(version: string, firstReleases: readonly string[]): boolean {
+  const minorOf = (release: string): string | undefined => release.split(".")[1];
+  const first = firstReleases.find((release) => minorOf(release) === minorOf(version)) ?? firstReleases.at(-1);
+  return first !== undefined && compareVersions(version, first) >= 0;
+}
+
+/** Alphas, betas and release candidates come before their release, in that order. */
+function compareVersions(a: string, b: string): number {
+  const sortable = (version: string): string => (/^[\d.]+$/.test(version) ? `${version}-release` : version);
+  return sortable(a).localeCompare(sortable(b), "en", { numeric: true });
 }

@@ -37,6 +37,7 @@ export type WaiverName =
   | "planned-errors"
   | "damaged-member"
   | "known-failure"
+  | "known-bug"
   | "after-known-crash"
   | "unlucky-seeds"
   | "generated-plans"
@@ -69,6 +70,8 @@ export type Evidence = Classification & {
   /** Further lines: findings, or the command that reproduces it. */
   readonly details?: readonly string[];
   readonly durationMs?: number;
+  /** For a liveness failure during the load: what the store left undone, such as "put" or "lease expiry". */
+  readonly stuck?: string;
   /** Set by `waive`: the waiver, the kind that it lowered, and the number of occurrences (default: 1). */
   readonly waived?: { readonly by: WaiverName; readonly kind: EvidenceKind; readonly count?: number };
 };

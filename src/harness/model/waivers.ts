@@ -132,6 +132,15 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs: "An entry under `known` matches the plan, the target and the failure.",
     limit: "Every other failure of the same run still counts. A liveness failure can be listed only for a hunt.",
   },
+  "known-bug": {
+    scope: "known",
+    covers: ["violation", "crash", "liveness"],
+    becomes: "known",
+    needs:
+      "A run of a hunt shows the trigger and a symptom of one of Go etcd's frequent bugs, on a release that has that bug.",
+    limit:
+      "It covers only the symptoms that the catalogue lists for the bug. It applies neither to a build from source nor with `--include-known-bugs`.",
+  },
   "after-known-crash": {
     scope: "known",
     covers: ["nothing-to-check", "missing-data", "fault-unverified"],

@@ -59,6 +59,8 @@ export interface FaultSpec<Settings = unknown> {
   readonly targetCommands?: readonly Action[];
   /** The fault slows links down, but stops no member and cuts none off. */
   readonly onlyDelays?: true;
+  /** The fault holds up a member, or one of its threads, while its clock keeps running. */
+  readonly pauses?: true;
   /** On an application's instance, the fault makes its leases end, so it can last `until: lease-expired`. */
   readonly endsLeases?: true;
   /** For needs that depend on the settings: returns why they are impossible on a target file's role, or null. */

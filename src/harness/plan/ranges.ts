@@ -88,7 +88,7 @@ export class Draw {
     return items[Math.floor(this.#nearScale() * items.length)] as Item;
   }
 
-  /** A lease's TTL in whole seconds: shorter than many faults, unless the target is known to revoke such leases. */
+  /** A lease's TTL in whole seconds: shorter than many faults, unless the plan avoids the bug that revokes those. */
   leaseTtl(): string {
     return `${this.avoids("deposed-leader-revokes") ? 30 : this.integer(1, 4)}s`;
   }
@@ -114,7 +114,7 @@ export class Draw {
     return this.chance(probability) ? settings : {};
   }
 
-  /** Whether plans must leave out what triggers this bug of the target. */
+  /** Whether this plan must leave out what triggers this bug of the target. */
   avoids(issue: KnownIssue): boolean {
     return this.#context.avoided.includes(issue);
   }

@@ -37,8 +37,8 @@ export interface Attempt {
   readonly crashes: readonly (string | null)[];
   /** The causes of doubt that the crashes do not explain. Absent without a crash, and in earlier releases. */
   readonly doubtsBesideCrashes?: readonly DoubtCause[];
-  /** Only for a hunt: its failures, by the subject of their evidence. */
-  readonly causes?: Readonly<Record<string, Failure | Anomaly>>;
+  /** Only for a hunt: each finding's symptoms, by the subject of its evidence. Up to 4da1c54c, it had one. */
+  readonly causes?: Readonly<Record<string, Failure | Anomaly | readonly (Failure | Anomaly)[]>>;
   /** Missed thresholds, as they were written. */
   readonly missed: readonly string[];
   /** Those of `missed` that a slow host cannot explain. Absent if there are none. */

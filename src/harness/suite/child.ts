@@ -24,6 +24,10 @@ export interface RunReport {
 export interface HuntReport {
   readonly outcome: Outcome;
   readonly kinds: readonly { readonly cause: Failure | Anomaly }[];
+  readonly groups: readonly {
+    readonly cause: string;
+    readonly symptoms: readonly { readonly failure: Failure | Anomaly; readonly isWaived: boolean }[];
+  }[];
 }
 
 /** What any command prints with `--json` when it ends without a result. */

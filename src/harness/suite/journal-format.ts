@@ -70,7 +70,7 @@ const attempt = z.object({
   failures: z.array(failure).optional(),
   crashes: z.array(text.nullable()).optional(),
   doubtsBesideCrashes: z.array(z.enum(DOUBT_CAUSES)).optional(),
-  causes: z.record(text, cause).optional(),
+  causes: z.record(text, z.union([cause, z.array(cause)])).optional(),
   missed: texts,
   missedBeyondTiming: texts.optional(),
   figures: z.array(SUITE_METRIC),

@@ -1,10 +1,11 @@
 /** Matches a run's violations and crashes against the suite's `known` list. */
 
 import { watchRulesOf } from "../model/known-issues.ts";
-import { about, type Evidence, sourceName } from "../model/outcome.ts";
+import { about, type Evidence, isFailure, sourceName } from "../model/outcome.ts";
 import { waive } from "../model/waivers.ts";
 import type { Registry } from "../registry.ts";
-import { type Anomaly, type Failure, siteOf, type Violation } from "../reproduce/trials/failure.ts";
+import { isSymptom, type Symptom, severestKind } from "../reproduce/diagnosis/diagnosis.ts";
+import { type Anomaly, type Failure, failureText, siteOf, type Violation } from "../reproduce/trials/failure.ts";
 import type { Attempt } from "./attempt.ts";
 import type { KnownFailure } from "./suite.ts";
 
@@ -44,12 +45,9 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
   const { causes } = attempt;
   if (causes !== undefined) {
     const findings = attempt.evidence.map((evidence) =>
-      asKnown(
-        evidence,
-        entries.filter((entry) => coversFailure(entry, causes[evidence.subject], registry)),
-      ),
+      matchFinding(evidence, [causes[evidence.subject] ?? []].flat(), entries, registry),
     );
-    return [...findings, ...classWarnings(entries, Object.values(causes), registry)];
+    return [...findings, ...classWarnings(entries, Object.values(causes).flat(), registry)];
   }
   const ofCrashes = knownCrashes(attempt, entries);
   return attempt.evidence.flatMap((evidence) => {
@@ -60,11 +58,27 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
   });
 }
 
+/** A hunt's finding is known only if each of its symptoms is. Otherwise it is as severe as those that are not. */
+function matchFinding(
+  finding: Evidence,
+  found: readonly (Failure | Anomaly)[],
+  entries: readonly KnownFailure[],
+  registry: Registry,
+): Evidence {
+  const symptoms = found.filter(isSymptom);
+  const matches = entries.filter((entry) => symptoms.some((symptom) => coversFailure(entry, symptom, registry)));
+  if (matches.length === 0 || !isFailure(finding.kind)) return finding;
+  const unlisted = symptoms.filter((symptom) => !matches.some((entry) => coversFailure(entry, symptom, registry)));
+  if (unlisted.length === 0) return asKnown(finding, matches);
+  const summary = `${finding.summary} (not listed as known: ${unlisted.map(failureText).join("; ")})`;
+  return { ...finding, kind: severestKind(unlisted), summary };
+}
+
 /** Whether the entry names the failure. A hunt has no plan to correct, so its entries can name a stuck cluster too. */
-function coversFailure(entry: KnownFailure, found: Failure | Anomaly | undefined, registry: Registry): boolean {
-  if (found?.kind === "crash") return entry.crash !== null && found.site?.includes(siteOf(entry.crash)) === true;
-  if (found?.kind === "liveness") return entry.check === LIVENESS;
-  if (found?.kind !== "violation" || entry.check !== found.check) return false;
+function coversFailure(entry: KnownFailure, found: Symptom, registry: Registry): boolean {
+  if (found.kind === "crash") return entry.crash !== null && found.site?.includes(siteOf(entry.crash)) === true;
+  if (found.kind === "liveness") return entry.check === LIVENESS;
+  if (entry.check !== found.check) return false;
   const rules = rulesOfCheck(found.check, registry);
   const possible = found.rule === undefined ? rules : [found.rule];
   const hasRule = rules.length === 0 || possible.every((rule) => rulesCovered(entry, rules).includes(rule));

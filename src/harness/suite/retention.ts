@@ -1,10 +1,17 @@
 /** Limits the disk space of suite runs: compresses members' data, and deletes what exceeds the `keep` limits. */
-import { createReadStream, createWriteStream, lstatSync, rmSync } from "node:fs";
+import { createReadStream, createWriteStream, rmSync } from "node:fs";
 import { basename, relative } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { groupBy } from "../../base/group-by.ts";
-import { type ConfinedPath, filesIn, findConfined, removeConfined, requireConfined } from "../history/confined-path.ts";
+import {
+  allocatedBytes,
+  type ConfinedPath,
+  filesIn,
+  findConfined,
+  removeConfined,
+  requireConfined,
+} from "../history/confined-path.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { leftAlone } from "../host/owner.ts";
 import { EXIT } from "../model/exit.ts";
@@ -16,8 +23,6 @@ import type { Retention, Suite } from "./suite.ts";
 
 /** The gzip level. The data is mostly zeros that the WAL preallocated, which the fastest level removes just as well. */
 const LEVEL = 1;
-/** The unit of `Stats.blocks`, whatever the file system's block size. */
-const BLOCK_BYTES = 512;
 /**
  * How long the journal of an `unknown` owner must be unchanged before its files count towards the limits. The owner may
  * only be suspended, or be of a release up to 4da1c54c, which has no heartbeat.
@@ -140,9 +145,4 @@ function kindOf({ plan, target, broken, failures = [], exitCode }: Attempt): str
   return exitCode === EXIT.pass
     ? null
     : [plan, target, exitCode, ...broken, ...failures.map(failureKey).sort()].join(" ");
-}
-
-/** Counts blocks rather than lengths, because a member's files are sparse. */
-function allocatedBytes(files: readonly ConfinedPath[]): number {
-  return files.reduce((sum, file) => sum + lstatSync(file).blocks * BLOCK_BYTES, 0);
 }

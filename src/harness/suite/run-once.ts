@@ -18,7 +18,7 @@ import {
   statusOf,
 } from "../model/outcome.ts";
 import { detailedOutcome } from "../report/ci/run-result.ts";
-import { failuresOf, failureText } from "../reproduce/trials/failure.ts";
+import { failuresOf } from "../reproduce/trials/failure.ts";
 import type { Interruption } from "../run/hooks.ts";
 import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type HuntReport, type RunReport, runChild } from "./child.ts";
@@ -145,11 +145,15 @@ function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunR
   };
 }
 
-function findingsOf({ outcome, kinds }: HuntReport): Partial<Attempt> {
+function findingsOf({ outcome, kinds, groups }: HuntReport): Partial<Attempt> {
+  const causes = groups.map(({ cause, symptoms }) => [
+    cause,
+    symptoms.flatMap(({ failure, isWaived }) => (isWaived ? [] : failure)),
+  ]);
   return {
     headline: headlineOf(outcome, "Nothing found"),
     broken: [...new Set(kinds.flatMap(({ cause }) => (cause.kind === "violation" ? [cause.check] : [])))],
-    causes: Object.fromEntries(kinds.map(({ cause }) => [failureText(cause), cause])),
+    causes: Object.fromEntries(causes),
   };
 }
 

@@ -21,6 +21,12 @@ const REFUSED_FLAG =
   /^(?:flag provided but not defined: |invalid .* for (?:flag )?-).*|(?<=^etcd-ts: )(?:unknown flag )?--.*/m;
 /** A function in a Go stack trace, as the runtime prints it (with arguments) or zap (without). */
 const GO_FRAME = /^(?:[\w.-]+\/)*([\w-]+\.\S+?)(?:\([^()]*\))?$/;
+/** The frames of etcd and its Raft library, other than those that only log or assert for their caller. */
+const OWN_GO_CODE = /^go\.etcd\.io\/(?:etcd|raft)\b(?!.*(?:Logger\)|\/verify\.(?:Assert|Verify)\b))/;
+/** A named function in a stack trace of Node, outside Node itself. */
+const OWN_NODE_FRAME = /^\s+at (?:async )?(\S+) \((?!node:|<anonymous>).*\)/;
+/** One frame is often a helper that many bugs pass through, and a third would split one bug by its callers. */
+const FRAMES_MAX = 2;
 
 /**
  * Finds the signature of each crash. A log continues across restarts, so this tracks where the latest process's lines
@@ -63,6 +69,22 @@ export function refusedFlag(output: string): string | null {
  * the same message.
  */
 export function crashSignature(log: string): string | null {
+  const fatal = lastCrashIn(log);
+  if (fatal === null) return null;
+  const { message, stack } = fatal;
+  const origin = message.startsWith("runtime error: ") ? panickingFunction(stack) : null;
+  const plain = (origin === null ? message : `${message} in ${origin}`).replace(/[\p{Cc}\s]+/gu, " ").trim();
+  return plain.length > REASON_MAX_CHARACTERS ? `${plain.slice(0, REASON_MAX_CHARACTERS)}...` : plain;
+}
+
+/** The innermost functions of the store's own code in the stack trace of the crash that `crashSignature` names. */
+export function crashFrames(log: string): readonly string[] {
+  const frames = panickingFrames(lastCrashIn(log)?.stack ?? []);
+  const names = frames.flatMap((line) => (OWN_GO_CODE.test(line) ? GO_FRAME : OWN_NODE_FRAME).exec(line)?.[1] ?? []);
+  return [...new Set(names)].slice(0, FRAMES_MAX);
+}
+
+function lastCrashIn(log: string): Required<Fatal> | null {
   const lines = log.split("\n");
   let found: (Fatal & { readonly index: number }) | null = null;
   let between = 0;
@@ -75,9 +97,7 @@ export function crashSignature(log: string): string | null {
   if (found === null) return null;
   const cause = VERIFIED_WITHOUT_WAL.test(found.message) ? bootstrapError(lines.slice(0, found.index)) : null;
   const { message, stack = lines.slice(found.index + 1) } = cause ?? found;
-  const origin = message.startsWith("runtime error: ") ? panickingFunction(stack) : null;
-  const plain = (origin === null ? message : `${message} in ${origin}`).replace(/[\p{Cc}\s]+/gu, " ").trim();
-  return plain.length > REASON_MAX_CHARACTERS ? `${plain.slice(0, REASON_MAX_CHARACTERS)}...` : plain;
+  return { message, stack };
 }
 
 /**
@@ -125,16 +145,18 @@ function entryIn(line: string): Fatal | null {
   }
 }
 
-/**
- * The first frame outside Go's runtime below the earliest panic of the first goroutine, such as
- * "mvcc.(*store).compact".
- */
+/** The first function outside Go's runtime, such as "mvcc.(*store).compact". */
 function panickingFunction(stack: readonly string[]): string | null {
+  const names = panickingFrames(stack).flatMap((line) => GO_FRAME.exec(line)?.[1] ?? []);
+  return names.find((name) => !name.startsWith("runtime.")) ?? null;
+}
+
+/** The lines below the earliest panic of the first goroutine. */
+function panickingFrames(stack: readonly string[]): readonly string[] {
   const start = stack.findIndex((line) => line.startsWith("goroutine ")) + 1;
   const end = stack.indexOf("", start);
   const frames = stack.slice(start, end < 0 ? undefined : end);
-  const below = frames.slice(frames.findLastIndex((line) => /^(?:panic\(|runtime\.gopanic\b)/.test(line)) + 1);
-  return below.flatMap((line) => GO_FRAME.exec(line)?.[1] ?? []).find((name) => !name.startsWith("runtime.")) ?? null;
+  return frames.slice(frames.findLastIndex((line) => /^(?:panic\(|runtime\.gopanic\b)/.test(line)) + 1);
 }
 
 /** Whether the line is a log entry, as opposed to part of a stack trace. */

@@ -54,6 +54,9 @@ export interface GoEtcd {
   readonly builtFrom?: SourceIdentity;
 }
 
+/** The `dataFormat` of every build of Go etcd. */
+export const GO_ETCD_FORMAT = "Go etcd";
+
 export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   name: "etcd",
   implementation: "go-etcd",
@@ -109,7 +112,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     if (failpoints) capabilities.push("failpoints");
     if (instrumented) capabilities.push("clock", "lock-sites");
     return {
-      dataFormat: "Go etcd",
+      dataFormat: GO_ETCD_FORMAT,
       ...(version === undefined ? {} : { version }),
       ...(version !== undefined && source.kind !== "git" && { release: version }),
       ...(instrumented && { stock: { kind: "etcd", source } }),

@@ -133,7 +133,7 @@ export interface ServerBuild extends HasTraits {
   readonly stock?: LaunchedTarget;
   /** The optional features that the server supports. Default: none. */
   readonly capabilities: readonly ServerCapability[];
-  /** The server's known bugs, which `faultline hunt` avoids. Default: none. */
+  /** The server's known bugs, whose triggers `faultline hunt` avoids, or on Go etcd draws rarely. Default: none. */
   readonly knownIssues: readonly KnownIssue[];
   /** What `faultline hunt` varies in how members are started. Default: nothing. */
   readonly variations?: ServerVariations;

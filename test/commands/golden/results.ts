@@ -13,7 +13,7 @@ import { readModesDocument } from "../../../src/harness/bench/read-modes/documen
 import { conformanceDocument } from "../../../src/harness/conformance/document.ts";
 import type { ResultDocument } from "../../../src/harness/report/document/result.ts";
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
-import type { Failure } from "../../../src/harness/reproduce/trials/failure.ts";
+import { type Failure, failureText } from "../../../src/harness/reproduce/trials/failure.ts";
 import type { RunResult } from "../../../src/harness/run/options.ts";
 import { saveResult } from "../../../src/harness/run/series/save-result.ts";
 import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
@@ -78,11 +78,24 @@ function hunt(failures: readonly Failure[]): ResultDocument {
     } as const;
     return { failure, count: 2, first, isNew: true, foundAfterMs: 41_000, shrunk: null };
   });
+  const groups = kinds.map(({ failure, ...kind }) => {
+    const symptoms = [{ failure, count: kind.count, first: kind.first, isListed: false, isWaived: false }];
+    return {
+      cause: failureText(failure),
+      text: "",
+      counterexample: null,
+      match: null,
+      isWaived: false,
+      symptoms,
+      ...kind,
+    };
+  });
   const result = {
     plans: 12,
     passed: 12 - 2 * kinds.length,
     partial: 0,
     failed: 2 * kinds.length,
+    groups,
     kinds,
     idle: [],
     runs: [{ evidence: [], times: 12 }],

@@ -20,7 +20,15 @@ test("a history keeps its implementation, refused and cancelled watches, and a l
 });
 
 test("events keep a fault's effect and the details of the recovery probe", () => {
-  const injected = { atNs: 1, kind: "fault-injected", fault: "f", members: [], description: "", onlyDelays: true };
+  const injected = {
+    atNs: 1,
+    kind: "fault-injected",
+    fault: "f",
+    members: [],
+    description: "",
+    onlyDelays: true,
+    pauses: true,
+  };
   const probed = {
     atNs: 3,
     kind: "recovery-probed",

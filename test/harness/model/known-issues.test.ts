@@ -26,6 +26,14 @@ test("a bug affects the releases from its first to its fix", () => {
   );
 });
 
+test("a prerelease has only the fixes that were made before it", () => {
+  const versions = ["3.6.0-alpha.0", "3.6.0-rc.5", "3.6.10", "3.7.0-beta.0", "3.7.0-rc.0", "3.7.0", "3.8.0-alpha.0"];
+  const affected = (id: string) => versions.filter((version) => affects(findBug(id) ?? assert.fail(), version));
+  assert.deepEqual(affected("18089"), versions.slice(0, 1));
+  assert.deepEqual(affected("20221"), versions.slice(0, 2));
+  assert.deepEqual(affected("18667"), versions.slice(0, 4));
+});
+
 test("symptoms name existing checks and rules, and conformance rows name bugs that a target can declare", () => {
   for (const symptom of BUGS.flatMap(({ symptoms }) => symptoms)) {
     if ("crash" in symptom || symptom.check === "liveness") continue;

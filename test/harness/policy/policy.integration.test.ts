@@ -56,6 +56,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "damaged-member": { from: ["liveness"], to: "warning" },
   "stalled-metric": { from: ["threshold", "too-few-samples"], to: "host-stall" },
   "unsettled-cluster": { from: ["liveness"], to: "unsettled" },
+  "known-bug": { from: ["violation", "crash", "liveness"], to: "known" },
   "known-failure": { from: ["violation", "crash", "liveness"], to: "known" },
   "after-known-crash": { from: LACKED_DATA, to: "warning" },
   "unlucky-seeds": { from: UNLUCKY, to: "warning" },

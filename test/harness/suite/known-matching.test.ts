@@ -132,3 +132,10 @@ test("a class that no check of a store reports gets a warning", () => {
     'known: "stale reed" is not a class of anomaly; did you mean stale read?',
   ]);
 });
+
+test("a hunt's finding is known only if all of its symptoms are, and is otherwise as severe as the rest", () => {
+  const hunt = { ...huntWith(UNORDERED), causes: { 0: [UNORDERED, { kind: "crash", site: "no room" }] } };
+  assert.equal(kindsOf([ORDER_BUG], hunt), "crash");
+  assert.equal(kindsOf([{ crash: "no room" }], hunt), "violation");
+  assert.equal(kindsOf([ORDER_BUG, { crash: "no room" }], hunt), "known");
+});

@@ -255,7 +255,7 @@ function checkRates(rates: readonly ErrorRate[], options: LivenessOptions, stall
   const others = over.filter((rate) => rate !== worst && (rate.member === null || worst.member !== null));
   const textOf = (rate: ErrorRate): string => rateText(rate, effectiveLimit(rate, thresholds));
   const symptoms = [textOf(worst) + saturationText(worst, cpuSaturation), ...others.map(textOf)];
-  return [failure(symptoms, failed.length > 0 ? null : stalls.excuse)];
+  return [{ ...failure(symptoms, failed.length > 0 ? null : stalls.excuse), stuck: shapeLabel(worst) }];
 }
 
 /** Whether nearly all requests of a shape failed while the same members served another. A slow host delays both. */
@@ -287,7 +287,7 @@ function checkOverdue(all: readonly Overdue[], rates: readonly ErrorRate[], stal
   const first = failed ?? all[0];
   if (first === undefined) return [];
   const symptoms = [first, ...all.filter((late) => late !== first)].map(({ text }) => text);
-  return [failure(symptoms, failed ? null : stalls.excuse)];
+  return [{ ...failure(symptoms, failed ? null : stalls.excuse), stuck: first.duty }];
 }
 
 /** A run cannot pass if the load generator did not send the plan's load, unless that was meant to find a limit. */

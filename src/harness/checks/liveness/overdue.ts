@@ -16,8 +16,11 @@ const PROGRESS_REQUESTS_MIN = 3;
 export type LivenessHistory = Pick<RunHistory, "header" | "operations" | "events"> &
   Partial<Pick<RunHistory, "leases" | "locks" | "watchers" | "lists" | "calls" | "identities" | "custom">>;
 
+export const LEASE_EXPIRY = "lease expiry";
+
 /** A healthy period, longer than `limitNs`, in which something should have happened. */
 export interface Overdue extends Span {
+  readonly duty: typeof LEASE_EXPIRY | "progress requests" | "lock handover";
   readonly limitNs: number;
   readonly text: string;
 }
@@ -42,10 +45,11 @@ function healthyParts({ unhealthy, clocks }: Health, span: Span, limitNs: number
   return isLong(span) ? unhealthy.gapsIn(span).filter(isLong) : [];
 }
 
-function late(span: Span, limitNs: number, what: string): Overdue {
+function late(duty: Overdue["duty"], span: Span, limitNs: number, what: string): Overdue {
   const period = `${formatTimestamp(span.startNs)} to ${formatTimestamp(span.endNs)}, limit ${formatRoughDuration(limitNs)}`;
   return {
     ...span,
+    duty,
     limitNs,
     text: `${what} in ${formatRoughDuration(span.endNs - span.startNs)} with no fault or election (${period})`,
   };
@@ -74,7 +78,8 @@ function* lateExpiries(run: LivenessHistory, health: Health): Iterable<Overdue> 
       if (isAlive) longest = healthyParts(health, { startNs, endNs: atNs }, limitNs)[0] ?? longest;
       startNs = Math.max(startNs, renewedNs);
     }
-    if (longest) yield late(longest, limitNs, `lease ${lease} (TTL ${ttlOf(grant)} s, not renewed) did not expire`);
+    if (longest)
+      yield late(LEASE_EXPIRY, longest, limitNs, `lease ${lease} (TTL ${ttlOf(grant)} s, not renewed) did not expire`);
   }
 }
 
@@ -158,6 +163,7 @@ function* unanswered(name: string, watches: readonly Watch[], health: Health): I
     const endNs = Math.min(...due.map((own) => own.at(-1)?.atNs ?? 0));
     if (number >= PROGRESS_REQUESTS_MIN && health.clocks.slowestNs(startNs, endNs) > health.graceNs)
       yield late(
+        "progress requests",
         { startNs, endNs },
         health.graceNs,
         `${name} had caught up, but none of ${number} progress requests was answered`,
@@ -174,6 +180,6 @@ function* lateHandovers({ locks = [] }: LivenessHistory, health: Health): Iterab
     waits.delete(wait.lease);
     const what = `lease ${wait.lease} was first in the wait queue of ${wait.name}, but ${wait.member} did not answer its ${wait.action} call`;
     for (const part of healthyParts(health, { startNs: read.endNs, endNs: wait.endNs }, health.graceNs))
-      yield late(part, health.graceNs, what);
+      yield late("lock handover", part, health.graceNs, what);
   }
 }

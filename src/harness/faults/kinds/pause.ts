@@ -20,6 +20,7 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
   targetCommands: ["pause"],
   endsLeases: true,
   appRanges: { weight: 20, durationMs: PAST_A_LEASE, settings: (draw) => drawInstance(draw) },
+  pauses: true,
   ranges: { weight: 7, durationMs: [500, 6000], until: ({ member }) => conditionsWithout(member) },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,

@@ -70,6 +70,7 @@ export const PAUSE_AT_LOCK: FaultKind<Settings> = {
   ...SHARED,
   name: "pause-at-lock",
   description: "Makes one goroutine sleep at a [lock site](#clocks-and-lock-sites) until the fault ends.",
+  pauses: true,
   ranges: { weight: 15, durationMs: [1500, 5000], settings: drawSettings, sweep },
   onStock: ({ member }) => ({ kind: PAUSE.name, member }),
   inject: (fault, context) => stopAtLock("goroutine", fault, context),

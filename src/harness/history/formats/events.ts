@@ -31,6 +31,7 @@ export const EVENT: Format<StoredEvent> = format(
       members: texts,
       description: text,
       onlyDelays: z.boolean().optional(),
+      pauses: z.literal(true).optional(),
     }),
     ofFault.extend({
       kind: z.literal("fault-unproven"),

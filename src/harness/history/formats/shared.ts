@@ -39,6 +39,7 @@ const evidence = z.object({
   summary: text,
   details: texts.optional(),
   durationMs: number.optional(),
+  stuck: text.optional(),
   waived: z.object({ by: z.enum(WAIVER_NAMES), kind, count: number.optional() }).optional(),
 });
 

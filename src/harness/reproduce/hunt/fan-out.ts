@@ -19,12 +19,13 @@ import type { RemoteShard } from "../../worker/remote-shard.ts";
 import { SeedShare } from "../../worker/split.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE } from "../shrink/shrink-run.ts";
-import { type Failure, failureKey } from "../trials/failure.ts";
+import type { Failure } from "../trials/failure.ts";
 import type { TrialOptions } from "../trials/runner.ts";
-import type { TrialRecord } from "../trials/trial.ts";
 import { Findings } from "./findings.ts";
+import type { DiagnosedRun } from "./groups.ts";
 import { HuntTally } from "./hunt.ts";
 import { type HuntRequest, huntTarget, savedPlanFile, type TargetHuntResult } from "./hunt-target.ts";
+import { KeptData } from "./kept-data.ts";
 
 /** Stands for "unlimited", which JSON cannot express. No budget is long enough to reach it. */
 const PLANS_MAX = 1e12;
@@ -37,14 +38,14 @@ export interface HuntInput extends Omit<HuntRequest, "target" | "upgrade" | "obs
 
 /** A run, whose `folder` is its absolute path in the pod. `text` is its plan, which is sent only if it failed. */
 interface RanPlan {
-  readonly run: TrialRecord;
+  readonly run: DiagnosedRun;
   readonly text: string | null;
   readonly states: readonly string[];
 }
 
 /** The result of shrinking `run`. `text` is the shrunk plan's file. */
 interface ShrunkRun {
-  readonly run: TrialRecord;
+  readonly run: DiagnosedRun;
   readonly failure: Failure;
   readonly shrunk: ShrunkPlan;
   readonly text: string;
@@ -57,7 +58,7 @@ export const HUNT_TASK: Task<HuntInput, HuntReport> = {
   async run({ upgradeTo, plugins, reportsDir, ...request }, context) {
     const registry = await loadPlugins(BUILT_IN, plugins);
     const read = (text: string) => readLaunchedTarget(text, registry.targets, "in the image");
-    const located = (run: TrialRecord): TrialRecord => ({ ...run, folder: run.folder && resolve(run.folder) });
+    const located = (run: DiagnosedRun): DiagnosedRun => ({ ...run, folder: run.folder && resolve(run.folder) });
     makeDirectories(reportsDir);
     await huntTarget(
       {
@@ -114,7 +115,7 @@ export async function huntInPods(
     skipShrinking,
     plugins: portablePlugins(registry),
   };
-  const merged = new MergedHunt(reportsDir, context, new Findings(registry, findings), request.saveFindings);
+  const merged = new MergedHunt(reportsDir, context, new Findings(registry, findings), request);
   const work = async (shard: RemoteShard, elapsedMs: () => number): Promise<void> => {
     const share = new SeedShare(seed, plansMax, shard.shard);
     const all = share.missing;
@@ -150,15 +151,14 @@ class MergedHunt {
   /** The local folders of failed runs, by seed. */
   readonly #folders = new Map<number, string>();
   /** The failed runs whose folders are still being fetched, and when they ended. */
-  readonly #arriving = new Map<TrialRecord, number>();
-  /** By `failureKey`. */
-  readonly #shrunk = new Map<string, { readonly first: TrialRecord; readonly shrunk: ShrunkPlan }>();
+  readonly #arriving = new Map<DiagnosedRun, number>();
+  readonly #data = new KeptData();
 
-  constructor(reportsDir: string, context: SeriesContext, findings: Findings, save: HuntRequest["saveFindings"]) {
+  constructor(reportsDir: string, context: SeriesContext, findings: Findings, request: HuntRequest) {
     this.#reportsDir = reportsDir;
     this.#context = context;
-    this.#tally = new HuntTally(findings, (text) => context.progress.log(text));
-    this.#save = () => save?.(findings.stored);
+    this.#tally = new HuntTally(findings, (text) => context.progress.log(text), request.includeKnownBugs);
+    this.#save = () => request.saveFindings?.(findings.stored);
   }
 
   async addRun({ run, text, states }: RanPlan, shard: RemoteShard, elapsedMs: number): Promise<void> {
@@ -180,28 +180,27 @@ class MergedHunt {
     if (isWanted && (folder !== "" || !isKept)) rmSync(saved, { force: true });
     if (folder !== "" && isKept) this.#folders.set(run.plan.seed, folder);
     else if (folder !== "") rmSync(folder, { recursive: true, force: true });
-    const { plans, kinds } = this.#tally.result;
-    progress.status(`${plans} plans in all shards, ${kinds.length} kinds of failure`);
+    this.#data.trim({ ...run, folder });
+    const { plans, groups } = this.#tally.result;
+    progress.status(`${plans} plans in all shards, ${groups.length} findings`);
   }
 
-  /** Each shard shrinks its own first run of a failure. The first that succeeds represents the group. */
+  /** Each shard shrinks its own first run of a cause. The first that succeeds represents the group. */
   async addShrunk({ run, failure, shrunk, text }: ShrunkRun, shard: RemoteShard): Promise<void> {
-    if (this.#shrunk.has(failureKey(failure))) return;
+    if (this.#tally.isShrunk(run, failure)) return;
     const folder = this.#folders.get(run.plan.seed) ?? (await this.#fetch(run, shard));
     if (folder === "") return;
     replaceFile(join(folder, SHRUNK_FILE), text);
-    this.#shrunk.set(failureKey(failure), { first: { ...run, folder }, shrunk });
+    this.#tally.addShrunk({ ...run, folder }, failure, shrunk);
   }
 
   result(): TargetHuntResult {
     // A second signal does not wait for downloads, but their findings count.
     for (const [run, elapsedMs] of this.#arriving) this.#tally.add({ ...run, folder: "" }, elapsedMs);
-    const { result } = this.#tally;
-    const kinds = result.kinds.map((group) => ({ ...group, ...this.#shrunk.get(failureKey(group.failure)) }));
-    return { ...result, kinds, states: [...this.#states].sort() };
+    return { ...this.#tally.result, states: [...this.#states].sort() };
   }
 
-  async #fetch({ folder }: TrialRecord, shard: RemoteShard): Promise<string> {
+  async #fetch({ folder }: DiagnosedRun, shard: RemoteShard): Promise<string> {
     const name = folder === "" ? null : await shard.fetchFolder(folder, this.#reportsDir);
     return name === null ? "" : join(this.#reportsDir, name);
   }

@@ -14,6 +14,7 @@ import { workloadKey } from "../../model/workload-keys.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { redact } from "../../secrets/known.ts";
+import type { Diagnosis } from "../diagnosis/diagnosis.ts";
 import { type Anomaly, type Failure, failureKey } from "../trials/failure.ts";
 
 /** A plan is run with at least this probability, since a frequent bug's ingredients may also cause a rare one. */
@@ -32,10 +33,20 @@ export interface StoredFindings extends Counts {
   readonly format: 1;
   /** By `failureKey`. */
   readonly failures: Readonly<Record<string, Counts>>;
+  /** The causes of the hunts' groups. Absent in the files of releases up to 4da1c54c. */
+  readonly causes?: readonly string[] | undefined;
+  /** The keys of the failures that such a release recorded, without their causes. */
+  readonly undiagnosed?: readonly string[] | undefined;
 }
 
 const counts = { runs: z.int().nonnegative(), ingredients: z.record(z.string(), z.int().nonnegative()) };
-const stored = z.object({ format: z.literal(1), ...counts, failures: z.record(z.string(), z.object(counts)) });
+const stored = z.object({
+  format: z.literal(1),
+  ...counts,
+  failures: z.record(z.string(), z.object(counts)),
+  causes: z.array(z.string()).optional(),
+  undiagnosed: z.array(z.string()).optional(),
+});
 const NO_RUNS: Counts = { runs: 0, ingredients: {} };
 const NO_FINDINGS: StoredFindings = { format: 1, ...NO_RUNS, failures: {} };
 
@@ -72,12 +83,14 @@ export function writeFindings(file: string, findings: StoredFindings): void {
 export class Findings {
   readonly #registry: Pick<Registry, "workloads">;
   readonly #earlier: StoredFindings;
+  readonly #undiagnosed: readonly string[];
   #now: StoredFindings;
 
   constructor(registry: Pick<Registry, "workloads">, earlier: StoredFindings = NO_FINDINGS) {
     this.#registry = registry;
     this.#earlier = earlier;
     this.#now = earlier;
+    this.#undiagnosed = earlier.undiagnosed ?? Object.keys(earlier.failures);
   }
 
   get stored(): StoredFindings {
@@ -89,6 +102,17 @@ export class Findings {
     return !Object.hasOwn(this.#earlier.failures, failureKey(failure));
   }
 
+  /** Whether no earlier hunt had this cause or, if it recorded no causes, its earliest symptom. */
+  isNewCause({ cause, symptoms: [earliest] }: Diagnosis): boolean {
+    const { causes = [] } = this.#earlier;
+    return !causes.includes(cause) && !(earliest !== undefined && this.#undiagnosed.includes(failureKey(earliest)));
+  }
+
+  addCause(cause: string): void {
+    const causes = new Set(this.#now.causes).add(cause);
+    this.#now = { ...this.#now, causes: [...causes].slice(-FAILURES_MAX), undiagnosed: this.#undiagnosed };
+  }
+
   add(plan: Plan, found: readonly (Failure | Anomaly)[]): void {
     const own = this.#ingredientsOf(plan);
     const counted = ({ runs, ingredients }: Counts = NO_RUNS): Counts => ({
@@ -98,7 +122,7 @@ export class Findings {
     const failures = { ...this.#now.failures };
     for (const key of found.map(failureKey)) failures[key] = counted(failures[key]);
     const kept = Object.fromEntries(Object.entries(failures).slice(-FAILURES_MAX));
-    this.#now = { format: 1, ...counted(this.#now), failures: kept };
+    this.#now = { ...this.#now, ...counted(this.#now), failures: kept };
   }
 
   /** The probability of running this plan rather than another. It falls as a known failure gets likelier. */

@@ -10,6 +10,7 @@ import type { SeenTraffic } from "../../plan/ranges.ts";
 import { formatTarget } from "../../plan/target.ts";
 import type { Registry } from "../../registry.ts";
 import type { ServerBuild } from "../../targets/target.ts";
+import { etcdBuildsOf } from "../diagnosis/match.ts";
 
 /** A plan, or a part of one, in plan-file syntax. */
 export type Written = Readonly<Record<string, unknown>>;
@@ -26,7 +27,7 @@ export interface GroundOptions {
   readonly planIndex?: number | undefined;
   /** A second build, and how the user wrote it. Some plans upgrade to it. Default: none. */
   readonly other?: { readonly target: string; readonly build: ServerBuild } | undefined;
-  /** Whether plans may use the features that trigger the builds' known bugs. Default: false. */
+  /** Whether plans use the triggers of the builds' known bugs as often as any other feature. Default: false. */
   readonly includeKnownBugs?: boolean | undefined;
 }
 
@@ -35,7 +36,9 @@ export interface Ground extends GroundOptions, Pick<Registry, "faults" | "worklo
   readonly start: Plan;
   /** The settings of `base` that override the drawn ones. */
   readonly kept: Written;
+  /** The triggers that every plan leaves out, and those that most plans do. */
   readonly avoided: readonly KnownIssue[];
+  readonly rare: readonly KnownIssue[];
   /** One line for each kind that cannot be used, with the reason. */
   readonly notes: readonly string[];
 }
@@ -70,15 +73,20 @@ export function groundOf(options: GroundOptions): Ground {
   const onApps = registry.faults.flatMap((kind) =>
     base?.apps && kind.appRanges ? { ...kind, ranges: kind.appRanges } : [],
   );
-  const known = [...builds.initial.knownIssues, ...(other?.build.knownIssues ?? [])];
+  const all = other === undefined ? [builds.initial] : [builds.initial, other.build];
+  const known = [...new Set(all.flatMap(({ knownIssues }) => knownIssues))];
+  // Serving corrupted data is a limitation of the design, which no fix is expected for.
+  const isBug = (issue: KnownIssue): boolean => issue !== "no-checksums";
+  // Only Go etcd's bugs can be recognized and waived. An application proves nothing on a store that has failed.
+  const drawsBugs = includeKnownBugs || (etcdBuildsOf(all).length === all.length && base?.apps === undefined);
   return {
     ...options,
     start:
       base ??
       parsePlan(EMPTY_PLAN, "hunt", () => 0, registry, { retarget: () => formatTarget(target, registry.targets) }),
     kept: Object.fromEntries(Object.entries(written).filter(([key]) => !REDRAWN.includes(key))),
-    // Serving corrupted data is a limitation of the design, which no fix is expected for.
-    avoided: known.filter((issue) => !includeKnownBugs || issue === "no-checksums"),
+    avoided: known.filter((issue) => !(drawsBugs && isBug(issue))),
+    rare: includeKnownBugs ? [] : known.filter((issue) => drawsBugs && isBug(issue)),
     faults: [...registry.faults.filter((kind) => kind.programs === undefined).filter(isUsable("fault")), ...onApps],
     workloads: registry.workloads.filter(isUsable("workload")),
     notes,

@@ -7,8 +7,10 @@ import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { whyNoDiskFault, whyNoRoleDiskFault } from "../../cluster/disks/process-disks.ts";
 import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
+import { RunFileError } from "../../history/run-file-error.ts";
 import { readAppRecords } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { isSystemError } from "../../model/exit.ts";
 import { isFileTarget, type LaunchedTarget, type Plan } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
@@ -18,6 +20,10 @@ import { refuseImpossible } from "../../run/launch/possible.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { describeTarget, findProgram } from "../../targets/resolve.ts";
 import type { Program } from "../../targets/target.ts";
+import { diagnose } from "../diagnosis/diagnose.ts";
+import { isSymptom } from "../diagnosis/diagnosis.ts";
+import { etcdBuildsOf } from "../diagnosis/match.ts";
+import { readFacts } from "../diagnosis/read-facts.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
@@ -27,7 +33,9 @@ import type { TrialRecord } from "../trials/trial.ts";
 import { baselinePlan, trafficIn } from "./baseline.ts";
 import { Findings, type StoredFindings } from "./findings.ts";
 import { type Ground, groundOf } from "./ground.ts";
+import type { DiagnosedRun } from "./groups.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
+import { KeptData } from "./kept-data.ts";
 import { randomPlan } from "./random-plan.ts";
 import { statesOf } from "./states.ts";
 
@@ -50,7 +58,7 @@ export interface HuntRequest {
   readonly plansMax?: number | undefined;
   /** A second build, and how the user wrote it. Some plans upgrade to it. Default: none. */
   readonly upgrade?: { readonly target: LaunchedTarget; readonly text: string } | undefined;
-  /** Whether plans may use the features that trigger the builds' known bugs. Default: false. */
+  /** Whether the builds' known bugs are triggered at the full rate, and fail the hunt. Default: false. */
   readonly includeKnownBugs?: boolean | undefined;
   /** The plan whose cluster, workloads and applications all plans keep. Default: none. */
   readonly base?: Plan | undefined;
@@ -68,9 +76,9 @@ export interface HuntRequest {
 
 interface HuntObserver {
   /** `states` are those that no earlier run reached. */
-  ran(run: TrialRecord, states: readonly string[]): void;
+  ran(run: DiagnosedRun, states: readonly string[]): void;
   /** `text` is the shrunk plan's file. */
-  shrank(run: TrialRecord, failure: Failure, shrunk: ShrunkPlan, text: string): void;
+  shrank(run: DiagnosedRun, failure: Failure, shrunk: ShrunkPlan, text: string): void;
 }
 
 export interface TargetHuntResult extends HuntResult {
@@ -111,10 +119,20 @@ export async function huntTarget(
   const controls = new Controls((control) => trials.runControl(control));
   const findings = new Findings(registry, request.findings);
   const states = new Set<string>();
-  const shrink = async (found: TrialRecord, failure: Failure, budgetMs: number): Promise<ShrunkPlan | null> => {
+  const data = new KeptData();
+  const diagnosed = (record: TrialRecord): Promise<DiagnosedRun> => withDiagnoses(record, ground, context);
+  const shrink = async (found: DiagnosedRun, failure: Failure, budgetMs: number): Promise<ShrunkPlan | null> => {
     const { plan, folder } = found;
     context.progress.log(`shrinking ${plan.name}: ${failureText(failure)}`);
-    const shrunk = await shrinkWith(trials, { plan, failure, source: folder, runsMax: SHRINK_RUNS_MAX, budgetMs });
+    const onKept = (kept: string): void => data.trim({ folder: kept });
+    const shrunk = await shrinkWith(trials, {
+      plan,
+      failure,
+      source: folder,
+      runsMax: SHRINK_RUNS_MAX,
+      budgetMs,
+      onKept,
+    });
     if (shrunk === null) return null;
     const text = shrunkText(shrunk, failure, registry);
     replaceFile(join(folder, SHRUNK_FILE), text);
@@ -123,8 +141,9 @@ export async function huntTarget(
   };
   const result = await hunt(series, {
     plansMax,
-    baseline,
-    takeCrashedControls: () => controls.takeCrashed(),
+    baseline: baseline && (await diagnosed(baseline)),
+    takeCrashedControls: () => Promise.all(controls.takeCrashed().map(diagnosed)),
+    includeKnownBugs: request.includeKnownBugs,
     findings,
     isQuiet: observer !== undefined,
     run: async (index) => {
@@ -133,7 +152,7 @@ export async function huntTarget(
       const ran = await run(drawn, `plan ${index + 1}`, (all) => {
         events = all;
       });
-      const record = await controls.confirm(ran, failedBaseline);
+      const record = await diagnosed(await controls.confirm(ran, failedBaseline));
       const { plan, folder, anomalies } = record;
       const fresh = [...statesOf(plan, events)].filter((state) => !states.has(state));
       for (const state of fresh) states.add(state);
@@ -142,13 +161,33 @@ export async function huntTarget(
         replaceFile(savedPlanFile(options.reportsDir, plan), planText(plan, registry));
       return record;
     },
-    counted: () => saveFindings?.(findings.stored),
+    counted: (record) => {
+      data.trim(record);
+      saveFindings?.(findings.stored);
+    },
     shrink: request.skipShrinking === true ? null : shrink,
     discard: ({ folder }) => {
       if (folder !== "") rmSync(folder, { recursive: true, force: true });
     },
   });
   return { ...result, states: [...states].sort() };
+}
+
+/** A run whose records cannot be read still counts, with each symptom as a finding of its own. */
+async function withDiagnoses(run: TrialRecord, ground: Ground, { progress }: SeriesContext): Promise<DiagnosedRun> {
+  const { builds, other, registry } = ground;
+  const symptoms = [...run.failures, ...run.anomalies].filter(isSymptom);
+  if (symptoms.length === 0) return run;
+  const upgrades = registry.faults.filter(({ programs }) => programs !== undefined).map(({ name }) => name);
+  const isMixed = other !== undefined && run.plan.faults.some(({ fault }) => upgrades.includes(fault.kind));
+  const used = etcdBuildsOf(isMixed ? [builds.initial, other.build] : [builds.initial]);
+  try {
+    return { ...run, diagnoses: diagnose(symptoms, await readFacts(run.folder), used) };
+  } catch (error) {
+    if (!(error instanceof RunFileError) && !isSystemError(error)) throw error;
+    progress.log(`${run.plan.name} cannot be diagnosed: ${error.message}`);
+    return run;
+  }
 }
 
 /** Runs nothing unless the base plan has applications. */

@@ -3,32 +3,36 @@ import type { Evidence } from "../../model/outcome.ts";
 import type { SeriesRun } from "../../model/series.ts";
 import { WAIVER_LIMITS, waive } from "../../model/waivers.ts";
 import type { Series } from "../../run/series/series.ts";
+import { isSymptom } from "../diagnosis/diagnosis.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
-import { type Anomaly, type Failure, failureKey, failureText, includesFailure } from "../trials/failure.ts";
+import { type Anomaly, type Failure, failureKey, failureText } from "../trials/failure.ts";
 import { RunTally } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { Findings } from "./findings.ts";
+import { type CauseGroup, CauseGroups, type DiagnosedRun, KEPT_PER_GROUP } from "./groups.ts";
 
 interface HuntOptions {
   readonly plansMax: number;
   /** A run without faults that came before the random plans. It counts as a plan only if it failed. Default: none. */
-  readonly baseline?: TrialRecord | undefined;
+  readonly baseline?: DiagnosedRun | undefined;
   /** Returns the control runs in which a member has crashed since the last call. Each counts as a further plan. */
-  readonly takeCrashedControls?: () => readonly TrialRecord[];
+  readonly takeCrashedControls?: () => Promise<readonly DiagnosedRun[]>;
   /** Generates and runs the plan with this index, counted from 0. */
-  readonly run: (index: number) => Promise<TrialRecord>;
+  readonly run: (index: number) => Promise<DiagnosedRun>;
   /** Shrinks a violation or a crash, and returns null if it did not recur. Null if nothing is to be shrunk. */
-  readonly shrink: ((found: TrialRecord, failure: Failure, budgetMs: number) => Promise<ShrunkPlan | null>) | null;
+  readonly shrink: ((found: DiagnosedRun, failure: Failure, budgetMs: number) => Promise<ShrunkPlan | null>) | null;
   readonly findings: Findings;
+  /** Whether the failures of known bugs count like any other. Default: false. */
+  readonly includeKnownBugs?: boolean | undefined;
   /** Called after each run has been added to `findings`. */
-  readonly counted?: () => void;
-  /** Deletes the folder of a run, once enough runs with the same failure have been kept. */
+  readonly counted?: (run: DiagnosedRun) => void;
+  /** Deletes the folder of a run, once enough runs with the same cause have been kept. */
   readonly discard: (found: TrialRecord) => void;
   /** Whether to leave the runs' results out of the progress log. Default: false. */
   readonly isQuiet?: boolean;
 }
 
-/** The runs that had one failure. A run is in the group of each of its violations, crashes and anomalies. */
+/** The runs that had one violation, crash or anomaly, whatever its cause. */
 export interface FailureGroup {
   readonly failure: Failure | Anomaly;
   readonly count: number;
@@ -48,6 +52,8 @@ export interface HuntResult {
   readonly partial: number;
   /** The number of runs with a violation, a crash or an anomaly that is not `isExpected`. */
   readonly failed: number;
+  /** The findings, one for each cause: unknown ones, then known bugs, then what was waived. */
+  readonly groups: readonly CauseGroup[];
   /** The new ones first, and then in the order in which they were found. */
   readonly kinds: readonly FailureGroup[];
   /**
@@ -61,14 +67,13 @@ export interface HuntResult {
 /** The time that is reserved for shrinking each failure, and the share of the budget for all of them together. */
 const SHRINK_MS = 5 * 60_000;
 const SHRINKING_SHARE = 0.3;
-/** The number of folders kept for each failure. A week on a buggy store would otherwise fill any disk. */
-const KEPT_PER_FAILURE = 3;
 
 /** Counts a hunt's runs, groups those that failed, and logs each result that needs attention. */
 export class HuntTally {
   readonly #counts = { plans: 0, passed: 0, partial: 0, failed: 0 };
   /** By `failureKey`. */
-  readonly #groups = new Map<string, FailureGroup>();
+  readonly #kinds = new Map<string, FailureGroup>();
+  readonly #groups: CauseGroups;
   readonly #runs = new RunTally();
   readonly #findings: Findings;
   readonly #log: (text: string) => void;
@@ -76,24 +81,26 @@ export class HuntTally {
   readonly #idleness = new Map<string, number>();
 
   /** Each run is added to `findings` too. */
-  constructor(findings: Findings, log: (text: string) => void) {
+  constructor(findings: Findings, log: (text: string) => void, includeKnownBugs = false) {
+    this.#groups = new CauseGroups(findings, includeKnownBugs);
     this.#findings = findings;
     this.#log = log;
   }
 
   get result(): HuntResult {
-    const kinds = [...this.#groups.values()].sort((a, b) => Number(b.isNew) - Number(a.isNew));
+    const kinds = [...this.#kinds.values()].sort((a, b) => Number(b.isNew) - Number(a.isNew));
     const idle = [...this.#idleness].flatMap(([check, excess]) => (excess > 0 ? [check] : []));
-    return { ...this.#counts, kinds, idle, runs: this.#runs.runs };
+    return { ...this.#counts, groups: this.#groups.all, kinds, idle, runs: this.#runs.runs };
   }
 
-  /** Whether `one` failed in a way of which too few folders have been kept. */
-  keepsFolderOf(one: TrialRecord): boolean {
-    return foundIn(one).some((each) => (this.#groups.get(failureKey(each))?.count ?? 0) < KEPT_PER_FAILURE);
+  /** Whether the run has a cause or a doubt of which too few folders have been kept. */
+  keepsFolderOf(run: DiagnosedRun): boolean {
+    const isRare = (doubt: Anomaly): boolean => (this.#kinds.get(failureKey(doubt))?.count ?? 0) < KEPT_PER_GROUP;
+    return this.#groups.needsFolderOf(run) || doubtsIn(run).some(isRare);
   }
 
   /** Counts a run that ended `elapsedMs` into the hunt, and returns whether its folder is to be kept. */
-  add(one: TrialRecord, elapsedMs: number): boolean {
+  add(one: DiagnosedRun, elapsedMs: number): boolean {
     const { name, checks } = one.plan;
     const [found, isKept] = [foundIn(one), this.keepsFolderOf(one)];
     this.#counts.plans++;
@@ -108,23 +115,53 @@ export class HuntTally {
       this.#idleness.set(check, (this.#idleness.get(check) ?? 0) + excess);
     }
     this.#findings.add(one.plan, found);
-    const texts = found.map((failure) => {
-      const [isNew, foundAfterMs] = [this.#findings.isNew(failure), Math.round(elapsedMs)];
-      const group = this.#groups.get(failureKey(failure)) ?? {
-        failure,
-        count: 0,
-        first: one,
-        isNew,
-        foundAfterMs,
-        shrunk: null,
-      };
-      this.#groups.set(failureKey(failure), { ...group, count: group.count + 1 });
-      return `${failureText(failure)}${isNew && group.count === 0 ? " (new)" : ""}`;
-    });
+    const foundAfterMs = Math.round(elapsedMs);
+    const kinds = found.map((failure) => this.#addKind(failure, one, foundAfterMs));
+    const texts = [
+      ...this.#groups
+        .add(one, foundAfterMs)
+        .map((group) => group.cause + (group.isWaived ? " (waived)" : noteIfNew(group))),
+      ...kinds.filter(({ failure }) => !isSymptom(failure)).map((kind) => failureText(kind.failure) + noteIfNew(kind)),
+    ];
     if (texts.length > 0)
       this.#log(`${name}: ${texts.join("; ")}${isKept && one.folder !== "" ? `: ${one.folder}` : ""}`);
     return isKept;
   }
+
+  /** Whether the group in which `run` had this failure has a shrunk plan. */
+  isShrunk(run: DiagnosedRun, failure: Failure): boolean {
+    return this.#groups.isShrunk(run, failure);
+  }
+
+  /** Records that the folder of `run`, which has been counted, has a shrunk plan for this failure. */
+  addShrunk(run: DiagnosedRun, failure: Failure, shrunk: ShrunkPlan): void {
+    this.#groups.addShrunk(run, failure, shrunk);
+    const kind = this.#kinds.get(failureKey(failure));
+    if (kind?.shrunk === null) this.#kinds.set(failureKey(failure), { ...kind, first: run, shrunk });
+  }
+
+  #addKind(failure: Failure | Anomaly, first: TrialRecord, foundAfterMs: number): FailureGroup {
+    const isNew = this.#findings.isNew(failure);
+    const earlier = this.#kinds.get(failureKey(failure)) ?? {
+      failure,
+      count: 0,
+      first,
+      isNew,
+      foundAfterMs,
+      shrunk: null,
+    };
+    const kind = { ...earlier, count: earlier.count + 1 };
+    this.#kinds.set(failureKey(failure), kind);
+    return kind;
+  }
+}
+
+function noteIfNew({ isNew, count }: FailureGroup | CauseGroup): string {
+  return isNew && count === 1 ? " (new)" : "";
+}
+
+function doubtsIn({ anomalies }: TrialRecord): readonly Anomaly[] {
+  return anomalies.filter((anomaly) => !isSymptom(anomaly));
 }
 
 /** Overlapping faults can leave no time to serve requests. The recovery probe still finds a store that hangs. */
@@ -150,17 +187,18 @@ function foundIn({ failures, anomalies }: TrialRecord): readonly (Failure | Anom
 /** Runs random plans, groups the failed runs, and shrinks those with a new failure. Rejects as `options.run` does. */
 export async function hunt(series: Series, options: HuntOptions): Promise<HuntResult> {
   const { baseline, findings, shrink, isQuiet = false } = options;
-  const tally = new HuntTally(findings, (text) => (isQuiet ? undefined : series.context.progress.log(text)));
-  const due = (): readonly ShrinkableGroup[] => (shrink === null ? [] : dueForShrinking(tally.result.kinds));
+  const log = (text: string): void => (isQuiet ? undefined : series.context.progress.log(text));
+  const tally = new HuntTally(findings, log, options.includeKnownBugs);
+  const due = (): readonly Shrinkable[] => (shrink === null ? [] : dueForShrinking(tally.result.groups));
   const reserveMs = (): number => Math.min(due().length * SHRINK_MS, series.budgetMs * SHRINKING_SHARE);
   const steps = series.steps(options.plansMax, reserveMs);
-  const count = (record: TrialRecord): void => {
+  const count = (record: DiagnosedRun): void => {
     if (!tally.add(record, series.elapsedMs) && foundIn(record).length > 0) options.discard(record);
-    options.counted?.();
+    options.counted?.(record);
   };
   const runPlan = async (index: number): Promise<void> => {
     count(await options.run(index));
-    for (const control of options.takeCrashedControls?.() ?? []) count(control);
+    for (const control of (await options.takeCrashedControls?.()) ?? []) count(control);
   };
   if (baseline?.status === "FAIL") count(baseline);
   else if (baseline !== undefined) options.discard(baseline);
@@ -168,28 +206,32 @@ export async function hunt(series: Series, options: HuntOptions): Promise<HuntRe
     const step = steps.next();
     return step.done === true ? null : runPlan(step.value);
   });
-  const shrunk = new Map<FailureGroup, ShrunkPlan | null>();
-  for (const [i, group] of due().entries()) {
+  for (const [i, { first, failure }] of due().entries()) {
     if (shrink === null || series.isInterrupted || series.leftMs <= 0) break;
     // A few plans that are small are worth more than many whose search has just begun.
     const budgetMs = Math.max(series.leftMs / (due().length - i), Math.min(series.leftMs, SHRINK_MS));
-    shrunk.set(group, await shrink(group.first, group.failure, budgetMs));
+    const shrunk = await shrink(first, failure, budgetMs);
+    if (shrunk !== null) tally.addShrunk(first, failure, shrunk);
   }
-  const { result } = tally;
-  return { ...result, kinds: result.kinds.map((group) => ({ ...group, shrunk: shrunk.get(group) ?? null })) };
+  return tally.result;
 }
 
-type ShrinkableGroup = FailureGroup & { readonly failure: Failure };
-
-/** The first new failure of each run, since its others mostly follow from that one. One shape of each is enough. */
-function dueForShrinking(groups: readonly FailureGroup[]): readonly ShrinkableGroup[] {
-  const fresh = groups.filter((group): group is ShrinkableGroup => group.isNew && isShrinkable(group.failure));
-  return fresh.filter(({ first, failure }, i) =>
-    fresh.slice(0, i).every((earlier) => earlier.first !== first && !includesFailure([earlier.failure], failure)),
-  );
+interface Shrinkable {
+  readonly first: DiagnosedRun;
+  readonly failure: Failure;
 }
 
-/** Only violations and crashes can be shrunk, because the search has to recognize them again. */
-function isShrinkable(one: Failure | Anomaly): one is Failure {
-  return one.kind === "violation" || one.kind === "crash";
+/**
+ * The earliest symptom of each new group that fails the hunt. Only a violation or a crash can be shrunk, because the
+ * search has to recognize it again, and a run's folder holds one shrunk plan.
+ */
+function dueForShrinking(groups: readonly CauseGroup[]): readonly Shrinkable[] {
+  const due = groups
+    .filter(({ isNew }) => isNew)
+    .flatMap(({ symptoms }) =>
+      symptoms
+        .flatMap(({ first, failure, isWaived }) => (isWaived || failure.kind === "liveness" ? [] : { first, failure }))
+        .slice(0, 1),
+    );
+  return due.filter(({ first }, i) => due.findIndex((earlier) => earlier.first === first) === i);
 }

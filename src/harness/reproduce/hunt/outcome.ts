@@ -1,42 +1,48 @@
 /** The outcome of a hunt, and its JSON. Each group of failures is evidence, and a pass needs enough conclusive runs. */
 import type { StopSignal } from "../../model/events.ts";
-import { formatDuration } from "../../model/format.ts";
+import { formatDuration, plural } from "../../model/format.ts";
 import {
   classified,
   decideOutcome,
   type Evidence,
+  type FailureKind,
   interruptEvidence,
   isFailure,
   type Outcome,
 } from "../../model/outcome.ts";
 import { evaluateSeries } from "../../model/series.ts";
+import { waive } from "../../model/waivers.ts";
+import { isSymptom, matchText, severestKind } from "../diagnosis/diagnosis.ts";
 import { failureName, failureText } from "../trials/failure.ts";
 import { summarizeSeries } from "../trials/tally.ts";
+import type { TrialRecord } from "../trials/trial.ts";
+import type { CauseGroup, GroupSymptom } from "./groups.ts";
 import type { FailureGroup, HuntResult } from "./hunt.ts";
 
 const SUBJECT = "hunt";
+/** The symptoms that a finding names, besides those that its bug does not list. The JSON has all. */
+const SYMPTOMS_SHOWN_MAX = 5;
 
 interface HuntFacts {
   readonly interruptedBy: StopSignal | null;
   readonly durationMs: number;
   /** The lines that say how to reproduce a group's failure. */
-  readonly detailsOf: (kind: FailureGroup) => readonly string[];
+  readonly detailsOf: (group: Pick<FailureGroup, "first" | "shrunk">) => readonly string[];
 }
 
-export function outcomeOfHunt({ plans, passed, kinds, idle, runs }: HuntResult, facts: HuntFacts): Outcome {
-  const failures = kinds.map(
-    (kind, i): Evidence => ({
-      subject: failureText(kind.failure),
-      // The runs' own doubts decide the outcome. Their group only says how to repeat such a run.
-      kind: kind.failure.kind === "inconclusive" ? "warning" : kind.failure.kind,
-      summary: `${failureText(kind.failure)}: in ${kind.count} of ${plans} runs${kind.isNew ? "" : " (found by an earlier hunt too)"}`,
-      // One bug often causes several failures in a run, and how to repeat that run is said once.
-      details:
-        kinds.slice(0, i).some(({ first }) => first === kind.first) && kind.shrunk === null
-          ? [`first    ${kind.first.folder}`]
-          : [...facts.detailsOf(kind), `after    ${formatDuration(kind.foundAfterMs * 1e6)}`],
-    }),
-  );
+export function outcomeOfHunt({ plans, passed, groups, kinds, idle, runs }: HuntResult, facts: HuntFacts): Outcome {
+  const failures = groups.flatMap((group) => evidenceOfGroup(group, plans, facts));
+  // The runs' own doubts decide the outcome. These warnings only say how to repeat such a run.
+  const doubts = kinds
+    .filter(({ failure }) => !isSymptom(failure))
+    .map(
+      (kind): Evidence => ({
+        subject: failureText(kind.failure),
+        kind: "warning",
+        summary: `${failureText(kind.failure)}: ${rateText(kind, plans)}`,
+        details: reproductionOf(kind, facts),
+      }),
+    );
   const unexercised = idle.map(
     (check): Evidence => ({
       subject: `coverage of ${check}`,
@@ -46,7 +52,7 @@ export function outcomeOfHunt({ plans, passed, kinds, idle, runs }: HuntResult, 
     }),
   );
   const series = evaluateSeries("generated-plans", runs);
-  const grouped = new Set(failures.map(({ kind }) => kind).filter(isFailure));
+  const grouped = new Set<FailureKind>(groups.flatMap(({ symptoms }) => symptoms.map(({ failure }) => failure.kind)));
   const others = summarizeSeries(series).filter(({ kind }) => !(isFailure(kind) && grouped.has(kind)));
   const isCovered = series.isWithinLimit && (passed > 0 || grouped.size > 0);
   const coverage: Evidence = {
@@ -59,19 +65,76 @@ export function outcomeOfHunt({ plans, passed, kinds, idle, runs }: HuntResult, 
   };
   const outcome = decideOutcome(
     [SUBJECT],
-    [...failures, ...interruptEvidence(SUBJECT, facts.interruptedBy), coverage, ...unexercised, ...others],
+    [...failures, ...doubts, ...interruptEvidence(SUBJECT, facts.interruptedBy), coverage, ...unexercised, ...others],
   );
-  const old = new Set(failures.filter((_, i) => kinds[i]?.isNew === false));
-  return { ...outcome, reasons: outcome.reasons.toSorted((a, b) => Number(old.has(a)) - Number(old.has(b))) };
+  // The groups keep their order, so that an unknown crash is not listed below a known violation.
+  const rank = (reason: Evidence): number => (failures.includes(reason) ? failures.indexOf(reason) : failures.length);
+  return { ...outcome, reasons: outcome.reasons.toSorted((a, b) => rank(a) - rank(b)) };
 }
 
-/** What `hunt --json` prints of a result. Its released fields hold names; `cause` is the group's failure as a value. */
-export function huntJson({ runs: _runs, ...result }: HuntResult): object {
-  const kinds = result.kinds.map((group) => {
-    const { plan, folder, status, failures, anomalies, unproven, idle } = group.first;
-    const [broken, odd] = [failures.map(failureName), anomalies.map(failureName)];
-    const first = { plan, folder, broken, odd, unproven, idle, passed: status === "PASS" };
-    return { ...group, failure: failureName(group.failure), first, cause: group.failure };
+/** A failure for the symptoms that count, and a note for those that are waived. */
+function evidenceOfGroup(group: CauseGroup, plans: number, facts: HuntFacts): readonly Evidence[] {
+  const { cause, match, text, count } = group;
+  const describe = (symptoms: readonly GroupSymptom[], summary: string): Evidence => ({
+    subject: cause,
+    kind: severestKind(symptoms.map(({ failure }) => failure)),
+    summary,
+    details: [
+      ...reproductionOf(group, facts),
+      ...(match === null ? [] : [`evidence ${match.evidence}`, `plan     ${match.plans.join(", ")}`]),
+      ...(text === "" ? [] : [`earliest ${text}`]),
+      ...symptomLines(symptoms, group),
+    ],
   });
-  return { ...result, kinds };
+  const summary = `${match === null ? cause : matchText(match)}: ${rateText(group, plans)}`;
+  const explained = match === null ? summary : `${summary}. ${match.summary}`;
+  const waived = group.symptoms.filter(({ isWaived }) => isWaived);
+  const failing = group.symptoms.filter(({ isWaived }) => !isWaived);
+  if (waived.length === 0) return [describe(failing, explained)];
+  const note = waive("known-bug", describe(waived, explained), count);
+  if (failing.length === 0) return [note];
+  const unlisted = failing.map(({ failure }) => failureText(failure)).join("; ");
+  return [describe(failing, `${unlisted}: followed ${cause}, but is not one of its known symptoms`), note];
+}
+
+function symptomLines(symptoms: readonly GroupSymptom[], { cause, match }: CauseGroup): readonly string[] {
+  const counted = ({ failure, count }: GroupSymptom): string => `${failureText(failure)} (${plural(count, "run")})`;
+  const unlisted = symptoms.filter(({ isListed }) => match !== null && !isListed);
+  const others = symptoms.filter((symptom) => !unlisted.includes(symptom) && failureText(symptom.failure) !== cause);
+  const hidden = others.length - SYMPTOMS_SHOWN_MAX;
+  return [
+    ...unlisted.map((symptom) => `unlisted ${counted(symptom)}, first in ${symptom.first.folder}`),
+    ...others.slice(0, SYMPTOMS_SHOWN_MAX).map((symptom) => `symptom  ${counted(symptom)}`),
+    ...(hidden > 0 ? [`symptom  and ${hidden} more`] : []),
+  ];
+}
+
+function rateText({ count, isNew }: FailureGroup | CauseGroup, plans: number): string {
+  return `in ${count} of ${plans} runs${isNew ? "" : " (found by an earlier hunt too)"}`;
+}
+
+function reproductionOf(group: FailureGroup | CauseGroup, { detailsOf }: HuntFacts): readonly string[] {
+  return [...detailsOf(group), `after    ${formatDuration(group.foundAfterMs * 1e6)}`];
+}
+
+/** What `hunt --json` prints. Its released fields hold names; a kind's `cause` is its failure as a value. */
+export function huntJson({ runs: _runs, ...result }: HuntResult): object {
+  const groups = result.groups.map((group) => ({
+    ...group,
+    symptoms: group.symptoms.map(({ first, ...symptom }) => ({ ...symptom, folder: first.folder })),
+    first: runJson(group.first),
+  }));
+  const kinds = result.kinds.map((kind) => ({
+    ...kind,
+    failure: failureName(kind.failure),
+    first: runJson(kind.first),
+    cause: kind.failure,
+  }));
+  return { ...result, groups, kinds };
+}
+
+function runJson({ plan, folder, status, failures, anomalies, unproven, idle }: TrialRecord): object {
+  const broken = failures.map(failureName);
+  const odd = anomalies.map(failureName);
+  return { plan, folder, broken, odd, unproven, idle, passed: status === "PASS" };
 }

@@ -25,6 +25,8 @@ import { randomSetup, upgradeOf } from "./server-setup.ts";
 const ATTEMPTS_MAX = 50;
 /** The share of plans that have a workload of weight 1. */
 const WORKLOAD_SHARE = 0.2;
+/** The share of plans that may use the trigger of a known bug, which could otherwise hide the unknown ones. */
+const KNOWN_TRIGGER_SHARE = 0.25;
 /** What all members together write per second, and what one list returns, at most: a small host must keep up. */
 const WRITTEN_BYTES_MAX = 12_000_000;
 const LISTED_BYTES_MAX = 2_000_000;
@@ -46,7 +48,8 @@ export function randomPlan(seed: number, name: string, ground: Ground, prng: Prn
 }
 
 function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): Plan {
-  const { registry, target, start, kept, avoided, traffic } = ground;
+  const { registry, target, start, kept, traffic } = ground;
+  const avoided = [...ground.avoided, ...ground.rare.filter(() => prng.float() >= KNOWN_TRIGGER_SHARE)];
   const read = (written: Written): Plan => ({
     ...parsePlan(JSON.stringify(written), name, () => seed, registry, {
       retarget: () => formatTarget(target, registry.targets),

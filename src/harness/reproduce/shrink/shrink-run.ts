@@ -42,6 +42,8 @@ export interface ShrinkRequest extends Pick<ShrinkOptions, "plan" | "runsMax" | 
   readonly failure: Failure;
   /** The parent of the folder for the search's runs. Default: that of `source`. */
   readonly out?: string | undefined;
+  /** Gets the folder of each run that the search has kept. */
+  readonly onKept?: (folder: string) => void;
 }
 
 /** What `shrink --json` prints. `text` is the smaller plan as YAML. */
@@ -115,7 +117,10 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
     const onStock = shrunk && stockPlan(shrunk.plan, registry);
     const stock = onStock && (await tryOnStock(onStock, failure, { series, registry, run }));
     const { writeReport } = await import("../../report/run/write.ts");
-    for (const one of kept.folders) await writeReport(one);
+    for (const keptFolder of kept.folders) {
+      await writeReport(keptFolder);
+      request.onKept?.(keptFolder);
+    }
     if (kept.folders.size > 0) series.context.progress.log(`the last run with the failure is in ${folder}`);
     return shrunk && { ...shrunk, ...(stock === null ? {} : { stock }), ...(doubt === null ? {} : { doubt }) };
   } finally {

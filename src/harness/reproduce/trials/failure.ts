@@ -66,7 +66,7 @@ export function siteOf(signature: string): string {
   return site.length > SITE_MAX_CHARACTERS ? `${site.slice(0, SITE_MAX_CHARACTERS)}...` : site;
 }
 
-/** Identifies a failure: those with the same key form one group of a hunt. Files of findings store it. */
+/** Identifies a failure: those with the same key are one of a hunt's `kinds`. Files of findings store it. */
 export function failureKey(one: Failure | Anomaly): string {
   return one.kind === "violation" ? [failureName(one), one.class ?? "", one.shape ?? ""].join("/") : failureName(one);
 }

@@ -96,7 +96,15 @@ test("equal failures form one group, and the remaining budget goes to shrinking 
 
 test("a hunt with nothing to shrink spends its whole budget on plans", async () => {
   assert.equal((await runHunt(20_000, { 4: { anomalies: [UNRESPONSIVE] } })).plans, 20);
-  assert.deepEqual(huntJson(await runHunt(3000)), { plans: 3, passed: 3, partial: 0, failed: 0, kinds: [], idle: [] });
+  assert.deepEqual(huntJson(await runHunt(3000)), {
+    plans: 3,
+    passed: 3,
+    partial: 0,
+    failed: 0,
+    groups: [],
+    kinds: [],
+    idle: [],
+  });
 });
 
 test("a run whose fault had no effect is reported, and does not count as passed", async () => {
@@ -107,6 +115,7 @@ test("a run whose fault had no effect is reported, and does not count as passed"
     passed: 2,
     partial: 0,
     failed: 0,
+    groups: [],
     kinds: [],
     idle: [],
   });
@@ -117,7 +126,7 @@ test("runs that verified only some of their faults do not make a hunt pass", () 
   const facts = { interruptedBy: null, durationMs: 1, detailsOf: () => [] };
   const statusOf = (passed: number, partial: number) =>
     outcomeOfHunt(
-      { plans: 3, passed, partial, failed: 0, kinds: [], idle: [], runs: [{ evidence: [], times: 3 }] },
+      { plans: 3, passed, partial, failed: 0, groups: [], kinds: [], idle: [], runs: [{ evidence: [], times: 3 }] },
       facts,
     ).status;
   assert.deepEqual([statusOf(1, 2), statusOf(0, 3)], ["PASS", "INCONCLUSIVE"]);
@@ -131,6 +140,7 @@ test("a check with nothing to check is reported, and counts as idle if that happ
     passed: 2,
     partial: 0,
     failed: 0,
+    groups: [],
     kinds: [],
     idle: [],
   });
@@ -218,15 +228,15 @@ test("two rules of one check form two groups, and the JSON keeps its released fi
   ]);
 });
 
-test("classes and shapes form groups of their own, and one shape of each class is shrunk", async () => {
+test("classes and shapes are kinds of their own, and each cause is shrunk once", async () => {
   const stale = { kind: "violation", check: "linearizable", class: "stale read", shape: "range" } as const;
   const all = [stale, { ...stale, shape: "txn" }, { ...stale, class: "lost write" }];
   const shrunk: [unknown][] = [];
-  const { kinds } = await runHunt(
-    20_000,
-    all.map((one) => ({ failures: [one] })),
-    shrunk,
-  );
+  const ends = all.map((failure) => ({
+    failures: [failure],
+    diagnoses: [{ cause: failure.class, symptoms: [failure], match: null }],
+  }));
+  const { kinds } = await runHunt(20_000, ends, shrunk);
   assert.deepEqual(
     kinds.map(({ failure }) => failure),
     all,

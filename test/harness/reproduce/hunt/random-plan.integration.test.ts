@@ -88,14 +88,27 @@ test("some plans upgrade to a second build, and use only what both builds have",
   assert.ok(mixed.every((plan) => !("snapshot-catchup-entries" in (plan.flags ?? {})) && !hasFault(plan, "failpoint")));
 });
 
-test("features that trigger a target's known bugs are avoided", () => {
-  for (const plan of plansFor("etcd@3.4.23", 80, { includeKnownBugs: false })) {
-    assert.deepEqual([plan["locks"], plan.clients.progressEveryMs, plan.clients.watchFrom], [null, null, "next"]);
-    assert.ok(!hasStep(settingsOf(plan, API)?.mix ?? {}, "watch-progress", "watch-past"));
-    assert.ok(!hasOperation(plan, "look-back") && !hasOperation(plan, "rewrite") && !hasFault(plan, "grow", "corrupt"));
-    assert.equal(settingsOf(plan, LEASES)?.ttlSeconds ?? 30, 30);
-    assert.ok(plan.faults.every(({ until }) => until !== "needs-snapshot"));
+test("the triggers of a release's known bugs are drawn, but less often", () => {
+  const faults = BUILT_IN.faults.filter(({ name }) => ["grow", "pause", "kill"].includes(name));
+  const registry = { ...BUILT_IN, faults };
+  const rarely = plansFor("etcd@3.4.23", 200, { registry, includeKnownBugs: false });
+  const often = plansFor("etcd@3.4.23", 200, { registry });
+  const triggers: readonly ((plan: Plan) => boolean)[] = [
+    (plan) => plan["locks"] !== null,
+    (plan) => plan.clients.progressEveryMs !== null,
+    (plan) => plan.clients.watchFrom !== "next",
+    (plan) => hasStep(settingsOf(plan, API)?.mix ?? {}, "watch-progress", "watch-past"),
+    (plan) => hasOperation(plan, "look-back"),
+    (plan) => hasOperation(plan, "rewrite"),
+    (plan) => hasFault(plan, "grow"),
+    (plan) => (settingsOf(plan, LEASES)?.ttlSeconds ?? 30) < 30,
+    (plan) => plan.faults.some(({ until }) => until === "needs-snapshot"),
+  ];
+  for (const hasTrigger of triggers) {
+    const count = rarely.filter(hasTrigger).length;
+    assert.ok(count > 0 && count < often.filter(hasTrigger).length, `${count} plans: ${hasTrigger}`);
   }
+  assert.ok(![...rarely, ...often].some((plan) => hasFault(plan, "corrupt")));
 });
 
 test("a base plan keeps its cluster, workloads and duration", () => {

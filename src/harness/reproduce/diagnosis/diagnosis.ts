@@ -1,0 +1,58 @@
+/** What a hunt concludes about one failed run: its causes, each with its symptoms and the known bug that it matches. */
+import type { Counterexample } from "../../model/verdict.ts";
+import type { Anomaly, Failure } from "../trials/failure.ts";
+
+/** A violation, a crash or a stuck cluster. */
+export type Symptom = Failure | Extract<Anomaly, { kind: "liveness" }>;
+
+/**
+ * How well a run ties a symptom to a bug's trigger, the strongest first.
+ *
+ * - `direct`: the symptom concerns the very request, watch or member that met the trigger.
+ * - `sufficient`: the trigger came before the symptom, and always damages a build that has the bug.
+ * - `circumstantial`: the trigger came before the symptom, but does harm only in a race.
+ */
+export const STRENGTHS = ["direct", "sufficient", "circumstantial"] as const;
+
+/** A bug of the catalogue whose trigger occurred in the run, followed by one of its symptoms. */
+export interface BugMatch {
+  /** The bug's id in the catalogue. */
+  readonly bug: string;
+  readonly summary: string;
+  /** Whether the target is a release that has the bug. Otherwise the failure only resembles it. */
+  readonly isAffected: boolean;
+  /** The first later release without the bug; null if there is none. */
+  readonly fixedIn: string | null;
+  /** What the run shows of the trigger. */
+  readonly evidence: string;
+  readonly strength: (typeof STRENGTHS)[number];
+  /** The shipped plans that reproduce the bug, as `faultline run` takes them. */
+  readonly plans: readonly string[];
+}
+
+export interface Diagnosis {
+  /** Names the cause, in the same words in every run that has it. Files of findings store it. */
+  readonly cause: string;
+  /** The earliest first. */
+  readonly symptoms: readonly Symptom[];
+  /** The earliest symptom in a sentence. Empty if the run's records were not read. */
+  readonly text: string;
+  readonly counterexample: Counterexample | null;
+  readonly match: BugMatch | null;
+}
+
+export function isSymptom(found: Failure | Anomaly): found is Symptom {
+  return found.kind !== "inconclusive";
+}
+
+/** "matches etcd 18667, fixed in 3.7.0", or "resembles etcd 18667". */
+export function matchText({ bug, isAffected, fixedIn }: BugMatch): string {
+  if (!isAffected) return `resembles etcd ${bug}`;
+  return `matches etcd ${bug}, ${fixedIn === null ? "not fixed in any release" : `fixed in ${fixedIn}`}`;
+}
+
+/** The kind of evidence that these symptoms are together: that of the most severe. */
+export function severestKind(symptoms: readonly Symptom[]): Symptom["kind"] {
+  const kinds = symptoms.map(({ kind }) => kind);
+  return (["violation", "crash"] as const).find((kind) => kinds.includes(kind)) ?? "liveness";
+}
