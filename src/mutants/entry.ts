@@ -12,6 +12,7 @@ import { nodeClock } from "../env/node/clock.ts";
 import { tinyKnobs } from "../etcd/knobs.ts";
 import { serve } from "../etcd/server/process.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
+import { agingOf } from "./aging.ts";
 import { mutantOf } from "./catalogue.ts";
 import { type ClockControl, controlledClock } from "./controlled-clock.ts";
 import { delayedOf } from "./delayed.ts";
@@ -41,7 +42,13 @@ function hooksOf(name: string): MutationHooks | string {
   if (name === "healthy") return {};
   if (name === "slower") return slower(cpuMicros);
   if (name === "tiny-knobs") return withTinyKnobs(process.env["FAULTLINE_KNOBS"] ?? "1");
-  return unavailableOf(name, nodeClock) ?? delayedOf(name, nodeClock) ?? mutantOf(name) ?? `unknown mutant "${name}"`;
+  return (
+    unavailableOf(name, nodeClock) ??
+    delayedOf(name, nodeClock) ??
+    agingOf(name, nodeClock) ??
+    mutantOf(name) ??
+    `unknown mutant "${name}"`
+  );
 }
 
 /** Each member draws its own knobs, by its name, so that a knob that leaks into the replicated state is found. */

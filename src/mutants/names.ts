@@ -45,6 +45,8 @@ export const MUTANT_NAMES = [
   "slower",
   "high-latency",
   "low-capacity",
+  "late-loss",
+  "leak",
   "tiny-knobs",
 ] as const;
 

@@ -51,6 +51,9 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   slower: null,
   "high-latency": null,
   "low-capacity": null,
+  // The next two mutants need ten minutes of the plan `soak`, which .ci/nightly gives them.
+  "late-loss": null,
+  leak: null,
   // It has no bug, and must pass every plan.
   "tiny-knobs": null,
 };

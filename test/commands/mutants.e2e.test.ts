@@ -4,6 +4,7 @@ import { basename } from "node:path";
 import { after, test } from "node:test";
 import { readVerdict } from "../../src/harness/history/run-files.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
+import { AGING } from "../../src/mutants/aging.ts";
 import { MUTANTS } from "../../src/mutants/catalogue.ts";
 import { DELAYED } from "../../src/mutants/delayed.ts";
 import { MUTANT_NAMES } from "../../src/mutants/names.ts";
@@ -19,6 +20,7 @@ test("MUTANT_NAMES lists exactly the mutants that exist", () => {
     ...MUTANTS.map(({ name }) => name),
     ...Object.keys(UNAVAILABLE),
     ...Object.keys(DELAYED),
+    ...Object.keys(AGING),
     "slower",
     "tiny-knobs",
   ];

@@ -27,7 +27,7 @@ test("an unknown flag, command or seed gives a one-line error and exit code 64",
     ],
     [["run", place.plan, "--rate", "0"], /^faultline: .*--rate.*expected requests per second, above 0/],
     [["run", place.plan, "--duration", "90"], /^faultline: .*--duration.*"90" is not a duration: add the unit, 90s/],
-    [["run", place.plan, "--duration", "1ms"], /^faultline: .*--duration.*expected 1s to 24h/],
+    [["run", place.plan, "--duration", "1ms"], /^faultline: .*--duration.*expected 1s to 168h/],
     [["run", place.plan, "--members", "8"], /^faultline: .*--members.*expected 1 to 7 members/],
     [["bench", "read-modes", "--delays", "5ms"], /^faultline: .*--delays.*list of milliseconds, each from 0 to 100/],
     [

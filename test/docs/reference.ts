@@ -96,7 +96,16 @@ function waiverTables(): string {
     .join("\n\n");
 }
 
-const EXAMPLE_LIMITS = { ns: "50ms", share: "1%", "per-second": "1000/s", bytes: "512MiB", count: "2" } as const;
+const EXAMPLE_LIMITS = {
+  ns: "50ms",
+  share: "1%",
+  "per-second": "1000/s",
+  bytes: "512MiB",
+  count: "2",
+  "bytes-per-hour": "20MB/h",
+  "count-per-hour": "10/h",
+  "ns-per-hour": "1ms/h",
+} as const;
 /** For the measures that the example of their unit does not suit. */
 const OWN_LIMITS: Readonly<Record<string, string>> = {
   capacity: "-10%",

@@ -7,6 +7,7 @@ import { scheduleOf, type Variant } from "../../harness/bench/vary/rounds.ts";
 import { varyRuns } from "../../harness/bench/vary/vary.ts";
 import { NEWEST_ETCD } from "../../harness/model/newest-etcd.ts";
 import { isExternal, RATE_MAX } from "../../harness/model/plan.ts";
+import { DURATION_MAX_MS } from "../../harness/plan/duration.ts";
 import { addVaried, loadGrid, settingsOfCell } from "../../harness/plan/grid.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
@@ -222,6 +223,6 @@ function readRate(text: string): number {
 
 /** Validates the duration but keeps it as text, as in a suite's entries. */
 function checkDuration(text: string): string {
-  timeBetween(1000, 24 * 3_600_000, "expected 1s to 24h")(text);
+  timeBetween(1000, DURATION_MAX_MS, "expected 1s to 168h")(text);
   return text;
 }

@@ -7,6 +7,9 @@ const NAMES = {
   started: "process_start_time_seconds",
   cpu: "process_cpu_seconds_total",
   resident: "process_resident_memory_bytes",
+  openFiles: "process_open_fds",
+  watchers: "etcd_debugging_mvcc_watcher_total",
+  compactRevision: "etcd_debugging_mvcc_compact_revision",
   hasLeader: "etcd_server_has_leader",
   isLeader: "etcd_server_is_leader",
   isLearner: "etcd_server_is_learner",
@@ -33,6 +36,9 @@ export interface Scrape {
   readonly startedSeconds: number | undefined;
   readonly cpuSeconds: number | undefined;
   readonly residentBytes: number | undefined;
+  readonly openFiles: number | undefined;
+  readonly watchers: number | undefined;
+  readonly compactRevision: number | undefined;
   readonly role: RaftState | undefined;
   readonly dbBytes: number | undefined;
   readonly dbInUseBytes: number | undefined;
@@ -60,6 +66,9 @@ export function parseScrape(text: string): Scrape {
     startedSeconds: values.get(NAMES.started),
     cpuSeconds: values.get(NAMES.cpu),
     residentBytes: values.get(NAMES.resident),
+    openFiles: values.get(NAMES.openFiles),
+    watchers: values.get(NAMES.watchers),
+    compactRevision: values.get(NAMES.compactRevision),
     role: roleOf(values),
     dbBytes: values.get(NAMES.db),
     dbInUseBytes: values.get(NAMES.dbInUse),

@@ -4,8 +4,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { newLeaderAfterNs } from "../model/election-cause.ts";
 import type { RunEvent } from "../model/events.ts";
-import { LEASE_EXPIRED, NEEDS_SNAPSHOT, type Phase, type PlannedFault } from "../model/plan.ts";
-import { type FaultResult, Injection, type InjectionOptions } from "./injection.ts";
+import { LEASE_EXPIRED, NEEDS_SNAPSHOT, occurrencesOf, type Phase, type PlannedFault } from "../model/plan.ts";
+import { type FaultResult, type Injected, Injection, type InjectionOptions } from "./injection.ts";
 import { leaveBehind } from "./members/behind.ts";
 import { Triggers } from "./triggers.ts";
 
@@ -48,7 +48,7 @@ export class FaultController {
     setMaxListeners(0, signal, over.signal);
     const scheduled = planned
       .filter((fault) => !whole.includes(fault))
-      .map((fault) => this.#runOne(fault, signal, over.signal));
+      .map((fault) => this.#runAll(fault, phase, signal, over.signal));
     let healed: readonly FaultResult[] = [];
     try {
       await load();
@@ -56,10 +56,27 @@ export class FaultController {
       over.abort();
       healed = await Promise.all(phaseLong.map((injection) => injection.end(over.signal)));
     }
-    return [...healed, ...(await Promise.all(scheduled))];
+    return [...healed, ...(await Promise.all(scheduled)).flat()];
   }
 
-  async #runOne(planned: PlannedFault, signal: AbortSignal, over: AbortSignal): Promise<FaultResult> {
+  /** Runs each occurrence of a fault. One that is due before the previous one has healed is left out. */
+  async #runAll(planned: PlannedFault, phase: Phase, signal: AbortSignal, over: AbortSignal): Promise<FaultResult[]> {
+    const { nowNs } = this.#options;
+    const { atMs, everyMs = 0 } = planned;
+    const firstMs = nowNs() / 1e6 + atMs;
+    const results = [await this.#runOne(planned, signal, over)];
+    const ended = AbortSignal.any([signal, over]);
+    for (let repetition = 1; repetition < occurrencesOf(planned, phase.durationMs); repetition++) {
+      const waitMs = firstMs + repetition * everyMs - nowNs() / 1e6;
+      if (waitMs < 0) continue;
+      await sleep(waitMs, ended);
+      if (ended.aborted || results.at(-1)?.healed === false) break;
+      results.push(await this.#runOne({ ...planned, atMs: 0, repetition }, signal, over));
+    }
+    return results;
+  }
+
+  async #runOne(planned: PlannedFault & Injected, signal: AbortSignal, over: AbortSignal): Promise<FaultResult> {
     const { name, after, atMs, durationMs } = planned;
     // A trigger can fire at any time, so a triggered fault ends with the load at the latest.
     const until = after === undefined ? signal : AbortSignal.any([signal, over]);

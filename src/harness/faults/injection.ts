@@ -30,7 +30,10 @@ export interface InjectionOptions
 }
 
 /** A planned fault without its schedule, which is up to the caller. */
-type Injected = Pick<PlannedFault, "name" | "fault" | "durationMs" | "role">;
+export interface Injected extends Pick<PlannedFault, "name" | "fault" | "durationMs" | "role"> {
+  /** Counts from 1 after a fault's first occurrence, so that each makes its own random choices. */
+  readonly repetition?: number;
+}
 
 /** The outcome of one planned fault. */
 export interface FaultResult {
@@ -133,7 +136,7 @@ export class Injection {
     return { cause: "no-effect", reason };
   }
 
-  async #inject({ fault, durationMs }: Injected): Promise<void> {
+  async #inject({ fault, durationMs, repetition }: Injected): Promise<void> {
     const kind = this.#options.kinds.find(({ name }) => name === fault.kind);
     assert(kind !== undefined, "a validated plan names only registered faults", { fault });
     const { cluster, apps, topology, toxiproxy, putLarge, seed, nowNs, newestChange, record } = this.#options;
@@ -150,7 +153,7 @@ export class Injection {
         putLarge,
         interrupted: this.#interrupted,
         record: this.#options.recordCustom ?? (() => undefined),
-        prng: namedPrng(seed, name),
+        prng: namedPrng(seed, repetition === undefined ? name : `${name} ${repetition}`),
         undo: (step) => {
           // The fault starts with its first undoable step: nothing before that changed the cluster.
           atNs ??= nowNs();

@@ -57,7 +57,7 @@ export interface WatcherOptions {
 }
 
 /**
- * One watch on one member, on a dedicated connection. After a disconnect it resumes after the last revision it
+ * One watch on one member, on a stream of its own. After a disconnect it resumes after the last revision it
  * received, unless the plan sets another start; this is safe because a member sends all events of a revision in one
  * message. If the plan enables progress requests, their responses are checked too, and they show that a watch on idle
  * keys is alive.
@@ -65,6 +65,8 @@ export interface WatcherOptions {
 export class Watcher {
   readonly #options: WatcherOptions;
   readonly #link: Link;
+  /** The open watchers that use the link. The last one closes it. */
+  readonly #sharers: Set<Watcher>;
   #stream: ClientStream<WatchRequest> | null = null;
   #reopen: Timer | null = null;
   #progressTimer: Timer | null = null;
@@ -91,11 +93,17 @@ export class Watcher {
   #notifiedNs = 0;
   #closed = false;
 
-  constructor(options: WatcherOptions) {
+  /** With `host`, which must have the same `link` and not have connected yet, the watcher shares its connection. */
+  constructor(options: WatcherOptions, host?: Watcher) {
     this.#options = options;
     this.#nextRevision = options.fromRevision;
     this.#oldestRevision = options.fromRevision;
-    this.#link = new Link({ ...options.link, opened: (connection) => this.#watch(connection) });
+    this.#sharers = host === undefined ? new Set() : host.#sharers;
+    this.#sharers.add(this);
+    const opened = (connection: Connection): void => {
+      for (const watcher of this.#sharers) watcher.#watch(connection);
+    };
+    this.#link = host === undefined ? new Link({ ...options.link, opened }) : host.#link;
   }
 
   get member(): string {
@@ -160,7 +168,8 @@ export class Watcher {
     this.#progressTimer?.cancel();
     this.#rewatchTimer?.cancel();
     this.#ended("the run ended");
-    this.#link.close();
+    this.#sharers.delete(this);
+    if (this.#sharers.size === 0) this.#link.close();
   }
 
   #watch(connection: Connection): void {

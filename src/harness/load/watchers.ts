@@ -8,6 +8,9 @@ import { Accountant } from "./account/accountant.ts";
 import type { LoadMember } from "./kind.ts";
 import { type WatchedKeys, Watcher, type WatcherOptions } from "./watch.ts";
 
+/** Further watchers share these connections. 10,000 then need 100 streams on each, which HTTP/2 servers allow. */
+const CONNECTIONS_PER_MEMBER_MAX = 100;
+
 interface WatchersOptions
   extends Pick<WatcherOptions, "clock" | "nowNs" | "keys" | "workload" | "recorder" | "fromRevision" | "profile"> {
   readonly members: readonly LoadMember[];
@@ -30,13 +33,15 @@ export function startWatchers(options: WatchersOptions): Watcher[] {
   const watched = Math.min(clients.watchedKeys ?? 0, keys.count);
   const randomKeys = (): WatchedKeys | null =>
     watched === 0 ? null : { first: prng.below(keys.count - watched + 1), count: watched };
-  return Array.from({ length: clients.watchersPerMember * members.length }, (_, watcher) => {
+  const watchers: Watcher[] = [];
+  for (let watcher = 0; watcher < clients.watchersPerMember * members.length; watcher++) {
+    const connection = watcher % (CONNECTIONS_PER_MEMBER_MAX * members.length);
     const { name: member, address, scheme = "http" } = members[watcher % members.length] as LoadMember;
-    return new Watcher({
+    const own: WatcherOptions = {
       ...common,
       watcher,
       member,
-      link: { network, address, scheme, clock, prng: linkPrng.fork(), login: loginOf(watcher), accountant },
+      link: { network, address, scheme, clock, prng: linkPrng.fork(), login: loginOf(connection), accountant },
       // On each member, every second watcher covers only half of the keys. Overall, every second one requests
       // `prev_kv`.
       range: randomKeys() ?? (Math.floor(watcher / members.length) % 2 === 0 ? "all" : "half"),
@@ -44,8 +49,10 @@ export function startWatchers(options: WatchersOptions): Watcher[] {
       prevKv: watcher % 2 === 1 || profile === "kubernetes",
       progressEveryMs: clients.progressEveryMs ?? null,
       rewatchEveryMs: clients.watchAgainEveryMs ?? null,
-    });
-  });
+    };
+    watchers.push(new Watcher(own, watchers[connection]));
+  }
+  return watchers;
 }
 
 /** Requests progress on each watcher that is owed a response and has had none since `sinceNs`, and lists them. */

@@ -4,6 +4,10 @@ import { isSliceEvent, type RunEvent } from "../model/events.ts";
 import type { Phase } from "../model/plan.ts";
 import type { Condition } from "../model/samples.ts";
 
+/** A nemesis names each of its faults. Those beyond this number share one name, and so their metrics. */
+const FAULT_NAMES_MAX = 300;
+const LATER_FAULTS = "later-faults";
+
 /** The half-open time range [startNs, endNs). */
 export interface Span {
   readonly startNs: number;
@@ -86,6 +90,7 @@ export function idleNs(phases: readonly Span[], { startNs, endNs }: Span): numbe
 export function splitIntoIntervals(phases: readonly TimedPhase[], events: readonly RunEvent[]): readonly Interval[] {
   const names = namesOf(phases, events);
   const faults = new Set<string>();
+  const nameOf = faultNamer();
   const intervals: Interval[] = [];
   let next = 0;
   for (const { phase, startNs, endNs } of phases) {
@@ -93,7 +98,7 @@ export function splitIntoIntervals(phases: readonly TimedPhase[], events: readon
     let fromNs = startNs;
     const close = (untilNs: number): void => {
       if (untilNs > fromNs) {
-        const active = [...faults];
+        const active = [...faults].map(nameOf);
         intervals.push({ phase, name: active.join("+") || name, faults: active, startNs: fromNs, endNs: untilNs });
       }
       fromNs = Math.max(fromNs, untilNs);
@@ -103,11 +108,22 @@ export function splitIntoIntervals(phases: readonly TimedPhase[], events: readon
       if (event.kind !== "fault-injected" && event.kind !== "fault-healed") continue;
       close(event.atNs);
       if (event.kind === "fault-injected") faults.add(event.fault);
-      else if (faults.delete(event.fault) && event.atNs > startNs) name = `after-${event.fault}`;
+      else if (faults.delete(event.fault) && event.atNs > startNs) name = `after-${nameOf(event.fault)}`;
     }
     close(endNs);
   }
   return intervals;
+}
+
+/** Returns a function from a fault to its name in metrics. Only a nested fault can lose its own. */
+function faultNamer(): (fault: string) => string {
+  const named = new Set<string>();
+  return (fault) => {
+    if (named.has(fault)) return fault;
+    if (named.size >= FAULT_NAMES_MAX && [...named].some((outer) => fault.startsWith(`${outer}-`))) return LATER_FAULTS;
+    named.add(fault);
+    return fault;
+  };
 }
 
 /** Each phase's name in metrics: its slug, with a numeric suffix if a fault, another phase or "run" has that name. */

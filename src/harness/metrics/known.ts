@@ -2,6 +2,7 @@
 
 import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
+import { GROWTH_METRICS } from "../model/growth.ts";
 import { MEASURES, type MeasureSubject } from "../model/measures.ts";
 import {
   aliasName,
@@ -20,7 +21,16 @@ import {
   WHOLE_RUN,
 } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
-import { isIdle, memberCount, memberNames, type Phase, type Plan } from "../model/plan.ts";
+import {
+  isIdle,
+  memberCount,
+  memberNames,
+  OCCURRENCES_MAX,
+  occurrencesOf,
+  type Phase,
+  type Plan,
+} from "../model/plan.ts";
+import { canShowGrowth } from "./growth.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
 import { placesOf } from "./places.ts";
 import { hasWarmTime } from "./warm-up.ts";
@@ -32,7 +42,7 @@ export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology">
 /** The standard names of the plan's metrics over all members, with their units: the list to show to users. */
 export function planMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): ReadonlyMap<string, MetricUnit> {
   const known = new Map<string, MetricUnit>();
-  const intervals = plannedIntervals(plan);
+  const intervals = [...new Map(plannedIntervals(plan).map((interval) => [interval.name, interval])).values()];
   const phases = [...new Set(intervals.map(({ phase }) => phase))];
   for (const { name: where, phase } of [...intervals, ...phases.map((phase) => ({ name: WHOLE_RUN, phase }))]) {
     for (const [what, subject] of subjectsOf(phase))
@@ -41,6 +51,7 @@ export function planMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): Rea
   if (intervals.length > 0) known.set(UNPROVOKED_METRIC, MEASURES["elections-without-fault"].unit);
   if (plan.faults.length > 0) known.set(RECOVERY_METRIC, MEASURES.recovery.unit);
   if (hasLoadBeforeFaults(plan)) known.set(DEGRADATION_METRIC, MEASURES.degradation.unit);
+  if (phases.some(canShowGrowth)) for (const [name, unit] of GROWTH_METRICS) known.set(name, unit);
   for (const { name, leads } of plan.apps ?? [])
     if (leads !== undefined) known.set(failoverMetric(name), MEASURES.failover.unit);
   return known;
@@ -80,7 +91,8 @@ function planPlaces({ target, members, topology }: MeasuredPlan): ReadonlySet<st
 
 /** `planMetrics`, their forms for each member and site, and the older spellings: every name that a plan can use. */
 export function knownMetrics(plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {
-  const known = new Map(planMetrics(plan));
+  // A soak that is shortened for a trial keeps its thresholds on growth, which are then inconclusive.
+  const known = new Map([...planMetrics(plan), ...GROWTH_METRICS]);
   const places = planPlaces(plan);
   for (const [name, unit] of [...known]) {
     const parts = splitMetricName(name) as MetricName;
@@ -126,10 +138,15 @@ function plannedIntervals({ phases, faults }: Pick<Plan, "phases" | "faults">): 
   for (const group of phaseGroups(phases)) {
     // A fault of phases that alternate lasts for all of them.
     const othersMs = groupDurationMs(group) - group[0].durationMs;
-    for (const { name: fault, atMs, durationMs } of faults.filter(({ phase }) => phase === group[0].name)) {
-      const atNs = startNs + atMs * 1e6;
-      events.push({ atNs, kind: "fault-injected", fault, members: [], description: "" });
-      events.push({ atNs: atNs + (durationMs + othersMs) * 1e6, kind: "fault-healed", fault });
+    for (const planned of faults.filter(({ phase }) => phase === group[0].name)) {
+      const { name: fault, atMs, durationMs, everyMs = 0 } = planned;
+      // Thresholds are also read from a plan that is refused for its repetitions.
+      const count = Math.min(OCCURRENCES_MAX, occurrencesOf(planned, group[0].durationMs));
+      for (let i = 0; i < count; i++) {
+        const atNs = startNs + (atMs + i * everyMs) * 1e6;
+        events.push({ atNs, kind: "fault-injected", fault, members: [], description: "" });
+        events.push({ atNs: atNs + (durationMs + othersMs) * 1e6, kind: "fault-healed", fault });
+      }
     }
     for (const { name, durationMs } of group) {
       events.push({ atNs: startNs, kind: "phase-started", phase: name });

@@ -2,6 +2,7 @@
 import { assert } from "../../base/assert.ts";
 import { groupBy } from "../../base/group-by.ts";
 import { sum } from "../../base/sum.ts";
+import { growthMetric } from "../model/growth.ts";
 import {
   aliasName,
   DEGRADATION_METRIC,
@@ -45,6 +46,7 @@ export function metricsOf(samples: Samples, verdict: Staleness): readonly Metric
     ...counted(UNPROVOKED_METRIC, samples.electionsWithoutFault),
     ...(samples.failovers ?? []).map(({ app, count, maxNs }) => metricOf(failoverMetric(app), maxNs, count)),
     ...stalenessOf(verdict, samples),
+    ...growthMetrics(samples),
   ]
     .map((metric) => (isLimitedByGenerator(metric, samples) ? { ...metric, caveat: SATURATED_CAVEAT } : metric))
     .flatMap((metric) => {
@@ -155,6 +157,15 @@ function readMetrics(rows: readonly StalenessSummary<string>[], name: string): M
     metricOf(`${name}.outdated`, sum(rows.map(({ outdated = 0 }) => outdated)) / reads, reads),
     metricOf(`${name}.age`, Math.max(...rows.map(({ worstAgeNs = 0 }) => worstAgeNs)), reads),
   ];
+}
+
+/** The steepest growth of each measure. It is at least as steep as any member's, which gives its interval. */
+function growthMetrics({ growth = [] }: Samples): Metric[] {
+  return [...groupBy(growth, growthMetric)].map(([name, all]) => {
+    const highest = (field: "perHour" | "low" | "high"): number => Math.max(...all.map((fit) => fit[field]));
+    const metric = metricOf(name, highest("perHour"), sum(all.map(({ samples }) => samples)));
+    return { ...metric, interval: { low: highest("low"), high: highest("high") } };
+  });
 }
 
 function countOf({ classes }: RequestMeasurements, name: string): number {

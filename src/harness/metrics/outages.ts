@@ -93,7 +93,7 @@ export class Acknowledgements {
   }
 }
 
-/** The gaps between one subject's successes. Of those that overlap the same groups of intervals, it keeps the longest. */
+/** The gaps between one subject's successes. Of those in the same groups of intervals, it keeps the longest. */
 class Gaps {
   readonly #longest = new Map<string, Span>();
   readonly #others: Span[] = [];

@@ -20,6 +20,7 @@ import { comparisonsOf } from "./comparisons.ts";
 import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
 import { degradationNsOf } from "./degradation.ts";
 import { countElections, type Elections, electionsOf } from "./elections.ts";
+import { growthOf } from "./growth.ts";
 import { isIndicativeOnly, withIndicative } from "./indicative.ts";
 import { conditionOf, type Interval, isWithin, lengthOf, type Span, type TimedPhase } from "./intervals.ts";
 import type { Acknowledgements } from "./outages.ts";
@@ -86,7 +87,9 @@ class Summarizer {
   samples(): Samples {
     const { run, command, startedAt, durationNs, environment, unsent, isDisrupted } = this.#facts;
     const { intervals, measured, charted, closed, loaded } = this.#periods;
-    const { settings, places, timeline, series } = this.#tallies;
+    const { settings, places, series } = this.#tallies;
+    const timeline = this.#tallies.timeline.summary(measured);
+    const growth = growthOf(measured, this.#server, timeline);
     const windows = this.#periods.windows.map((window) => ({
       ...window,
       tally: this.#sum(({ phase, startNs }) => phase.loop.kind === "open" && isWithin(startNs, window)),
@@ -103,7 +106,8 @@ class Summarizer {
       stretches: this.#summaries(),
       total: this.#summarize(intervals, [...places.values()]),
       ...overview,
-      timeline: timeline.summary(measured),
+      timeline,
+      ...(growth.length === 0 ? {} : { growth }),
       capacity: phasesIn(closed).map((phase) => this.#capacity(phase)),
       ...(comparisons.length === 0 ? {} : { comparisons }),
       windows: windows.map(({ tally, ...window }) => ({

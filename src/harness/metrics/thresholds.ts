@@ -3,6 +3,8 @@
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { nearest } from "../../base/nearest.ts";
 import { formatCount } from "../model/format.ts";
+import { GROWTH_METRICS } from "../model/growth.ts";
+import { isSlopeUnit, SLOPE_UNITS, type SlopeUnit } from "../model/measures.ts";
 import {
   joinMetricName,
   type Metric,
@@ -15,6 +17,7 @@ import {
 import type { Plan } from "../model/plan.ts";
 import type { LatencySummary, RequestSummary, Samples } from "../model/samples.ts";
 import type { Threshold, ThresholdResult } from "../model/threshold.ts";
+import { GROWTH_NEEDS } from "./growth.ts";
 import { isNeverWarm, knownMetrics, type MeasuredPlan, planMetrics, unitOf } from "./known.ts";
 import { metricsOf, type Staleness } from "./metrics.ts";
 import { latenciesOf, rankOf, samplesNeeded } from "./percentiles.ts";
@@ -23,6 +26,8 @@ const FORM = /^(\S+?)\s*(<=|>=|<|>)\s*(\S.*)$/u;
 const SHARE = /^(\d+(?:\.\d+)?)\s*%$/;
 const RATE = /^(\d+(?:[_,]\d{3})*(?:\.\d+)?)\s*(?:\/\s*s)?$/;
 const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kKMG])(i?))?B$/;
+const PER_HOUR = /^\+?(.*\S)\s*\/\s*h(?:our)?$/;
+const SLOPE_EXAMPLES = { "bytes-per-hour": "20MB/h", "count-per-hour": "10/h", "ns-per-hour": "1ms/h" } as const;
 
 /** The unit of each metric that a plan's run can produce, by name. */
 type KnownMetrics = ReadonlyMap<string, MetricUnit>;
@@ -107,6 +112,7 @@ function hintFor(name: string, known: KnownMetrics): string {
 }
 
 function limitOf(text: string, unit: MetricUnit): number | string {
+  if (isSlopeUnit(unit)) return slopeLimitOf(text, unit);
   switch (unit) {
     case "ns": {
       const ms = parseDurationMs(text);
@@ -132,6 +138,14 @@ function limitOf(text: string, unit: MetricUnit): number | string {
   }
 }
 
+function slopeLimitOf(text: string, unit: SlopeUnit): number | string {
+  const [, amount] = PER_HOUR.exec(text) ?? [];
+  if (amount === undefined) return `"${text}" is not a growth per hour; write, for example, ${SLOPE_EXAMPLES[unit]}`;
+  // One file in two hours is 84 in a week.
+  if (unit === "count-per-hour" && /^\d+\.\d+$/.test(amount)) return Number(amount);
+  return limitOf(amount, SLOPE_UNITS[unit]);
+}
+
 /** The percentiles that thresholds name, which a run must record (`SamplesInput.percentiles`). */
 export function percentilesIn(thresholds: readonly Pick<Threshold, "figure">[]): readonly number[] {
   return thresholds.flatMap(({ figure }) => percentileOf(splitMetricName(figure)?.measure ?? "") ?? []);
@@ -146,8 +160,12 @@ export function evaluateThresholds(
   return thresholds.map((threshold) => {
     const metric = byName.get(standardName(threshold.figure));
     if (metric === undefined) return { ...threshold, verdict: "inconclusive", value: null, unit: null, samples: 0 };
-    const { value, unit, samples } = metric;
-    return { ...threshold, verdict: meetsThreshold(threshold, value) ? "met" : "missed", value, unit, samples };
+    const { value, unit, samples, interval } = metric;
+    const measured = { value, unit, samples, ...(interval && { interval }) };
+    if (meetsThreshold(threshold, value)) return { ...threshold, verdict: "met", ...measured };
+    if (interval && (meetsThreshold(threshold, interval.low) || meetsThreshold(threshold, interval.high)))
+      return { ...threshold, verdict: "inconclusive", ...measured, reason: "the interval includes the limit" };
+    return { ...threshold, verdict: "missed", ...measured };
   });
 }
 
@@ -160,6 +178,7 @@ export function evaluateRunThresholds(
   if (thresholds.length === 0) return [];
   return evaluateThresholds(thresholds, metricsOf(samples, staleness)).map((plain, i) => {
     if (plain.verdict === "missed" && isBeyondTiming(plain, samples)) return { ...plain, beyondTiming: true };
+    if (plain.value === null && GROWTH_METRICS.has(plain.figure)) return { ...plain, reason: GROWTH_NEEDS };
     const latency = latencyNamed(plain.figure, samples);
     return latency === null ? plain : evaluateLatency(thresholds[i] as Threshold, latency.measure, latency.population);
   });
@@ -168,7 +187,8 @@ export function evaluateRunThresholds(
 /** Whether a missed threshold is also missed without everything that depends on the host's speed. */
 function isBeyondTiming(result: ThresholdResult, samples: Samples): boolean {
   const requests = standardName(result.figure).endsWith(".errors") ? populationOf(samples, result.figure) : undefined;
-  if (requests === undefined) return result.unit === "bytes";
+  if (requests === undefined)
+    return result.unit === "bytes" || result.unit === "bytes-per-hour" || result.unit === "count-per-hour";
   const { ok, failed, unknown, timeouts = 0, backpressure = 0 } = requests;
   return !meetsThreshold(result, (failed + unknown - timeouts - backpressure) / (ok + failed + unknown));
 }

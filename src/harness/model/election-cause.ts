@@ -1,5 +1,6 @@
 /** Credits each election to one fault, although several may be active. */
 import type { RunEvent } from "./events.ts";
+import { faultSpans } from "./fault-spans.ts";
 
 /** The name in events.jsonl of the time from a fault's injection to the first election that it caused. */
 export const NEW_LEADER_METRIC = "new leader after";
@@ -7,19 +8,24 @@ export const NEW_LEADER_METRIC = "new leader after";
 /** A short fault can be over before the election that it set off. */
 const AFTERMATH_NS = 5e9;
 
-/** The time from the injection of `fault` to the first new leader that it caused; null if it caused none. */
+/** The time from the latest injection of `fault` to the first new leader that it caused; null if it caused none. */
 export function newLeaderAfterNs(fault: string, events: readonly RunEvent[]): number | null {
   const leaders = events.filter((event) => event.kind === "leader");
-  const heals = events.filter((event) => event.kind === "fault-healed");
+  const spans = faultSpans(events);
   const injections = events
     .filter((event) => event.kind === "fault-injected")
-    .map((one) => ({
-      ...one,
-      healedNs: heals.find((heal) => heal.fault === one.fault && heal.atNs >= one.atNs)?.atNs ?? Infinity,
+    .map(({ fault, atNs, members, onlyDelays }, i) => ({
+      fault,
+      atNs,
+      members,
+      onlyDelays,
+      healedNs: spans[i]?.toNs ?? Infinity,
     }));
+  const own = injections.findLast((injection) => injection.fault === fault);
+  if (own === undefined) return null;
   for (const [i, { atNs }] of leaders.entries()) {
     const old = leaders[i - 1];
-    if (old === undefined) continue;
+    if (old === undefined || atNs <= own.atNs || atNs - AFTERMATH_NS >= own.healedNs) continue;
     // A fault that was over before the old leader's term cannot have ended it.
     const suspects = injections.filter(
       (one) => one.atNs < atNs && one.healedNs > Math.max(old.atNs, atNs - AFTERMATH_NS),
@@ -28,7 +34,7 @@ export function newLeaderAfterNs(fault: string, events: readonly RunEvent[]): nu
     const rank = ({ members, onlyDelays }: (typeof suspects)[number]): number =>
       (members.includes(old.member) ? 2 : 0) + (onlyDelays ? 0 : 1);
     const [cause] = suspects.sort((a, b) => rank(b) - rank(a) || b.atNs - a.atNs);
-    if (cause?.fault === fault) return atNs - cause.atNs;
+    if (cause === own) return atNs - cause.atNs;
   }
   return null;
 }

@@ -10,11 +10,15 @@ export interface FaultSpan {
   readonly toNs: number | null;
 }
 
+/** One span for each injection, in the order of `events`, which must be sorted by time. */
 export function faultSpans(events: readonly RunEvent[]): readonly FaultSpan[] {
-  return events.flatMap((event) => {
-    if (event.kind !== "fault-injected") return [];
+  const spans: FaultSpan[] = [];
+  const nextHealsNs = new Map<string, number>();
+  for (const event of events.toReversed()) {
+    if (event.kind === "fault-healed") nextHealsNs.set(event.fault, event.atNs);
+    if (event.kind !== "fault-injected") continue;
     const { fault, members, atNs } = event;
-    const healed = events.find((each) => each.kind === "fault-healed" && each.fault === fault && each.atNs >= atNs);
-    return [{ name: fault, members, fromNs: atNs, toNs: healed?.atNs ?? null }];
-  });
+    spans.push({ name: fault, members, fromNs: atNs, toNs: nextHealsNs.get(fault) ?? null });
+  }
+  return spans.reverse();
 }

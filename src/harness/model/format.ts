@@ -88,7 +88,23 @@ export function formatMetric({ value, unit }: Pick<Metric, "value" | "unit">): s
       return formatBytes(value);
     case "count":
       return formatCount(value);
+    case "bytes-per-hour":
+      return formatSlope(Math.round(value), formatBytes);
+    case "count-per-hour":
+      return formatSlope(Number(value.toFixed(1)), formatCount);
+    case "ns-per-hour":
+      return formatSlope(Math.round(value), formatDuration);
   }
+}
+
+/** A change per hour: "+12.5 MB/h", "-3/h". */
+function formatSlope(perHour: number, formatSize: (size: number) => string): string {
+  return perHour === 0 ? "0/h" : `${perHour < 0 ? "-" : "+"}${formatSize(Math.abs(perHour))}/h`;
+}
+
+/** The ends of a confidence interval: "-1.20 MB/h to +4.00 MB/h". */
+export function formatInterval({ low, high }: NonNullable<Metric["interval"]>, unit: Metric["unit"]): string {
+  return `${formatMetric({ value: low, unit })} to ${formatMetric({ value: high, unit })}`;
 }
 
 /** A ratio as a change: "+12 %", "-76 %", "3.40 times". A dash if either value was zero. */

@@ -3,11 +3,27 @@
  * reference read it, and each row needs a case in the calibration test.
  */
 
-/** The unit of a measure. A `share` is a fraction from 0 to 1. */
-export type Unit = "ns" | "share" | "per-second" | "bytes" | "count";
+/** The units of slopes, each with the unit of the quantity that changes. */
+export const SLOPE_UNITS = { "bytes-per-hour": "bytes", "count-per-hour": "count", "ns-per-hour": "ns" } as const;
+export type SlopeUnit = keyof typeof SLOPE_UNITS;
+
+/** The unit of a measure. A `share` is a fraction from 0 to 1. Only a slope can be negative. */
+export type Unit = "ns" | "share" | "per-second" | "bytes" | "count" | SlopeUnit;
+
+export function isSlopeUnit(unit: string): unit is SlopeUnit {
+  return Object.hasOwn(SLOPE_UNITS, unit);
+}
 
 /** What a measure is taken of. `class` stands for each operation class, and `watch` includes `watch-lag`. */
-export type MeasureSubject = "request" | "class" | "get-serializable" | "watch" | "member" | "cluster" | "application";
+export type MeasureSubject =
+  | "request"
+  | "class"
+  | "get-serializable"
+  | "watch"
+  | "member"
+  | "cluster"
+  | "application"
+  | "harness";
 
 export interface Measure {
   /** The heading of a column or a chart. */
@@ -17,7 +33,7 @@ export interface Measure {
   readonly unit: Unit;
   readonly better: "lower" | "higher";
   /** How the observations of an interval become one value. A longer interval can only raise a maximum or a sum. */
-  readonly aggregation: "rate" | "ratio" | "percentile" | "mean" | "maximum" | "sum" | "single value";
+  readonly aggregation: "rate" | "ratio" | "percentile" | "mean" | "maximum" | "sum" | "slope" | "single value";
   readonly subjects: readonly MeasureSubject[];
   /** The intervals that have the measure. Default: all of them, and the whole run. */
   readonly only?: "open loops" | "phases with reads" | "run" | "comparisons";
@@ -45,6 +61,11 @@ export type MeasureName =
   | "hit-rate"
   | "db-size"
   | "memory"
+  | "memory-growth"
+  | "open-files-growth"
+  | "watchers-growth"
+  | "db-size-growth"
+  | "latency-growth"
   | "elections"
   | "elections-without-fault"
   | "recovery"
@@ -56,6 +77,7 @@ const SHARE = { unit: "share", better: "lower", aggregation: "ratio" } as const;
 const OF_REQUESTS = { subjects: ["request", "class"], byPlace: true } as const;
 const OF_SERIALIZABLE_READS = { subjects: ["get-serializable"], byPlace: true } as const;
 const LATENCY = { ...TIME, subjects: ["request", "class", "watch"], byPlace: true } as const;
+const GROWTH = { better: "lower", aggregation: "slope", subjects: ["member"], only: "run" } as const;
 const TERMS = { unit: "count", better: "lower", aggregation: "sum", subjects: ["cluster"] } as const;
 
 /** The row `percentile` stands for `p50`, `p99.9` and every other percentile. */
@@ -172,6 +194,39 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     better: "lower",
     aggregation: "maximum",
     subjects: ["member"],
+  },
+  "memory-growth": {
+    ...GROWTH,
+    label: "memory growth",
+    definition:
+      "The rise per hour of the resident set of the member in which it is steepest, or of faultline itself. It is fitted between restarts, after a warm-up.",
+    unit: "bytes-per-hour",
+    subjects: ["member", "harness"],
+  },
+  "open-files-growth": {
+    ...GROWTH,
+    label: "growth of open files",
+    definition: "The steepest rise per hour of any member's open file descriptors, which include its sockets.",
+    unit: "count-per-hour",
+  },
+  "watchers-growth": {
+    ...GROWTH,
+    label: "growth of watchers",
+    definition: "The steepest rise per hour of the number of watchers that any member reported.",
+    unit: "count-per-hour",
+  },
+  "db-size-growth": {
+    ...GROWTH,
+    label: "database growth",
+    definition:
+      "The steepest rise per hour of the bytes in use in any member's database, at the lowest point of each compaction cycle. Without compactions, every reading counts.",
+    unit: "bytes-per-hour",
+  },
+  "latency-growth": {
+    ...GROWTH,
+    label: "latency growth",
+    definition: "The steepest rise per hour of the median latency of the requests to any one member.",
+    unit: "ns-per-hour",
   },
   elections: {
     ...TERMS,

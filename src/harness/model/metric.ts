@@ -12,6 +12,8 @@ export interface Metric {
   readonly name: string;
   readonly value: number;
   readonly unit: MetricUnit;
+  /** The 95 % confidence interval of a slope. */
+  readonly interval?: { readonly low: number; readonly high: number };
   /** How many operations, events or memory readings the value is based on. */
   readonly samples: number;
   readonly better: "lower" | "higher";

@@ -308,6 +308,8 @@ export interface PlannedFault {
   /** Delay from the start of the phase, or from the trigger in `after`. */
   readonly atMs: number;
   readonly durationMs: number;
+  /** Repeats the fault under the same name, with this time from one start to the next. */
+  readonly everyMs?: number | undefined;
   /**
    * The trigger that the fault waits for: one of FAULT_TRIGGERS, or the name of another fault, which must heal first.
    */
@@ -317,6 +319,14 @@ export interface PlannedFault {
   /** The role of a target file that the fault affects. Default: the one that serves the clients. */
   readonly role?: string | undefined;
 }
+
+/** How often a fault is scheduled in a phase of this length. A repetition must end within the phase. */
+export function occurrencesOf({ atMs, durationMs, everyMs }: PlannedFault, phaseMs: number): number {
+  return everyMs === undefined ? 1 : 1 + Math.max(0, Math.floor((phaseMs - atMs - durationMs) / everyMs));
+}
+
+/** The most faults that a plan may inject, repetitions included. A run keeps the events of each in memory. */
+export const OCCURRENCES_MAX = 20_000;
 
 /** Fault trigger: a new leader is elected. */
 export const LEADER_CHANGE = "leader-change";

@@ -1,6 +1,7 @@
 /** The measurements of a run (samples.json): throughput and latency per interval and over time, and the host. */
 import type { ShapeTotal } from "./account.ts";
 import type { BuildIdentity } from "./build.ts";
+import type { Growth } from "./growth.ts";
 import type { OperationClass } from "./operations.ts";
 
 /**
@@ -207,7 +208,7 @@ export interface TimeBucket {
 }
 
 /** Counts by class, by member and by reason, which are arranged as in `TimeBucket`. */
-export interface Completions {
+interface Completions {
   readonly classes: Readonly<Partial<Record<OperationClass, RequestCounts>>>;
   readonly members: readonly RequestCounts[];
   readonly errors: readonly number[];
@@ -312,6 +313,8 @@ export interface Samples {
   readonly overview?: Overview;
   /** Absent in runs of earlier versions. */
   readonly timeline?: Timeline;
+  /** Absent if the run was too short for any. */
+  readonly growth?: readonly Growth[];
   readonly capacity: readonly CapacitySummary[];
   /** Absent unless the plan has phases that alternate. */
   readonly comparisons?: readonly PhaseComparison[];

@@ -62,10 +62,18 @@ export interface MetricsSample extends SampleSpan {
   readonly dbInUseBytes?: number;
   /** Proposals that this member has made and that are not yet applied. */
   readonly pendingProposals?: number;
+  readonly openFiles?: number;
+  readonly watchers?: number;
   readonly walFsync?: Durations;
   readonly backendCommit?: Durations;
   /** How much each counter grew during the sample. Absent in runs up to release 4da1c54c. */
   readonly counters?: Counters;
+}
+
+/** The time from one compaction to the next, or several such cycles. */
+export interface CompactionCycle extends SampleSpan {
+  /** The smallest `dbInUseBytes`, which is about what the compaction left. */
+  readonly leastInUseBytes: number;
 }
 
 /** One member's samples, in time order. They continue across restarts, upgrades and replacements. */
@@ -73,9 +81,15 @@ export interface MemberSamples {
   readonly member: string;
   readonly process: readonly ProcessSample[];
   readonly metrics: readonly MetricsSample[];
+  /** When each of its processes but the first was first seen. Absent without restarts. */
+  readonly restartsNs?: readonly number[];
+  /** The cycles that have ended. Absent if the member reported no compaction. */
+  readonly compactionCycles?: readonly CompactionCycle[];
 }
 
 export interface ServerSamples {
   /** Every member that was in the cluster during the load, in the order in which they joined. */
   readonly members: readonly MemberSamples[];
+  /** faultline's own process, with all its threads. Absent in runs of earlier versions. */
+  readonly harness?: readonly ProcessSample[];
 }

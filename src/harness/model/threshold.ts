@@ -19,6 +19,8 @@ export interface ThresholdResult extends Threshold {
   /** The measured value. Null if the metric was not measured, or fell on a timed-out request, which has no latency. */
   readonly value: number | null;
   readonly unit: MetricUnit | null;
+  /** The 95 % confidence interval of a slope. */
+  readonly interval?: { readonly low: number; readonly high: number };
   readonly samples: number;
   /** Why `value` is null or inconclusive: "57 of 60 requests timed out", "too few samples (114 of 1,000)". */
   readonly reason?: string;

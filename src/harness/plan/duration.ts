@@ -2,20 +2,20 @@
 import { z } from "zod";
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 
-const DURATION_MAX_MS = 24 * 3_600_000;
+export const DURATION_MAX_MS: number = 7 * 24 * 3_600_000;
 
-/** A duration from 0s to 24h. */
+/** A duration from 0s to a week. */
 export const durationOrZero: z.ZodType<number, string> = z
   .string()
   .meta({ "x-duration": true })
   .transform((text, context) => {
     const ms = parseDurationMs(text);
     if (ms !== null && ms <= DURATION_MAX_MS) return Math.round(ms);
-    context.addIssue({ code: "custom", message: ms === null ? durationError(text) : "must be at most 24h" });
+    context.addIssue({ code: "custom", message: ms === null ? durationError(text) : "must be at most 168h (a week)" });
     return z.NEVER;
   });
 
-/** A duration from 1ms to 24h. */
+/** A duration from 1ms to a week. */
 export const duration: z.ZodType<number, string> = durationOrZero.refine((ms) => ms > 0, {
   message: "must be at least 1ms",
 });

@@ -1,7 +1,9 @@
 /** The plan's side of faults: the schema of the `faults` list, its defaults, and its validation. */
 
 import { z } from "zod";
+import { sum } from "../../base/sum.ts";
 import { type MaybeNamed, withNames } from "../model/fault-names.ts";
+import { formatCount } from "../model/format.ts";
 import {
   FAULT_CONDITIONS,
   FAULT_TRIGGERS,
@@ -9,6 +11,8 @@ import {
   LEADER_CHANGE,
   LEASE_EXPIRED,
   NEEDS_SNAPSHOT,
+  OCCURRENCES_MAX,
+  occurrencesOf,
   type Phase,
   type Plan,
   type PlannedFault,
@@ -109,6 +113,9 @@ const commonKeys = z.strictObject({
     .optional(),
   at: durationOrZero.describe("Delay from the start of the phase, or from the trigger. Default: 0s.").optional(),
   duration: duration.describe("How long the fault lasts. Default: until the phase ends.").optional(),
+  every: duration
+    .describe("Repeat the fault until the phase ends, with this time from one start to the next. Default: once.")
+    .optional(),
   until: z
     .enum(FAULT_CONDITIONS)
     .describe(
@@ -141,13 +148,14 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
       return z.NEVER;
     }
     const { [kind]: _settings, ...common } = written;
-    const { name, phase, role, after, at, duration, until } = common as z.output<typeof commonKeys>;
+    const { name, phase, role, after, at, duration, every, until } = common as z.output<typeof commonKeys>;
     const times = { atMs: at, durationMs: duration, ...(after === undefined ? {} : { after }) };
     return {
       name,
       fault: { kind, ...(settings as object) },
       phase,
       ...times,
+      ...(every === undefined ? {} : { everyMs: every }),
       ...(until === undefined ? {} : { until }),
       ...(role === undefined ? {} : { role }),
     };
@@ -176,6 +184,8 @@ export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly V
       errors.push({ path: ["faults", i, "name"], message: `duplicate fault name "${name}"` });
     const misplaced = scheduleError(phases, planned);
     if (misplaced !== null) errors.push({ path: ["faults", i, misplaced.setting], message: misplaced.message });
+    const unrepeatable = repetitionError(planned, plan);
+    if (unrepeatable !== null) errors.push({ path: ["faults", i, "every"], message: unrepeatable });
     const unknown = triggerError(planned, faults);
     if (unknown !== null) errors.push({ path: ["faults", i, "after"], message: unknown });
     const kind = kinds.find((each) => each.name === fault.kind);
@@ -195,6 +205,18 @@ export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly V
 /** The smallest cluster for a fault. The limits keep a quorum, which a role without peers does not have. */
 export function fewestMembers(kind: FaultSpec | undefined, settings: unknown, role: Role | undefined): number {
   return role?.hasPeers === false ? 1 : (kind?.minMembers?.(settings) ?? 1);
+}
+
+function repetitionError({ everyMs, durationMs, after }: PlannedFault, { faults, phases }: Plan): string | null {
+  if (everyMs === undefined) return null;
+  if (after !== undefined) return "a fault cannot both repeat and wait for a trigger; remove `every` or `after`";
+  if (everyMs <= durationMs) return `must be longer than the fault's \`duration\` (${durationMs} ms)`;
+  const count = sum(
+    faults.map((fault) => occurrencesOf(fault, phases.find(({ name }) => name === fault.phase)?.durationMs ?? 0)),
+  );
+  return count > OCCURRENCES_MAX
+    ? `the plan would inject ${formatCount(count)} faults, and the limit is ${formatCount(OCCURRENCES_MAX)}`
+    : null;
 }
 
 function leaseExpiryError({ kind, app }: Fault, { apps = [] }: Plan, kinds: readonly FaultSpec[]): string | null {

@@ -44,7 +44,8 @@ export function scaled(
       };
     }),
     faults: plan.faults.map((fault) => {
-      if (!isOpen(fault.phase)) return fault;
+      // A fault that repeats keeps its rhythm, and occurs more or less often.
+      if (!isOpen(fault.phase) || fault.everyMs !== undefined) return fault;
       const atMs = scaleTime(fault.atMs);
       // Scale the end time rather than the duration, so that a phase-long fault stays phase-long despite rounding.
       return { ...fault, atMs, durationMs: scaleTime(fault.atMs + fault.durationMs) - atMs };

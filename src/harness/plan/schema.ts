@@ -32,6 +32,7 @@ const STEPS_MAX = 100;
 const PROGRESS_MIN_MS = 5;
 const REWATCH_MIN_MS = 20;
 const REVISIONS_AHEAD_MAX = 1_000_000_000;
+const WATCHERS_MAX = 10_000;
 const KEYS_MAX = 10_000_000;
 export const CONNECTIONS_MAX = 100;
 export const VALUE_MAX_BYTES: number = 1 << 20;
@@ -189,7 +190,9 @@ const keysSchema = z.strictObject({
 const clientFields = z.strictObject({
   connectionsPerMember: count(CONNECTIONS_MAX).default(1).describe("Connections to each member. They never fail over."),
   deadline: duration.prefault("2s").describe("The request timeout. A write that times out has an unknown outcome."),
-  watchersPerMember: count(100, 0).default(1).describe("Watch streams on each member."),
+  watchersPerMember: count(WATCHERS_MAX, 0)
+    .default(1)
+    .describe("Watch streams on each member. Above 100, they share connections."),
   progressEvery: optionalInterval(PROGRESS_MIN_MS).describe(
     "Interval between each watcher's progress requests. Default: never.",
   ),

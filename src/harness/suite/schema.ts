@@ -163,7 +163,7 @@ const hunted = z
     targets: entry.shape.targets,
     budget: z
       .string()
-      .refine((text) => (duration.safeParse(text).data ?? 0) >= HUNT_MIN_MS, "must be a duration from 10s to 24h")
+      .refine((text) => (duration.safeParse(text).data ?? 0) >= HUNT_MIN_MS, "must be a duration from 10s to 168h")
       .describe("Same as `faultline hunt --budget`, on each target.")
       .default("15m"),
     includeKnownBugs: z.boolean().describe("Same as `faultline hunt --include-known-bugs`.").optional(),

@@ -771,3 +771,25 @@ test("a preload finds a store's limit on transactions, and its refusals are in n
     { plan: { ...plan, keys, phases: [phase] }, openMs: LONG_MS },
   );
 });
+
+test("above 100 per member, watchers share connections, and each gets its events", async () => {
+  const clients = { ...plan.clients, watchersPerMember: 205 };
+  const loop = { kind: "open", ratePerSecond: 200, arrivals: "even" } as const;
+  const puts = { ...closed, loop, durationMs: 50, mix: { put: 1 } };
+  let connections = 0;
+  const connect = (address) => {
+    connections++;
+    return nodeStreams.connect(address);
+  };
+  await withDriver(
+    async ({ driver }) => {
+      assert.equal(connections, MEMBERS * (100 + clients.connectionsPerMember));
+      await driver.runPhase(puts);
+      assert.equal(await driver.watchersCaughtUp(LONG_MS), true);
+      driver.endWorkloads();
+      assert.equal(new Set(ofType(driver, "event").map(({ watcher }) => watcher)).size, MEMBERS * 205);
+      assert.equal(ofType(driver, "watcher").filter(({ reason }) => reason === "the run ended").length, MEMBERS * 205);
+    },
+    { plan: { ...plan, clients, phases: [puts] }, network: { ...nodeStreams, connect } },
+  );
+});

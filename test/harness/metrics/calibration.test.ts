@@ -46,6 +46,8 @@ interface Request {
 }
 
 interface Scenario {
+  /** Makes the run this many times as long, with as many requests. */
+  readonly stretch?: number;
   /** When the store acknowledges a put, or null if it refuses it. Default: after 1 ms. */
   readonly serve?: (request: Request) => number | null;
   /** How late the load generator starts each put. */
@@ -64,7 +66,7 @@ function isCut(atNs: number): boolean {
 }
 
 /** Sends evenly spaced puts to the members in turn. */
-function historyOf({ serve = ({ dueNs }) => dueNs + MS, lateNs = 0, reads }: Scenario): Operations {
+function historyOf({ serve = ({ dueNs }) => dueNs + MS, lateNs = 0, reads, stretch = 1 }: Scenario): Operations {
   const operations = new Operations();
   const { members, phases, keys } = operations.texts;
   const phase = phases.code("steady");
@@ -72,7 +74,7 @@ function historyOf({ serve = ({ dueNs }) => dueNs + MS, lateNs = 0, reads }: Sce
   let westRevision = 1;
   for (let index = 0; index < (RATE * END_NS) / SECOND; index++) {
     const member = MEMBERS[index % MEMBERS.length] as string;
-    const dueNs = Math.round((index * SECOND) / RATE);
+    const dueNs = Math.round((index * stretch * SECOND) / RATE);
     const put = operations.begin(
       0,
       members.code(member),
@@ -119,6 +121,7 @@ function watchEventsOf(operations: Operations, { watchLagNs }: Scenario): WatchE
 /** Evaluates the scenario with the code that evaluates a real run. */
 function simulate(scenario: Scenario) {
   const operations = historyOf(scenario);
+  const endNs = END_NS * (scenario.stretch ?? 1);
   const healthy = healthyPeriodOf(operations, CUT.startNs, PLAN);
   assert.ok(healthy !== null);
   const slowdowns = [...recentSlowdowns(operations, CUT.endNs, MEMBERS, healthy).values()].filter(Boolean);
@@ -126,17 +129,17 @@ function simulate(scenario: Scenario) {
     { atNs: 0, kind: "phase-started", phase: "steady" },
     { atNs: CUT.startNs, kind: "fault-injected", fault: "cut", members: ["n2"], description: "" },
     { atNs: CUT.endNs, kind: "fault-healed", fault: "cut" },
-    { atNs: END_NS, kind: "phase-ended", phase: "steady" },
-    { atNs: END_NS, kind: "recovery-probed", startNs: END_NS, members: MEMBERS, failures: [], latency: { slowdowns } },
+    { atNs: endNs, kind: "phase-ended", phase: "steady" },
+    { atNs: endNs, kind: "recovery-probed", startNs: endNs, members: MEMBERS, failures: [], latency: { slowdowns } },
     ...(scenario.events ?? []),
   ].sort((a, b) => a.atNs - b.atNs);
   const recorder = { operations, watchEvents: watchEventsOf(operations, scenario), account: { entries: [] } };
   const recorded = {
-    plan: PLAN,
+    plan: { ...PLAN, phases: [{ ...PLAN.phases[0], durationMs: endNs / MS }] },
     registry: BUILT_IN,
     subject: { cluster: { members: MEMBERS.map((name) => ({ name })) }, machine: { warnings: [] } },
     load: { driver: { recorder }, saturated: [], cpu: [], appRecords: [], ...scenario.load },
-    journal: { events, startedAt: new Date(0), nowNs: () => END_NS },
+    journal: { events, startedAt: new Date(0), nowNs: () => endNs },
   };
   const samples = samplesOfRun("r", recorded as unknown as Parameters<typeof samplesOfRun>[1]);
   const verdict = { staleness: [], stretchStaleness: stalenessIn(staleness(operations), [{ name: "cut", ...CUT }]) };
@@ -219,6 +222,32 @@ const HANDOVER: Scenario = {
   },
 };
 
+/** For ten minutes, each quantity of n2 grows by one unit a minute, and faultline's memory by two. */
+function leaking(): Scenario {
+  const samplesAt = (perMinute: number) =>
+    Array.from({ length: 600 }, (_, second) => {
+      const units = 50 + (perMinute * second) / 60;
+      const span = { startNs: second * SECOND, endNs: (second + 1) * SECOND };
+      return {
+        ...span,
+        cpuSeconds: 0,
+        residentBytes: units * 1e6,
+        dbInUseBytes: units * 1e3,
+        openFiles: units,
+        watchers: units * 10,
+      };
+    });
+  const members = MEMBERS.map((member) => {
+    const samples = samplesAt(member === "n2" ? 1 : 0);
+    return { member, process: samples, metrics: samples };
+  });
+  return {
+    stretch: 20,
+    serve: ({ member, dueNs }) => dueNs + MS + (member === "n2" ? Math.round((dueNs * MS) / (60 * SECOND)) : 0),
+    load: { server: { members, harness: samplesAt(2) } },
+  };
+}
+
 type Case = readonly [scenario: Scenario, truths: Readonly<Record<string, number>>];
 
 const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
@@ -273,6 +302,11 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
   ],
   "db-size": [[warmingUp(0.4), { "member.cut.db-size": 15e6, "member.run.db-size": 30e6 }]],
   memory: [[BUSY, { "member.cut.memory": 115e6, "member.run.memory": 130e6 }]],
+  "memory-growth": [[leaking(), { "member.run.memory-growth": 60e6, "harness.run.memory-growth": 120e6 }]],
+  "open-files-growth": [[leaking(), { "member.run.open-files-growth": 60 }]],
+  "watchers-growth": [[leaking(), { "member.run.watchers-growth": 600 }]],
+  "db-size-growth": [[leaking(), { "member.run.db-size-growth": 60e3 }]],
+  "latency-growth": [[leaking(), { "member.run.latency-growth": 60 * MS }]],
   elections: [[CAMPAIGNS, { "cluster.cut.elections": 9, "cluster.after-cut.elections": 1 }]],
   "elections-without-fault": [[CAMPAIGNS, { "cluster.run.elections-without-fault": 1 }]],
   recovery: [[refusing("n2"), { "request.run.recovery": 2 * SECOND }]],

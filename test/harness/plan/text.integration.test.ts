@@ -119,13 +119,13 @@ test("anchors and merge keys work, up to the maximum number of faults", () => {
   assert.match(errorOf(wrong), /^p\.yaml:\d+:\d+ phases\.0\.mix\.putt: unknown setting/);
 });
 
-test("a duration needs a unit, and must be between 1ms and 24h", () => {
+test("a duration needs a unit, and must be between 1ms and a week", () => {
   assert.equal(
     errorOf(changed("duration: 90s", "duration: 5")),
     'p.yaml:8:5 phases.0.duration: "5" is not a duration: add the unit, 5s or 5ms',
   );
   assert.match(errorOf(changed("duration: 90s", "duration: 0s")), /phases\.0\.duration: must be at least 1ms/);
-  assert.match(errorOf(changed("duration: 90s", "duration: 25h")), /phases\.0\.duration: must be at most 24h/);
+  assert.match(errorOf(changed("duration: 90s", "duration: 169h")), /phases\.0\.duration: must be at most 168h/);
 });
 
 test("a stray character is reported itself, without the errors that it causes", () => {

@@ -1,6 +1,8 @@
 /** The chart of one metric of `run --vary`, as a Vega-Lite specification. */
+
 import type { TopLevelSpec } from "vega-lite";
 import { clip, formatMetric } from "../../model/format.ts";
+import { isSlopeUnit, SLOPE_UNITS } from "../../model/measures.ts";
 import type { MetricUnit } from "../../model/metric.ts";
 import type { Chart } from "../../report/document/chart.ts";
 import type { MetricSummary } from "./metrics.ts";
@@ -79,6 +81,10 @@ export function metricSpec(
 /** The size and the name of the unit for an axis that ends at `end`. */
 function axisUnit(unit: MetricUnit, end: number): readonly [number, string] {
   if (unit === "ns") return end >= 2e9 ? [1e9, "s"] : end >= 2e6 ? [1e6, "ms"] : [1e3, "µs"];
+  if (isSlopeUnit(unit)) {
+    const [size, name] = unit === "count-per-hour" ? [1, "change"] : axisUnit(SLOPE_UNITS[unit], end);
+    return [size, `${name} per hour`];
+  }
   if (unit === "share") return [0.01, "%"];
   if (unit === "bytes") return [1e6, "MB"];
   return [1, unit === "per-second" ? "per second" : "per run"];

@@ -42,7 +42,8 @@ export function disruptionsOf(
       // undone.
       const planned = faults.find(({ name }) => name === event.fault);
       if (planned === undefined) continue;
-      const startNs = (phaseStarts.get(planned.phase) ?? atNs) + planned.atMs * 1e6;
+      const firstNs = (phaseStarts.get(planned.phase) ?? atNs) + planned.atMs * 1e6;
+      const startNs = planned.everyMs === undefined ? firstNs : atNs - ((atNs - firstNs) % (planned.everyMs * 1e6));
       spans.push({ startNs: Math.min(startNs, atNs), endNs: atNs + recoveryNs });
     } else if (event.kind === "member-started") end(down, event.member, atNs);
     else if (event.kind === "member-refused" || (event.kind === "member-exited" && event.crashed)) {

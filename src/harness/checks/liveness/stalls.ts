@@ -2,6 +2,7 @@
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { faultSpans } from "../../model/fault-spans.ts";
 import { isBackpressure, isTimeout } from "../../model/history.ts";
 import type { Starvation } from "../../model/samples.ts";
 import { isContention, isHalt, starvationText } from "../../model/starvation.ts";
@@ -78,7 +79,10 @@ export class Stalls {
   /** Whether the host can be why a fault timed out or showed no effect. `events` are all of the run's. */
   explainsUnverified(unverified: Extract<RunEvent, { kind: "fault-unproven" }>, events: readonly RunEvent[]): boolean {
     const { fault, cause, atNs: endNs } = unverified;
-    const startNs = events.find((event) => event.kind === "fault-injected" && event.fault === fault)?.atNs ?? endNs;
+    const active = faultSpans(events).find(
+      ({ name, fromNs, toNs }) => name === fault && fromNs <= endNs && endNs <= (toNs ?? Infinity),
+    );
+    const startNs = active?.fromNs ?? endNs;
     if (cause === "restart-timeout" || cause === "membership-timeout") return this.explainsWait({ startNs, endNs });
     return cause !== "no-data" && this.halts.touches(startNs, endNs);
   }

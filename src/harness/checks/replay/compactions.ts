@@ -1,5 +1,7 @@
 /** Tells how far the store was compacted at each time: by the history's requests, and by what it does not record. */
+
 import { partitionPoint } from "../../../base/partition-point.ts";
+import { faultSpans } from "../../model/fault-spans.ts";
 import type { CompactionRecord } from "../../model/history.ts";
 import { declares } from "../../model/store-traits.ts";
 import type { Gaps } from "../gaps/gaps.ts";
@@ -55,8 +57,7 @@ export class Compactions {
     this.#byRevision = new Map(acknowledged.toReversed().map((one) => [one.revision, one]));
     const { header, events } = history.recorded;
     const healedNs = (fault: string): number =>
-      events.findLast((event) => event.kind === "fault-healed" && event.fault === fault)?.atNs ??
-      Number.POSITIVE_INFINITY;
+      faultSpans(events).findLast(({ name }) => name === fault)?.toNs ?? Number.POSITIVE_INFINITY;
     this.#unrecordedUntil = Math.max(
       unrecorded.anyTime ? Number.POSITIVE_INFINITY : history.initialRevision > 1 ? history.initialRevision : 0,
       ...unrecorded.faults.map((fault) => clock.revisionAfter(healedNs(fault))),

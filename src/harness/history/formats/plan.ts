@@ -25,6 +25,7 @@ const fault = z.object({
   fault: z.object({ kind: text }),
   phase: text,
   atMs: z.number(),
+  everyMs: z.number().optional(),
   durationMs: z.number(),
 });
 

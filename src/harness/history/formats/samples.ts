@@ -1,6 +1,7 @@
 /** The formats of a run's measurements: samples.json, server.json and requests.jsonl.gz. */
 import { z } from "zod";
 import { ACCOUNT_OUTCOMES, type AccountEntry } from "../../model/account.ts";
+import { GROWTH_MEASURES } from "../../model/growth.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { CONDITIONS, type Samples, STARVATION_CAUSES } from "../../model/samples.ts";
 import { COUNTERS, type ServerSamples } from "../../model/server.ts";
@@ -134,6 +135,18 @@ export const UNFINISHED_HEADER: Format<UnfinishedHeader> = format(
 
 const shapeTotal = z.object({ workload: text, shape: text, outcomes: z.record(z.enum(ACCOUNT_OUTCOMES), number) });
 
+const growth = z.object({
+  measure: z.enum(GROWTH_MEASURES),
+  member: text.nullable(),
+  perHour: z.number(),
+  low: z.number(),
+  high: z.number(),
+  from: number,
+  to: number,
+  durationNs: number,
+  samples: number,
+});
+
 export const SAMPLES: Format<Samples> = format(
   z.object({
     run: text,
@@ -145,6 +158,7 @@ export const SAMPLES: Format<Samples> = format(
     total: interval.optional(),
     overview: overview.optional(),
     timeline: z.object({ members: texts, reasons: texts, buckets: z.array(bucket) }).optional(),
+    growth: z.array(growth).optional(),
     capacity: z.array(z.object({ phase: text, concurrency: number, classes, ...cpu })),
     comparisons: z.array(comparison).optional(),
     windows: z.array(span.extend({ name: WINDOW, classes, watchDelivery: latency })),
@@ -175,18 +189,26 @@ const metricsSample = span.extend({
   dbBytes: number.optional(),
   dbInUseBytes: number.optional(),
   pendingProposals: number.optional(),
+  openFiles: number.optional(),
+  watchers: number.optional(),
   walFsync: durations.optional(),
   backendCommit: durations.optional(),
   counters: z.partialRecord(z.enum(COUNTERS), number).optional(),
 });
 
+const processSamples = z.array(span.extend({ cpuSeconds: z.number(), residentBytes: z.number() }));
+
 const memberSamples = z.object({
   member: text,
-  process: z.array(span.extend({ cpuSeconds: z.number(), residentBytes: z.number() })),
+  process: processSamples,
   metrics: z.array(metricsSample),
+  restartsNs: numbers.optional(),
+  compactionCycles: z.array(span.extend({ leastInUseBytes: number })).optional(),
 });
 
-export const SERVER: Format<ServerSamples> = format(z.object({ members: z.array(memberSamples) }));
+export const SERVER: Format<ServerSamples> = format(
+  z.object({ members: z.array(memberSamples), harness: processSamples.optional() }),
+);
 
 export const ACCOUNT_ENTRY: Format<AccountEntry> = format(
   z.object({

@@ -10,7 +10,9 @@ import type { Threshold } from "../../model/threshold.ts";
 import { WAIVER_NAMES } from "../../model/waivers.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
 
-export const UNIT: Format<MetricUnit> = format(z.enum(["ns", "share", "per-second", "bytes", "count"]));
+export const UNIT: Format<MetricUnit> = format(
+  z.enum(["ns", "share", "per-second", "bytes", "count", "bytes-per-hour", "count-per-hour", "ns-per-hour"]),
+);
 export const COMPARISON: Format<Threshold["comparison"]> = format(z.enum(["<", "<=", ">", ">="]));
 export const WINDOW: Format<WindowSummary["name"]> = format(z.enum(["before", "during", "after"]));
 export const BUILD: Format<BuildIdentity> = format(

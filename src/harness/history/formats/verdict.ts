@@ -72,6 +72,7 @@ const threshold = z.object({
   unit: UNIT.nullable(),
   samples: number,
   reason: text.optional(),
+  interval: z.object({ low: z.number(), high: z.number() }).optional(),
   beyondTiming: z.literal(true).optional(),
 });
 

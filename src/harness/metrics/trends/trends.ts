@@ -60,6 +60,9 @@ export const FLOORS: Readonly<Record<MetricUnit, number>> = {
   "per-second": 0.1,
   bytes: 1024,
   count: 0.5,
+  "bytes-per-hour": 1e6,
+  "count-per-hour": 1,
+  "ns-per-hour": 100_000,
 };
 
 /** Number of suite runs by which a detected change point may be off. */

@@ -9,6 +9,7 @@ import { drawnSeries, lineLayer } from "./lines.ts";
 import type { Axis, LegendKey, Plot, Range } from "./model.ts";
 import {
   DAY_MS,
+  longTimeTicks,
   percent,
   positionOf,
   type Scale,
@@ -77,8 +78,10 @@ function ticksIn({ unit, epochMs }: Axis, view: View): readonly (readonly [value
     const ticks = wallClockTicks({ from: view.from * DAY_NS, to: view.to * DAY_NS }, 0, TICKS_MAX);
     return ticks.map((ns) => [ns / DAY_NS, tickText(unit, ns / DAY_NS)]);
   }
-  if (view.isWallClock !== true || epochMs === undefined)
-    return ticksOf(view, view.log ? LOG_TICKS_MAX : TICKS_MAX).map((value) => [value, tickText(unit, value)]);
+  if (view.isWallClock !== true || epochMs === undefined) {
+    const long = unit === "time" ? longTimeTicks(view, TICKS_MAX) : null;
+    return long ?? ticksOf(view, view.log ? LOG_TICKS_MAX : TICKS_MAX).map((value) => [value, tickText(unit, value)]);
+  }
   const ticks = wallClockTicks(view, epochMs, WALL_CLOCK_TICKS_MAX);
   return ticks.map((ns) => [ns, wallClockText(epochMs, ns).replace(".000", "")]);
 }

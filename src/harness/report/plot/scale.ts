@@ -85,6 +85,9 @@ const SUFFIXES: Readonly<Record<Exclude<Unit, "share">, readonly string[]>> = {
   bytes: [" B", " KB", " MB", " GB"],
   "per-second": ["/s", "k/s", "M/s"],
   count: ["", "k", "M"],
+  "bytes-per-hour": [" B/h", " KB/h", " MB/h", " GB/h"],
+  "count-per-hour": ["/h", "k/h", "M/h"],
+  "ns-per-hour": [" ns/h", " µs/h", " ms/h", " s/h"],
 };
 
 /** A round value in few characters: "10 ms", "1.5k/s", "14.25 s". */
@@ -100,6 +103,19 @@ export function tickText(unit: Axis["unit"], value: number): string {
   const suffixes = SUFFIXES[unit];
   const thousands = clamp(Math.floor(Math.log10(short(value)) / 3), 0, suffixes.length - 1);
   return `${short(value / 1000 ** thousands)}${suffixes[thousands]}`;
+}
+
+const LONG_TIME_UNITS = [
+  { name: "h", ns: 3600e9, shownFromNs: 4 * 3600e9 },
+  { name: "min", ns: 60e9, shownFromNs: 600e9 },
+] as const;
+
+/** Labelled ticks in hours or minutes; null if the range of time is short enough for seconds. */
+export function longTimeTicks({ from, to }: Range, count: number): (readonly [number, string])[] | null {
+  const unit = LONG_TIME_UNITS.find(({ shownFromNs }) => to - from >= shownFromNs);
+  if (unit === undefined) return null;
+  const ticks = ticksOf({ from: from / unit.ns, to: to / unit.ns, log: false }, count);
+  return ticks.map((value) => [value * unit.ns, `${value} ${unit.name}`]);
 }
 
 /** Round times of day within the scale, as values of a time axis whose 0 is at the Unix time `epochMs`. */

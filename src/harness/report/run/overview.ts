@@ -31,16 +31,19 @@ interface SummarizedRun {
   readonly plan: Pick<Plan, "description">;
   readonly samples: Samples;
   readonly verdict: Verdict;
+  readonly isRunning?: boolean;
 }
 
 export function overview(
-  { plan, samples, verdict }: SummarizedRun,
+  { plan, samples, verdict, isRunning = false }: SummarizedRun,
   scope: Scope | null,
   incidents: readonly Incident[],
 ): Html {
+  const progress = `This run had not ended when the page was written. It covers the first ${formatDuration(samples.durationNs)}; reload it for more.`;
   const warnings = [
+    ...(isRunning ? [progress] : []),
     ...(verdict.silentPhases ?? []).map(unresponsiveText),
-    ...(verdict.interrupted ? ["This run was interrupted, so its results are partial."] : []),
+    ...(verdict.interrupted && !isRunning ? ["This run was interrupted, so its results are partial."] : []),
     ...verdict.outcome.notes.flatMap(({ kind, summary }) => (kind === "warning" ? [summary] : [])),
     ...samples.environment.warnings,
   ];

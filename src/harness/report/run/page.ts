@@ -13,6 +13,7 @@ import { applicationOutput, applicationSituations } from "./applications.ts";
 import { checksSection, hasNoCaveat } from "./checks-section.ts";
 import { distributionPlots } from "./distribution-plots.ts";
 import { faultEffects } from "./fault-effects.ts";
+import { growthSection } from "./growth.ts";
 import type { Incidents } from "./incidents/details.ts";
 import { incidentSection } from "./incidents/section.ts";
 import { INCIDENT_STYLE } from "./incidents/style.ts";
@@ -44,6 +45,8 @@ interface RunFiles extends OptionalServer {
   readonly incidents: Incidents;
   readonly appRecords?: readonly AppRecord[];
   readonly entryLanes?: readonly Lane[];
+  /** Set while the run goes on. */
+  readonly isRunning?: boolean;
   readonly profiles: readonly PhaseProfiles[];
 }
 
@@ -63,6 +66,7 @@ export function page(run: RunFiles): string {
     { id: "thresholds", title: "Thresholds", body: thresholds(samples, verdict) },
     ...(isSettled ? [] : [checks]),
     { id: "time", title: "Requests", body: plotGroup(axis, [...requests.main, watches.latency]) },
+    { id: "growth", title: "Growth", body: growthSection(samples) },
     { id: "faults", title: "Faults", body: joined(faultEffects(run), roundTrips(run.events)) },
   ];
   const memberCharts = plotGroup(axis, [...memberPlots(samples), watches.rate]);
@@ -78,13 +82,13 @@ export function page(run: RunFiles): string {
     fold("server", "Server", "each member's CPU, disk and memory", serverSection(run, run.server, axis)),
     fold("profiles", "CPU profiles", "the top functions of each phase", profilesSection(run.profiles)),
     fold("intervals", "Metrics", "by interval and request type", joined(intervalsTable(samples), account(samples))),
-    fold("events", "Events", "in order, with wall-clock times", events(run.events, axis.epochMs)),
+    fold("events", "Events", "in order, with wall-clock times", events(run.events, axis)),
     fold("environment", "Environment", "build, host, plan, and how to repeat the run", environment(plan, samples)),
   ];
   // All time charts leave room for the longest name of a lane, so that their axes line up.
   const gutter = Math.min(GUTTER_MAX, 7 * Math.max(0, ...timeline.lanes.map(({ label }) => label.length)));
   return reportPage({
-    title: `${verdict.outcome.status}: ${samples.run}`,
+    title: `${run.isRunning ? "Running" : verdict.outcome.status}: ${samples.run}`,
     header: overview(run, scope, incidents.all),
     sections: [...shown, ...folded],
     style: `${RUN_STYLE}${incidents.all.length === 0 ? "" : INCIDENT_STYLE}:root { --lane-names: ${gutter}px; }`,

@@ -19,6 +19,9 @@ import type { Verdict } from "../../model/verdict.ts";
 import { type LegendKey, type LimitLine, type Plot, type PlotSeries, seriesColour } from "../plot/model.ts";
 import { completeBuckets } from "./chart-parts.ts";
 
+/** The limit of an interval that recurs more often is drawn once, over the whole run. */
+const LIMIT_LINES_MAX = 20;
+
 interface PlottedRun {
   readonly plan: Plan;
   readonly events: readonly RunEvent[];
@@ -275,7 +278,8 @@ function missedLimits({ plan, events, samples, verdict }: PlottedRun, measure: s
     if (result !== "missed" || name?.measure !== measure || name.place !== undefined) return [];
     if (name.what !== "request" && !Object.hasOwn(OPERATIONS, name.what)) return [];
     const whole = intervals.slice(0, 1).map(({ startNs }) => ({ startNs, endNs: intervals.at(-1)?.endNs ?? startNs }));
-    const spans = name.where === WHOLE_RUN ? whole : intervals.filter((interval) => interval.name === name.where);
+    const own = intervals.filter((interval) => interval.name === name.where);
+    const spans = name.where === WHOLE_RUN || own.length > LIMIT_LINES_MAX ? whole : own;
     return spans.map(({ startNs, endNs }) => ({ from: startNs, to: endNs, label: text, value: limit }));
   });
 }

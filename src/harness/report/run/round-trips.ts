@@ -1,16 +1,22 @@
 /** The report's table of round-trip times around latency and bandwidth faults. */
+import { groupBy } from "../../../base/group-by.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
+import { SHOWN_MAX } from "./abridge.ts";
 
 const WHEN = ["before", "during", "after"] as const;
 
-/** The table of round-trip times, or null if no fault measured any. */
+/** The table of round-trip times around the first occurrence of each fault, or null if no fault measured any. */
 export function roundTrips(events: readonly RunEvent[]): Html | null {
   const trips = events.filter((event) => event.kind === "round-trips");
-  const faults = events.flatMap((event) => {
-    if (event.kind !== "fault-injected") return [];
+  const injections = groupBy(
+    events.filter((event) => event.kind === "fault-injected"),
+    ({ fault }) => fault,
+  );
+  const firstInjections = [...injections.values()].flatMap((own) => own.slice(0, 1));
+  const faults = firstInjections.slice(0, SHOWN_MAX).flatMap((event) => {
     const measured = WHEN.map((when) => trips.find((each) => each.fault === event.fault && each.when === when));
     const members = new Set(measured.flatMap((each) => Object.keys(each?.membersNs ?? {})));
     return members.size === 0 ? [] : [{ ...event, measured, members: [...members] }];

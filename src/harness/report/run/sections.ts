@@ -24,9 +24,11 @@ import { CHECK_STATUS, type Verdict, type VerdictKind } from "../../model/verdic
 import { statusBadge } from "../document/badge.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, factTable, folded } from "../document/table.ts";
+import type { Axis } from "../plot/model.ts";
 import { eventText } from "../text/event.ts";
 import { formatTarget } from "../text/target.ts";
 import { measuredText } from "../text/threshold.ts";
+import { nearestTo, omissionNote } from "./abridge.ts";
 import { utcTime } from "./time-axis.ts";
 
 /** The badge of one check. */
@@ -127,13 +129,20 @@ export function account({ account: totals = [] }: Samples): Html | null {
 ${table}`;
 }
 
-/** Every event but slices and the measurements of faults, which have tables of their own. */
-export function events(log: readonly RunEvent[], epochMs: number | undefined): Html {
+const EVENTS_MAX = 1500;
+
+/**
+ * Every event but slices and the measurements of faults, which have tables of their own. Of too many, it lists those
+ * around the run's start, its failures and its end.
+ */
+export function events(log: readonly RunEvent[], { from, to, marks = [], epochMs }: Axis): Html {
   const listed = log.filter((one) => one.kind !== "fault-measured" && one.kind !== "round-trips" && !isSliceEvent(one));
-  const rows = listed.map(
+  const alertsNs = marks.filter(({ kind }) => kind === "alert").map(({ at }) => at);
+  const shown = nearestTo([from, ...alertsNs, to], listed, ({ atNs }) => atNs, EVENTS_MAX);
+  const rows = shown.map(
     (event) => [formatTimestamp(event.atNs), html`${utcTime(epochMs, event.atNs)}${eventText(event)}`] as const,
   );
-  return html`<div class="events">${folded(rows, 24, "events", factTable)}</div>`;
+  return html`<div class="events">${omissionNote(shown, listed, "events")}${folded(rows, 24, "events", factTable)}</div>`;
 }
 
 /** What the host withheld from the run, and for how long the run itself used up the CPU. */

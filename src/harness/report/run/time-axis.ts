@@ -8,6 +8,7 @@ import type { Verdict } from "../../model/verdict.ts";
 import { type Html, html } from "../document/html.ts";
 import type { Axis, Band, Mark } from "../plot/model.ts";
 import { wallClockText } from "../plot/scale.ts";
+import { nearestTo, SHOWN_MAX } from "./abridge.ts";
 import { incidentsOf } from "./incidents/incidents.ts";
 
 interface TimedRun {
@@ -28,6 +29,10 @@ export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
   const [startNs, endNs] = [load[0]?.atNs ?? 0, last?.kind === "phase-ended" ? last.atNs : samples.durationNs];
   const heals = events.filter(({ kind }) => kind === "fault-healed");
   const marginNs = (endNs - startNs) / 100;
+  // Thousands of bands would shade every chart from end to end. Those around a failure may explain it.
+  const alertsNs = alerts.map(({ at }) => at);
+  const legible = <Item>(items: readonly Item[], timeOf: (item: Item) => number): readonly Item[] =>
+    items.length > SHOWN_MAX && alerts.length === 0 ? [] : nearestTo(alertsNs, items, timeOf);
   return {
     id: "time",
     unit: "time",
@@ -35,9 +40,9 @@ export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
     // Connecting the clients takes a moment. Earlier releases also counted building and launching the target.
     from: Math.max(0, Math.min(startNs < 5 * marginNs ? 0 : startNs, ...alerts.map(({ at }) => at - marginNs))),
     to: Math.max(endNs, heals.at(-1)?.atNs ?? 0, ...alerts.map(({ at }) => at + marginNs)),
-    bands: faultBands(events, samples.durationNs),
+    bands: legible(faultBands(events, samples.durationNs), ({ from }) => from),
     // The first leader is no change.
-    marks: [...leaderMarks(events).slice(1), ...alerts],
+    marks: [...legible(leaderMarks(events).slice(1), ({ at }) => at), ...alerts],
   };
 }
 

@@ -7,6 +7,7 @@ import type { Samples } from "../../model/samples.ts";
 import type { MetricsSample, RaftState, ServerSamples } from "../../model/server.ts";
 import { siteOf } from "../../model/topology.ts";
 import type { Lane, LanePlot, LaneSet, LegendKey, PlotSpan } from "../plot/model.ts";
+import { bundled } from "./abridge.ts";
 import { applicationLanes } from "./applications.ts";
 import { follows } from "./server/plots.ts";
 import { faultBands } from "./time-axis.ts";
@@ -71,7 +72,7 @@ function faultLanes({ events, samples }: TimelineRun): LaneSet {
   });
   return {
     keys: [{ label: "fault", colour: "var(--band-edge)" }],
-    lanes: [{ label: "faults", longLabels: "overflow", rows: [spans] }],
+    lanes: [{ label: "faults", longLabels: "overflow", rows: [bundled(spans, "faults")] }],
   };
 }
 
@@ -88,7 +89,7 @@ function memberLanes({ plan: { topology }, events, samples, server }: TimelineRu
   }));
   return {
     keys: ROLES.map(({ label, colour }) => ({ label, colour })),
-    lanes: [{ label: "leader", rows: [leaders] }, ...members],
+    lanes: [{ label: "leader", rows: [bundled(leaders, "leaders")] }, ...members],
   };
 }
 

@@ -12,9 +12,10 @@ import {
   readSamples,
   readVerdict,
 } from "../../history/run-files.ts";
+import type { Verdict } from "../../model/verdict.ts";
 import { redact } from "../../secrets/known.ts";
 import { readEntryLanes } from "./applications.ts";
-import { readIncidents } from "./incidents/details.ts";
+import { incidentsSoFar, readIncidents } from "./incidents/details.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "./lease-evidence.ts";
 import { page } from "./page.ts";
 import { readPhaseProfiles } from "./server/profiles.ts";
@@ -42,4 +43,19 @@ export async function writeReport(folder: string, leases?: LeaseEvidence | null)
   addSecretsOfRun(folder);
   replaceFile(path, page(redact({ ...run, entryLanes, profiles, incidents: await readIncidents(folder, run) })));
   return path;
+}
+
+/**
+ * Writes report.html for a run that goes on, from its plan, events, samples and server readings so far. It reads no
+ * history, but blocks for up to seconds, so it must not run on the load's thread.
+ */
+export function writeInterimReport(folder: string, verdict: Verdict): void {
+  const events = readEvents(folder);
+  const run = { plan: readPlan(folder), events, samples: readSamples(folder), ...readOptionalServer(folder), verdict };
+  const incidents = incidentsSoFar(folder, verdict, events);
+  addSecretsOfRun(folder);
+  replaceFile(
+    join(folder, RUN_FILES.report),
+    page(redact({ ...run, incidents, leases: null, profiles: [], isRunning: true })),
+  );
 }

@@ -1,6 +1,6 @@
 /**
- * Checks two ways in which a store can serve every request and still be unfit: it stays slow after a fault, or keeps
- * electing leaders without one. Both are warnings, unless a threshold makes them fail the run.
+ * Checks three ways in which a store can serve every request and still be unfit: it stays slow after a fault, keeps
+ * electing leaders without one, or keeps growing. All are warnings, unless a threshold makes them fail the run.
  */
 import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
 import { Stalls } from "../../checks/liveness/stalls.ts";
@@ -10,15 +10,19 @@ import { type Span, timedPhases } from "../../metrics/intervals.ts";
 import { meetsThreshold } from "../../metrics/thresholds.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatDuration, plural } from "../../model/format.ts";
+import { MEASURES } from "../../model/measures.ts";
 import { DEGRADATION_METRIC, UNPROVOKED_METRIC } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
+import { growthTexts } from "../../report/text/growth.ts";
 import { starvationOf } from "./released-samples.ts";
 
 /** One lost heartbeat and a split vote can begin two terms in a correct cluster. */
 const REPEATED_ELECTIONS_MIN = 3;
+/** Growth by less than this factor over the whole fit gets no warning, however certain it is. */
+const GROWTH_FACTOR_MIN = 1.5;
 
 interface StabilityFacts {
   readonly plan: Pick<Plan, "phases" | "faults">;
@@ -29,7 +33,7 @@ interface StabilityFacts {
   readonly recoveryNs: number;
 }
 
-/** The warnings about lasting degradation and repeated elections. */
+/** The warnings about lasting degradation, repeated elections and steady growth. */
 export function stabilityWarnings({ events, samples }: StabilityFacts): readonly Evidence[] {
   const warnings: Evidence[] = [];
   const { slowdowns = [], continuedNs = 0 } = events.find((event) => event.kind === "recovery-probed")?.latency ?? {};
@@ -48,7 +52,17 @@ export function stabilityWarnings({ events, samples }: StabilityFacts): readonly
     const summary = `Unstable leadership: ${plural(electionsWithoutFault, "election")} without a fault`;
     warnings.push({ subject: "elections", kind: "warning", summary });
   }
-  return warnings;
+  return [...warnings, ...growthWarnings(samples)];
+}
+
+function growthWarnings({ growth = [] }: Samples): readonly Evidence[] {
+  const [first, ...details] = growth
+    .filter(({ member, low, from, to }) => member !== null && low > 0 && to >= GROWTH_FACTOR_MIN * from)
+    .map((fit) => {
+      const { slope, from, to } = growthTexts(fit);
+      return `${MEASURES[fit.measure].label} on ${fit.member}: ${slope}, from ${from} to ${to}`;
+    });
+  return first === undefined ? [] : [{ subject: "growth", kind: "warning", summary: `Steady ${first}`, details }];
 }
 
 /** Whether a measured stall of the host explains why a threshold on degradation or elections was not met. */

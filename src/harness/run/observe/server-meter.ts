@@ -1,4 +1,4 @@
-/** Samples the members during a run's load: their processes from the OS, and their /metrics. */
+/** Samples the members during a run's load: their processes from the OS, and their /metrics. Also samples faultline. */
 import { setMaxListeners } from "node:events";
 import type { Clock, Timer } from "../../../env/clock.ts";
 import { type Cluster, type ClusterMember, isMember } from "../../cluster/cluster.ts";
@@ -50,6 +50,7 @@ interface Watched {
 export class ServerMeter {
   readonly #options: ServerMeterOptions;
   readonly #watched = new Map<string, Watched>();
+  readonly #harness = new ServerTrack("faultline");
   /** The reading at each boundary so far; null while it is being taken. */
   readonly #boundaries: (CpuReading | null)[] = [];
   #boundariesRead: Promise<unknown> = Promise.resolve();
@@ -111,7 +112,10 @@ export class ServerMeter {
       residentBytes: [bytes],
     }));
     return {
-      server: { members: [...this.#watched.values()].map(({ track }) => track.samples) },
+      server: {
+        members: [...this.#watched.values()].map(({ track }) => track.samples),
+        harness: this.#harness.samples.process,
+      },
       cpu: [...boundaries, ...peaks],
     };
   }
@@ -167,6 +171,7 @@ export class ServerMeter {
     this.#usageTimer = clock.after(USAGE_EVERY_MS, () => {
       for (const { name } of cluster.members)
         if (nowNs() - (this.#watch(name).usageNs ?? -Infinity) >= SAMPLE_MIN_NS) this.#readUsage(name);
+      this.#harness.addUsage(nowNs(), ownUsage());
       this.#scheduleUsage();
     });
   }
@@ -212,7 +217,7 @@ export class ServerMeter {
     if (this.#abandon.signal.aborted || watched.scrapedNs > startNs) return scrape;
     watched.scrapedNs = nowNs();
     // Without the OS, as in an external cluster, the process samples come from what the member reports of itself.
-    const hasOs = watched.usageNs !== null;
+    const hasOs = watched.usageNs !== null || cluster.processUsage(member) !== null;
     if (scrape === null || nowNs() - startNs > STALLED_NS) {
       watched.track.missedScrape();
       if (!hasOs) watched.track.missedUsage();
@@ -233,4 +238,9 @@ export class ServerMeter {
     }
     return watched;
   }
+}
+
+function ownUsage(): ProcessUsage {
+  const { user, system } = process.cpuUsage();
+  return { process: String(process.pid), cpuSeconds: (user + system) / 1e6, residentBytes: process.memoryUsage.rss() };
 }

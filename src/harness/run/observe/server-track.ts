@@ -3,6 +3,7 @@ import type { Scrape } from "../../cluster/scrape.ts";
 import type { ProcessUsage } from "../../host/pid.ts";
 import { addDurations, largest } from "../../metrics/server.ts";
 import {
+  type CompactionCycle,
   type Counters,
   countersOf,
   type Durations,
@@ -22,6 +23,13 @@ export class ServerTrack {
   readonly #member: string;
   readonly #process = new BoundedSeries(mergeProcess);
   readonly #metrics = new BoundedSeries(mergeMetrics);
+  readonly #cycles = new BoundedSeries(mergeCycles);
+  readonly #restartsNs: number[] = [];
+  /** The process of the latest reading, even if a gap has followed. */
+  #latestProcess: string | undefined;
+  /** The compaction cycle that is under way, and the revision that began it. */
+  #cycle: CompactionCycle | null = null;
+  #compactRevision = 0;
   #usage: (ProcessUsage & { readonly atNs: number }) | null = null;
   #scrape: (Scrape & { readonly atNs: number }) | null = null;
 
@@ -30,10 +38,18 @@ export class ServerTrack {
   }
 
   get samples(): MemberSamples {
-    return { member: this.#member, process: this.#process.samples, metrics: this.#metrics.samples };
+    return {
+      member: this.#member,
+      process: this.#process.samples,
+      metrics: this.#metrics.samples,
+      ...(this.#restartsNs.length === 0 ? {} : { restartsNs: this.#restartsNs }),
+      ...(this.#cycles.samples.length === 0 ? {} : { compactionCycles: this.#cycles.samples }),
+    };
   }
 
   addUsage(atNs: number, usage: ProcessUsage): void {
+    if ((this.#latestProcess ?? usage.process) !== usage.process) this.#restartsNs.push(atNs);
+    this.#latestProcess = usage.process;
     const before = this.#usage;
     const continues = before?.process === usage.process && usage.cpuSeconds >= before.cpuSeconds;
     if (continues && atNs === before.atNs) return;
@@ -50,12 +66,15 @@ export class ServerTrack {
   addScrape(atNs: number, scrape: Scrape): void {
     const before = this.#scrape !== null && !wasReset(this.#scrape, scrape) ? this.#scrape : null;
     this.#scrape = { ...scrape, atNs };
-    const { role, dbBytes, dbInUseBytes, pendingProposals } = scrape;
+    this.#followCycle(atNs, scrape);
+    const { role, dbBytes, dbInUseBytes, pendingProposals, openFiles, watchers } = scrape;
     const fields = present({
       role,
       dbBytes,
       dbInUseBytes,
       pendingProposals,
+      openFiles,
+      watchers,
       walFsync: durationsBetween(before?.walFsync, scrape.walFsync),
       backendCommit: durationsBetween(before?.backendCommit, scrape.backendCommit),
       counters: countersBetween(before?.counters, scrape.counters),
@@ -71,6 +90,17 @@ export class ServerTrack {
   /** Leaves a gap in the metrics samples between the last scrape and the next. */
   missedScrape(): void {
     this.#scrape = null;
+  }
+
+  #followCycle(atNs: number, { compactRevision, dbInUseBytes }: Scrape): void {
+    if (compactRevision === undefined || dbInUseBytes === undefined) return;
+    if (this.#cycle !== null && compactRevision > this.#compactRevision) {
+      this.#cycles.add({ ...this.#cycle, endNs: atNs });
+      this.#cycle = null;
+    }
+    const reading = { startNs: atNs, endNs: atNs, leastInUseBytes: dbInUseBytes };
+    this.#cycle = mergeCycles(this.#cycle ?? reading, reading);
+    this.#compactRevision = Math.max(this.#compactRevision, compactRevision);
   }
 }
 
@@ -127,11 +157,17 @@ function mergeMetrics(a: MetricsSample, b: MetricsSample): MetricsSample {
     dbBytes: largest([a.dbBytes, b.dbBytes]),
     dbInUseBytes: largest([a.dbInUseBytes, b.dbInUseBytes]),
     pendingProposals: largest([a.pendingProposals, b.pendingProposals]),
+    openFiles: largest([a.openFiles, b.openFiles]),
+    watchers: largest([a.watchers, b.watchers]),
     walFsync: addDurations(a.walFsync, b.walFsync),
     backendCommit: addDurations(a.backendCommit, b.backendCommit),
     counters: addCounters(a.counters, b.counters),
   });
   return { startNs: a.startNs, endNs: b.endNs, ...fields };
+}
+
+function mergeCycles(a: CompactionCycle, b: CompactionCycle): CompactionCycle {
+  return { startNs: a.startNs, endNs: b.endNs, leastInUseBytes: Math.min(a.leastInUseBytes, b.leastInUseBytes) };
 }
 
 /** Whether the server restarted between two scrapes. Not every server exports its start time. */

@@ -2,6 +2,7 @@
  * Measures what a cluster's processes wait for, and tells the waits that the host causes from those that the store
  * causes by its own work. It shares the load generator's thread, so it reads threads only while the host is suspect.
  */
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { Clock, Timer } from "../../../env/clock.ts";
 import { unionOf } from "../../host/starvation-meter.ts";
 import type { HostCounters, WaitCounters } from "../../host/wait-counters.ts";
@@ -37,7 +38,7 @@ interface WaitMeterOptions {
 /** Measures from construction until `stop`. Where the counters cannot be read, it finds and rules out nothing. */
 export class WaitMeter {
   readonly #options: WaitMeterOptions;
-  readonly #found: Starvation[] = [];
+  readonly #found = new Map<Starvation["cause"], Starvation[]>();
   readonly #ownWork: Record<Starvation["resource"], Span[]> = { cpu: [], disk: [] };
   readonly #saturated: Span[] = [];
   #runQueueSeconds: ReadonlyMap<number, number> = new Map();
@@ -68,7 +69,7 @@ export class WaitMeter {
       // Members cannot go on writing once they have clogged the disk, so their writes account for the whole stall.
       return ownWrites.touches(stall.startNs, stall.startNs) ? [] : freezes.gapsIn(stall);
     };
-    const stalls = [...delays, ...this.#found];
+    const stalls = [...delays, ...[...this.#found.values()].flat()];
     return unionOf(stalls.flatMap((stall) => partsOfHost(stall).map((part) => ({ ...stall, ...part }))));
   }
 
@@ -95,13 +96,16 @@ export class WaitMeter {
     const seconds = (window.endNs - window.startNs) / 1e9;
     const rate = (name: Exclude<keyof HostCounters, "stoppedPids">): number => (after[name] - before[name]) / seconds;
     const add = (resource: Starvation["resource"], cause: NonNullable<Starvation["cause"]>): void =>
-      void this.#found.push({ ...window, resource, cause });
+      extend(
+        getOrAdd(this.#found, cause, () => []),
+        { ...window, resource, cause },
+      );
 
     const isSaturated = rate("runSeconds") >= SATURATED_SHARE * counters.usableCores;
-    if (isSaturated) this.#saturated.push(window);
-    if (rate("memberSeconds") >= OWN_CPU_SHARE * counters.usableCores) this.#ownWork.cpu.push(window);
+    if (isSaturated) extend(this.#saturated, window);
+    if (rate("memberSeconds") >= OWN_CPU_SHARE * counters.usableCores) extend(this.#ownWork.cpu, window);
     if (rate("memberWrittenBytes") >= OWN_BYTES_PER_SECOND)
-      this.#ownWork.disk.push({ ...window, endNs: window.endNs + WRITEBACK_NS });
+      extend(this.#ownWork.disk, { ...window, endNs: window.endNs + WRITEBACK_NS });
 
     const takenCoresMin = TAKEN_SHARE_MIN * counters.cpusetCores;
     const hasNeighbours = rate("busySeconds") - rate("runSeconds") >= takenCoresMin;
@@ -120,4 +124,11 @@ export class WaitMeter {
     this.#runQueueSeconds = this.#options.counters.runQueueSeconds();
     return Math.max(0, ...[...this.#runQueueSeconds].map(([pid, seconds]) => seconds - (before.get(pid) ?? seconds)));
   }
+}
+
+/** Appends a window, or prolongs the period that it continues, so that a state that lasts takes no more memory. */
+function extend<Period extends Span>(periods: Period[], window: Period): void {
+  const last = periods.at(-1);
+  if (last === undefined || last.endNs < window.startNs) periods.push(window);
+  else periods[periods.length - 1] = { ...last, endNs: window.endNs };
 }

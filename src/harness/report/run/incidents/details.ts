@@ -92,6 +92,15 @@ export async function readIncidents(
   return { all, details, folder, problems: [...problems] };
 }
 
+/** The incidents as far as the verdict describes them, without the history and the logs. */
+export function incidentsSoFar(folder: string, verdict: Verdict, events: readonly RunEvent[]): Incidents {
+  const all = incidentsOf(verdict, events);
+  const details = all
+    .slice(0, DETAILED_MAX)
+    .map(({ finding }) => ({ proof: proofOf(finding, new Map()), surroundings: null, logs: null }));
+  return { all, details, folder, problems: [] };
+}
+
 /** With `sources`, the numbers are lines of another tool's file and not ids. */
 function idsToRead({ counterexample, sources, operations }: Finding): readonly number[] {
   return counterexample !== undefined || sources !== undefined ? [] : operations.slice(0, STEPS_MAX);

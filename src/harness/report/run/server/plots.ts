@@ -8,7 +8,7 @@ const HEIGHT = 110;
 
 type Points = PlotSeries["points"];
 
-export function serverPlots({ members }: ServerSamples): readonly Plot[] {
+export function serverPlots({ members, harness = [] }: ServerSamples): readonly Plot[] {
   const lines = (pointsOf: (member: MemberSamples) => Points, dashedLabel?: string): readonly PlotSeries[] =>
     members.map((one, i) => ({
       label: dashedLabel === undefined ? one.member : `${one.member} ${dashedLabel}`,
@@ -16,8 +16,10 @@ export function serverPlots({ members }: ServerSamples): readonly Plot[] {
       dashed: dashedLabel !== undefined,
       points: pointsOf(one),
     }));
-  const gauge = (name: "dbBytes" | "dbInUseBytes" | "pendingProposals", dashedLabel?: string): readonly PlotSeries[] =>
-    lines(({ metrics }) => atEnds(metrics, (sample) => sample[name]), dashedLabel);
+  const gauge = (
+    name: "dbBytes" | "dbInUseBytes" | "pendingProposals" | "openFiles" | "watchers",
+    dashedLabel?: string,
+  ): readonly PlotSeries[] => lines(({ metrics }) => atEnds(metrics, (sample) => sample[name]), dashedLabel);
   const disk = (name: "walFsync" | "backendCommit"): Pick<LinePlot, "unit" | "log" | "series"> => {
     const of = (field: "meanNs" | "p99BoundNs") => (one: MemberSamples) =>
       overSpans(one.metrics, (sample) => diskLatency(sample[name], 1)?.[field]);
@@ -62,6 +64,17 @@ export function serverPlots({ members }: ServerSamples): readonly Plot[] {
       title: "Database size",
       unit: "bytes",
       series: [...gauge("dbBytes"), ...gauge("dbInUseBytes", "in use")],
+    },
+    { id: "server-files", title: "Open files", unit: "count", series: gauge("openFiles") },
+    { id: "server-watchers", title: "Watchers", unit: "count", series: gauge("watchers") },
+    {
+      id: "harness-memory",
+      title: "faultline's own memory",
+      caption: "The resident set of the load generator and the checks.",
+      unit: "bytes",
+      series: [
+        { label: "faultline", colour: "var(--soft)", points: overSpans(harness, ({ residentBytes }) => residentBytes) },
+      ],
     },
   ];
   return plots.map((plot): Plot => ({ kind: "lines", height: HEIGHT, ...plot }));
