@@ -5,6 +5,7 @@ import { exemptMembers } from "../model/exempt.ts";
 import { plural } from "../model/format.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { isIdle } from "../model/plan.ts";
+import { WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 
@@ -34,6 +35,7 @@ export const AUTH: CheckKind = {
   // The requests of applications are not recorded.
   isIdle: ({ phases }) => phases.every(isIdle),
   needsEvents: true,
+  checksEpochs: true,
   needsFinalReads: true,
   async observe(members) {
     const responses = Object.entries(await members.servesUnauthenticated()).map(
@@ -42,11 +44,12 @@ export const AUTH: CheckKind = {
     const texts = responses.map(([name, response]) => `${name} ${response ?? "no response"}`);
     return { members: Object.fromEntries(responses), text: `unauthenticated read: ${texts.join("; ")}` };
   },
-  check({ operations, events }) {
+  check({ operations, events }, { epoch = WHOLE_HISTORY }) {
+    const earlier = (epoch.carried ?? { served: 0, violations: 0 }) as Record<"served" | "violations", number>;
     const findings = new Findings();
     const all = Operations.of(operations);
     const final = all.texts.phases.code(FINAL_PHASE);
-    let served = 0;
+    let { served } = earlier;
     for (let row = 0; row < all.length; row++) {
       if (all.isOk(row)) {
         if (all.phase.get(row) !== final) served++;
@@ -60,21 +63,23 @@ export const AUTH: CheckKind = {
       }
     }
     const observations = events.filter((event) => event.kind === "observed").filter(({ check }) => check === AUTH.name);
-    for (const { members, atNs } of observations)
+    for (const { members, atNs } of epoch.isLast ? observations : [])
       for (const [name, response] of Object.entries(members))
         if (response === SERVED) findings.add(`${name} served an unauthenticated client`, [], atNs);
+    const violations = earlier.violations + findings.total;
+    epoch.carry({ served, violations });
     const last = observations.at(-1);
     // Only the `observed` event shows that auth was enabled. The history alone does not record that.
     if (last === undefined)
-      return findings.result(AUTH, 0, "missing-data", `${plural(findings.total, "authorized request")} rejected.`);
+      return findings.result(AUTH, 0, "missing-data", `${plural(violations, "authorized request")} rejected.`);
     const exempt = exemptMembers(events, Object.keys(last.members));
     const required = Object.entries(last.members).flatMap(([name, response]) =>
       exempt.includes(name) ? [] : [response],
     );
     const refused = `${plural(required.filter((response) => response === REFUSED).length, "member")} rejected an unauthenticated client`;
     const summary =
-      findings.total > 0
-        ? `${plural(findings.total, "access control violation")}.`
+      violations > 0
+        ? `${plural(violations, "access control violation")}.`
         : `${plural(served, "authorized request")} served; ${refused}.`;
     return findings.result(AUTH, served, required.includes(null) ? "missing-data" : "valid", summary);
   },

@@ -1,16 +1,17 @@
 /** Checks that the cluster converges after the faults, and that no acknowledged write was lost. */
 
+import { WatchEvents } from "../history/watch-events.ts";
 import type { RunEvent } from "../model/events.ts";
 import { exemptMembers } from "../model/exempt.ts";
 import { plural } from "../model/format.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import type { Finding } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
+import { type Epoch, WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings, NO_QUORUM } from "./findings.ts";
 import { simpleCalls } from "./index/calls.ts";
-import type { IndexedHistory } from "./index/history.ts";
+import { IndexedHistory } from "./index/history.ts";
 import type { ModelCheckKind } from "./kind.ts";
-import type { Key } from "./model/store.ts";
 
 /**
  * After the faults have healed, every member must reach the same revision (in a shared store: at least that of the last
@@ -26,17 +27,27 @@ export const CONVERGED: ModelCheckKind = {
   needsEvents: true,
   needsFinalReads: true,
   checksEpochs: true,
-  check({ events, header }, options) {
+  check(run, options) {
+    const { events, header } = run;
+    const { epoch = WHOLE_HISTORY } = options;
     const analysis = options.analysis();
-    const { history } = analysis.replay;
-    const { last, unread } = finalState(history);
+    // The model's histories overlap from one epoch to the next, so a segment's own requests are indexed apart.
+    const history =
+      options.epoch === undefined
+        ? analysis.replay.history
+        : new IndexedHistory({ ...run, watchers: [], watchEvents: new WatchEvents(run.operations.texts) });
+    const written = writtenSoFar(history, epoch);
+    epoch.carry(written);
+    const { last, count: checked } = written;
+    const unread = written.unread.length;
     const exempt = exemptMembers(events, header.members);
     const members = header.members.filter((member) => !exempt.includes(member));
     const findings: Finding[] = [];
-    const doubt = checkMembers(events, members, exempt, history.isExclusive ? null : last, findings);
+    const doubt = !epoch.isLast
+      ? "the run has not ended"
+      : checkMembers(events, members, exempt, history.isExclusive ? null : last, findings);
     const who =
       exempt.length === 0 ? "all members" : `all members except ${exempt.join(", ")}, which refused to start,`;
-    const checked = history.writes.length;
     const result = analysis.result(CONVERGED, {
       scope: plural(checked, "acknowledged write"),
       success: `none lost, and ${who} reached ${history.isExclusive ? "the same revision" : `rev ${last}`}`,
@@ -49,16 +60,24 @@ export const CONVERGED: ModelCheckKind = {
   },
 };
 
-/**
- * The revision of the load's last write, and the number of keys that the preload or the operation mix wrote but no
- * final read shows.
- */
-function finalState(history: IndexedHistory): { readonly last: number; readonly unread: number } {
+/** The acknowledged writes of a run. */
+interface Written {
+  readonly count: number;
+  /** The revision of the load's last one. */
+  readonly last: number;
+  /** The keys that the preload or the operation mix wrote, but no final read shows. */
+  readonly unread: readonly string[];
+}
+
+function writtenSoFar(history: IndexedHistory, epoch: Epoch): Written {
+  const earlier = (epoch.carried ?? { count: 0, last: history.initialRevision, unread: [] }) as Written;
+  const { events } = history.recorded;
   const { operations, writes } = history;
   const final = operations.texts.phases.code(FINAL_PHASE);
   const isFinal = (i: number): boolean => i < operations.length && operations.phase.get(i) === final;
-  const unread = new Set<Key>();
-  const preloadedNs = history.recorded.events.find(({ kind }) => kind === "preloaded")?.atNs ?? 0;
+  const unread = new Set(earlier.unread.map((name) => history.store.key(name)));
+  const isPreloading = !epoch.isLast && !events.some(({ kind }) => kind === "phase-started");
+  const preloadedNs = events.find(({ kind }) => kind === "preloaded")?.atNs ?? (isPreloading ? epoch.untilNs : 0);
   for (const i of writes) {
     const call = history.entry(i)?.call;
     if (call == null) unread.add(history.keyOf(operations.key.get(i)));
@@ -73,7 +92,11 @@ function finalState(history: IndexedHistory): { readonly last: number; readonly 
   }
   // The marker write for lagging watchers comes after the members have reported their revisions.
   const last = writes.findLast((i) => !isFinal(i));
-  return { last: last === undefined ? history.initialRevision : history.revision(last), unread: unread.size };
+  return {
+    count: earlier.count + writes.length,
+    last: Math.max(earlier.last, last === undefined ? 0 : history.revision(last)),
+    unread: Array.from(unread, ({ name }) => name),
+  };
 }
 
 /**

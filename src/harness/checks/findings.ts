@@ -124,7 +124,8 @@ function timeOf(finding: Finding): number {
   return finding.atNs ?? Number.MAX_SAFE_INTEGER;
 }
 
-function earliestOf(findings: readonly Finding[]): Finding[] {
+/** As many findings as are shown, the earliest first. */
+export function earliestOf(findings: readonly Finding[]): Finding[] {
   return findings.toSorted((a, b) => timeOf(a) - timeOf(b)).slice(0, FINDINGS_SHOWN_MAX);
 }
 

@@ -6,6 +6,7 @@ import { plural } from "../model/format.ts";
 import { compactionOf, hashesDiverge } from "../model/hashes.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { lacksWrites } from "../plan/checks.ts";
+import { WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings, NO_QUORUM } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { rowsWhere } from "./rows.ts";
@@ -25,6 +26,7 @@ export const HASHES: CheckKind = {
       ? "requires HashKV, which the profile kubernetes lacks"
       : lacksWrites(plan),
   needsEvents: true,
+  checksEpochs: true,
   async observe(members) {
     const revisions = Object.values(await members.revisions()).filter((revision) => revision !== null);
     if (revisions.length === 0)
@@ -34,16 +36,18 @@ export const HASHES: CheckKind = {
     const texts = Object.entries(byMember).map(([name, hash]) => `${name} ${hash ?? "no response"}`);
     return { members: byMember, text: `hashes at revision ${revision}: ${texts.join("; ")}` };
   },
-  check({ operations, events, header }) {
+  check({ operations, events, header }, { epoch = WHOLE_HISTORY }) {
+    const earlier = (epoch.carried ?? { writes: 0, readings: 0 }) as Record<"writes" | "readings", number>;
     const findings = new Findings();
     const all = Operations.of(operations);
-    const writes = rowsWhere(all.length, (row) => !all.isGet(row) && all.isOk(row)).length;
+    const writes = earlier.writes + rowsWhere(all.length, (row) => !all.isGet(row) && all.isOk(row)).length;
     const readings = events.filter((event) => event.kind === "observed").filter(({ check }) => check === HASHES.name);
+    epoch.carry({ writes, readings: readings.length });
     const last = readings.at(-1);
     if (last === undefined)
       return findings.result(HASHES, writes, "missing-data", "The run did not collect the members' hashes.");
     // Includes hashes that a fault compared during the run: a divergence counts even if the members agree again later.
-    for (const { members, text, atNs } of readings)
+    for (const { members, text, atNs } of readings.slice(earlier.readings))
       if (hashesDiverge(members)) findings.add(`members hold different data: ${text}`, [], atNs);
     if (findings.total > 0) return findings.result(HASHES, writes, "valid", "Members hold different data.");
     const exempt = exemptMembers(events, header.members);

@@ -8,6 +8,7 @@ import type { CheckResult, Finding } from "../model/verdict.ts";
 import type { CheckSpec } from "../plan/checks.ts";
 import type { Analysis } from "./analysis.ts";
 import type { Budget } from "./budget.ts";
+import type { Epoch } from "./epochs/epoch.ts";
 import type { ModelCheck } from "./replay/anomaly.ts";
 
 /** A check of one guarantee against a run's history. */
@@ -61,17 +62,6 @@ export interface AppEvidence {
   readonly planned: readonly App[];
   readonly records: readonly AppRecord[];
   readonly starvation: readonly Starvation[];
-}
-
-/** @internal One check's view of an epoch. */
-export interface Epoch {
-  /** What the check passed to `carry` in the previous epoch. Undefined in the first. */
-  readonly carried: unknown;
-  /** The time at which the segment ends. */
-  readonly untilNs: number;
-  readonly isLast: boolean;
-  /** Keeps `state` for the next epoch. It must survive JSON. */
-  carry(state: unknown): void;
 }
 
 interface CheckOptions {

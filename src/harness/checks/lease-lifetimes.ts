@@ -10,8 +10,8 @@ export interface Lifetime {
   readonly records: readonly LeaseRecord[];
   /** The next acknowledged grant of the id. */
   readonly next?: LeaseRecord | undefined;
-  /** Whether a concurrent grant, or one of unknown outcome, may have begun another lifetime within `records`. */
-  readonly mayRestart: boolean;
+  /** From when a concurrent grant, or one of unknown outcome, may have begun another lifetime. May be infinite. */
+  readonly restartNs: number;
 }
 
 /** `own` are all records of one id. */
@@ -19,7 +19,7 @@ export function lifetimesOf(own: readonly LeaseRecord[]): readonly Lifetime[] {
   const grantsThatEnded = (kind: "ok" | "unknown"): LeaseRecord[] =>
     own.filter(({ action, outcome }) => action === "grant" && outcome.kind === kind).sort((a, b) => a.endNs - b.endNs);
   const [grants, uncertain] = [grantsThatEnded("ok"), grantsThatEnded("unknown")];
-  if (grants.length + uncertain.length <= 1) return [{ records: own, mayRestart: false }];
+  if (grants.length + uncertain.length <= 1) return [{ records: own, restartNs: Number.POSITIVE_INFINITY }];
   // Group 0 has the requests before the first acknowledged grant, and group i + 1 those after grant i.
   const groups = [uncertain, ...grants.map((grant) => [grant])];
   const untilNs = [...grants.map(({ startNs }) => startNs), Number.POSITIVE_INFINITY];
@@ -37,7 +37,7 @@ export function lifetimesOf(own: readonly LeaseRecord[]): readonly Lifetime[] {
     const revocation = revocationAfter(Math.min(grant?.startNs ?? 0, untilNs[i] as number));
     if (revocation !== undefined) records.push({ ...revocation, outcome: { kind: "unknown", reason: "" } });
     const isConcurrent = previous !== undefined && previous.endNs >= (grant as LeaseRecord).startNs;
-    return { records, next, mayRestart: isConcurrent || uncertainFromNs < (untilNs[i] as number) };
+    return { records, next, restartNs: isConcurrent ? Number.NEGATIVE_INFINITY : uncertainFromNs };
   });
 }
 

@@ -11,11 +11,13 @@ import type { EtcdDeviation } from "../model/known-issues.ts";
 import { type Implementation, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
+import { type Epoch, WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { type Lifetime, lifetimesOf } from "./lease-lifetimes.ts";
+import { LeaseMemory } from "./lease-memory.ts";
 import { MemberClocks } from "./member-clocks.ts";
-import { anomaly } from "./record-finding.ts";
+import { anomaly, provenNs } from "./record-finding.ts";
 import type { Terms } from "./terms.ts";
 import { mayBeGoEtcd, Tolerated } from "./tolerated.ts";
 
@@ -55,7 +57,8 @@ export const LEASE: CheckKind = {
   rules: ["Expiry", "Revocation", "TTL"],
   whenEmpty: "No keepalive was acknowledged",
   whyNotApplicable: (plan) => lacksWorkload(plan, "leases"),
-  check(run, { leases: planned }) {
+  checksEpochs: true,
+  check(run, { leases: planned, epoch }) {
     const sharesIds = traitsOf(run.header).profile === "kubernetes";
     const { implementation } = run.header;
     return checkLease(run.leases, {
@@ -64,6 +67,7 @@ export const LEASE: CheckKind = {
       events: run.events,
       sharesIds,
       implementation,
+      epoch,
     });
   },
 };
@@ -75,6 +79,7 @@ interface LeaseCheckOptions {
   /** Whether grants may return the same id. kube-apiserver never renews or revokes a lease, so it does not mind. */
   readonly sharesIds?: boolean;
   readonly implementation?: Implementation | undefined;
+  readonly epoch?: Epoch | undefined;
 }
 
 /**
@@ -83,37 +88,57 @@ interface LeaseCheckOptions {
  */
 export function checkLease(
   records: readonly LeaseRecord[],
-  { planned, clocks = new MemberClocks(), events, sharesIds = false, implementation }: LeaseCheckOptions,
+  {
+    planned,
+    clocks = new MemberClocks(),
+    events,
+    sharesIds = false,
+    implementation,
+    epoch = WHOLE_HISTORY,
+  }: LeaseCheckOptions,
 ): CheckResult {
   const findings = new Findings(events);
   const tolerated = new Tolerated(implementation);
   const excused = excusedIn(implementation);
-  const lifetimes = allLifetimes(records);
+  const memory = new LeaseMemory(epoch, records);
+  const { counts } = memory;
+  const lifetimes = allLifetimes(memory.records);
   const context = { clocks, sharesIds, leases: lifetimes.length };
-  let expired = 0;
-  let early = 0;
   for (const lifetime of lifetimes) {
     const gone = endOf(lifetime.records, clocks.terms, excused);
-    if (gone !== undefined && !mayBeRevoked(lifetime.records, gone)) expired++;
+    const hasExpired = gone !== undefined && !mayBeRevoked(lifetime.records, gone);
+    if (hasExpired && !memory.mayHaveForgotten(gone.lease) && memory.isNew(lifetime, "expiry", gone.endNs))
+      counts.expired++;
     for (const finding of violationsOf(lifetime, context, excused)) {
-      if (finding.class === PREMATURE_EXPIRY) early++;
+      if (!memory.isNew(lifetime, `${finding.class}`, provenNs(finding))) continue;
+      counts[finding.class === PREMATURE_EXPIRY ? "early" : "others"]++;
       findings.addFinding(finding);
     }
-    if (tolerated.applies) countDeviations(lifetime, context, tolerated);
+    for (const [deviation, finding] of tolerated.applies ? deviationsOf(lifetime, context) : [])
+      if (memory.isNew(lifetime, `${deviation} ${finding.rule}`, provenNs(finding)))
+        tolerated.add(deviation, finding.text);
   }
-  const renewals = records.filter(isRenewal);
-  const granted = renewals.filter(({ action }) => action === "grant").length;
-  const others = findings.total === early ? "" : `; ${plural(findings.total - early, "other violation")}`;
+  for (const { action } of records.filter(isRenewal)) counts[action === "grant" ? "granted" : "keepalives"]++;
+  const forgotten = records.find((record) => isAlive(record) && memory.mayHaveForgotten(record.lease));
+  memory.carry((settled) => witnessesOf(settled, clocks), clocks);
+  const { granted, keepalives, expired, early, others } = counts;
   const summary =
-    `${plural(granted, "lease")} granted, ${plural(renewals.length - granted, "keepalive")} acknowledged; ` +
-    `${plural(expired, "lease")} expired, ${early === 0 ? "none" : formatCount(early)} of them early${others}.`;
-  const result = findings.result(
-    LEASE,
-    renewals.length - granted,
-    granted < planned ? "missing-data" : "valid",
-    summary,
-  );
-  return { ...result, ...tolerated.field() };
+    `${plural(granted, "lease")} granted, ${plural(keepalives, "keepalive")} acknowledged; ` +
+    `${plural(expired, "lease")} expired, ${early === 0 ? "none" : formatCount(early)} of them early` +
+    `${others === 0 ? "" : `; ${plural(others, "other violation")}`}` +
+    `${forgotten === undefined ? "" : `; lease ${forgotten.lease} was alive, but too old to be checked`}.`;
+  const otherwise = forgotten !== undefined ? "checker-budget" : granted < planned ? "missing-data" : "valid";
+  return { ...findings.result(LEASE, keepalives, otherwise, summary), ...tolerated.field() };
+}
+
+/** Of the settled records of one lifetime, those that a rule may compare a later response with. */
+function witnessesOf(settled: readonly LeaseRecord[], { terms, untilNs }: MemberClocks): LeaseRecord[] {
+  return [
+    best(settled.filter(isAlive), ({ endNs }) => -endNs),
+    best(settled.filter(isRenewal), untilNs),
+    endOf(settled, terms, []),
+    endOf(settled, terms, LEASE_DEVIATIONS),
+  ].filter((record) => record !== undefined);
 }
 
 function excusedIn(implementation: Implementation | undefined): Excused {
@@ -130,22 +155,22 @@ interface LifetimeContext {
 /** The first violation of each rule in one lifetime. */
 function violationsOf(lifetime: Lifetime, context: LifetimeContext, excused: Excused): readonly Finding[] {
   const { clocks, sharesIds, leases } = context;
-  const { records: own, mayRestart } = lifetime;
+  const own = lifetime.records.filter(({ endNs }) => endNs < lifetime.restartNs);
   const broken = earlyExpiry(lifetime, clocks, excused);
   return [
-    broken !== null ? prematureFinding(broken) : !mayRestart && revival(own, clocks.terms, excused),
+    broken !== null ? prematureFinding(broken) : revival(own, clocks.terms, excused),
     broken === null && !sharesIds && duplicateGrant(lifetime, clocks),
-    !mayRestart && ttlAnomaly(own, clocks, leases, excused),
+    ttlAnomaly(own, clocks, leases, excused),
   ].flatMap((finding) => finding || []);
 }
 
 /** Excuses one more deviation at a time, and charges each with the violations that disappear. */
-function countDeviations(lifetime: Lifetime, context: LifetimeContext, tolerated: Tolerated): void {
+function* deviationsOf(lifetime: Lifetime, context: LifetimeContext): Iterable<[EtcdDeviation, Finding]> {
   let before = violationsOf(lifetime, context, []);
   for (const [i, deviation] of LEASE_DEVIATIONS.entries()) {
     if (before.length === 0) return;
     const after = violationsOf(lifetime, context, LEASE_DEVIATIONS.slice(0, i + 1));
-    for (const { text } of before) if (!after.some((finding) => finding.text === text)) tolerated.add(deviation, text);
+    for (const finding of before) if (!after.some(({ text }) => text === finding.text)) yield [deviation, finding];
     before = after;
   }
 }
@@ -208,16 +233,16 @@ function mayBeRevoked(own: readonly LeaseRecord[], { endNs }: LeaseRecord): bool
 /**
  * The store renews a lease at some time after the request starts, and an expired lease never returns. So a "not found"
  * response must come later than the start of every acknowledged grant or keepalive plus its TTL, however the requests
- * overlapped. If the id may have been granted again unnoticed, only the renewals before that request count.
+ * overlapped. Once the id may have been granted again unnoticed, only the renewals before that request count.
  */
 function earlyExpiry(
-  { records: own, mayRestart }: Lifetime,
+  { records: own, restartNs }: Lifetime,
   { terms, untilNs }: MemberClocks,
   excused: Excused,
 ): EarlyExpiry | null {
   const gone = endOf(own, terms, excused);
   if (gone === undefined || mayBeRevoked(own, gone)) return null;
-  const renewals = own.filter((record) => isRenewal(record) && (!mayRestart || record.endNs < gone.startNs));
+  const renewals = own.filter((record) => isRenewal(record) && record.endNs < Math.max(restartNs, gone.startNs));
   const broken = renewals.filter((record) => gone.endNs < untilNs(record));
   const before = broken.filter(({ endNs }) => endNs <= gone.endNs);
   const acknowledged = best(before.length > 0 ? before : broken, untilNs);

@@ -3,6 +3,7 @@
 import { plural } from "../model/format.ts";
 import { hasAnyOperation } from "../plan/checks.ts";
 import { ownIdentities } from "./deviations.ts";
+import { settlesIn, WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { identityAnomalies } from "./identity.ts";
 import type { ModelCheckKind } from "./kind.ts";
 
@@ -26,7 +27,9 @@ export const LINEARIZABLE: ModelCheckKind = {
       scope: `${operations} on ${plural(history.store.keys.length, "key")} (${unknown})${finals}`,
       success: "linearizable",
       features: ["comparisons", "multi-key transactions", "range deletes", "prev_kv", "keys on leases"],
-      findings: identityAnomalies(ownIdentities(header, identities), events),
+      findings: identityAnomalies(ownIdentities(header, identities), events).filter(({ atNs }) =>
+        settlesIn(options.epoch ?? WHOLE_HISTORY, atNs ?? 0),
+      ),
     });
   },
 };

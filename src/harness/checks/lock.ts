@@ -9,11 +9,12 @@ import { type LeaseRecord, type LockRecord, NOT_CONNECTED_REASON, type QueueHead
 import type { Implementation } from "../model/store-traits.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
+import { type Epoch, settlesIn, WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { isRenewal } from "./lease.ts";
 import { MemberClocks } from "./member-clocks.ts";
-import { anomaly } from "./record-finding.ts";
+import { anomaly, provenNs } from "./record-finding.ts";
 import { Tolerated } from "./tolerated.ts";
 
 export const LOCK: CheckKind = {
@@ -25,7 +26,8 @@ export const LOCK: CheckKind = {
   whenEmpty: "No granted lock's wait queue could be read",
   whyNotApplicable: (plan) =>
     lacksWorkload(plan, "locks") && lacksWorkload(plan, "campaigns") && "requires the locks or the campaigns workload",
-  check: (run) =>
+  checksEpochs: true,
+  check: (run, { epoch }) =>
     checkLocks(
       run.locks ?? [],
       run.leases,
@@ -33,7 +35,29 @@ export const LOCK: CheckKind = {
       new MemberClocks(run),
       run.isTruncated,
       run.header.implementation,
+      epoch,
     ),
+};
+
+/** How many finished attempts and Observe streams of each queue are carried, for responses that lag behind. */
+const FINISHED_MAX = 200;
+
+/** What the check carries from one epoch to the next. */
+interface LockState {
+  readonly records: readonly LockRecord[];
+  /** For each lease that may still matter, the unsettled renewals and the settled one that lasts longest. */
+  readonly renewals: readonly LeaseRecord[];
+  /** The successful requests of the run by action, and its anomalies. */
+  readonly counts: Readonly<Record<"lock" | "campaign" | "line" | "anomalies", number>>;
+  /** For each queue, the highest create revision of a leader whose records were released. */
+  readonly released: readonly (readonly [name: string, revision: number])[];
+}
+
+const NO_LOCKS: LockState = {
+  records: [],
+  renewals: [],
+  counts: { lock: 0, campaign: 0, line: 0, anomalies: 0 },
+  released: [],
 };
 
 /** The requests of one lease, which makes one attempt to take a lock or to lead. */
@@ -57,37 +81,122 @@ export function checkLocks(
   clocks: MemberClocks = new MemberClocks(),
   isTruncated = false,
   implementation?: Implementation,
+  epoch: Epoch = WHOLE_HISTORY,
 ): CheckResult {
+  const earlier = (epoch.carried ?? NO_LOCKS) as LockState;
+  const renewals = [...earlier.renewals, ...leases.filter(isRenewal)];
   const aliveNs = new Map<string, number>();
-  for (const one of leases.filter(isRenewal))
-    aliveNs.set(one.lease, Math.max(aliveNs.get(one.lease) ?? 0, clocks.untilNs(one)));
+  for (const renewal of renewals)
+    aliveNs.set(renewal.lease, Math.max(aliveNs.get(renewal.lease) ?? 0, clocks.untilNs(renewal)));
   const findings = new Findings(events);
   const tolerated = new Tolerated(implementation);
-  for (const queue of groupBy(records, ({ name }) => name).values()) {
-    const attempts = new Map<string, Attempt>();
-    for (const [lease, own] of groupBy(queue, (record) => record.lease)) {
-      const release = own.find(({ action }) => action === "unlock" || action === "resign");
-      // A release is recorded when it ends, so a truncated history may lack one that has already taken effect.
-      // The hold is then certain only for the moment of its grant.
-      const unreleasedNs = isTruncated ? (own.find(isAcquire)?.endNs ?? 0) + 1 : Number.POSITIVE_INFINITY;
-      const untilNs = Math.min(aliveNs.get(lease) ?? 0, release?.startNs ?? unreleasedNs);
-      attempts.set(lease, { records: own, acquire: own.find(isAcquire), release, untilNs });
-    }
+  const isDue = (finding: Finding): boolean => settlesIn(epoch, provenNs(finding));
+  const all = [...earlier.records, ...records];
+  const needed = new Set<LockRecord>();
+  for (const queue of groupBy(all, ({ name }) => name).values()) {
+    const attempts = attemptsOf(queue, aliveNs, isTruncated);
     for (const rule of [firstWaiter, oneHolder, holderStatus, proclaimedValues, succession])
-      for (const finding of rule(attempts, queue)) findings.addFinding(finding);
-    for (const finding of leadersWithoutLease(attempts, queue)) {
+      for (const finding of rule(attempts, queue)) if (isDue(finding)) findings.addFinding(finding);
+    for (const finding of [...leadersWithoutLease(attempts, queue)].filter(isDue)) {
       if (tolerated.applies) tolerated.add("leader-without-lease", finding.text);
       else findings.addFinding(finding);
     }
+    for (const record of neededLater(attempts, queue, epoch.settledNs)) needed.add(record);
   }
-  const done = (action: string): number => records.filter((one) => one.action === action && isOk(one)).length;
-  const [locks, elections] = [
-    `${plural(done("lock"), "lock")} granted`,
-    `${plural(done("campaign"), "leader")} elected`,
+  const done = (action: keyof LockState["counts"]): number =>
+    earlier.counts[action] + records.filter((record) => record.action === action && isOk(record)).length;
+  const counts = {
+    lock: done("lock"),
+    campaign: done("campaign"),
+    line: done("line"),
+    anomalies: earlier.counts.anomalies + findings.total,
+  };
+  const released = new Map(earlier.released);
+  const isTooOld = records.some(
+    (record) => (headOf(record)?.createRevision ?? Number.POSITIVE_INFINITY) <= (released.get(record.name) ?? -1),
+  );
+  for (const record of all)
+    if (record.action === "campaign" && isOk(record) && !needed.has(record))
+      released.set(record.name, Math.max(released.get(record.name) ?? 0, record.outcome.revision));
+  const kept = all.filter((record) => needed.has(record));
+  epoch.carry({
+    records: kept,
+    renewals: lastingRenewals(renewals, kept, clocks, epoch),
+    counts,
+    released: [...released],
+  } satisfies LockState);
+  const summary = summaryOf(
+    counts,
+    isTooOld ? "a reported leader was too old to be checked" : "each to the first waiter",
+  );
+  return {
+    ...findings.result(LOCK, counts.line, isTooOld ? "checker-budget" : "valid", summary),
+    ...tolerated.field(),
+  };
+}
+
+function summaryOf({ lock, campaign, anomalies }: LockState["counts"], otherwise: string): string {
+  const locks = `${plural(lock, "lock")} granted`;
+  const elections = `${plural(campaign, "leader")} elected`;
+  const what = campaign === 0 ? locks : lock === 0 ? elections : `${locks}, ${elections}`;
+  return `${what}: ${anomalies === 0 ? otherwise : plural(anomalies, "anomaly", "anomalies")}.`;
+}
+
+function attemptsOf(
+  queue: readonly LockRecord[],
+  aliveNs: ReadonlyMap<string, number>,
+  isTruncated: boolean,
+): Attempts {
+  const attempts = new Map<string, Attempt>();
+  for (const [lease, own] of groupBy(queue, (record) => record.lease)) {
+    const release = own.find(({ action }) => action === "unlock" || action === "resign");
+    // A release is recorded when it ends, so a truncated history may lack one that has already taken effect.
+    // The hold is then certain only for the moment of its grant.
+    const unreleasedNs = isTruncated ? (own.find(isAcquire)?.endNs ?? 0) + 1 : Number.POSITIVE_INFINITY;
+    const untilNs = Math.min(aliveNs.get(lease) ?? 0, release?.startNs ?? unreleasedNs);
+    attempts.set(lease, { records: own, acquire: own.find(isAcquire), release, untilNs });
+  }
+  return attempts;
+}
+
+/**
+ * The records of a queue that a later epoch needs. An attempt is kept or released as a whole, because the rules read
+ * something into a missing record. Failed attempts are counted apart, so that an outage displaces no holder.
+ */
+function neededLater(attempts: Attempts, queue: readonly LockRecord[], settledNs: number): LockRecord[] {
+  const isSettled = ({ endNs }: LockRecord): boolean => endNs < settledNs;
+  const byState = groupBy([...attempts.values()], ({ records, acquire, untilNs }) => {
+    if (records[0]?.lease === "") return "observers";
+    if (untilNs >= settledNs || !records.every(isSettled)) return "open";
+    return isOk(acquire) ? "held" : "failed";
+  });
+  const finished = (["held", "failed"] as const).flatMap((state) => byState.get(state)?.slice(-FINISHED_MAX) ?? []);
+  const observed = queue.filter((record) => record.action === "observe" && isSettled(record));
+  const lastOfStreams = new Map(observed.map((record) => [streamOf(record), record]));
+  return [
+    ...[...finished, ...(byState.get("open") ?? [])].flatMap(({ records }) => records),
+    ...[...lastOfStreams.values()].sort((a, b) => a.endNs - b.endNs).slice(-FINISHED_MAX),
+    ...queue.filter((record) => !isSettled(record)),
   ];
-  const what = done("campaign") === 0 ? locks : done("lock") === 0 ? elections : `${locks}, ${elections}`;
-  const result = findings.total === 0 ? "each to the first waiter" : plural(findings.total, "anomaly", "anomalies");
-  return { ...findings.result(LOCK, done("line"), "valid", `${what}: ${result}.`), ...tolerated.field() };
+}
+
+function lastingRenewals(
+  renewals: readonly LeaseRecord[],
+  kept: readonly LockRecord[],
+  { untilNs }: MemberClocks,
+  { settledNs }: Epoch,
+): LeaseRecord[] {
+  const leases = new Set(kept.map(({ lease }) => lease));
+  const settled = renewals
+    .filter((renewal) => renewal.endNs < settledNs && (leases.has(renewal.lease) || untilNs(renewal) >= settledNs))
+    .sort((a, b) => untilNs(a) - untilNs(b));
+  const longest = new Map(settled.map((renewal) => [renewal.lease, renewal]));
+  return [...longest.values(), ...renewals.filter(({ endNs }) => endNs >= settledNs)];
+}
+
+/** Identifies the stream of an `observe` record. */
+function streamOf({ member, startNs }: LockRecord): string {
+  return `${member} ${startNs}`;
 }
 
 export function isAcquire({ action }: LockRecord): boolean {
@@ -228,7 +337,7 @@ function* succession(attempts: Attempts, queue: readonly LockRecord[]): Iterable
   const streams = new Map<string, Position>();
   for (const position of positions.sort((a, b) => a.record.endNs - b.record.endNs)) {
     const { record } = position;
-    const stream = `${record.member} ${record.startNs}`;
+    const stream = streamOf(record);
     const earlier = [latest[partitionPoint(positions, (one) => one.record.endNs < record.startNs) - 1]];
     if (record.action === "observe") earlier.push(streams.get(stream));
     const newer = earlier.find((one) => one !== undefined && isBefore(position, one))?.record;

@@ -12,3 +12,8 @@ type Proof = IdentityRecord | LeaseRecord | LockRecord;
 export function anomaly(rule: string, name: AnomalyClass): (text: string, wrong: Proof, against?: Proof) => Finding {
   return (text, wrong, against) => findingOf({ text, rule, class: name }, stepOf(wrong), against && stepOf(against));
 }
+
+/** When the last request of a finding's counterexample ended. */
+export function provenNs({ counterexample }: Finding): number {
+  return Math.max(...(counterexample?.steps ?? []).map(({ endNs }) => endNs));
+}

@@ -12,8 +12,9 @@ import { Analysis, type AnalysisOptions } from "./analysis.ts";
 import { type Budget, DEFAULT_STEPS } from "./budget.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
 import { withinTraits } from "./deviations.ts";
+import type { Epoch } from "./epochs/epoch.ts";
 import { Findings } from "./findings.ts";
-import type { AppEvidence, CheckKind, CheckReport, Epoch } from "./kind.ts";
+import type { AppEvidence, CheckKind, CheckReport } from "./kind.ts";
 import { checkLiveness, type LivenessOptions, stallsOf } from "./liveness/liveness.ts";
 import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
 import { unresponsivePhases } from "./unresponsive.ts";
@@ -58,6 +59,16 @@ export interface RunChecksOptions {
   readonly liveness?: LivenessOptions;
 }
 
+/** What the checks found in a whole history, in one epoch or in several. It survives JSON. */
+export interface Checked
+  extends Required<Pick<VerdictInput, "checks" | "silentPhases" | "staleness" | "stretchStaleness" | "liveness">> {
+  /** The start of the window `after` in `staleness`; null if there is none. */
+  readonly afterStartNs: number | null;
+  readonly hasSerializableReads: boolean;
+  /** The verdict on all requests if serializable reads had to be linearizable too. */
+  readonly readsVerdict: VerdictKind;
+}
+
 const SEARCH_TIMEOUT_MS = 20_000;
 /** Extra search time per operation, so that a history does not time out merely for being long. */
 const TIMEOUT_PER_OPERATION_MS = 0.01;
@@ -67,25 +78,56 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
   const operations = Operations.of(all.operations);
   const watchEvents = WatchEvents.of(all.watchEvents, operations.texts);
   const records = { ...all, operations, watchEvents, events: usableEvents(all.events) };
-  const reads = staleness(operations);
   let analysed: Analysis | null = null;
   const analysis = (): Analysis => {
     analysed ??= new Analysis(withinTraits(records), analysisOptionsOf(records, options));
     return analysed;
   };
-  const checks = resultsOf(records, options, analysis);
-  const crashes = records.events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event] : []));
-  return combine({
-    run: records.header.run,
-    traits: records.header.traits,
-    planned: options.unplanned ? [] : options.checks,
-    checks,
-    silentPhases: unresponsivePhases(operations, records.events).filter(
+  return verdictOf(checkRecords(records, options, analysis), records, options);
+}
+
+/** Checks a whole history or, with `epochOf`, one segment. `epochOf` gives each name a state of its own. */
+export function checkRecords(
+  history: RunHistory,
+  options: RunChecksOptions,
+  analysis: () => Analysis,
+  epochOf?: (name: string) => Epoch,
+): Checked {
+  const { operations, events } = history;
+  const reads = staleness(operations, epochOf?.("staleness"));
+  const hasSerializableReads = reads.revisions.length > 0;
+  return {
+    checks: resultsOf(history, options, analysis, epochOf),
+    silentPhases: unresponsivePhases(operations, events, epochOf?.("phases")).filter(
       ({ phase }) => !options.idlePhases?.includes(phase),
     ),
     staleness: stalenessIn(reads, options.windows),
     stretchStaleness: stalenessIn(reads, options.intervals ?? []),
-    serializableAsLinearizable: serializableAsLinearizable(reads.revisions, analysis),
+    afterStartNs: options.windows.find(({ name }) => name === "after")?.startNs ?? null,
+    hasSerializableReads,
+    readsVerdict:
+      hasSerializableReads || epochOf !== undefined ? serializableAsLinearizable(reads.revisions, analysis) : "unknown",
+    liveness: options.liveness === undefined ? [] : checkLiveness(history, options.liveness, epochOf?.("liveness")),
+  };
+}
+
+/** The verdict before thresholds. Before a run's last epoch, the evidence that is still to come counts as missing. */
+export function verdictOf(
+  checked: Checked,
+  records: Pick<RunHistory, "header" | "events">,
+  options: RunChecksOptions,
+): Verdict {
+  const checks = checked.checks.filter(
+    ({ judged, verdict }) => !(options.unplanned && judged === 0 && verdict === "unknown"),
+  );
+  const crashes = records.events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event] : []));
+  return combine({
+    ...checked,
+    run: records.header.run,
+    traits: records.header.traits,
+    planned: options.unplanned ? [] : options.checks,
+    checks,
+    serializableAsLinearizable: checked.hasSerializableReads ? checked.readsVerdict : "unknown",
     interruptedBy: options.interruptedBy,
     crashed: crashes.map(({ member }) => member),
     crashReasons: crashes.flatMap(({ reason }) => reason ?? []),
@@ -94,7 +136,6 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
       ...records.events.flatMap((event) => doubtOf(event, records.events, options.liveness)),
     ],
     isUnobserved: checks.length === 0 && (options.apps?.planned.length ?? 0) > 0,
-    liveness: options.liveness === undefined ? [] : checkLiveness(records, options.liveness),
   });
 }
 
@@ -105,8 +146,7 @@ export function analysisOptionsOf({ header, operations }: RunHistory, options: R
   return { checks, budget: budgetOf(options, operations.length), unrecorded };
 }
 
-/** Runs each of the named checks over a whole history or, with `epochOf`, over one segment. */
-export function resultsOf(
+function resultsOf(
   history: RunHistory,
   options: RunChecksOptions,
   analysis: () => Analysis,
@@ -123,8 +163,7 @@ export function resultsOf(
       ...guarded(kind.name, options.nowMs, () => run(kind)),
       ...(CHECK_KINDS.includes(kind) ? {} : { label: kind.label }),
       ...(kind.subject === undefined ? {} : { subject: kind.subject }),
-    }))
-    .filter(({ judged, verdict }) => !(options.unplanned && judged === 0 && verdict === "unknown"));
+    }));
 }
 
 /** Expands the short form of a result, and gives a cause to a plugin's `unknown`. */
@@ -161,7 +200,6 @@ function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: Livenes
 
 /** `lags` has each serializable read's distance from the newest acknowledged revision. */
 function serializableAsLinearizable(lags: Float64Array, analysis: () => Analysis): VerdictKind {
-  if (lags.length === 0) return "unknown";
   if (lags.some((behind) => behind > 0)) return "invalid";
   try {
     return analysis().verdictOn(["linearizable", "serializable"]);

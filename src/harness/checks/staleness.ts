@@ -3,7 +3,9 @@ import { partitionPoint } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { StalenessSummary } from "../model/verdict.ts";
-import { numbersOf, type Rows, rowsWhere, sortedBy } from "./rows.ts";
+import { Acknowledgements, type CarriedAcknowledgements } from "./acknowledgements.ts";
+import { type Epoch, WHOLE_HISTORY } from "./epochs/epoch.ts";
+import { type Rows, rowsWhere, sortedBy } from "./rows.ts";
 
 /** A named time range [startNs, endNs) of the run. */
 export interface StalenessWindow<Name extends string = string> {
@@ -26,11 +28,17 @@ interface Lags {
  * Computes each serializable read's lag. A read is stale if any operation had returned a higher revision before it
  * started.
  */
-export function staleness(records: Operations | readonly OperationRecord[]): Lags {
+export function staleness(records: Operations | readonly OperationRecord[], epoch: Epoch = WHOLE_HISTORY): Lags {
   const operations = Operations.of(records);
   const { startNs, revision } = operations;
-  const successful = rowsWhere(operations.hasSerializable() ? operations.length : 0, (row) => operations.isOk(row));
-  const rises = risesOf(operations, successful);
+  const isNeeded = operations.hasSerializable() || !epoch.isLast;
+  const successful = rowsWhere(isNeeded ? operations.length : 0, (row) => operations.isOk(row));
+  const acknowledgements = new Acknowledgements(
+    operations,
+    successful,
+    epoch.carried as CarriedAcknowledgements | undefined,
+  );
+  const { rises } = acknowledgements;
   const reads = sortedBy(
     successful.filter((row) => operations.isSerializable(row)),
     (row) => startNs.get(row),
@@ -38,7 +46,6 @@ export function staleness(records: Operations | readonly OperationRecord[]): Lag
   const behindNs = new Float64Array(reads.length);
   const revisions = new Float64Array(reads.length);
   const agesNs = new Float64Array(reads.length);
-  const writes = writesByKey(operations, successful);
   let known = 0;
   for (let i = 0; i < reads.length; i++) {
     const [calledNs, returned] = [startNs.get(reads[i] as number), revision.get(reads[i] as number)];
@@ -47,33 +54,10 @@ export function staleness(records: Operations | readonly OperationRecord[]): Lag
     if (newest <= returned) continue;
     revisions[i] = newest - returned;
     behindNs[i] = calledNs - (rises.atNs[partitionPoint(rises.revisions, (each) => each <= returned)] as number);
-    const read = reads[i] as number;
-    agesNs[i] = valueAgeNs(operations, read, writes.get(operations.key.get(read)) ?? []);
+    agesNs[i] = acknowledgements.valueAgeNs(reads[i] as number);
   }
+  if (!epoch.isLast) epoch.carry(acknowledgements.carried(reads, epoch.untilNs));
   return { operations, reads, behindNs, revisions, agesNs };
-}
-
-/** The writes that raised each key's highest acknowledged revision, so they ascend in both end time and revision. */
-function writesByKey(operations: Operations, successful: Rows): ReadonlyMap<number, readonly number[]> {
-  const { key, endNs, revision } = operations;
-  const writes = successful.filter((row) => operations.changesStore(row));
-  const byKey = new Map<number, number[]>();
-  for (const write of sortedBy(writes, (row) => endNs.get(row))) {
-    const earlier = byKey.get(key.get(write));
-    if (earlier === undefined) byKey.set(key.get(write), [write]);
-    else if (revision.get(write) > revision.get(earlier.at(-1) as number)) earlier.push(write);
-  }
-  return byKey;
-}
-
-/** The time from the acknowledgement of the first of its key's `writes` that a read missed to its start, or 0. */
-function valueAgeNs(operations: Operations, read: number, writes: readonly number[]): number {
-  const { startNs, endNs, revision } = operations;
-  const seen = partitionPoint(writes, (write) => revision.get(write) <= revision.get(read));
-  const acknowledged = partitionPoint(writes, (write) => endNs.get(write) < startNs.get(read));
-  if (acknowledged <= seen) return 0;
-  const isAbsentAgain = !operations.hasValue(read) && operations.isDelete(writes[acknowledged - 1] as number);
-  return isAbsentAgain ? 0 : startNs.get(read) - endNs.get(writes[seen] as number);
 }
 
 /** Summarizes the lags per window (by the read's start) and member, in that order. Windows may overlap. */
@@ -113,21 +97,4 @@ export function stalenessIn<Name extends string>(
     }
     return [...rows.values()].sort((a, b) => (a.member < b.member ? -1 : 1));
   });
-}
-
-/** The times at which the highest acknowledged revision rose, and its new values. Both are ascending. */
-export function risesOf(
-  { endNs, revision }: Operations,
-  successful: Rows,
-): { readonly atNs: Float64Array; readonly revisions: Float64Array } {
-  let highest = -1;
-  const rises = sortedBy(successful, (row) => endNs.get(row)).filter((row) => {
-    const isRise = revision.get(row) > highest;
-    if (isRise) highest = revision.get(row);
-    return isRise;
-  });
-  return {
-    atNs: numbersOf(rises, (row) => endNs.get(row)),
-    revisions: numbersOf(rises, (row) => revision.get(row)),
-  };
 }

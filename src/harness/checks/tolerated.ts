@@ -1,4 +1,6 @@
 /** Counts the violations that one check tolerates because they are deviations of Go etcd. */
+
+import { groupBy } from "../../base/group-by.ts";
 import { plural } from "../model/format.ts";
 import { ETCD_DEVIATIONS, type EtcdDeviation } from "../model/known-issues.ts";
 import type { Implementation } from "../model/store-traits.ts";
@@ -33,9 +35,25 @@ export class Tolerated {
   field(): Pick<CheckResult, "tolerated"> {
     const store = this.#implementation === undefined ? "Go etcd, which this unidentified store may be" : "Go etcd";
     const tolerated = Array.from(this.#seen, ([deviation, { count, example }]) => {
-      const summary = `a defect of ${store}, seen in ${plural(count, ETCD_DEVIATIONS[deviation].unit)}: ${example}`;
+      const summary = `a defect of ${store}, ${seenIn(deviation, count)}: ${example}`;
       return { deviation, count, summary };
     });
     return tolerated.length === 0 ? {} : { tolerated };
   }
+}
+
+/** Adds up what several epochs tolerated, and keeps the first example of each deviation. */
+export function mergeTolerated(all: NonNullable<CheckResult["tolerated"]>): Pick<CheckResult, "tolerated"> {
+  const tolerated = [...groupBy(all, ({ deviation }) => deviation as EtcdDeviation)].map(([deviation, own]) =>
+    own.reduce((earlier, later) => {
+      const count = earlier.count + later.count;
+      const summary = earlier.summary.replace(seenIn(deviation, earlier.count), seenIn(deviation, count));
+      return { deviation, count, summary };
+    }),
+  );
+  return tolerated.length === 0 ? {} : { tolerated };
+}
+
+function seenIn(deviation: EtcdDeviation, count: number): string {
+  return `seen in ${plural(count, ETCD_DEVIATIONS[deviation].unit)}`;
 }

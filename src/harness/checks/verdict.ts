@@ -41,7 +41,7 @@ export interface VerdictInput extends HasTraits {
 }
 
 /** The worst verdict: `invalid`, then `unknown`, then `valid`. An empty list is `unknown`. */
-function worstOf(verdicts: readonly VerdictKind[]): VerdictKind {
+export function worstOf(verdicts: readonly VerdictKind[]): VerdictKind {
   if (verdicts.includes("invalid")) return "invalid";
   return verdicts.length === 0 || verdicts.includes("unknown") ? "unknown" : "valid";
 }

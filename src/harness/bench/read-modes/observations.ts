@@ -4,8 +4,8 @@
  */
 import { Histogram } from "../../../base/histogram.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
+import { risesOf } from "../../checks/acknowledgements.ts";
 import { rowsWhere } from "../../checks/rows.ts";
-import { risesOf } from "../../checks/staleness.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import { markIndicative } from "../../metrics/indicative.ts";
 import { summaryOf } from "../../metrics/percentiles.ts";

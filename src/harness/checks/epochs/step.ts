@@ -1,27 +1,35 @@
 /** Checks one segment of a long history. A live run and `faultline check` both repeat this step. */
-import type { CheckResult, VerdictKind } from "../../model/verdict.ts";
-import type { Epoch } from "../kind.ts";
-import { analysisOptionsOf, type RunChecksOptions, resultsOf, usableEvents } from "../run-checks.ts";
+import { CLOCK_RATE_ENTRY } from "../../model/clock.ts";
+import type { CustomRecord, IdentityRecord } from "../../model/history.ts";
+import { analysisOptionsOf, type Checked, checkRecords, type RunChecksOptions, usableEvents } from "../run-checks.ts";
 import type { Archive, ArchivedWrite } from "./archive.ts";
+import type { Epoch, EpochTimes } from "./epoch.ts";
 import { type ModelCarry, ModelEpoch, type Segment } from "./model-epoch.ts";
+
+/** How long, beyond a request's deadline, it may take until a term, a stall or a failed injection is recorded. */
+const SETTLING_MS = 60_000;
+/** The same for a cluster with slow elections, in election timeouts. */
+const SETTLING_ELECTIONS = 10;
 
 /** What the checks of one epoch leave to the next. It survives JSON. */
 export interface Carry {
   readonly model: ModelCarry;
   /** The state of each check that has its own, by name. */
   readonly checks: Readonly<Record<string, unknown>>;
+  /** The end of the segment. */
+  readonly untilNs: number;
+  /** All changes of ids, terms and clock rates. They are as rare as events, so every epoch gets them all. */
+  readonly identities: readonly IdentityRecord[];
+  readonly clockRates: readonly CustomRecord[];
 }
 
-export interface EpochResult {
-  /** The results of the reference model's checks cover all epochs so far. */
-  readonly checks: readonly CheckResult[];
+/** `mergeEpochs` says which parts of the result are the epoch's own. */
+export interface EpochResult extends Checked {
   readonly carry: Carry;
-  /** Whether the reference model found a violation in this step. */
+  /** Whether a check found a violation in this step. It may lie in an earlier segment. */
   readonly hasNewViolation: boolean;
   /** The writes that the caller must add to the archive before the next step. */
   readonly archived: readonly ArchivedWrite[];
-  /** The model's verdict so far on linearizable and serializable requests, whether or not the plan checks them. */
-  readonly readsVerdict: VerdictKind;
 }
 
 /** `carry` is null for the first segment. Throws if the archive cannot be read. */
@@ -35,15 +43,32 @@ export function checkEpoch(
   const model = new ModelEpoch(carry?.model ?? null, segment, { ...analysisOptionsOf(segment, options), archive });
   const states = { ...carry?.checks };
   const epochOf = (check: string): Epoch => ({
+    ...timesOf(carry, segment, options),
     carried: carry?.checks[check],
-    untilNs: segment.untilNs,
-    isLast: segment.isLast,
     carry(state) {
       states[check] = state;
     },
   });
-  const checks = resultsOf(segment, options, () => model.analysis, epochOf);
-  const readsVerdict = model.analysis.verdictOn(["linearizable", "serializable"]);
+  const identities = [...(carry?.identities ?? []), ...(segment.identities ?? [])];
+  const custom = [...(carry?.clockRates ?? []), ...(segment.custom ?? [])];
+  const checked = checkRecords({ ...segment, identities, custom }, options, () => model.analysis, epochOf);
   const finished = model.finish();
-  return { ...finished, checks, readsVerdict, carry: { model: finished.carry, checks: states } };
+  const clockRates = custom.filter(({ name }) => name === CLOCK_RATE_ENTRY);
+  return {
+    ...finished,
+    ...checked,
+    hasNewViolation: checked.checks.some(({ verdict }) => verdict === "invalid"),
+    carry: { model: finished.carry, checks: states, untilNs: segment.untilNs, identities, clockRates },
+  };
+}
+
+function timesOf(carry: Carry | null, { untilNs, isLast }: Segment, { liveness }: RunChecksOptions): EpochTimes {
+  const { deadlineMs = 0, electionTimeoutMs = 0 } = liveness ?? {};
+  const settlingNs = (deadlineMs + Math.max(SETTLING_MS, SETTLING_ELECTIONS * electionTimeoutMs)) * 1e6;
+  return {
+    untilNs,
+    isLast,
+    settledNs: isLast ? Number.POSITIVE_INFINITY : untilNs - settlingNs,
+    previousSettledNs: carry === null ? Number.NEGATIVE_INFINITY : carry.untilNs - settlingNs,
+  };
 }

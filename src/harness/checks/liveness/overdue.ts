@@ -1,86 +1,121 @@
 /** Finds what a healthy cluster left undone: lease expiries, progress notifications and lock handovers. */
 
-import { groupBy } from "../../../base/group-by.ts";
 import type { RunHistory } from "../../history/run-history.ts";
-import type { Span } from "../../metrics/intervals.ts";
-import type { SpanSet } from "../../metrics/span-set.ts";
 import type { Call, CallResult } from "../../model/calls.ts";
-import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
+import type { WatcherRecord } from "../../model/history.ts";
 import { EXPIRIES_PER_SECOND, isAlive, ttlOf } from "../lease.ts";
 import { headOf, isAcquire } from "../lock.ts";
-import type { MemberClocks } from "../member-clocks.ts";
+import { type Health, healthyParts, LEASE_EXPIRY, type Wait } from "./waits.ts";
 
 /** Go etcd drops a progress request that finds a watcher unsynced, so only repeated ones must be answered. */
 const PROGRESS_REQUESTS_MIN = 3;
+/** A wait is judged after this many unanswered requests, and another begins. */
+const PROGRESS_REQUESTS_MAX = 10_000;
+/** How many leases, streams and waiters that seem to have ended are carried, in case that they show up again. */
+const ENDED_MAX = 1000;
 
 export type LivenessHistory = Pick<RunHistory, "header" | "operations" | "events"> &
   Partial<Pick<RunHistory, "leases" | "locks" | "watchers" | "lists" | "calls" | "identities" | "custom">>;
 
-export const LEASE_EXPIRY = "lease expiry";
-
-/** A healthy period, longer than `limitNs`, in which something should have happened. */
-export interface Overdue extends Span {
-  readonly duty: typeof LEASE_EXPIRY | "progress requests" | "lock handover";
-  readonly limitNs: number;
-  readonly text: string;
+/** What the cluster may still owe its clients at the end of a segment. */
+export interface Duties {
+  readonly leases: readonly HeldLease[];
+  readonly streams: readonly CarriedStream[];
+  /** A revision that the store had reached. */
+  readonly known: number;
+  /** For each lease whose Lock or Campaign call may not have ended, when a read first showed it at the head. */
+  readonly heads: readonly (readonly [lease: string, sinceNs: number])[];
 }
 
-export interface Health {
-  /** Faults, recovery times, leader changes and overload. A deadline starts again after each. */
-  readonly unhealthy: SpanSet;
-  /** How long the cluster may take for something that is due. */
-  readonly graceNs: number;
-  /** Deadlines are measured by the slowest of these. */
-  readonly clocks: MemberClocks;
-}
-
-/** Everything that was overdue, earliest first. */
-export function overdue(run: LivenessHistory, health: Health): Overdue[] {
-  const found = [...lateExpiries(run, health), ...unansweredProgress(run, health), ...lateHandovers(run, health)];
-  return found.sort((a, b) => a.startNs + a.limitNs - b.startNs - b.limitNs);
-}
-
-function healthyParts({ unhealthy, clocks }: Health, span: Span, limitNs: number): readonly Span[] {
-  const isLong = ({ startNs, endNs }: Span): boolean => clocks.slowestNs(startNs, endNs) > limitNs;
-  return isLong(span) ? unhealthy.gapsIn(span).filter(isLong) : [];
-}
-
-function late(duty: Overdue["duty"], span: Span, limitNs: number, what: string): Overdue {
-  const period = `${formatTimestamp(span.startNs)} to ${formatTimestamp(span.endNs)}, limit ${formatRoughDuration(limitNs)}`;
+/** The waits that a segment shows to be too long, as far as `health` is known, and the duties that remain. */
+export function findWaits(
+  run: LivenessHistory,
+  health: Health,
+  carried: Duties = { leases: [], streams: [], known: run.header.initialRevision, heads: [] },
+): { readonly waits: readonly Wait[]; readonly duties: Duties } {
+  const waits: Wait[] = [];
+  const report = (wait: Wait): void => {
+    if (healthyParts(health, wait, wait.limitNs).length > 0) waits.push(wait);
+  };
+  const search = { run, health, carried, report };
   return {
-    ...span,
-    duty,
-    limitNs,
-    text: `${what} in ${formatRoughDuration(span.endNs - span.startNs)} with no fault or election (${period})`,
+    waits,
+    duties: { leases: lateExpiries(search), ...unansweredProgress(search), heads: lateHandovers(search) },
   };
 }
 
-/** Leases that were seen alive long after the last keepalive that may have reached the store. */
-function* lateExpiries(run: LivenessHistory, health: Health): Iterable<Overdue> {
-  const leases = groupBy(run.leases ?? [], ({ lease }) => lease);
-  if (leases.size === 0) return;
-  const keysSeenNs = lastSeenOnKeys(run);
-  const expiring = [...leases].filter(
-    ([, own]) => !own.some((one) => one.action === "revoke" && one.outcome.kind === "ok"),
-  );
-  const backlogNs = (expiring.length / EXPIRIES_PER_SECOND) * 1e9;
-  for (const [lease, own] of leases) {
-    const grant = own.find((record) => record.action === "grant" && isAlive(record));
-    if (grant === undefined) continue;
-    const limitNs = ttlOf(grant) * 1e9 + health.graceNs + backlogNs;
-    const requests = own.map((one) => {
-      const mayRenew = one.action === "keepalive" && one.outcome.kind !== "failed";
-      return { atNs: one.startNs, isAlive: isAlive(one), renewedNs: mayRenew ? one.endNs : 0 };
-    });
-    requests.push({ atNs: keysSeenNs.get(lease) ?? 0, isAlive: true, renewedNs: 0 });
-    let [startNs, longest]: [number, Span?] = [grant.endNs];
-    for (const { atNs, isAlive, renewedNs } of requests.sort((a, b) => a.atNs - b.atNs)) {
-      if (isAlive) longest = healthyParts(health, { startNs, endNs: atNs }, limitNs)[0] ?? longest;
-      startNs = Math.max(startNs, renewedNs);
+interface Search {
+  readonly run: LivenessHistory;
+  readonly health: Health;
+  readonly carried: Duties;
+  readonly report: (wait: Wait) => void;
+}
+
+interface HeldLease {
+  readonly lease: string;
+  readonly ttlSeconds: number;
+  isRevoked: boolean;
+  /** Of the settled requests: the end of the last that may have renewed it, and the start of the last to find it. */
+  renewedNs: number;
+  seenNs: number;
+  /** The other requests. `renewedNs` is 0 for one that cannot have renewed it. */
+  requests: { readonly atNs: number; readonly isAlive: boolean; readonly renewedNs: number }[];
+}
+
+/** Reports leases that were seen alive long after the last keepalive that may have reached the store. */
+function lateExpiries({ run, health, carried, report }: Search): Duties["leases"] {
+  const { settledNs } = health.epoch;
+  const leases = heldLeases(run, carried.leases);
+  const backlogNs = (leases.filter(({ isRevoked }) => !isRevoked).length / EXPIRIES_PER_SECOND) * 1e9;
+  const active: HeldLease[] = [];
+  const ended: HeldLease[] = [];
+  for (const held of leases) {
+    const limitNs = held.ttlSeconds * 1e9 + health.graceNs + backlogNs;
+    const what = `lease ${held.lease} (TTL ${held.ttlSeconds} s, not renewed) did not expire`;
+    for (const { atNs, isAlive, renewedNs } of held.requests.sort((a, b) => a.atNs - b.atNs)) {
+      if (atNs >= settledNs) break;
+      if (isAlive) {
+        held.seenNs = Math.max(held.seenNs, atNs);
+        report({ duty: LEASE_EXPIRY, startNs: held.renewedNs, endNs: atNs, limitNs, what });
+      }
+      held.renewedNs = Math.max(held.renewedNs, renewedNs);
     }
-    if (longest)
-      yield late(LEASE_EXPIRY, longest, limitNs, `lease ${lease} (TTL ${ttlOf(grant)} s, not renewed) did not expire`);
+    held.requests = held.requests.filter(({ atNs }) => atNs >= settledNs);
+    const mayLive = !held.isRevoked && held.renewedNs + limitNs >= settledNs;
+    (mayLive || held.requests.length > 0 ? active : ended).push(held);
   }
+  ended.sort((a, b) => Number(a.isRevoked) - Number(b.isRevoked) || b.seenNs - a.seenNs);
+  return [...active, ...ended.slice(0, ENDED_MAX)];
+}
+
+/** The carried leases and those that the segment grants, with the segment's requests. */
+function heldLeases(run: LivenessHistory, carried: Duties["leases"]): HeldLease[] {
+  const { leases: records = [] } = run;
+  const leases = new Map(carried.map((held) => [held.lease, { ...held, requests: [...held.requests] }]));
+  for (const record of records) {
+    const { lease, action, endNs } = record;
+    if (action === "grant" && isAlive(record) && !leases.has(lease))
+      leases.set(lease, {
+        lease,
+        ttlSeconds: ttlOf(record),
+        isRevoked: false,
+        renewedNs: endNs,
+        seenNs: 0,
+        requests: [],
+      });
+  }
+  if (leases.size === 0) return [];
+  for (const record of records) {
+    const { lease, action, outcome, startNs, endNs } = record;
+    const held = leases.get(lease);
+    if (held === undefined) continue;
+    if (action === "revoke" && outcome.kind === "ok") held.isRevoked = true;
+    const mayRenew = action === "keepalive" && outcome.kind !== "failed";
+    held.requests.push({ atNs: startNs, isAlive: isAlive(record), renewedNs: mayRenew ? endNs : 0 });
+  }
+  for (const [lease, atNs] of lastSeenOnKeys(run))
+    leases.get(lease)?.requests.push({ atNs, isAlive: true, renewedNs: 0 });
+  return [...leases.values()];
 }
 
 /** For each lease, the start of the last put or linearizable read of the current revision that found it alive. */
@@ -110,44 +145,114 @@ function lastSeenOnKeys({ operations, lists = [], calls = [] }: LivenessHistory)
 /** An open watch, and its progress requests since the stream's last other record. */
 interface Watch {
   readonly startRevision: number;
+  /** Whether it was cancelled as compacted. */
+  isCompacted: boolean;
   /** `known` is a revision that the store had reached by then. */
   requests: { readonly atNs: number; readonly delivered: number; readonly known: number }[];
+}
+
+interface Stream {
+  /** Null if it has only one watch. */
+  readonly id: number | null;
+  readonly name: string;
+  /** By watcher. */
+  readonly watches: Map<number, Watch>;
+}
+
+interface CarriedStream extends Omit<Stream, "watches"> {
+  readonly watches: readonly (readonly [number, Watch])[];
+  /** The watchers whose open watch is on it. */
+  readonly watchers: readonly number[];
 }
 
 /**
  * Streams that left repeated progress requests unanswered. Go etcd 3.7 answers only if the stream has a watch, and each
  * of its watches is synced and has reached its start revision. A watch that was cancelled as compacted stays unsynced.
  */
-function* unansweredProgress(
-  { header, operations, watchers = [] }: LivenessHistory,
-  health: Health,
-): Iterable<Overdue> {
-  const streams = new Map<number, { readonly name: string; readonly watches: Map<number, Watch> }>();
-  const shared: typeof streams = new Map();
-  let [row, known] = [0, header.initialRevision];
-  for (const { watcher, member, what, atNs, revision, stream: id, compactRevision } of watchers) {
-    if (what === "opened") {
-      const stream = shared.get(id ?? -1) ?? { name: `watcher ${watcher} on ${member}`, watches: new Map() };
-      streams.set(watcher, stream);
-      if (id !== undefined) shared.set(id, stream);
-    }
-    const stream = streams.get(watcher);
+function unansweredProgress({ run, health, carried, report }: Search): Pick<Duties, "streams" | "known"> {
+  const { operations, watchers = [] } = run;
+  const streams = new Streams(carried.streams);
+  let { known } = carried;
+  let row = 0;
+  const endWait = ({ name, watches }: Stream): void => {
+    for (const wait of unanswered(name, [...watches.values()], health)) report(wait);
+    for (const watch of watches.values()) watch.requests = [];
+  };
+  for (const record of watchers) {
+    const { watcher, what, atNs, revision, compactRevision } = record;
+    const stream = streams.of(record);
     if (stream === undefined) continue;
+    const watch = stream.watches.get(watcher);
     if (what === "progress-requested") {
       for (; row < operations.length && operations.endNs.get(row) < atNs; row++)
         if (operations.isOk(row)) known = Math.max(known, operations.revision.get(row));
-      stream.watches.get(watcher)?.requests.push({ atNs, delivered: revision, known });
+      watch?.requests.push({ atNs, delivered: revision, known });
+      if (watch?.requests.length === PROGRESS_REQUESTS_MAX) endWait(stream);
       continue;
     }
-    yield* unanswered(stream.name, [...stream.watches.values()], health);
-    for (const watch of stream.watches.values()) watch.requests = [];
-    if (what === "opened") stream.watches.set(watcher, { startRevision: revision, requests: [] });
+    endWait(stream);
+    if (what === "opened") stream.watches.set(watcher, { startRevision: revision, isCompacted: false, requests: [] });
     else if (what === "closed" && !compactRevision) stream.watches.delete(watcher);
+    else if (what === "closed" && watch !== undefined) watch.isCompacted = true;
   }
-  for (const { name, watches } of new Set(streams.values())) yield* unanswered(name, [...watches.values()], health);
+  if (health.epoch.isLast) {
+    for (const stream of streams.inUse()) endWait(stream);
+    return { streams: [], known };
+  }
+  for (; row < operations.length; row++)
+    if (operations.isOk(row) && operations.endNs.get(row) < health.epoch.untilNs)
+      known = Math.max(known, operations.revision.get(row));
+  return { streams: streams.carried(), known };
 }
 
-function* unanswered(name: string, watches: readonly Watch[], health: Health): Iterable<Overdue> {
+/** Tells which stream each watcher uses. */
+class Streams {
+  readonly #byWatcher = new Map<number, Stream>();
+  readonly #shared = new Map<number, Stream>();
+
+  constructor(carried: readonly CarriedStream[]) {
+    for (const { id, name, watches, watchers } of carried) {
+      const copies = watches.map(([watcher, watch]): [number, Watch] => [
+        watcher,
+        { ...watch, requests: [...watch.requests] },
+      ]);
+      const stream = { id, name, watches: new Map(copies) };
+      for (const watcher of watchers) this.#byWatcher.set(watcher, stream);
+      if (id !== null) this.#shared.set(id, stream);
+    }
+  }
+
+  /** The stream of the next record. Undefined if its watcher has opened no watch. */
+  of({ watcher, member, what, stream: id }: WatcherRecord): Stream | undefined {
+    if (what !== "opened") return this.#byWatcher.get(watcher);
+    const stream = this.#shared.get(id ?? -1) ?? {
+      id: id ?? null,
+      name: `watcher ${watcher} on ${member}`,
+      watches: new Map(),
+    };
+    this.#byWatcher.set(watcher, stream);
+    if (id !== undefined) this.#shared.set(id, stream);
+    return stream;
+  }
+
+  inUse(): ReadonlySet<Stream> {
+    return new Set(this.#byWatcher.values());
+  }
+
+  /** The streams with an open watch, and the latest shared ones without, which may get another. */
+  carried(): CarriedStream[] {
+    const all = [...new Set([...this.#shared.values(), ...this.inUse()])].map((stream) => {
+      const open = [...stream.watches].filter(([, { isCompacted }]) => !isCompacted);
+      const compacted = [...stream.watches].filter(([, { isCompacted }]) => isCompacted).slice(-ENDED_MAX);
+      const watchers = open.map(([watcher]) => watcher).filter((watcher) => this.#byWatcher.get(watcher) === stream);
+      return { ...stream, watches: [...open, ...compacted], watchers };
+    });
+    const idle = all.filter(({ id, watches, watchers }) => id !== null && watches.length > 0 && watchers.length === 0);
+    return [...idle.slice(-ENDED_MAX), ...all.filter(({ watchers }) => watchers.length > 0)];
+  }
+}
+
+function* unanswered(name: string, watches: readonly Watch[], health: Health): Iterable<Wait> {
   const requests = watches[0]?.requests ?? [];
   const all = { startNs: requests[0]?.atNs ?? 0, endNs: requests.at(-1)?.atNs ?? 0 };
   for (const part of healthyParts(health, all, health.graceNs)) {
@@ -162,24 +267,29 @@ function* unanswered(name: string, watches: readonly Watch[], health: Health): I
     const startNs = Math.max(...due.map((own) => own[0]?.atNs ?? 0));
     const endNs = Math.min(...due.map((own) => own.at(-1)?.atNs ?? 0));
     if (number >= PROGRESS_REQUESTS_MIN && health.clocks.slowestNs(startNs, endNs) > health.graceNs)
-      yield late(
-        "progress requests",
-        { startNs, endNs },
-        health.graceNs,
-        `${name} had caught up, but none of ${number} progress requests was answered`,
-      );
+      yield {
+        duty: "progress requests",
+        startNs,
+        endNs,
+        limitNs: health.graceNs,
+        what: `${name} had caught up, but none of ${number} progress requests was answered`,
+      };
   }
 }
 
 /** Waiters whose Lock or Campaign call stayed blocked after a read had shown them first in the wait queue. */
-function* lateHandovers({ locks = [] }: LivenessHistory, health: Health): Iterable<Overdue> {
-  const waits = new Map(locks.filter(isAcquire).map((record) => [record.lease, record]));
+function lateHandovers({ run: { locks = [] }, health, carried, report }: Search): Duties["heads"] {
+  const heads = new Map(carried.heads);
   for (const read of locks) {
-    const wait = waits.get(headOf(read)?.lease ?? "");
-    if (wait === undefined) continue;
-    waits.delete(wait.lease);
-    const what = `lease ${wait.lease} was first in the wait queue of ${wait.name}, but ${wait.member} did not answer its ${wait.action} call`;
-    for (const part of healthyParts(health, { startNs: read.endNs, endNs: wait.endNs }, health.graceNs))
-      yield late("lock handover", part, health.graceNs, what);
+    const lease = headOf(read)?.lease;
+    if (lease !== undefined && !heads.has(lease)) heads.set(lease, read.endNs);
   }
+  for (const { lease, name, member, action, endNs } of locks.filter(isAcquire)) {
+    const startNs = heads.get(lease);
+    if (startNs === undefined) continue;
+    heads.delete(lease);
+    const what = `lease ${lease} was first in the wait queue of ${name}, but ${member} did not answer its ${action} call`;
+    report({ duty: "lock handover", startNs, endNs, limitNs: health.graceNs, what });
+  }
+  return [...heads].slice(-ENDED_MAX);
 }

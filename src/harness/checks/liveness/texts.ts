@@ -5,6 +5,8 @@ import type { Evidence, WaiverName } from "../../model/outcome.ts";
 import { waive } from "../../model/waivers.ts";
 
 const DETAILS_MAX = 20;
+/** The main symptom and the details. */
+export const SYMPTOMS_MAX: number = 1 + DETAILS_MAX;
 
 export function evidence(kind: "liveness" | "warning" | "pass", summary: string): Evidence {
   return { subject: "liveness", kind, summary };

@@ -2,7 +2,7 @@
  * How a run shows that the trigger of a known bug occurred. Many bugs share a symptom, so a bug is never named without
  * this evidence. Two have no entry: 13766 needs only a kill, and 19710 is a bug of the proxy.
  */
-import { LEASE_EXPIRY } from "../../checks/liveness/overdue.ts";
+import { LEASE_EXPIRY } from "../../checks/liveness/waits.ts";
 import { formatTimestamp } from "../../model/format.ts";
 import type { OperationRecord } from "../../model/history.ts";
 import { familyOf, followsDefragment } from "./causes.ts";

@@ -1,0 +1,120 @@
+/** Merges the results of a run's epochs into one of bounded size. */
+import { groupBy } from "../../../base/group-by.ts";
+import type { DoubtCause } from "../../model/doubts.ts";
+import type { CheckResult, Finding, StalenessSummary } from "../../model/verdict.ts";
+import { CHECK_KINDS } from "../catalogue.ts";
+import { earliestOf, Findings, increase } from "../findings.ts";
+import type { Checked } from "../run-checks.ts";
+import { mergeTolerated } from "../tolerated.ts";
+import { worstOf } from "../verdict.ts";
+
+/** The doubts that a later epoch can dispel. Any other means that a violation may have been missed for good. */
+const MISSING_EVIDENCE: readonly (DoubtCause | undefined)[] = ["nothing-to-check", "missing-data"];
+
+/**
+ * Adds the next epoch to the `merged` ones, or to null. Findings, tolerated deviations and staleness are an epoch's
+ * own, and add up. All else describes the run so far, and is taken from `next`.
+ */
+export function mergeEpochs(merged: Checked | null, next: Checked): Checked {
+  const results = groupBy([...(merged?.checks ?? []), ...next.checks], ({ check }) => check);
+  // The window `during` lasts until the last heal, so another fault adds to it what was `after` so far.
+  const hadFault = merged?.afterStartNs !== next.afterStartNs;
+  const staleness = (merged?.staleness ?? []).map(
+    (row): StalenessSummary => (hadFault && row.window === "after" ? { ...row, window: "during" } : row),
+  );
+  return {
+    checks: [...results.values()].map((own) => own.reduce(mergeResults)),
+    silentPhases: next.silentPhases,
+    staleness: mergeStaleness([...staleness, ...next.staleness]),
+    afterStartNs: next.afterStartNs,
+    stretchStaleness: mergeStaleness([...(merged?.stretchStaleness ?? []), ...next.stretchStaleness]),
+    hasSerializableReads: merged?.hasSerializableReads === true || next.hasSerializableReads,
+    readsVerdict: worstOf([merged?.readsVerdict ?? "valid", next.readsVerdict]),
+    liveness: next.liveness,
+  };
+}
+
+function mergeResults(earlier: CheckResult, later: CheckResult): CheckResult {
+  const { verdict, cause, summary } = severityOf(earlier) > severityOf(later) ? earlier : later;
+  const { cause: _cause, unlisted: _unlisted, ...newest } = later;
+  const warnings = later.warnings ?? earlier.warnings;
+  return {
+    ...newest,
+    verdict,
+    ...(cause === undefined ? {} : { cause }),
+    summary,
+    ...mergeFindings(earlier, later),
+    ...(warnings === undefined ? {} : { warnings }),
+    ...mergeTolerated([...(earlier.tolerated ?? []), ...(later.tolerated ?? [])]),
+    tookMs: earlier.tookMs + later.tookMs,
+  };
+}
+
+function severityOf({ verdict, cause }: CheckResult): number {
+  if (verdict === "invalid") return 3;
+  // No waiver covers a check that threw, so no other doubt may replace that one.
+  if (cause === "check-threw") return 2;
+  return verdict === "unknown" && !MISSING_EVIDENCE.includes(cause) ? 1 : 0;
+}
+
+/** The findings of one class become one, as within an epoch. */
+function mergeFindings(
+  earlier: CheckResult,
+  later: CheckResult,
+): Pick<CheckResult, "findings" | "findingsTotal" | "unlisted" | "rules"> {
+  const listed = [...earlier.findings];
+  let findingsTotal = earlier.findingsTotal + later.findingsTotal;
+  for (const finding of later.findings) {
+    const index = earlier.findings.findIndex((other) => other.class !== undefined && other.class === finding.class);
+    if (index === -1) listed.push(finding);
+    else {
+      listed[index] = addOccurrences(listed[index] as Finding, finding);
+      findingsTotal--;
+    }
+  }
+  const all = new Findings();
+  for (const finding of listed) all.addFinding(finding);
+  for (const kind of [...later.findings, ...(earlier.unlisted ?? []), ...(later.unlisted ?? [])]) all.addKind(kind);
+  const known = CHECK_KINDS.find(({ name }) => name === later.check)?.rules ?? [];
+  const rules = known.filter((rule) => earlier.rules?.includes(rule) || later.rules?.includes(rule));
+  const { findings, unlisted } = all.result({ name: later.check, rules }, 0, "valid", "");
+  return {
+    findings,
+    findingsTotal,
+    ...(unlisted === undefined ? {} : { unlisted }),
+    ...(rules.length === 0 ? {} : { rules }),
+  };
+}
+
+function addOccurrences(earlier: Finding, later: Finding): Finding {
+  const sum = (field: "byMember" | "byFault"): Record<string, number> => {
+    const counts = new Map(Object.entries(earlier[field] ?? {}));
+    for (const [name, times] of Object.entries(later[field] ?? {})) increase(counts, name, times);
+    return Object.fromEntries(counts);
+  };
+  const [first = earlier] = earliestOf([earlier, later]);
+  return {
+    ...first,
+    count: (earlier.count ?? 1) + (later.count ?? 1),
+    byMember: sum("byMember"),
+    byFault: sum("byFault"),
+  };
+}
+
+/** One row for each name and member, however often the name recurs. */
+function mergeStaleness<Name extends string>(rows: readonly StalenessSummary<Name>[]): StalenessSummary<Name>[] {
+  const add = (a: StalenessSummary<Name>, b: StalenessSummary<Name>): StalenessSummary<Name> => ({
+    ...a,
+    reads: a.reads + b.reads,
+    stale: a.stale + b.stale,
+    worstNs: Math.max(a.worstNs, b.worstNs),
+    worstRevisions: Math.max(a.worstRevisions, b.worstRevisions),
+    outdated: (a.outdated ?? 0) + (b.outdated ?? 0),
+    worstAgeNs: Math.max(a.worstAgeNs ?? 0, b.worstAgeNs ?? 0),
+  });
+  return [...groupBy(rows, ({ window }) => window).values()].flatMap((ofWindow) =>
+    [...groupBy(ofWindow, ({ member }) => member).values()]
+      .map((own) => own.reduce(add))
+      .sort((a, b) => (a.member < b.member ? -1 : 1)),
+  );
+}

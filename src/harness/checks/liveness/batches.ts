@@ -1,0 +1,256 @@
+/**
+ * Counts the requests of a run's fault-free gaps in batches, and classifies the errors by possible cause. The requests
+ * are the history's operations and the entries of the account. Batches grow coarser with age, so their number does not
+ * depend on the length of a gap.
+ */
+import { partitionPoint } from "../../../base/partition-point.ts";
+import type { Operations } from "../../history/operations.ts";
+import type { Interval, Span } from "../../metrics/intervals.ts";
+import type { SpanSet } from "../../metrics/span-set.ts";
+import { classesOf } from "../../metrics/tally.ts";
+import { type AccountEntry, MIX } from "../../model/account.ts";
+import { isBackpressure, isCompacted, isTimeout } from "../../model/history.ts";
+import type { EpochTimes } from "../epochs/epoch.ts";
+import type { Disruptions } from "./disruptions.ts";
+import { isRefusal, type Stalls } from "./stalls.ts";
+
+/** The windows of a gap begin and end at multiples of this from its start, and no batch that they need crosses one. */
+export const STEP_NS = 30e9;
+/** The length of the longest window. */
+export const WINDOW_STEPS = 6;
+/** The length of a batch that a later epoch may still excuse. */
+const UNSETTLED_SLOT_NS = 1e9;
+/** The limit on the distinct errors of one shape and member in a gap, whose texts the store supplies. */
+const REASONS_MAX = 100;
+/** The errors, besides timeouts and backpressure, that a correct cluster returns when starved of CPU or disk. */
+const UNAVAILABLE = /^(unavailable|cancell?ed):|^not connected$|^unknown: (raft proposal dropped|context canceled)$/;
+const NO_SPACE = /database space exceeded/;
+
+export interface ErrorContext {
+  /** The measured intervals, sorted by time. */
+  readonly intervals: readonly Interval[];
+  readonly disruptions: Disruptions;
+  /** The members whose errors count. Any other belongs to the cluster only while a fault is active. */
+  readonly members: readonly string[];
+  readonly deadlineNs: number;
+  /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
+  readonly hasQuota: boolean;
+  readonly stalls: Stalls;
+  /** The periods around each leader change. */
+  readonly elections: SpanSet;
+  readonly epoch: EpochTimes;
+}
+
+/** The cause of an error. A correct store can produce all but `defect`. */
+export type Cause = "delay" | "drop" | "backpressure" | "unavailable" | "quota" | "defect";
+
+interface ClassifiedError {
+  readonly reason: string;
+  readonly cause: Cause;
+  /** The kind of stall that can explain it; null if none can. */
+  readonly stall: "halt" | "slowdown" | null;
+}
+
+/** How a request ended. `queued` is a success that took over half the deadline. */
+type Result = "ok" | "queued" | "expected" | ClassifiedError;
+
+type Source = Pick<AccountEntry, "workload" | "shape" | "member">;
+
+/** Requests that agree in all but their times, from the earliest start to the latest end. */
+export interface Batch extends Source {
+  readonly result: Result;
+  count: number;
+  startNs: number;
+  endNs: number;
+}
+
+/** A fault-free part of an interval. All slices of a phase that alternates are one gap, since one has few errors. */
+export interface Gap extends Span {
+  readonly interval: Interval;
+  readonly batches: Batch[];
+}
+
+/** Whether nothing can change a gap any more, once the run is settled up to `settledNs`. */
+export function isClosed({ interval, endNs }: Gap, settledNs: number): boolean {
+  return interval.phase.slices === undefined ? endNs < settledNs : settledNs === Number.POSITIVE_INFINITY;
+}
+
+/**
+ * Adds a segment's requests to the `carried` batches in linear time, and returns the gaps that no earlier epoch has
+ * closed. The operations must be sorted by start time.
+ */
+export function countRequests(
+  operations: Operations,
+  account: readonly AccountEntry[],
+  carried: readonly Batch[],
+  context: ErrorContext,
+): readonly Gap[] {
+  const gaps = new Gaps(context);
+  countOperations(operations, gaps, context);
+  for (const entry of account) {
+    const { outcome, reason = "", heldUpBy, count, startNs, endNs } = entry;
+    const series = heldUpBy === "generator" ? null : gaps.seriesOf(entry, startNs, endNs);
+    if (series === null) continue;
+    if (outcome === "ok" || outcome === "expected") series.add(outcome, count, startNs, endNs);
+    else {
+      const cause = outcome === "not-sent" ? "drop" : causeOf(reason, false, context);
+      series.add(classified(reason, cause, entry, context.stalls), count, startNs, endNs);
+    }
+  }
+  for (const batch of carried) {
+    const { result, count, startNs, endNs } = batch;
+    const isSettled = startNs < context.epoch.previousSettledNs;
+    const series = gaps.seriesOf(batch, startNs, isSettled ? startNs : endNs);
+    series?.add(isSettled ? result : reclassified(batch, series, context), count, startNs, endNs);
+  }
+  return gaps.distinct();
+}
+
+function countOperations(operations: Operations, gaps: Gaps, context: ErrorContext): void {
+  const classOf = classesOf(operations);
+  for (let row = operations.length - 1; row >= 0; row--) {
+    const intendedNs = operations.intendedNs.get(row);
+    const startNs = operations.startNs.get(row);
+    const endNs = operations.endNs.get(row);
+    const shape = classOf(row);
+    const member = operations.texts.members.text(operations.member.get(row));
+    const series = gaps.seriesOf({ workload: MIX, shape, member }, intendedNs, endNs);
+    if (series === null) continue;
+    if (operations.isOk(row)) {
+      series.firstSuccessNs = Math.min(endNs, series.firstSuccessNs);
+      series.add(endNs - startNs > context.deadlineNs / 2 ? "queued" : "ok", 1, intendedNs, endNs);
+      continue;
+    }
+    const reason = operations.reason(row);
+    if (shape === "look-back" && isCompacted(reason)) {
+      series.add("expected", 1, intendedNs, endNs);
+      continue;
+    }
+    // A slow member still responds in order. A request that later ones overtook was lost, which only an election
+    // or a halt excuses: after a halt, Go etcd's peer streams time out and drop the proposals on them.
+    const isLost = series.overtakes(startNs, endNs) && !context.elections.touches(startNs, endNs);
+    const cause = causeOf(reason, isLost, context);
+    series.add(classified(reason, cause, { startNs: intendedNs, endNs }, context.stalls), 1, intendedNs, endNs);
+  }
+}
+
+/** The result of an earlier segment's batch, given the successes, elections and stalls that have become known since. */
+function reclassified(batch: Batch, series: Series, context: ErrorContext): Result {
+  const { result, startNs, endNs } = batch;
+  if (typeof result === "string") return result;
+  const isOvertaken = result.cause === "defect" || series.overtakes(startNs, endNs);
+  const isLost = isOvertaken && !context.elections.touches(startNs, endNs);
+  const cause = result.cause === "drop" ? "drop" : causeOf(result.reason, isLost, context);
+  return classified(result.reason, cause, batch, context.stalls);
+}
+
+function causeOf(reason: string, isLost: boolean, { hasQuota }: ErrorContext): Cause {
+  if (hasQuota && NO_SPACE.test(reason)) return "quota";
+  if (isTimeout(reason)) return isLost ? "defect" : "delay";
+  if (isBackpressure(reason)) return "backpressure";
+  return UNAVAILABLE.test(reason) ? "unavailable" : "defect";
+}
+
+function classified(reason: string, cause: Cause, { startNs, endNs }: Span, stalls: Stalls): ClassifiedError {
+  if (!stalls.touches(startNs, endNs) || (cause !== "drop" && isRefusal(reason))) return { reason, cause, stall: null };
+  if (stalls.halts.touches(startNs, endNs)) return { reason, cause, stall: "halt" };
+  return { reason, cause, stall: cause === "defect" ? null : "slowdown" };
+}
+
+interface IndexedGap extends Gap {
+  endNs: number;
+  /** By workload, shape and member. */
+  readonly series: Map<string, Map<string, Map<string, Series>>>;
+}
+
+class Gaps {
+  readonly #context: ErrorContext;
+  /** The fault-free parts of the intervals, sorted by time. */
+  readonly #parts: readonly (Span & { readonly gap: IndexedGap })[];
+
+  constructor(context: ErrorContext) {
+    this.#context = context;
+    const sliced = new Map<string, IndexedGap>();
+    const parts = context.intervals.flatMap((interval) =>
+      context.disruptions.spans.gapsIn(interval).map((span) => {
+        const gap = sliced.get(interval.name) ?? { ...span, interval, batches: [], series: new Map() };
+        gap.endNs = span.endNs;
+        if (interval.phase.slices !== undefined) sliced.set(interval.name, gap);
+        return { ...span, gap };
+      }),
+    );
+    this.#parts = parts.filter(({ gap }) => !isClosed(gap, context.epoch.previousSettledNs));
+  }
+
+  /** The series that a request belongs to; null if it is not measured, or a fault or its member's loss excuses it. */
+  seriesOf({ workload, shape, member }: Source, startNs: number, endNs: number): Series | null {
+    const { disruptions, members, epoch } = this.#context;
+    const part = this.#parts[partitionPoint(this.#parts, (earlier) => earlier.endNs <= startNs)];
+    if (part === undefined || startNs < part.startNs || disruptions.spans.touches(startNs, endNs)) return null;
+    if (!members.includes(member) || endNs >= (disruptions.lostNs.get(member) ?? Number.POSITIVE_INFINITY)) return null;
+    const { gap } = part;
+    const shapes = gap.series.get(workload) ?? put(gap.series, workload, new Map<string, Map<string, Series>>());
+    const byMember = shapes.get(shape) ?? put(shapes, shape, new Map<string, Series>());
+    return byMember.get(member) ?? put(byMember, member, new Series({ workload, shape, member }, gap, epoch));
+  }
+
+  distinct(): readonly Gap[] {
+    return [...new Set(this.#parts.map(({ gap }) => gap))];
+  }
+}
+
+function put<Key, Value>(map: Map<Key, Value>, key: Key, value: Value): Value {
+  map.set(key, value);
+  return value;
+}
+
+/** The requests of one shape to one member in one gap. */
+class Series {
+  /** The earliest success among the operations added so far, which are those that started later. */
+  firstSuccessNs: number = Number.POSITIVE_INFINITY;
+  readonly #source: Source;
+  readonly #gap: Gap;
+  readonly #epoch: EpochTimes;
+  /** The batches by result and slot. */
+  readonly #batches = new Map<string, Map<number, Batch>>();
+  readonly #reasons = new Set<string>();
+
+  constructor(source: Source, gap: Gap, epoch: EpochTimes) {
+    this.#source = source;
+    this.#gap = gap;
+    this.#epoch = epoch;
+  }
+
+  /** Whether a later request succeeded in the first half of this one's wait. */
+  overtakes(startNs: number, endNs: number): boolean {
+    return this.firstSuccessNs < (startNs + endNs) / 2;
+  }
+
+  add(exact: Result, count: number, startNs: number, endNs: number): void {
+    const result = typeof exact === "string" || startNs >= this.#epoch.settledNs ? exact : this.#admit(exact);
+    const key = typeof result === "string" ? result : `${result.cause} ${result.stall} ${result.reason}`;
+    const slots = this.#batches.get(key) ?? put(this.#batches, key, new Map<number, Batch>());
+    const slot = this.#slotOf(startNs);
+    const batch = slots.get(slot);
+    if (batch === undefined) {
+      this.#gap.batches.push(put(slots, slot, { ...this.#source, result, count, startNs, endNs }));
+      return;
+    }
+    batch.count += count;
+    batch.startNs = Math.min(batch.startNs, startNs);
+    batch.endNs = Math.max(batch.endNs, endNs);
+  }
+
+  /** Numbers the unsettled seconds from 1 up and the settled steps from -1 down. What no window needs any more is 0. */
+  #slotOf(startNs: number): number {
+    const offsetNs = startNs - this.#gap.startNs;
+    if (startNs >= this.#epoch.settledNs) return 1 + Math.floor(offsetNs / UNSETTLED_SLOT_NS);
+    const isInWindow = startNs >= this.#epoch.previousSettledNs - WINDOW_STEPS * STEP_NS;
+    return isInWindow ? -1 - Math.floor(offsetNs / STEP_NS) : 0;
+  }
+
+  #admit(error: ClassifiedError): ClassifiedError {
+    if (this.#reasons.size < REASONS_MAX) this.#reasons.add(error.reason);
+    return this.#reasons.has(error.reason) ? error : { ...error, reason: "other errors" };
+  }
+}

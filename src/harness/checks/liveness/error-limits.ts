@@ -1,0 +1,272 @@
+/** Compares error rates with their limits, and keeps what the verdict needs of them once their requests are gone. */
+import { groupBy } from "../../../base/group-by.ts";
+import type { Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
+import { MIX, shapeLabel } from "../../model/account.ts";
+import { formatCount, plural } from "../../model/format.ts";
+import { standardName, WHOLE_RUN } from "../../model/metric.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import type { Threshold } from "../../model/threshold.ts";
+import { WAIVER_LIMITS } from "../../model/waivers.ts";
+import { type ErrorContext, type Gap, isClosed, WINDOW_STEPS } from "./batches.ts";
+import { type ErrorRate, gapRates, windowRates } from "./error-rates.ts";
+import { isRefusal, type Stalls } from "./stalls.ts";
+import { doubt, failure, oneLine, percent, SYMPTOMS_MAX, seconds } from "./texts.ts";
+
+const ERROR_RATE_MAX = 0.05;
+/** Minimum number of errors that can fail a run, whatever the error rate. */
+export const ERRORS_MIN = 10;
+/** A workload may send a shape only a few times, and one election can fail this many without a fault. */
+const STRAY_ERRORS_MAX = 2;
+/**
+ * The length of the windows that look for outages. A closed loop sends so few requests to a hung store that seconds of
+ * successes outweigh minutes of timeouts, so one window must lie entirely within any two minutes.
+ */
+const OUTAGE_STEPS = 3;
+
+/** An error rate above its limit. */
+interface Excess {
+  /** Names the gap, shape and member. Windows overlap, so only one excess of each subject is reported. */
+  readonly subject: string;
+  readonly shape: string;
+  readonly isWindow: boolean;
+  readonly isOfMember: boolean;
+  /** Whether it is within its limit without the errors that the host's stalls explain. */
+  readonly isExcused: boolean;
+  readonly share: number;
+  readonly text: string;
+  /** What follows `text` if this is the main symptom. */
+  readonly remark: string;
+}
+
+/** The fault-free requests of one shape. */
+export interface ShapeSum
+  extends Pick<ErrorRate, "workload" | "shape" | "requests" | "errors" | "overload" | "overQuota"> {
+  /** The errors of the gaps that were above the limit, however few, and how many of them a stall explains. */
+  readonly suspect: number;
+  readonly suspectStarved: number;
+  /** The gap with the most of those errors. */
+  readonly worst: Pick<ErrorRate, "errors" | "reason">;
+}
+
+/** The error rates that have been judged so far. Only `excesses` includes windows, so no request counts twice. */
+export interface JudgedRates {
+  /** The worst first. */
+  readonly excesses: readonly Excess[];
+  readonly shapes: readonly ShapeSum[];
+  /** The errors that would fail the run if the plan did not provoke or allow them. */
+  readonly planned: { readonly symptoms: readonly string[]; readonly count: number };
+  /** The gaps with many errors, and those with any error that a stall explains. */
+  readonly overloaded: readonly Span[];
+  readonly delayed: readonly Span[];
+}
+
+const NONE_JUDGED: JudgedRates = {
+  excesses: [],
+  shapes: [],
+  planned: { symptoms: [], count: 0 },
+  overloaded: [],
+  delayed: [],
+};
+
+interface LimitContext extends Pick<ErrorContext, "disruptions" | "stalls" | "epoch"> {
+  readonly thresholds: readonly Threshold[];
+  readonly cpuSaturation?: readonly Span[] | undefined;
+}
+
+/** Adds the windows and the gaps that settle in this epoch to those of the `earlier` ones. */
+export function judgeRates(
+  gaps: readonly Gap[],
+  context: LimitContext,
+  earlier: JudgedRates = NONE_JUDGED,
+): JudgedRates {
+  const rates = gaps
+    .filter((gap) => isClosed(gap, context.epoch.settledNs))
+    .flatMap(gapRates)
+    .filter(({ member }) => member === null);
+  const planned = rates
+    .filter((rate) => !isOverLimit(rate, context.thresholds))
+    .map((rate) => ({ ...rate, errors: rate.errors + rate.overload + rate.overQuota }))
+    .filter((rate) => exceeds(rate, rate.errors, ERROR_RATE_MAX));
+  const sums = [...earlier.shapes, ...rates.map((rate) => shapeSumOf(rate, context))];
+  return {
+    excesses: worstOf([...earlier.excesses, ...gaps.flatMap((gap) => [...excessesIn(gap, context)])]),
+    shapes: [...groupBy(sums, shapeLabel).values()].map((own) => own.reduce(addSums)),
+    planned: {
+      symptoms: [...earlier.planned.symptoms, ...planned.map(plannedText)].slice(0, SYMPTOMS_MAX),
+      count: planned.reduce((sum, { errors }) => sum + errors, earlier.planned.count),
+    },
+    ...troubledSpans(rates, earlier),
+  };
+}
+
+/** Adds the gaps of these rates to those that were overloaded or delayed. */
+export function troubledSpans(
+  rates: readonly ErrorRate[],
+  earlier: JudgedRates,
+): Pick<JudgedRates, "overloaded" | "delayed"> {
+  const overloaded = rates.filter(
+    ({ member, errors, overload, requests }) =>
+      member === null && errors + overload >= Math.max(ERRORS_MIN, requests * ERROR_RATE_MAX),
+  );
+  return {
+    overloaded: new SpanSet([...earlier.overloaded, ...overloaded]).spans,
+    delayed: new SpanSet([...earlier.delayed, ...rates.filter(({ starved }) => starved > 0)]).spans,
+  };
+}
+
+function* excessesIn(gap: Gap, { thresholds, cpuSaturation = [], stalls, epoch }: LimitContext): Iterable<Excess> {
+  function* among(rates: readonly ErrorRate[], isWindow: boolean, shareMin = 0): Iterable<Excess> {
+    for (const rate of rates) {
+      const share = rate.errors / rate.requests;
+      if (share < shareMin || !isOverLimit(rate, thresholds)) continue;
+      const explained = hangsAlone(rate, rates, stalls) ? rate.halted : rate.starved;
+      yield {
+        subject: `${gap.startNs} ${shapeLabel(rate)} ${rate.member}`,
+        shape: shapeLabel(rate),
+        isWindow,
+        isOfMember: rate.member !== null,
+        isExcused: !isOverLimit(rate, thresholds, rate.errors - explained),
+        share,
+        text: rateText(rate, effectiveLimit(rate, thresholds)),
+        remark: saturationText(rate, cpuSaturation),
+      };
+    }
+  }
+  if (isClosed(gap, epoch.settledNs)) yield* among(gapRates(gap), false);
+  for (const rates of windowRates(gap, OUTAGE_STEPS, epoch)) yield* among(rates, true, WAIVER_LIMITS.hangingShare);
+  for (const rates of windowRates(gap, WINDOW_STEPS, epoch)) yield* among(rates, true);
+}
+
+/** As many as can be shown. Failures come first, so that excused ones never displace them. */
+function worstOf(excesses: readonly Excess[]): Excess[] {
+  const sorted = excesses.toSorted(
+    (a, b) =>
+      Number(a.isExcused) - Number(b.isExcused) ||
+      Number(a.isOfMember) - Number(b.isOfMember) ||
+      Number(a.isWindow) - Number(b.isWindow) ||
+      b.share - a.share,
+  );
+  return [...groupBy(sorted, ({ subject }) => subject).values()]
+    .slice(0, SYMPTOMS_MAX)
+    .map(([worst]) => worst as Excess);
+}
+
+/** A failure, or a doubt if stalls explain every excess; nothing if all rates were within their limits. */
+export function checkRates({ excesses: [worst, ...rest] }: JudgedRates, stalls: Stalls): Evidence[] {
+  if (worst === undefined) return [];
+  const others = rest.filter(({ isOfMember }) => !isOfMember || worst.isOfMember);
+  const symptoms = [worst.text + worst.remark, ...others.map(({ text }) => text)];
+  return [{ ...failure(symptoms, worst.isExcused ? stalls.excuse : null), stuck: worst.shape }];
+}
+
+function shapeSumOf(rate: ErrorRate, { thresholds, disruptions }: LimitContext): ShapeSum {
+  const { workload, shape, requests, errors, overload, overQuota, starved, reason, endNs } = rate;
+  // A fault takes effect a moment before it is recorded, so a few errors just before it prove nothing.
+  const isSuspect = errors / requests > limitOf(rate, thresholds) && !disruptions.spans.touches(endNs, endNs);
+  const suspect = isSuspect ? errors : 0;
+  const suspectStarved = isSuspect ? starved : 0;
+  return {
+    workload,
+    shape,
+    requests,
+    errors,
+    overload,
+    overQuota,
+    suspect,
+    suspectStarved,
+    worst: { errors: suspect, reason },
+  };
+}
+
+function addSums(earlier: ShapeSum, later: ShapeSum): ShapeSum {
+  const sum = { ...(later.worst.errors > earlier.worst.errors ? later : earlier) };
+  for (const field of ["requests", "errors", "overload", "overQuota", "suspect", "suspectStarved"] as const)
+    sum[field] = earlier[field] + later[field];
+  return sum;
+}
+
+/**
+ * Prevents a pass if most of a shape's fault-free requests failed, even when the errors are too few to fail the run. A
+ * hung store gets few requests from a closed loop, which sends the next one only after a timeout.
+ */
+export function mostlyFailing({ shapes }: JudgedRates): Evidence[] {
+  return shapes.flatMap((sum) => {
+    const { workload, requests, suspect, suspectStarved, worst } = sum;
+    if (suspect <= Math.max(requests / 2, workload === MIX ? 0 : STRAY_ERRORS_MAX)) return [];
+    const failed = `${formatCount(suspect)} of ${plural(requests, `${shapeLabel(sum)} request`)} failed with no fault active`;
+    return doubt(
+      suspectStarved === suspect ? "host-stall" : "unresponsive",
+      `Liveness is inconclusive: ${failed}, but fewer than ${ERRORS_MIN} in any interval; ${reasonText(worst)}`,
+    );
+  });
+}
+
+function exceeds(rate: ErrorRate, errors: number, limit: number): boolean {
+  return errors >= ERRORS_MIN && errors / rate.requests > limit;
+}
+
+/** A threshold measures the mix, so for a workload it excuses only the errors that the mix can cause by its load. */
+function effectiveLimit(rate: ErrorRate, thresholds: readonly Threshold[]): number {
+  const isDefective = rate.workload !== MIX && exceeds(rate, rate.defects, ERROR_RATE_MAX);
+  return isDefective ? ERROR_RATE_MAX : limitOf(rate, thresholds);
+}
+
+function isOverLimit(rate: ErrorRate, thresholds: readonly Threshold[], errors = rate.errors): boolean {
+  const limit = effectiveLimit(rate, thresholds);
+  // A threshold bounds the errors of all members together, and lets one member have them all.
+  return (rate.member === null || limit === ERROR_RATE_MAX) && exceeds(rate, errors, limit);
+}
+
+/** Whether nearly all requests of a shape failed while the same members served another. A slow host delays both. */
+function hangsAlone(rate: ErrorRate, rates: readonly ErrorRate[], stalls: Stalls): boolean {
+  const isServed = ({ requests, errors, overload }: ErrorRate): boolean =>
+    requests >= ERRORS_MIN && errors + overload <= requests * ERROR_RATE_MAX;
+  return (
+    rate.errors >= rate.requests * WAIVER_LIMITS.hangingShare &&
+    rates
+      .filter(({ workload, member, startNs }) => workload === MIX && member === rate.member && startNs === rate.startNs)
+      .some((other) => isServed(other) && stalls.isRefutedBy(other.shape, rate))
+  );
+}
+
+/** A run that uses up the CPU is not excused, since a store may waste it. But its user should know. */
+function saturationText(rate: ErrorRate, cpuSaturation: readonly Span[]): string {
+  const share = 1 - new SpanSet(cpuSaturation).freeNs(rate) / (rate.endNs - rate.startNs);
+  if (share < 0.5 || isRefusal(rate.reason)) return "";
+  return `; the run itself saturated the CPU for ${percent(share)} of that time, so the load may be too high for this host`;
+}
+
+/**
+ * The error-rate limit: the default, or a higher one from the plan's thresholds. A lower threshold is enforced
+ * separately.
+ */
+export function limitOf(
+  { workload, shape, interval }: Pick<ErrorRate, "workload" | "shape" | "interval">,
+  thresholds: readonly Threshold[],
+): number {
+  const metrics = [...(workload === MIX ? [shape] : []), "request"].flatMap((what) =>
+    [interval.name, WHOLE_RUN].map((at) => `${what}.${at}.errors`),
+  );
+  const own = thresholds.filter(
+    ({ figure, comparison }) => comparison.startsWith("<") && metrics.includes(standardName(figure)),
+  );
+  return Math.max(ERROR_RATE_MAX, ...own.map(({ limit }) => limit));
+}
+
+function rateText(rate: ErrorRate, limit: number): string {
+  const { member, interval, startNs, endNs, errors, requests } = rate;
+  const what = `${shapeLabel(rate)} requests${member === null ? "" : ` to ${member}`}`;
+  const counts = `${formatCount(errors)} of ${formatCount(requests)}`;
+  const where = `${interval.name} (${seconds(startNs)} to ${seconds(endNs)})`;
+  return `${percent(errors / requests)} of ${what} failed in ${where} with no fault active (${counts}, limit ${percent(limit)}); ${reasonText(rate)}`;
+}
+
+function reasonText({ reason }: Pick<ErrorRate, "reason">): string {
+  return `most frequent error: ${oneLine(reason)}`;
+}
+
+function plannedText(rate: ErrorRate): string {
+  const what = `${formatCount(rate.errors)} of ${plural(rate.requests, `${shapeLabel(rate)} request`)}`;
+  return `${what} failed in ${rate.interval.name}, where the plan provokes or allows that`;
+}

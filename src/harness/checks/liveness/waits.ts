@@ -1,0 +1,98 @@
+/** Decides whether the cluster kept a client waiting for too long, given all that can excuse it. */
+import type { Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
+import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import type { EpochTimes } from "../epochs/epoch.ts";
+import type { MemberClocks } from "../member-clocks.ts";
+import type { JudgedRates } from "./error-limits.ts";
+import type { Stalls } from "./stalls.ts";
+import { failure } from "./texts.ts";
+
+/** The most settled waits that are carried to the next epoch. */
+const KEPT_MAX = 1000;
+
+export const LEASE_EXPIRY = "lease expiry";
+
+/** A period in which something should have happened within `limitNs` of health. */
+export interface Wait extends Span {
+  readonly duty: typeof LEASE_EXPIRY | "progress requests" | "lock handover";
+  readonly limitNs: number;
+  /** What did not happen. */
+  readonly what: string;
+}
+
+export interface Health {
+  /** Faults, recovery times, leader changes and overload. A deadline starts again after each. */
+  readonly unhealthy: SpanSet;
+  /** How long the cluster may take for something that is due. */
+  readonly graceNs: number;
+  /** Deadlines are measured by the slowest of these. */
+  readonly clocks: MemberClocks;
+  readonly epoch: EpochTimes;
+}
+
+/** The healthy parts of `span` that are longer than `limitNs`. */
+export function healthyParts({ unhealthy, clocks }: Health, span: Span, limitNs: number): readonly Span[] {
+  const isLong = ({ startNs, endNs }: Span): boolean => clocks.slowestNs(startNs, endNs) > limitNs;
+  return isLong(span) ? unhealthy.gapsIn(span).filter(isLong) : [];
+}
+
+interface JudgedWaits {
+  /** A failure or a doubt if anything was overdue. */
+  readonly evidence: readonly Evidence[];
+  /** Describes what was overdue in an overloaded gap. */
+  readonly whileOverloaded: readonly string[];
+  /** The waits to judge again in the next epoch, which knows more about the gap that is still open. */
+  readonly kept: readonly Wait[];
+}
+
+/**
+ * Judges the settled waits. One that has gone on replaces its earlier entry in `found`. Deadlines start again after a
+ * gap with many errors, which have their own limit.
+ */
+export function judgeWaits(
+  found: readonly Wait[],
+  health: Health,
+  excuses: Pick<JudgedRates, "overloaded" | "delayed"> & { readonly stalls: Stalls },
+): JudgedWaits {
+  const { stalls } = excuses;
+  const { settledNs } = health.epoch;
+  const overloaded = new SpanSet(excuses.overloaded);
+  const delayed = new SpanSet(excuses.delayed);
+  const withOverload = { ...health, unhealthy: new SpanSet([...health.unhealthy.spans, ...overloaded.spans]) };
+  const isFailure = (part: Wait): boolean => {
+    // Contention that let every request meet its deadline cannot have held up anything for several of them.
+    const stalled = delayed.touches(part.startNs, part.endNs) ? stalls.all : stalls.severe;
+    return stalled.freeNs(part) > part.limitNs;
+  };
+  /** The part that stands for a wait, if it was overdue. */
+  const overduePart = (wait: Wait, given: Health): Wait | undefined => {
+    const parts = healthyParts(given, wait, wait.limitNs).map((span) => ({ ...wait, ...span }));
+    return parts.find(isFailure) ?? parts[0];
+  };
+  const waits = [...new Map(found.map((wait) => [`${wait.startNs} ${wait.what}`, wait])).values()];
+  const judged = waits
+    .filter(({ endNs }) => endNs < settledNs)
+    .map((wait) => {
+      const part = overduePart(wait, withOverload);
+      const { startNs, limitNs } = part ?? wait;
+      return { wait, part, dueNs: startNs + limitNs, fails: part !== undefined && isFailure(part) };
+    })
+    .sort((a, b) => Number(b.fails) - Number(a.fails) || Number(!a.part) - Number(!b.part) || a.dueNs - b.dueNs);
+  const symptoms = judged.flatMap(({ part }) => part ?? []).map(textOf);
+  const [first] = judged;
+  return {
+    evidence: first?.part ? [{ ...failure(symptoms, first.fails ? null : stalls.excuse), stuck: first.part.duty }] : [],
+    whileOverloaded: judged
+      .flatMap(({ wait }) => overduePart(wait, health) ?? [])
+      .filter(({ startNs, endNs }) => overloaded.touches(startNs, endNs))
+      .map(textOf),
+    kept: [...judged.slice(0, KEPT_MAX).map(({ wait }) => wait), ...waits.filter(({ endNs }) => endNs >= settledNs)],
+  };
+}
+
+function textOf({ startNs, endNs, limitNs, what }: Wait): string {
+  const period = `${formatTimestamp(startNs)} to ${formatTimestamp(endNs)}, limit ${formatRoughDuration(limitNs)}`;
+  return `${what} in ${formatRoughDuration(endNs - startNs)} with no fault or election (${period})`;
+}
