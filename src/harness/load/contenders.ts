@@ -42,7 +42,17 @@ export function lockName(prefix: string, index: number | string): string {
 
 export type LocksContext = Pick<
   WorkloadContext,
-  "members" | "network" | "login" | "clock" | "nowNs" | "prng" | "deadlineMs" | "keys" | "recorder" | "accountant"
+  | "members"
+  | "network"
+  | "login"
+  | "clock"
+  | "nowNs"
+  | "prng"
+  | "deadlineMs"
+  | "keys"
+  | "recorder"
+  | "accountant"
+  | "canceller"
 >;
 
 interface Timing {

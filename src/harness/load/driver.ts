@@ -8,8 +8,6 @@ import type { Clock } from "../../env/clock.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
-import { RangeRequest, type RangeResponse } from "../../proto/gen/etcdserverpb.ts";
-import { KV } from "../../proto/gen/rpc.ts";
 import type { LimitOptions } from "../history/limits.ts";
 import type { Operations } from "../history/operations.ts";
 import { Recorder, type RecorderNames } from "../history/recorder.ts";
@@ -22,15 +20,16 @@ import type { Starvation } from "../model/samples.ts";
 import type { Profile } from "../model/store-traits.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { type Calls, NO_LANE, type OutcomeCounts } from "./calls.ts";
+import { newCancellations } from "./cancel/canceller.ts";
 import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
 import { finalReadSource, finalReadsMaxMs, keysPerFinalRead } from "./final-reads.ts";
+import { readInitialRevision } from "./initial-revision.ts";
 import { Keys } from "./keys.ts";
 import { LoadError, type LoadMember, type WorkloadKind } from "./kind.ts";
 import { KUBERNETES } from "./kinds/kubernetes.ts";
 import { KvWorkload, PUT_KIND, UPDATE } from "./kv.ts";
 import { runLanes } from "./loops.ts";
 import { Mix, type MixClient } from "./mix.ts";
-import { reasonOf } from "./outcomes.ts";
 import { type PhaseRun, PhaseRunner } from "./phase-runner.ts";
 import { preloadKeys, preloadPace } from "./preload.ts";
 import { type ProbeResult, type ProbeSettings, probeRecovery } from "./recovery/probe.ts";
@@ -171,6 +170,7 @@ export class LoadDriver {
         keys: plan.keys,
         phases: plan.phases,
         deadlineMs,
+        cancellations: plan.clients.cancel && newCancellations(plan.clients.cancel),
         ordinaryKeys: this.#ordinaryKeys,
         clients,
         phaseSeeds,
@@ -207,6 +207,7 @@ export class LoadDriver {
 
   #phaseRunner(): PhaseRunner {
     const { members, spares = [], plan, leader = async () => null, signal } = this.#options;
+    const pool = this.#pool;
     return new PhaseRunner({
       ...this.#options,
       phases: plan.phases,
@@ -214,7 +215,10 @@ export class LoadDriver {
       leader,
       nowNs: this.#nowNs,
       workloads: this.#workloads,
-      send: (order, stopped) => this.#pool?.run(order, stopped) ?? this.#mix.run({ ...order, signal, stopped }),
+      send: (order, stopped) =>
+        pool === null
+          ? this.#mix.run({ ...order, signal, stopped })
+          : this.#mix.whileCancelling(() => pool.run(order, stopped)),
       successes: () => this.#total("ok"),
       isOver: () => signal.aborted || this.hasCrashed,
     });
@@ -311,8 +315,11 @@ export class LoadDriver {
     return true;
   }
 
-  /** Lets the workloads finish, after the last phase. */
+  /** Reports the cancelled requests and lets the workloads finish, after the last phase. */
   async finish(): Promise<void> {
+    const { canceller } = this.#mix;
+    if (canceller !== undefined && !this.#options.signal.aborted)
+      this.#options.onEvent(canceller.result(this.#nowNs()));
     await this.#workloads.finish();
   }
 
@@ -489,7 +496,8 @@ export class LoadDriver {
     if (unreached.length === 0) await this.#until(left(), () => this.#mix.unconnected.length === 0);
     const missing = new Set([...unreached, ...this.#mix.unconnected]);
     if (missing.size > 0) throw new LoadError(`no connection to ${[...missing].join(", ")} within ${timeoutMs} ms`);
-    this.#initialRevision = await this.#readInitialRevision(left);
+    const { link } = this.#mix.initial[0] as Mix["initial"][0];
+    this.#initialRevision = await readInitialRevision(link, this.#keys, left, this.#options);
     if (plan.keys.preload !== true && !(await this.#startWatchers(left())))
       throw new LoadError(`not all watches were created within ${timeoutMs} ms`);
   }
@@ -500,6 +508,7 @@ export class LoadDriver {
     this.#watchers = startWatchers({
       ...this.#options,
       clients: plan.clients,
+      canceller: this.#mix.canceller,
       requiresLeader: this.#options.profile === "kubernetes" || settingsOf(plan, KUBERNETES) !== null,
       nowNs: this.#nowNs,
       keys: this.#keys,
@@ -531,40 +540,11 @@ export class LoadDriver {
       deadlineMs: plan.clients.deadlineMs,
       keys: this.#keys,
       kv: this.#workload,
+      canceller: this.#mix.canceller,
       recorder: this.recorder,
       watchers: this.#watchers,
       record: this.recordCustom,
     }));
-  }
-
-  /**
-   * Reads the store's revision and verifies that the prefix is empty. Retries, since a cluster that has just started
-   * may fail.
-   */
-  async #readInitialRevision(leftMs: () => number): Promise<number> {
-    const request = RangeRequest.create({
-      key: this.#keys.prefixBytes,
-      rangeEnd: this.#keys.rangeEnd(),
-      countOnly: true,
-    });
-    let reason = "no response";
-    while (leftMs() > 0 && !this.#options.signal.aborted) {
-      const range = await new Promise<RangeResponse | null>((resolve) => {
-        const connection = this.#mix.initial[0]?.link.connection ?? null;
-        if (connection === null) return resolve(null);
-        connection.unary(KV.Range, request, { timeoutMs: leftMs() }, (error, response) => {
-          if (error !== null) reason = reasonOf(error);
-          resolve(response);
-        });
-      });
-      if (range?.header != null) {
-        if (range.count > 0)
-          throw new LoadError(`${range.count} keys already exist under the run's key prefix, which must be empty`);
-        return range.header.revision;
-      }
-      await this.#pause();
-    }
-    throw new LoadError(`cannot read the store's revision: ${reason}`);
   }
 
   async #until(timeoutMs: number, condition: () => boolean): Promise<boolean> {

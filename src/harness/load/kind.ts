@@ -14,6 +14,7 @@ import type { RecordCustom } from "../model/history.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { WorkloadSpec } from "../plan/workloads.ts";
 import type { Accountant } from "./account/accountant.ts";
+import type { Canceller } from "./cancel/canceller.ts";
 import type { Keys } from "./keys.ts";
 import type { KvWorkload } from "./kv.ts";
 import type { Watcher } from "./watch.ts";
@@ -82,6 +83,8 @@ export interface WorkloadContext {
   readonly recorder: Recorder;
   /** @internal Accounts for the workload's requests. `client` and each `Link` with this context use it. */
   readonly accountant: Accountant;
+  /** @internal Cancels requests of `client` and of each `Link` with this context, if the plan says so. */
+  readonly canceller?: Canceller | undefined;
   /** The plan's watchers, assigned to the members round-robin. */
   readonly watchers: readonly Watcher[];
   readonly onEvent: (event: RunEvent) => void;

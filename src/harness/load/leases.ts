@@ -16,6 +16,7 @@ import { Lease } from "../../proto/gen/rpc.ts";
 import type { Recorder } from "../history/recorder.ts";
 import type { LeaseRecord } from "../model/history.ts";
 import type { Accountant } from "./account/accountant.ts";
+import type { Canceller } from "./cancel/canceller.ts";
 import { KeepAliveStream } from "./keepalive.ts";
 import { LoadError, type LoadMember } from "./kind.ts";
 import { Link } from "./link.ts";
@@ -68,6 +69,7 @@ export interface LeasesOptions {
   readonly prng: Prng;
   readonly recorder: Recorder;
   readonly accountant: Accountant;
+  readonly canceller?: Canceller | undefined;
   /** Stops the grants and the final TimeToLive requests. */
   readonly signal: AbortSignal;
   /** Timeout for `open`. Default: 10 s plus 1 ms per lease. */
@@ -139,7 +141,7 @@ export class Leases {
 
   private constructor(options: LeasesOptions) {
     this.#options = options;
-    const { plan, network, clock, prng, deadlineMs, login, accountant } = options;
+    const { plan, network, clock, prng, deadlineMs, login, accountant, canceller } = options;
     const members = chosen(options);
     const link = ({ address, scheme = "http" }: LoadMember) => ({
       network,
@@ -148,6 +150,7 @@ export class Leases {
       clock,
       login,
       accountant,
+      canceller,
       prng: prng.fork(),
     });
     this.#members = members;

@@ -6,6 +6,8 @@ import type { StreamAddress, StreamNetwork } from "../../env/streams.ts";
 import { GrpcConnection } from "../../grpc/connection.ts";
 import type { Accountant } from "./account/accountant.ts";
 import { AccountedChannel } from "./account/channel.ts";
+import type { Canceller } from "./cancel/canceller.ts";
+import { cancelling } from "./cancel/channel.ts";
 
 const BACKOFF_FIRST_MS = 20;
 const BACKOFF_MAX_MS = 1000;
@@ -26,6 +28,8 @@ export interface LinkOptions {
   readonly login?: Login | undefined;
   /** Accounts for every request on the connection. Absent for the operation mix, whose history does. */
   readonly accountant?: Accountant | undefined;
+  /** Absent if no request is to be cancelled in flight. */
+  readonly canceller?: Canceller | undefined;
   /** Called each time a connection becomes ready. */
   readonly opened?: (connection: Connection) => void;
 }
@@ -81,8 +85,9 @@ export class Link {
   }
 
   #wrap(connection: GrpcConnection): Connection {
-    const { login, clock, accountant, address } = this.#options;
-    const channel = login === undefined ? connection : new LoggedInChannel(connection, login, clock);
+    const { login, clock, accountant, canceller, address } = this.#options;
+    const loggedIn = login === undefined ? connection : new LoggedInChannel(connection, login, clock);
+    const channel = cancelling(loggedIn, canceller);
     return accountant === undefined ? channel : new AccountedChannel(channel, accountant, address);
   }
 

@@ -1,6 +1,7 @@
 /** One thread's part of the operation mix: its clients' connections, and its share of each phase. */
 
 import { assert } from "../../base/assert.ts";
+import { namedPrng } from "../../base/named-prng.ts";
 import { Prng } from "../../base/prng.ts";
 import type { Login } from "../../client/login.ts";
 import type { Clock } from "../../env/clock.ts";
@@ -10,6 +11,7 @@ import type { OperationLog } from "../history/recorder.ts";
 import { isIdle, type Phase, type Plan } from "../model/plan.ts";
 import type { Profile } from "../model/store-traits.ts";
 import { Calls, IN_FLIGHT_MAX, NO_LANE } from "./calls.ts";
+import { type Cancellations, Canceller } from "./cancel/canceller.ts";
 import { clientPicker, type LoadClient } from "./clients.ts";
 import { type KeyPicker, keyPicker } from "./keys.ts";
 import type { LoadMember } from "./kind.ts";
@@ -33,6 +35,7 @@ export interface MixClient {
 /** The plain data from which every thread derives the same schedule. */
 export interface MixPlan extends Pick<Plan, "keys" | "phases"> {
   readonly deadlineMs: number;
+  readonly cancellations?: Cancellations | undefined;
   readonly profile?: Profile | undefined;
   /** The number of keys that the mix uses: all but those that workloads reserve. */
   readonly ordinaryKeys: number;
@@ -72,6 +75,8 @@ export interface PhaseOrder extends Pick<LoopOptions, "phase" | "signal" | "stop
 
 export class Mix {
   readonly calls: Calls;
+  /** This thread's, which its workloads use too. Absent if the plan cancels no requests. */
+  readonly canceller: Canceller | undefined;
   /** This thread's clients of the initial members. The first are one for each member, in order. */
   readonly initial: readonly (LoadClient & {
     readonly number: number;
@@ -93,10 +98,20 @@ export class Mix {
     this.#options = options;
     this.#pick = keyPicker(plan.ordinaryKeys, plan.keys.distribution);
     this.#phasePrngs = plan.phaseSeeds.map((seed) => new Prng(seed));
+    const cancelPrng = namedPrng(plan.phaseSeeds[0] ?? 0, `cancel ${options.share.index}`);
+    this.canceller = plan.cancellations && new Canceller(plan.cancellations, clock, cancelPrng);
     this.#clients = plan.clients.map(({ member: { name, address, scheme = "http" }, isSpare, turn, seed }, number) => {
       if (!ownsTurn(turn)) return null;
       const login = logins[turn % logins.length];
-      const link = new Link({ network, address, scheme, clock, prng: new Prng(seed), login });
+      const link = new Link({
+        network,
+        address,
+        scheme,
+        clock,
+        prng: new Prng(seed),
+        login,
+        canceller: this.canceller,
+      });
       return { number, member: name, isSpare, link, login };
     });
     this.initial = this.#clients.flatMap((client) => (client === null || client.isSpare ? [] : [client]));
@@ -122,7 +137,12 @@ export class Mix {
 
   /** Runs this thread's share of a phase. Resolves with the number of dropped requests when none is in flight. */
   run(order: PhaseOrder): Promise<number> {
-    return this.#run(order, this.#options.plan.phases[order.phase], this.calls);
+    return this.whileCancelling(() => this.#run(order, this.#options.plan.phases[order.phase], this.calls));
+  }
+
+  /** Runs a phase's load, during which this thread cancels requests if the plan says so. */
+  whileCancelling(load: () => Promise<number>): Promise<number> {
+    return this.canceller?.during(load) ?? load();
   }
 
   /** Runs a variant of one of the plan's phases on the same connections, and records it apart from the history. */

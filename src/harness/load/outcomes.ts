@@ -1,8 +1,19 @@
 /** Classifies a gRPC error as a definite failure or an unknown outcome (Jepsen's :fail and :info). */
 import { hadNoEffect, textOf } from "../../client/errors.ts";
-import { type GrpcError, StatusCode } from "../../grpc/status.ts";
+import { GrpcError, StatusCode } from "../../grpc/status.ts";
+import { CANCELLED_REASON } from "../model/history.ts";
 
 export const NO_SPACE_MESSAGE = "etcdserver: mvcc: database space exceeded";
+
+/**
+ * The error of a request that `clients.cancel` cancelled. Its sender did not ask for that, so it has the code of a lost
+ * connection, which every workload and the client library already handle.
+ */
+export class CancelledInFlight extends GrpcError {
+  constructor(reached: boolean) {
+    super(StatusCode.UNAVAILABLE, CANCELLED_REASON, reached);
+  }
+}
 
 /** Whether the error is "database space exceeded". Such a write may still have taken effect: see `NoSpaceTracker`. */
 export function lacksSpace({ code, message }: GrpcError): boolean {
@@ -18,6 +29,7 @@ export function outcomeOf(error: GrpcError): "failed" | "unknown" {
 
 /** Formats an error for the history: the status code's name, then the message. */
 export function reasonOf(error: GrpcError): string {
+  if (error instanceof CancelledInFlight) return CANCELLED_REASON;
   return `${CODE_NAMES.get(error.code) ?? `code ${error.code}`}: ${error.message}`;
 }
 

@@ -5,6 +5,7 @@ import type { StreamNetwork } from "../../env/streams.ts";
 import { type RecoveryFailure, WATCHERS } from "../model/account.ts";
 import type { Plan } from "../model/plan.ts";
 import { Accountant } from "./account/accountant.ts";
+import type { Canceller } from "./cancel/canceller.ts";
 import type { LoadMember } from "./kind.ts";
 import { type WatchedKeys, Watcher, type WatcherOptions } from "./watch.ts";
 
@@ -16,6 +17,7 @@ interface WatchersOptions
   readonly members: readonly LoadMember[];
   readonly clients: Plan["clients"];
   readonly network: StreamNetwork;
+  readonly canceller?: Canceller | undefined;
   readonly requiresLeader: boolean;
   /** Forked for each watcher's connection. */
   readonly linkPrng: Prng;
@@ -26,7 +28,7 @@ interface WatchersOptions
 
 /** Starts the watchers. The caller must close them. */
 export function startWatchers(options: WatchersOptions): Watcher[] {
-  const { members, clients, network, linkPrng, prng, loginOf, ...common } = options;
+  const { members, clients, network, linkPrng, prng, loginOf, canceller, ...common } = options;
   const { clock, nowNs, keys, recorder, profile } = common;
   const { deadlineMs } = clients;
   const accountant = new Accountant({ account: recorder.account, workload: WATCHERS, members, nowNs, deadlineMs });
@@ -41,7 +43,7 @@ export function startWatchers(options: WatchersOptions): Watcher[] {
       ...common,
       watcher,
       member,
-      link: { network, address, scheme, clock, prng: linkPrng.fork(), login: loginOf(connection), accountant },
+      link: { network, address, scheme, clock, prng: linkPrng.fork(), login: loginOf(connection), accountant, canceller },
       // On each member, every second watcher covers only half of the keys. Overall, every second one requests
       // `prev_kv`.
       range: randomKeys() ?? (Math.floor(watcher / members.length) % 2 === 0 ? "all" : "half"),

@@ -86,7 +86,7 @@ export class Workloads {
   }
 
   #connect(name: string, context: Omit<WorkloadContext, "client" | "keyPrefix">): EtcdClient {
-    const { members, network, clock, prng, deadlineMs, login, accountant } = context;
+    const { members, network, clock, prng, deadlineMs, login, accountant, canceller } = context;
     const member = members.find((each) => each.name === name);
     if (member === undefined)
       throw new Error(`no member is named ${name}; the members are ${members.map((each) => each.name).join(", ")}`);
@@ -100,7 +100,7 @@ export class Workloads {
       timeoutMs: deadlineMs,
       pinned: true,
       user: login,
-      ...accountedBy(accountant),
+      ...accountedBy(accountant, canceller),
     });
     this.#clients.push(client);
     return client;

@@ -18,6 +18,7 @@ import { SeriesTallies } from "./series.ts";
 import { type MeasuredRequest, type PeriodTally, requestsOf } from "./tally.ts";
 import { TimelineTallies } from "./timeline.ts";
 import { SuccessCounts } from "./warm-up.ts";
+import { CANCELLED_REASON } from "../model/history.ts";
 
 /** What the plan says about a run's metrics. */
 export interface SamplesSettings {
@@ -67,6 +68,7 @@ export class RunTallies {
     for (let row = 0; row < operations.length; row++) {
       const request = requestAt(row);
       this.latestStartNs = Math.max(this.latestStartNs, request.startNs);
+      if (request.outcome !== "ok" && operations.reason(row) === CANCELLED_REASON) continue;
       this.series.add(request);
       this.timeline.add(request);
       this.recovery.add(request);

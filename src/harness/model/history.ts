@@ -114,6 +114,9 @@ export const DEADLINE_REASON = "no answer by the deadline";
 /** The reason recorded for a request that was due while there was no connection to its member. */
 export const NOT_CONNECTED_REASON = "not connected";
 
+/** The reason recorded for a request that `clients.cancel` cancelled. It counts as neither a success nor an error. */
+export const CANCELLED_REASON = "cancelled in flight by the client";
+
 /** Whether a recorded reason is a timeout: the client's deadline, gRPC's, or etcd's own "request timed out". */
 export function isTimeout(reason: string): boolean {
   return reason === DEADLINE_REASON || /deadline exceeded|request timed out/.test(reason);

@@ -247,7 +247,20 @@ interface ClientPlan {
    * main thread.
    */
   readonly workers?: number | undefined;
+  /** Default: no request is cancelled before its deadline. */
+  readonly cancel?: CancelPlan | undefined;
 }
+
+/** Which requests the clients cancel in flight. */
+export interface CancelPlan {
+  /** The share of all requests that are cancelled unless their response comes first. */
+  readonly percent: number;
+  /** The longest time from sending such a request to cancelling it. */
+  readonly withinMs: number;
+}
+
+/** Most requests must be left to their deadline, or a store that hangs would show no timeouts. */
+export const CANCEL_PERCENT_MAX = 25;
 
 export const WATCH_STARTS = ["next", "oldest"] as const;
 /**

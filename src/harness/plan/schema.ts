@@ -4,6 +4,7 @@ import { SLICES_MAX, SLICES_MIN } from "../model/alternation.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import {
   DEFAULT_EPOCHS,
+  CANCEL_PERCENT_MAX,
   DEFAULT_KEYS,
   IDLE,
   MEMBERS_MAX,
@@ -187,6 +188,18 @@ const keysSchema = z.strictObject({
     .optional(),
 });
 
+const cancelSchema = z
+  .strictObject({
+    percent: z
+      .number()
+      .positive()
+      .max(CANCEL_PERCENT_MAX)
+      .default(10)
+      .describe("The share of requests that are cancelled unless their response comes first."),
+    within: duration.prefault("10ms").describe("The longest time from sending such a request to cancelling it."),
+  })
+  .transform(({ percent, within }) => ({ percent, withinMs: within }));
+
 const clientFields = z.strictObject({
   connectionsPerMember: count(CONNECTIONS_MAX).default(1).describe("Connections to each member. They never fail over."),
   deadline: duration.prefault("2s").describe("The request timeout. A write that times out has an unknown outcome."),
@@ -215,6 +228,7 @@ const clientFields = z.strictObject({
   workers: count(WORKERS_MAX)
     .describe("Threads that send the operation mix, each with a connection to every member. Default: 1.")
     .optional(),
+  cancel: cancelSchema.describe("Cancels random requests of every workload in flight. Default: none.").optional(),
 });
 
 const clientsSchema = withKeyAliases(clientFields, { rewatchEvery: "watchAgainEvery" }).transform(

@@ -9,7 +9,7 @@ import type { Interval, Span } from "../../metrics/intervals.ts";
 import type { SpanSet } from "../../metrics/span-set.ts";
 import { classesOf } from "../../metrics/tally.ts";
 import { type AccountEntry, MIX } from "../../model/account.ts";
-import { isBackpressure, isCompacted, isTimeout } from "../../model/history.ts";
+import { CANCELLED_REASON, isBackpressure, isCompacted, isTimeout } from "../../model/history.ts";
 import type { EpochTimes } from "../epochs/epoch.ts";
 import type { Disruptions } from "./disruptions.ts";
 import { isRefusal, type Stalls } from "./stalls.ts";
@@ -88,6 +88,7 @@ export function countRequests(
   const gaps = new Gaps(context);
   countOperations(operations, gaps, context);
   for (const entry of account) {
+    if (entry.reason === CANCELLED_REASON) continue;
     const { outcome, reason = "", heldUpBy, count, startNs, endNs } = entry;
     const series = heldUpBy === "generator" ? null : gaps.seriesOf(entry, startNs, endNs);
     if (series === null) continue;
@@ -109,6 +110,8 @@ export function countRequests(
 function countOperations(operations: Operations, gaps: Gaps, context: ErrorContext): void {
   const classOf = classesOf(operations);
   for (let row = operations.length - 1; row >= 0; row--) {
+    // Counting a cancelled request even as a success would dilute the error rate of the others.
+    if (!operations.isOk(row) && operations.reason(row) === CANCELLED_REASON) continue;
     const intendedNs = operations.intendedNs.get(row);
     const startNs = operations.startNs.get(row);
     const endNs = operations.endNs.get(row);

@@ -22,13 +22,18 @@ import type {
 } from "../../../proto/gen/etcdserverpb.ts";
 import { Election, Lease, Watch } from "../../../proto/gen/rpc.ts";
 import type { KnownShape } from "../../model/account.ts";
+import type { Canceller } from "../cancel/canceller.ts";
+import { cancelling } from "../cancel/channel.ts";
+import { observedStream } from "../observed-stream.ts";
 import type { Accountant, OpenRequest } from "./accountant.ts";
 
 const ENDED_EARLY = new GrpcError(StatusCode.UNAVAILABLE, "the stream ended without a response");
 
-/** The option of an `EtcdClient` that has `accountant` account for its requests. */
-export function accountedBy(accountant: Accountant): Pick<ClientOptions, "wrapChannel"> {
-  return { wrapChannel: (channel, { address }) => new AccountedChannel(channel, accountant, address) };
+/** The option of an `EtcdClient` that has `accountant` account for its requests, and `canceller` cancel some. */
+export function accountedBy(accountant: Accountant, canceller?: Canceller): Pick<ClientOptions, "wrapChannel"> {
+  return {
+    wrapChannel: (channel, { address }) => new AccountedChannel(cancelling(channel, canceller), accountant, address),
+  };
 }
 
 export class AccountedChannel implements Calls {
@@ -84,26 +89,10 @@ export class AccountedChannel implements Calls {
         handler.closed(error);
       },
     });
-    return {
-      send(request) {
-        requests.sent(request);
-        return stream.send(request);
-      },
-      sendEncoded(request) {
-        requests.sent(method.request.decode(request));
-        return stream.sendEncoded(request);
-      },
-      cancel() {
-        requests.abandon();
-        stream.cancel();
-      },
-      end: () => stream.end(),
-      pause: () => stream.pause(),
-      resume: () => stream.resume(),
-      get queuedBytes() {
-        return stream.queuedBytes;
-      },
-    };
+    return observedStream(stream, method, {
+      sending: (request) => requests.sent(request),
+      cancelling: () => requests.abandon(),
+    });
   }
 
   close(): void {

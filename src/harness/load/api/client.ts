@@ -31,7 +31,7 @@ import {
 
 export type ApiContext = Pick<
   WorkloadContext,
-  "network" | "clock" | "prng" | "login" | "recorder" | "nowNs" | "deadlineMs" | "accountant"
+  "network" | "clock" | "prng" | "login" | "recorder" | "nowNs" | "deadlineMs" | "accountant" | "canceller"
 >;
 
 type Unsuccessful = Exclude<CallRecord["outcome"], { kind: "ok" }>;

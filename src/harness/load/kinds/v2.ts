@@ -3,6 +3,7 @@
 import { Agent, request as httpRequest, type IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
 import { z } from "zod";
+import { CANCELLED_REASON } from "../../model/history.ts";
 import {
   V2_OPERATION,
   type V2Operation,
@@ -153,6 +154,7 @@ class V2Registers implements Workload {
     const { host, port } = address;
     const call = httpRequest({ host, port, method, path: `${DIRECTORY}/${key}?${query}`, agent: this.#agent });
     const timer = this.#context.clock.after(timeoutMs, () => call.destroy(new Error("deadline exceeded")));
+    const cancellation = this.#context.canceller?.schedule(() => call.destroy(new Error(CANCELLED_REASON)));
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
         call.on("response", resolve).on("error", reject).end();
@@ -162,6 +164,7 @@ class V2Registers implements Workload {
       return { kind: "unknown", reason: error instanceof Error ? error.message : String(error) };
     } finally {
       timer.cancel();
+      cancellation?.cancel();
     }
   }
 }

@@ -36,6 +36,7 @@ export type RecipeContext = Pick<
   | "network"
   | "clock"
   | "accountant"
+  | "canceller"
 >;
 
 /** The prefix of all keys that a session holds: locks, elections and the service. */
@@ -87,7 +88,7 @@ export class RecipeClient {
       prng,
       timeoutMs,
       user,
-      ...accountedBy(context.accountant),
+      ...accountedBy(context.accountant, context.canceller),
     });
     this.keys = this.#etcd.namespace(context.keyPrefix);
   }

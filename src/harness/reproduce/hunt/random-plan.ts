@@ -6,7 +6,15 @@ import { namedPrng } from "../../../base/named-prng.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { randomSettings } from "../../faults/random-settings.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
-import { isFileTarget, LEASE_EXPIRED, memberCount, NEEDS_SNAPSHOT, type Plan, roleOf } from "../../model/plan.ts";
+import {
+  CANCEL_PERCENT_MAX,
+  isFileTarget,
+  LEASE_EXPIRED,
+  memberCount,
+  NEEDS_SNAPSHOT,
+  type Plan,
+  roleOf,
+} from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { PlanError } from "../../plan/error.ts";
 import { parsePlan } from "../../plan/plan.ts";
@@ -127,6 +135,7 @@ function randomLoad(draw: Draw, phaseMs: number): Written & { readonly phases: r
       connectionsPerMember: draw.integer(1, 8),
       // A short deadline makes clients cancel requests that the members are working on.
       deadline: draw.chance(0.15) ? draw.duration(50, 300) : draw.duration(500, 2000),
+      ...randomCancel(draw, ratePerSecond),
       ...randomWatchers(draw, count, bytes * ratePerSecond),
       // An application may not be able to log in.
       ...draw.sometimes({ users: draw.integer(1, 3) }, isEtcd && !isFileTarget(plan.target) && !plan.apps ? 0.15 : 0),
@@ -155,6 +164,12 @@ function randomMix(draw: Draw, isEtcd: boolean): Partial<Record<OperationClass, 
     ...(draw.chance(0.4) ? draw.some(classes, 2) : []),
   ];
   return Object.fromEntries(chosen.map((name) => [name, draw.integer(1, 5)]));
+}
+
+/** A lighter load might have no request cancelled in time. */
+function randomCancel(draw: Draw, ratePerSecond: number): Written {
+  const cancel = { percent: draw.integer(5, CANCEL_PERCENT_MAX), within: draw.duration(2, 200) };
+  return draw.sometimes({ cancel }, ratePerSecond >= 30 ? 0.3 : 0);
 }
 
 function randomWatchers(draw: Draw, keys: number, bytesPerSecond: number): Written {

@@ -9,7 +9,12 @@ import { measuredIntervals } from "../../../../src/harness/metrics/intervals.ts"
 import { readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
 import type { AccountEntry, RecoveryFailure } from "../../../../src/harness/model/account.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
-import { DEADLINE_REASON, FINAL_PHASE, type OperationRecord } from "../../../../src/harness/model/history.ts";
+import {
+  CANCELLED_REASON,
+  DEADLINE_REASON,
+  FINAL_PHASE,
+  type OperationRecord,
+} from "../../../../src/harness/model/history.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { anomaliesOf } from "../../../../src/harness/reproduce/trials/failure.ts";
@@ -117,6 +122,15 @@ const fault = (from: number, to: number): RunEvent[] => [
 ];
 const starved = (from: number, to: number) => [{ startNs: from * S, endNs: to * S, resource: "cpu" } as const];
 const refused = (member: string, second: number): RunEvent => ({ atNs: second * S, kind: "member-refused", member });
+
+test("cancelled requests are no errors, and do not dilute the timeouts of the others", () => {
+  const cancelled = (i: number) => i % 4 === 0 && CANCELLED_REASON;
+  const entry = { workload: "api", shape: "put", member: "n1", count: 100, startNs: S, endNs: 2 * S };
+  const account = [{ ...entry, outcome: "unknown", reason: CANCELLED_REASON } as const];
+  assert.equal(kindOf({ put: (_, __, i) => cancelled(i), account }), "pass");
+  // These are 6 % of the requests that were left alone, but under 5 % of all.
+  assert.equal(kindOf({ put: (_, __, i) => cancelled(i) || (i < 72 && DEADLINE_REASON) }), "liveness");
+});
 
 test("a failure is exit code 1 and names class, interval, rate, count and the most frequent error", () => {
   const { records, events, liveness } = runOf({ put: (_, __, i) => i % 20 > 0 && (i < 100 ? NO_LEADER : INTERNAL) });
