@@ -11,6 +11,7 @@ import { PlanError } from "../harness/plan/error.ts";
 import { asRunError, RunError } from "../harness/run/error.ts";
 import {
   diskNeeds,
+  kindOf,
   memberFlags,
   otherTargets,
   spareCount,
@@ -162,6 +163,8 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
     const extended = await planWith("inject", [...prepareFor, fault]);
     const planned = extended.plan.faults.at(-1) as PlannedFault;
     const { kind } = planned.fault;
+    if (kindOf(kind, extended.registry)?.addsMembers !== undefined)
+      throw new PlanError(`inject: ${kind} changes the members for good, but this cluster's endpoints are fixed`);
     if (!isDeepStrictEqual(launchNeedsOf(extended), launchNeedsOf(launched)))
       throw new PlanError(`inject: ${kind} affects how members are started; list it in launchCluster's prepareFor`);
     refuseImpossible({ ...extended, found: held.session.cluster.builds, withoutLoad: true });

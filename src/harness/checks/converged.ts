@@ -5,6 +5,7 @@ import type { RunEvent } from "../model/events.ts";
 import { exemptMembers } from "../model/exempt.ts";
 import { plural } from "../model/format.ts";
 import { FINAL_PHASE } from "../model/history.ts";
+import { finalMembers } from "../model/membership.ts";
 import type { Finding } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { type Epoch, WHOLE_HISTORY } from "./epochs/epoch.ts";
@@ -40,8 +41,9 @@ export const CONVERGED: ModelCheckKind = {
     epoch.carry(written);
     const { last, count: checked } = written;
     const unread = written.unread.length;
-    const exempt = exemptMembers(events, header.members);
-    const members = header.members.filter((member) => !exempt.includes(member));
+    const remaining = finalMembers(header.members, events);
+    const exempt = exemptMembers(events, remaining);
+    const members = remaining.filter((member) => !exempt.includes(member));
     const findings: Finding[] = [];
     const doubt = !epoch.isLast
       ? "the run has not ended"

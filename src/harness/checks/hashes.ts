@@ -4,6 +4,7 @@ import { Operations } from "../history/operations.ts";
 import { exemptMembers } from "../model/exempt.ts";
 import { plural } from "../model/format.ts";
 import { compactionOf, hashesDiverge } from "../model/hashes.ts";
+import { finalMembers } from "../model/membership.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { WHOLE_HISTORY } from "./epochs/epoch.ts";
@@ -50,8 +51,9 @@ export const HASHES: CheckKind = {
     for (const { members, text, atNs } of readings.slice(earlier.readings))
       if (hashesDiverge(members)) findings.add(`members hold different data: ${text}`, [], atNs);
     if (findings.total > 0) return findings.result(HASHES, writes, "valid", "Members hold different data.");
-    const exempt = exemptMembers(events, header.members);
-    const members = header.members.filter((member) => !exempt.includes(member));
+    const remaining = finalMembers(header.members, events);
+    const exempt = exemptMembers(events, remaining);
+    const members = remaining.filter((member) => !exempt.includes(member));
     if (members.length === 0) return findings.result(HASHES, writes, "valid", NO_QUORUM);
     const unresponsive = members.filter((member) => (last.members[member] ?? null) === null);
     const compactions = new Set(

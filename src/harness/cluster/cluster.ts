@@ -66,8 +66,13 @@ export function allProcessNames(cluster: LaunchedCluster): readonly string[] {
   return [...(cluster.roles?.values() ?? [cluster])].flatMap(allMemberNames);
 }
 
-/** The names of the members that the cluster was launched with, which excludes spares. */
-export function initialMemberNames({
+/** The names of the members that the cluster was launched with, including any that have been removed since. */
+export function initialMemberNames({ members, launched }: Pick<Cluster, "members" | "launched">): readonly string[] {
+  return launched?.reconfiguration?.initial ?? members.map(({ name }) => name);
+}
+
+/** The names of the current members, except the spares among them, which leave again when their fault ends. */
+export function lastingMemberNames({
   members,
   spares,
 }: Pick<LaunchedCluster, "members" | "spares">): readonly string[] {
@@ -152,6 +157,18 @@ export interface Isolator {
   readonly isCutOff: (member: string) => Promise<boolean>;
 }
 
+/** Keeps a cluster's `members` and `spares` in step with membership changes that are not undone. */
+export interface Reconfiguration {
+  /** The names of the members at the launch. */
+  readonly initial: readonly string[];
+  /** Makes a spare that has joined an ordinary member. */
+  adopt(spare: string): void;
+  /** While a member is leaving, its clean exit is planned, and it is not asked for its status. A crash still counts. */
+  setLeaving(member: string, isLeaving: boolean): void;
+  /** Terminates a removed member for good, and drops it from `members` and `spares`. */
+  retire(member: string): Promise<void>;
+}
+
 /** A launched or disposable cluster, into which faults can be injected. Methods fail for an unknown member name. */
 export interface LaunchedCluster extends Cluster {
   /** The HTTP API of the Toxiproxy between the members. `clientProxy` and `peerProxy` (proxies.ts) name its proxies. */
@@ -167,6 +184,10 @@ export interface LaunchedCluster extends Cluster {
   /** Absent unless one of the plan's faults has `usesInstruments`. */
   readonly instruments?: MemberInstruments | undefined;
   readonly spares: readonly SpareMember[];
+  /** @internal Absent if the members are fixed. */
+  readonly reconfiguration?: Reconfiguration;
+  /** @internal The members' names by ID, as far as they are known. A fault that adds a member enters it here. */
+  readonly nameOfId?: Map<bigint, string>;
   /** The processes of each role as a cluster of their own, by the role's name. This cluster is one of them. */
   readonly roles?: ReadonlyMap<string, LaunchedCluster>;
   /** What precedes n1, n2 and so on in the members' names, such as "database-". Default: nothing. */

@@ -4,7 +4,14 @@ import { assert } from "../../base/assert.ts";
 import { authority } from "../../base/authority.ts";
 import { Prng } from "../../base/prng.ts";
 import { type ProcessUsage, processUsage } from "../host/pid.ts";
-import type { ClusterBuilds, ClusterMember, LaunchedCluster, MemberExit, SpareMember } from "./cluster.ts";
+import type {
+  ClusterBuilds,
+  ClusterMember,
+  LaunchedCluster,
+  MemberExit,
+  Reconfiguration,
+  SpareMember,
+} from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
 import { enableAuth } from "./enable-auth.ts";
 import { type Host, throwIfExited } from "./host.ts";
@@ -45,7 +52,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   readonly disks: H["disks"];
   readonly failpoints: LaunchedCluster["failpoints"];
   readonly instruments: LaunchedCluster["instruments"];
-  readonly spares: readonly SpareMember[];
+  spares: readonly SpareMember[];
   readonly #role: LaunchRole;
   readonly #options: ClusterOptions;
   readonly #owner: ClusterOwner<H>;
@@ -134,6 +141,27 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
       }));
   }
 
+  get reconfiguration(): Reconfiguration {
+    const dropSpare = (member: string): void => {
+      this.spares = this.spares.filter(({ name }) => name !== member);
+    };
+    return {
+      initial: this.#all.filter(({ isSpare }) => !isSpare).map(({ name }) => name),
+      adopt: dropSpare,
+      setLeaving: (member, isLeaving) => {
+        this.member(member).supervisor.removalExpected = isLeaving;
+        if (isLeaving) this.leaving.add(member);
+        else this.leaving.delete(member);
+      },
+      retire: async (member) => {
+        await this.terminate(member);
+        this.member(member).supervisor.abandon();
+        this.#roster.delete(member);
+        dropSpare(member);
+      },
+    };
+  }
+
   get roles(): ReadonlyMap<string, LaunchedCluster> {
     return this.#owner.roles;
   }
@@ -207,7 +235,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   }
 
   async removeSpare(spare: string): Promise<void> {
-    // Clients and checks rely on the initial members staying in the roster.
+    // Clients and checks expect any other member to stay until an event says otherwise.
     if (!this.spares.some(({ name }) => name === spare)) throw new Error(`${spare} is not a spare member`);
     this.#roster.delete(spare);
     await this.terminate(spare);

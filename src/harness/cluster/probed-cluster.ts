@@ -12,7 +12,9 @@ export abstract class ProbedCluster {
   abstract readonly members: readonly { readonly name: string }[];
   readonly #probes: ReadonlyMap<string, MemberProbe>;
   /** Member names by member ID, learned from the members' status responses. */
-  readonly #nameOfId = new Map<bigint, string>();
+  readonly nameOfId: Map<bigint, string> = new Map();
+  /** Go etcd panics on a Status request after its removal (etcd-io/etcd#21966), which would hide every other result. */
+  protected readonly leaving: Set<string> = new Set();
 
   /** `endpoints` maps the name of every member and spare to its direct client URL. */
   constructor(endpoints: ReadonlyMap<string, string>, prng: Prng, options: ProbeOptions) {
@@ -32,7 +34,7 @@ export abstract class ProbedCluster {
     let newest: MemberStatus | null = null;
     for (const status of Object.values(statuses))
       if (status !== null && status.leaderId !== 0n && status.term > (newest?.term ?? -1)) newest = status;
-    const member = newest === null ? undefined : this.#nameOfId.get(newest.leaderId);
+    const member = newest === null ? undefined : this.nameOfId.get(newest.leaderId);
     return newest === null || member === undefined ? null : { member, term: newest.term };
   }
 
@@ -69,8 +71,8 @@ export abstract class ProbedCluster {
   }
 
   async #status(probe: MemberProbe, name: string): Promise<MemberStatus | null> {
-    const status = await probe.status();
-    if (status !== null) this.#nameOfId.set(status.memberId, name);
+    const status = this.leaving.has(name) ? null : await probe.status();
+    if (status !== null) this.nameOfId.set(status.memberId, name);
     return status;
   }
 

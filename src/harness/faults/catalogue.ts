@@ -28,6 +28,7 @@ import { PARTITION } from "./kinds/partition.ts";
 import { PAUSE } from "./kinds/pause.ts";
 import { POWER_LOSS } from "./kinds/power-loss.ts";
 import { QUOTA } from "./kinds/quota.ts";
+import { RECONFIGURE } from "./kinds/reconfigure.ts";
 import { REPLACE_MEMBER } from "./kinds/replace-member.ts";
 import { RESET_CONNECTIONS } from "./kinds/reset-connections.ts";
 import { REVOKE_LEASE } from "./kinds/revoke-lease.ts";
@@ -95,6 +96,7 @@ const LATER_KINDS: readonly FaultKind[] = [
   DELAY_LOCKS,
   KILL_AT_LOCK,
   PAUSE_AT_LOCK,
+  RECONFIGURE,
 ].map(withProfileCheck);
 
 /** Every built-in fault, including a nemesis that chooses among the others. */

@@ -38,6 +38,7 @@ export class FaultController {
     signal: AbortSignal,
     load: () => Promise<void>,
   ): Promise<readonly FaultResult[]> {
+    this.#triggers.faultNames = planned.map(({ name }) => name);
     const whole = planned.filter(
       ({ atMs, durationMs, after, until }) =>
         (after ?? until) === undefined && atMs === 0 && durationMs === phase.durationMs,
@@ -80,11 +81,11 @@ export class FaultController {
     const { name, after, atMs, durationMs } = planned;
     // A trigger can fire at any time, so a triggered fault ends with the load at the latest.
     const until = after === undefined ? signal : AbortSignal.any([signal, over]);
-    if (after !== undefined) await this.#triggers.next(after, until);
+    const triggerMember = after === undefined ? undefined : await this.#triggers.next(after, until);
     await sleep(atMs, until);
     if (until.aborted) return this.#missed(name, after, signal);
     const sinceNs = this.#options.nowNs();
-    const injection = await this.begin(planned, signal);
+    const injection = await Injection.begin({ ...planned, triggerMember }, this.#options, signal);
     if (planned.until === undefined) await sleep(durationMs, until);
     else if (planned.until === NEEDS_SNAPSHOT) await injection.lastUntil(leaveBehind);
     else if (planned.until === LEASE_EXPIRED)

@@ -4,7 +4,7 @@ import type { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import type { Applications } from "../cluster/applications.ts";
 import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
-import type { FaultMetric, RunEvent, Unverified } from "../model/events.ts";
+import type { FaultMetric, MembershipChange, RunEvent, Unverified } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Fault, PlannedFault } from "../model/plan.ts";
@@ -30,6 +30,8 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   diskNeeds?(settings: Partial<Settings>): DiskNeeds;
   /** The number of members that the fault may add. `settings` may be empty, as for `memberFlags`. */
   spares?(settings: Partial<Settings>): number;
+  /** @internal For a fault that changes the members for good, which no nemesis repeats: how many it adds. */
+  addsMembers?(settings: Settings): number;
   /** Whether the fault needs `cluster.failpoints`. `settings` may be empty, as for `memberFlags`. */
   usesFailpoints?(settings: Partial<Settings>): boolean;
   /** Whether the fault needs `cluster.instruments`. `settings` may be empty, as for `memberFlags`. */
@@ -53,6 +55,8 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
 export interface FaultContext {
   /** The name of this fault in the plan, unique in the run. */
   readonly name: string;
+  /** The member that the fault's `after` event concerned. Absent if there is none, or if it is unknown. */
+  readonly triggerMember?: string | undefined;
   /** How long the fault is planned to last. */
   readonly durationMs: number;
   /** Aborted when the run is interrupted. From then on the fault only needs to be undone. */
@@ -85,6 +89,8 @@ export interface FaultContext {
   recordRefusal(member: string, reason: string | null): void;
   /** Records that members reported different hashes, for the `hashes` check. */
   recordDivergence(members: MemberHashes, text: string): void;
+  /** @internal Records a lasting change of the members, which clients and checks then follow. */
+  recordMembership(change: MembershipChange): void;
   /** Records the lock sites at which the fault has acted. */
   recordSites(sites: readonly string[]): void;
   /** Records round-trip times to the members, in nanoseconds. */

@@ -30,7 +30,9 @@ export interface InjectionOptions
 }
 
 /** A planned fault without its schedule, which is up to the caller. */
-export interface Injected extends Pick<PlannedFault, "name" | "fault" | "durationMs" | "role"> {
+export interface Injected
+  extends Pick<PlannedFault, "name" | "fault" | "durationMs" | "role">,
+    Pick<FaultContext, "triggerMember"> {
   /** Counts from 1 after a fault's first occurrence, so that each makes its own random choices. */
   readonly repetition?: number;
 }
@@ -136,7 +138,7 @@ export class Injection {
     return { cause: "no-effect", reason };
   }
 
-  async #inject({ fault, durationMs, repetition }: Injected): Promise<void> {
+  async #inject({ fault, durationMs, repetition, triggerMember }: Injected): Promise<void> {
     const kind = this.#options.kinds.find(({ name }) => name === fault.kind);
     assert(kind !== undefined, "a validated plan names only registered faults", { fault });
     const { cluster, apps, topology, toxiproxy, putLarge, seed, nowNs, newestChange, record } = this.#options;
@@ -146,6 +148,7 @@ export class Injection {
       this.#context = {
         name,
         durationMs,
+        triggerMember,
         cluster,
         apps,
         topology,
@@ -174,6 +177,7 @@ export class Injection {
           }),
         recordDivergence: (members, text) =>
           record({ atNs: nowNs(), kind: "observed", check: "hashes", members, text }),
+        recordMembership: (change) => record({ atNs: nowNs(), ...change }),
         recordSites: (sites) => record({ atNs: nowNs(), kind: "lock-sites", fault: name, sites }),
         recordRoundTrips: (when, membersNs) =>
           record({ atNs: nowNs(), kind: "round-trips", fault: name, when, membersNs }),

@@ -295,6 +295,16 @@ export class Recorder {
     this.operations.fail(id, endNs, outcome, reason);
   }
 
+  /** The number of the operation mix's first client of `member`. */
+  firstClientOf(member: string): number {
+    return this.#names.clients.indexOf(this.#names.members.indexOf(member));
+  }
+
+  /** Attributes a watcher's further records to `member`. */
+  placeWatcher(watcher: number, member: string): void {
+    this.#watcherMembers[watcher] = this.operations.texts.members.code(member);
+  }
+
   /** Adds a watcher on `member`, and returns its id. The ids continue after those of the plan's watchers. */
   addWatcher(member: string): number {
     return this.#watcherMembers.push(this.operations.texts.members.code(member)) - 1;

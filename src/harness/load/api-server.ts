@@ -54,9 +54,8 @@ interface ApiServerOptions {
   readonly profile?: Profile | undefined;
   /** The index of this API server. Only the first one grants leases. */
   readonly index: number;
+  /** The member to which `link` currently leads. */
   readonly member: string;
-  /** The client number under which its transactions are recorded: that of a client of the same member. */
-  readonly client: number;
   readonly link: Omit<LinkOptions, "opened">;
   readonly clock: Clock;
   readonly nowNs: () => number;
@@ -264,10 +263,10 @@ export class ApiServer {
 
   /** Like `CompactKey.claim`, on a key that lists and watches cover. */
   async #claimLastKey(connection: Connection): Promise<Claim | null> {
-    const { keys, client, nowNs, recorder, kv, deadlineMs } = this.#options;
+    const { keys, member, nowNs, recorder, kv, deadlineMs } = this.#options;
     const key = keys.count - 1;
     const startNs = nowNs();
-    const id = recorder.begin(this.#phase, client, UPDATE, key, startNs, startNs);
+    const id = recorder.begin(this.#phase, recorder.firstClientOf(member), UPDATE, key, startNs, startNs);
     const result = await new Promise<TxnResponse | GrpcError>((resolve) => {
       const operation = { kind: UPDATE, key, id, target: "version" } as const;
       kv.transact(connection, operation, { timeoutMs: deadlineMs }, (error, response) =>

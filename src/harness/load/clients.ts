@@ -6,8 +6,8 @@ import type { ClientPicker } from "./loops.ts";
 
 export interface LoadClient {
   readonly member: string;
-  /** The client's member is a spare, which belongs to the cluster for at most a part of the run. */
-  readonly isSpare: boolean;
+  /** Whether the client's member currently belongs to the cluster, and not just for the time of a fault. */
+  isLasting(): boolean;
   readonly link: Pick<Link, "connection">;
 }
 
@@ -17,9 +17,9 @@ export function routesByRole({ ask = "any" }: Pick<Phase, "ask">): boolean {
 }
 
 /**
- * Picks round-robin among the clients that the phase's `via` allows, or among all if `leader` is null. A spare's client
- * without a connection is replaced by an initial member's: a member that has not joined is not an outage. The
- * clients of other threads are null.
+ * Picks round-robin among the clients that the phase's `via` allows, or among all if `leader` is null. A member that
+ * has not joined or has left is not an outage, so a lasting member's client takes its turn. The clients of other
+ * threads are null.
  */
 export function clientPicker(
   clients: readonly (LoadClient | null)[],
@@ -30,13 +30,13 @@ export function clientPicker(
   const leads = (client: number): boolean => clients[client]?.member === leader;
   const of = leader === null ? null : { any: all, leader: all.filter(leads), follower: all.filter((i) => !leads(i)) };
   const fitting = OPERATION_CLASSES.map((one) => of?.[typeof ask === "string" ? ask : (ask[one] ?? "any")] ?? all);
-  const initial = fitting.map((candidates) => candidates.filter((client) => clients[client]?.isSpare === false));
+  const isLasting = (client: number): boolean => clients[client]?.isLasting() === true;
   return (kind, index) => {
     const candidates = fitting[kind] as readonly number[];
     const client = candidates[index % candidates.length] as number;
-    const { isSpare, link } = clients[client] as LoadClient;
-    if (!isSpare || link.connection !== null) return client;
-    const instead = initial[kind] as readonly number[];
+    const { link } = clients[client] as LoadClient;
+    if (link.connection !== null || isLasting(client)) return client;
+    const instead = (candidates.some(isLasting) ? candidates : all).filter(isLasting);
     return instead[index % instead.length] ?? client;
   };
 }

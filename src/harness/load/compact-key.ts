@@ -13,7 +13,6 @@ const encoder = new TextEncoder();
 
 interface CompactKeyOptions {
   readonly member: string;
-  readonly client: number;
   readonly recorder: Recorder;
   readonly nowNs: () => number;
   readonly deadlineMs: number;
@@ -39,7 +38,8 @@ export class CompactKey {
    * record has only the branch and the revision, because such stores leave the key's revisions out of the result.
    */
   claim(connection: Connection, target: number): Promise<Claim | null> {
-    const { member, client, recorder, nowNs, deadlineMs } = this.#options;
+    const { member, recorder, nowNs, deadlineMs } = this.#options;
+    const client = recorder.firstClientOf(member);
     const startNs = nowNs();
     const record = recorder.reserve(startNs);
     const [key, value, version] = [encoder.encode(KEY), String(target), this.#version];

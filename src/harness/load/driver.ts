@@ -33,6 +33,7 @@ import { Mix, type MixClient } from "./mix.ts";
 import { type PhaseRun, PhaseRunner } from "./phase-runner.ts";
 import { preloadKeys, preloadPace } from "./preload.ts";
 import { type ProbeResult, type ProbeSettings, probeRecovery } from "./recovery/probe.ts";
+import { Roster } from "./roster.ts";
 import { WHOLE } from "./schedule.ts";
 import { Values } from "./values.ts";
 import type { Watcher } from "./watch.ts";
@@ -52,7 +53,7 @@ const LARGE_IN_FLIGHT_MAX = 2;
 
 export interface LoadOptions extends LimitOptions {
   readonly members: readonly LoadMember[];
-  /** Members that may join later. They get operations while they respond, but no watchers, workloads or final reads. */
+  /** Members that may join later. They get operations while they respond. See `Roster` for those that stay. */
   readonly spares?: readonly LoadMember[];
   /** The plan, including each workload's settings under the workload's name. */
   readonly plan: Pick<Plan, "keys" | "clients" | "phases" | "topology"> & Readonly<Record<string, unknown>>;
@@ -96,6 +97,8 @@ interface LoadProgress extends Readonly<OutcomeCounts> {
  */
 export class LoadDriver {
   readonly recorder: Recorder;
+  /** It must be told of the events that change the members. */
+  readonly roster: Roster;
   readonly #options: LoadOptions;
   readonly #names: RecorderNames;
   readonly #keys: Keys;
@@ -143,6 +146,7 @@ export class LoadDriver {
     const isSecure = members.some(({ scheme }) => scheme === "https");
     assert(workers === 1 || !isSecure || options.tls !== undefined, "workers get the settings for TLS");
     this.#options = options;
+    this.roster = new Roster(members, spares, options.network);
     this.#keys = new Keys(plan.keys);
     this.#linkPrng = prng.fork();
     const phaseSeeds = plan.phases.map(() => prng.forkSeed());
@@ -151,7 +155,7 @@ export class LoadDriver {
       0,
     );
     this.#ordinaryKeys = plan.keys.count - ownKeys;
-    const clients = [...this.#clientsOf(members, false), ...this.#clientsOf(spares, true)];
+    const clients = [...this.#clientsOf(members), ...this.#clientsOf(spares)];
     const all = [...members, ...spares];
     this.#names = {
       members: all.map(({ name }) => name),
@@ -225,10 +229,15 @@ export class LoadDriver {
   }
 
   /** Every worker needs a connection to every member, since a phase may send to only one of them. */
-  #clientsOf(members: readonly LoadMember[], isSpare: boolean): MixClient[] {
+  #clientsOf(members: readonly LoadMember[]): MixClient[] {
     const { connectionsPerMember, workers = 1 } = this.#options.plan.clients;
     return Array.from({ length: Math.max(connectionsPerMember, workers) }, (_, turn) =>
-      members.map((member) => ({ member, isSpare, turn, seed: this.#linkPrng.forkSeed() })),
+      members.map((member) => ({
+        member,
+        lastingFlag: this.roster.flagOf(member),
+        turn,
+        seed: this.#linkPrng.forkSeed(),
+      })),
     ).flat();
   }
 
@@ -270,7 +279,7 @@ export class LoadDriver {
       count: this.#ordinaryKeys,
       values: new Values(plan.keys.valueBytes),
       workload: this.#workload,
-      clients: this.#mix.initial.slice(0, members.length),
+      clients: this.#mix.lasting.slice(0, members.length),
       ...preloadPace(plan, profile, isShared),
     });
     this.#pool?.shareKeyStates();
@@ -342,10 +351,10 @@ export class LoadDriver {
    */
   async finalReads(
     idleMs: number,
-    through: readonly string[] = this.#options.members.map(({ name }) => name),
+    through: readonly string[] = this.roster.members.map(({ name }) => name),
   ): Promise<PhaseRun> {
     const { members, plan, clock, signal } = this.#options;
-    const included = members.map(({ name }) => through.includes(name));
+    const clients = through.map((name) => this.#mix.clientOf(name).number);
     const maxMs = finalReadsMaxMs(plan.keys, through.length);
     const deadline = new ProgressDeadline({ startMs: clock.monotonicMs(), idleMs, maxMs });
     const isExpired = (): boolean => {
@@ -355,7 +364,7 @@ export class LoadDriver {
     };
     const perRead = this.#hasLargeValues ? 1 : keysPerFinalRead(plan.keys);
     if (perRead > 1) this.#workload.resizeRanges(perRead);
-    const source = finalReadSource(this.#keys.count, included, isExpired, perRead);
+    const source = finalReadSource(this.#keys.count, clients, isExpired, perRead);
     // The plan's deadline may be too short for any response, and these reads must succeed.
     this.#calls.deadlineNs = Math.max(this.#calls.deadlineNs, FINAL_DEADLINE_NS);
     return this.#phases.measure(FINAL_PHASE, idleMs, async (stopped) => {
@@ -378,18 +387,19 @@ export class LoadDriver {
    * after `idleMs` without an event. Returns whether all watchers have caught up.
    */
   watchersCaughtUp(idleMs: number, down: readonly string[] = [], options: CatchUpOptions = {}): Promise<boolean> {
-    const { members, clock, signal } = this.#options;
-    const isDown = (watcher: number): boolean => down.includes((members[watcher % members.length] as LoadMember).name);
+    const { clock, signal } = this.#options;
+    const isDown = (watcher: number): boolean => down.includes((this.#watchers[watcher] as Watcher).member);
     const fence = (watchers: readonly number[]): Promise<void> => this.#fence(watchers);
     return waitForWatchers(this.#watchers, { ...options, idleMs, clock, signal, isDown, fence });
   }
 
   /** Puts the first key of each of these watchers, through its own member, and waits for the outcomes. */
   async #fence(watchers: readonly number[]): Promise<void> {
-    const { members, plan, profile } = this.#options;
+    const { plan, profile } = this.#options;
     // A compare-and-swap may fail, but it then learns the key's revision for the next fence.
     const kind = profile === "kubernetes" ? UPDATE : PUT_KIND;
-    const clientOfKey = new Map(watchers.map((i) => [(this.#watchers[i] as Watcher).firstKey, i % members.length]));
+    const lagging = watchers.map((i) => this.#watchers[i] as Watcher);
+    const clientOfKey = new Map(lagging.map(({ firstKey, member }) => [firstKey, this.#mix.clientOf(member).number]));
     for (const [key, client] of clientOfKey)
       if (key < this.#ordinaryKeys && this.#calls.hasCapacity)
         this.#calls.begin(plan.phases.length, client, kind, key, null, NO_LANE);
@@ -418,8 +428,8 @@ export class LoadDriver {
 
   /** Runs the recovery probe through these members, on connections of the mix. Call `endWorkloads` first. */
   probeRecovery(through: readonly string[], settings: ProbeSettings): Promise<ProbeResult> {
-    const { members, profile = "etcd", logins } = this.#options;
-    const linked = members.map((member, i) => ({ ...member, link: (this.#mix.initial[i] as Mix["initial"][0]).link }));
+    const { profile = "etcd", logins } = this.#options;
+    const linked = this.roster.members.map((member) => ({ ...member, link: this.#mix.clientOf(member.name).link }));
     return probeRecovery({
       ...this.#options,
       ...settings,
@@ -496,7 +506,7 @@ export class LoadDriver {
     if (unreached.length === 0) await this.#until(left(), () => this.#mix.unconnected.length === 0);
     const missing = new Set([...unreached, ...this.#mix.unconnected]);
     if (missing.size > 0) throw new LoadError(`no connection to ${[...missing].join(", ")} within ${timeoutMs} ms`);
-    const { link } = this.#mix.initial[0] as Mix["initial"][0];
+    const { link } = this.#mix.lasting[0] as Mix["lasting"][0];
     this.#initialRevision = await readInitialRevision(link, this.#keys, left, this.#options);
     if (plan.keys.preload !== true && !(await this.#startWatchers(left())))
       throw new LoadError(`not all watches were created within ${timeoutMs} ms`);
@@ -507,6 +517,8 @@ export class LoadDriver {
     const { plan } = this.#options;
     this.#watchers = startWatchers({
       ...this.#options,
+      members: this.roster.endpoints,
+      network: this.roster.network,
       clients: plan.clients,
       canceller: this.#mix.canceller,
       requiresLeader: this.#options.profile === "kubernetes" || settingsOf(plan, KUBERNETES) !== null,
@@ -532,6 +544,9 @@ export class LoadDriver {
     const { plan, workloads, leader = async () => null } = this.#options;
     await this.#workloads.open(plan, workloads, () => ({
       ...this.#options,
+      members: this.roster.endpoints,
+      network: this.roster.network,
+      resolve: this.roster.resolve,
       login: this.#loginOf(0),
       operator: this.#options.logins?.operator,
       leader,

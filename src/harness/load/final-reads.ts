@@ -19,16 +19,16 @@ export function keysPerFinalRead(keys: KeySpace): number {
 }
 
 /**
- * Reads `keys` keys through each member whose entry in `included` is true, until `isExpired` returns true. A member's
- * index is also the number of its first client. With `perRead` above 1, the reads are ranges of that size.
+ * Reads `keys` keys through each of `clients`, which has one client's number for each member, until `isExpired` returns
+ * true. With `perRead` above 1, the reads are ranges of that size.
  */
 export function finalReadSource(
   keys: number,
-  included: readonly boolean[],
+  clients: readonly number[],
   isExpired: () => boolean,
   perRead = 1,
 ): LaneSource {
-  const nextKey = included.map((isIncluded) => (isIncluded ? 0 : keys));
+  const nextKey = clients.map(() => 0);
   return {
     client: 0,
     kind: perRead === 1 ? GET_LINEARIZABLE : RANGE_KIND,
@@ -39,7 +39,7 @@ export function finalReadSource(
       for (let offset = 0; offset < nextKey.length; offset++) {
         const member = (lane + offset) % nextKey.length;
         if ((nextKey[member] as number) >= keys) continue;
-        this.client = member;
+        this.client = clients[member] as number;
         this.key = nextKey[member] as number;
         nextKey[member] = this.key + perRead;
         return true;

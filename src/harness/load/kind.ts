@@ -47,7 +47,10 @@ export interface WorkloadKind<Settings = unknown> extends WorkloadSpec<Settings>
 
 /** What a workload may use. */
 export interface WorkloadContext {
+  /** The initial members. Once one is removed for good, its `address` leads to another, whose `name` it then has. */
   readonly members: readonly LoadMember[];
+  /** @internal The member that one of `members` stands for now, for a client that does not use `network`. */
+  readonly resolve?: (member: LoadMember) => LoadMember;
   /** The API that the store offers. Default: etcd. */
   readonly profile?: Profile | undefined;
   /** The current leader's name, or null if none is known. */

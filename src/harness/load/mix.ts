@@ -25,7 +25,8 @@ import type { Values } from "./values.ts";
 /** A client of the mix: one connection, pinned to one member. */
 export interface MixClient {
   readonly member: LoadMember;
-  readonly isSpare: boolean;
+  /** See `Roster.flagOf`. */
+  readonly lastingFlag: Uint8Array;
   /** Its position among its member's clients, which selects its user and its worker. */
   readonly turn: number;
   /** Seeds its backoff. */
@@ -73,19 +74,19 @@ export interface PhaseOrder extends Pick<LoopOptions, "phase" | "signal" | "stop
   readonly partMs?: number | undefined;
 }
 
+interface LinkedClient extends LoadClient {
+  readonly number: number;
+  readonly link: Link;
+  readonly login: Login | undefined;
+}
+
 export class Mix {
   readonly calls: Calls;
   /** This thread's, which its workloads use too. Absent if the plan cancels no requests. */
   readonly canceller: Canceller | undefined;
-  /** This thread's clients of the initial members. The first are one for each member, in order. */
-  readonly initial: readonly (LoadClient & {
-    readonly number: number;
-    readonly link: Link;
-    readonly login: Login | undefined;
-  })[];
   readonly #options: MixOptions;
   /** All clients by number; null for those of other threads. */
-  readonly #clients: readonly (Mix["initial"][number] | null)[];
+  readonly #clients: readonly (LinkedClient | null)[];
   readonly #pick: KeyPicker;
   readonly #phasePrngs: readonly Prng[];
   /** The operations of each closed-loop phase that has begun. */
@@ -100,21 +101,22 @@ export class Mix {
     this.#phasePrngs = plan.phaseSeeds.map((seed) => new Prng(seed));
     const cancelPrng = namedPrng(plan.phaseSeeds[0] ?? 0, `cancel ${options.share.index}`);
     this.canceller = plan.cancellations && new Canceller(plan.cancellations, clock, cancelPrng);
-    this.#clients = plan.clients.map(({ member: { name, address, scheme = "http" }, isSpare, turn, seed }, number) => {
-      if (!ownsTurn(turn)) return null;
-      const login = logins[turn % logins.length];
-      const link = new Link({
-        network,
-        address,
-        scheme,
-        clock,
-        prng: new Prng(seed),
-        login,
-        canceller: this.canceller,
-      });
-      return { number, member: name, isSpare, link, login };
-    });
-    this.initial = this.#clients.flatMap((client) => (client === null || client.isSpare ? [] : [client]));
+    this.#clients = plan.clients.map(
+      ({ member: { name, address, scheme = "http" }, lastingFlag, turn, seed }, number) => {
+        if (!ownsTurn(turn)) return null;
+        const login = logins[turn % logins.length];
+        const link = new Link({
+          network,
+          address,
+          scheme,
+          clock,
+          prng: new Prng(seed),
+          login,
+          canceller: this.canceller,
+        });
+        return { number, member: name, isLasting: () => Atomics.load(lastingFlag, 0) === 1, link, login };
+      },
+    );
     this.calls = this.#newCalls(options);
   }
 
@@ -130,9 +132,21 @@ export class Mix {
     });
   }
 
-  /** The initial members to which one of this thread's clients has no connection. */
+  /** This thread's clients of the lasting members. Until those change, the first are one for each member, in order. */
+  get lasting(): readonly LinkedClient[] {
+    return this.#clients.flatMap((client) => (client?.isLasting() === true ? [client] : []));
+  }
+
+  /** This thread's first client of `member`. */
+  clientOf(member: string): LinkedClient {
+    const found = this.#clients.find((client) => client?.member === member);
+    assert(found != null, "every thread has a client of each member", { member });
+    return found;
+  }
+
+  /** The lasting members to which one of this thread's clients has no connection. */
   get unconnected(): readonly string[] {
-    return [...new Set(this.initial.flatMap(({ member, link }) => (link.connection === null ? [member] : [])))];
+    return [...new Set(this.lasting.flatMap(({ member, link }) => (link.connection === null ? [member] : [])))];
   }
 
   /** Runs this thread's share of a phase. Resolves with the number of dropped requests when none is in flight. */
@@ -179,7 +193,7 @@ export class Mix {
   putLarge(phase: number): void {
     const { plan, values } = this.#options;
     const number = this.#largePuts++;
-    const client = this.initial[number % this.initial.length] as Mix["initial"][number];
+    const client = this.lasting[number % this.lasting.length] as LinkedClient;
     values.writesLarge = true;
     this.calls.begin(phase, client.number, PUT_KIND, number % plan.ordinaryKeys, null, NO_LANE);
     values.writesLarge = false;

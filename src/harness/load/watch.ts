@@ -31,6 +31,7 @@ const decoder = new TextDecoder();
 
 export interface WatcherOptions {
   readonly watcher: number;
+  /** The member to which `link` currently leads. */
   readonly member: string;
   readonly link: Omit<LinkOptions, "opened">;
   readonly clock: Clock;
@@ -173,7 +174,8 @@ export class Watcher {
   }
 
   #watch(connection: Connection): void {
-    const { prevKv, start, link, profile } = this.#options;
+    const { prevKv, start, link, profile, recorder, watcher, member } = this.#options;
+    recorder.placeWatcher(watcher, member);
     const startRevision = this.#startRevision();
     const token = link.login?.token;
     if (start !== "next") this.#isRestarting = true;

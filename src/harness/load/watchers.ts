@@ -38,12 +38,24 @@ export function startWatchers(options: WatchersOptions): Watcher[] {
   const watchers: Watcher[] = [];
   for (let watcher = 0; watcher < clients.watchersPerMember * members.length; watcher++) {
     const connection = watcher % (CONNECTIONS_PER_MEMBER_MAX * members.length);
-    const { name: member, address, scheme = "http" } = members[watcher % members.length] as LoadMember;
+    const member = members[watcher % members.length] as LoadMember;
+    const { address, scheme = "http" } = member;
     const own: WatcherOptions = {
       ...common,
       watcher,
-      member,
-      link: { network, address, scheme, clock, prng: linkPrng.fork(), login: loginOf(connection), accountant, canceller },
+      get member() {
+        return member.name;
+      },
+      link: {
+        network,
+        address,
+        scheme,
+        clock,
+        prng: linkPrng.fork(),
+        login: loginOf(connection),
+        accountant,
+        canceller,
+      },
       // On each member, every second watcher covers only half of the keys. Overall, every second one requests
       // `prev_kv`.
       range: randomKeys() ?? (Math.floor(watcher / members.length) % 2 === 0 ? "all" : "half"),

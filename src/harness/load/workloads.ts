@@ -8,7 +8,7 @@ import { settingsOf } from "../plan/workloads.ts";
 import { Accountant } from "./account/accountant.ts";
 import { accountedBy } from "./account/channel.ts";
 import { WORKLOAD_KINDS } from "./catalogue.ts";
-import type { ShapeProbes, Workload, WorkloadContext, WorkloadKind } from "./kind.ts";
+import type { LoadMember, ShapeProbes, Workload, WorkloadContext, WorkloadKind } from "./kind.ts";
 
 /** The part of a workload's context that the driver supplies. */
 export type DriverContext = Omit<WorkloadContext, "client" | "keyPrefix" | "accountant">;
@@ -42,8 +42,13 @@ export class Workloads {
       });
       const shared = { ...given, accountant };
       const keyPrefix = workloadPrefix(kind.name, shared.keys.prefix);
-      const clients = new Map<string, EtcdClient>();
-      const client = (member: string): EtcdClient => {
+      const clients = new Map<LoadMember, EtcdClient>();
+      // A workload may still use the name of a member that has been removed since.
+      const initial = new Map(shared.members.map((member) => [member.name, member]));
+      const client = (name: string): EtcdClient => {
+        const member = initial.get(name) ?? shared.members.find((each) => each.name === name);
+        if (member === undefined)
+          throw new Error(`no member is named ${name}; the members are ${[...initial.keys()].join(", ")}`);
         const found = clients.get(member) ?? this.#connect(member, shared);
         clients.set(member, found);
         if (!this.#prefixes.has(keyPrefix)) this.#prefixes.set(keyPrefix, found);
@@ -85,11 +90,8 @@ export class Workloads {
     for (const client of this.#clients) client.close();
   }
 
-  #connect(name: string, context: Omit<WorkloadContext, "client" | "keyPrefix">): EtcdClient {
-    const { members, network, clock, prng, deadlineMs, login, accountant, canceller } = context;
-    const member = members.find((each) => each.name === name);
-    if (member === undefined)
-      throw new Error(`no member is named ${name}; the members are ${members.map((each) => each.name).join(", ")}`);
+  #connect(member: LoadMember, context: Omit<WorkloadContext, "client" | "keyPrefix">): EtcdClient {
+    const { network, clock, prng, deadlineMs, login, accountant, canceller } = context;
     const { host, port } = member.address;
     const client = new EtcdClient({
       endpoints: [`${member.scheme ?? "http"}://${authority(host, port)}`],

@@ -6,6 +6,7 @@ import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
 import type { AccountEntry, ShapeTotal } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
+import { CANCELLED_REASON } from "../model/history.ts";
 import { OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
@@ -18,7 +19,6 @@ import { SeriesTallies } from "./series.ts";
 import { type MeasuredRequest, type PeriodTally, requestsOf } from "./tally.ts";
 import { TimelineTallies } from "./timeline.ts";
 import { SuccessCounts } from "./warm-up.ts";
-import { CANCELLED_REASON } from "../model/history.ts";
 
 /** What the plan says about a run's metrics. */
 export interface SamplesSettings {

@@ -24,6 +24,11 @@ export interface Unverified {
   readonly reason: string;
 }
 
+/** A confirmed change of the members that is not undone. An added member has been started, but may not serve yet. */
+export type MembershipChange =
+  | { readonly kind: "member-added"; readonly member: string; readonly isLearner: boolean }
+  | { readonly kind: "member-promoted" | "member-removed"; readonly member: string };
+
 export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "phase-started"; readonly phase: string }
   | { readonly kind: "phase-ended"; readonly phase: string }
@@ -54,11 +59,12 @@ export type RunEvent = { readonly atNs: number } & (
    * checks exempt it, and do not expect availability from a cluster that lost its quorum this way.
    */
   | { readonly kind: "member-refused"; readonly member: string; readonly fault?: string; readonly reason?: string }
+  | MembershipChange
   | { readonly kind: "leader"; readonly member: string; readonly term: number }
   /** The member was the first to be seen in this term, and knew no leader of it. Absent in runs up to 4da1c54c. */
   | { readonly kind: "election"; readonly member: string; readonly term: number }
-  /** The member logged that it started sending a snapshot to a peer. */
-  | { readonly kind: "snapshot-sent"; readonly member: string }
+  /** The member logged that it started sending a snapshot to a peer. `to` is absent if that peer is unknown. */
+  | { readonly kind: "snapshot-sent"; readonly member: string; readonly to?: string }
   | {
       readonly kind: "fault-injected";
       readonly fault: string;

@@ -345,7 +345,11 @@ export const OCCURRENCES_MAX = 20_000;
 export const LEADER_CHANGE = "leader-change";
 /** Fault trigger: a member starts sending a snapshot to a peer that is behind its compacted log. */
 export const SNAPSHOT = "snapshot";
-export const FAULT_TRIGGERS: readonly string[] = [LEADER_CHANGE, SNAPSHOT];
+export const MEMBER_ADDED = "member-added";
+export const MEMBER_REMOVED = "member-removed";
+/** The events that are triggers under their own names, except in a plan that has a fault of that name. */
+export const EVENT_TRIGGERS: readonly string[] = ["election", MEMBER_ADDED, "member-promoted", MEMBER_REMOVED];
+export const FAULT_TRIGGERS: readonly string[] = [LEADER_CHANGE, SNAPSHOT, ...EVENT_TRIGGERS];
 /** Fault condition: the other members have appended more entries than they keep for the affected ones. */
 export const NEEDS_SNAPSHOT = "needs-snapshot";
 /** Fault condition: the affected instance's lease has ended, and its application has had time to react. */
@@ -361,8 +365,10 @@ export interface Fault {
 
 /** Roles by which a fault selects a member; resolved when the fault is injected. */
 export const MEMBER_ROLES = ["leader", "follower"] as const;
+/** Selects the member that a fault's `after` event concerned. */
+export const TRIGGER_MEMBER = "trigger";
 export type MemberName = `n${number}`;
-export type MemberChoice = (typeof MEMBER_ROLES)[number] | MemberName;
+export type MemberChoice = (typeof MEMBER_ROLES)[number] | typeof TRIGGER_MEMBER | MemberName;
 
 /** The names of the first `count` members of a launched cluster: n1, n2 and so on. */
 export function memberNames(count: number): readonly MemberName[] {

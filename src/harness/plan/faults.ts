@@ -5,11 +5,13 @@ import { sum } from "../../base/sum.ts";
 import { type MaybeNamed, withNames } from "../model/fault-names.ts";
 import { formatCount } from "../model/format.ts";
 import {
+  EVENT_TRIGGERS,
   FAULT_CONDITIONS,
   FAULT_TRIGGERS,
   type Fault,
   LEADER_CHANGE,
   LEASE_EXPIRED,
+  MEMBER_REMOVED,
   NEEDS_SNAPSHOT,
   OCCURRENCES_MAX,
   occurrencesOf,
@@ -82,6 +84,12 @@ export interface FaultSpec<Settings = unknown> {
  */
 export const KIND_IS_RESERVED = "a fault cannot have a setting named `kind`";
 
+/**
+ * The error of a kind's `validate` for the member `trigger`. A kind sees only its settings, so it always reports this,
+ * and the caller that knows the fault's `after` drops it.
+ */
+export const NEEDS_TRIGGER = "`trigger` requires `after` with an event that concerns a current member";
+
 /** A fault as parsed, before its default name and times are filled in. */
 export interface WrittenFault extends Omit<MaybeNamed, "atMs" | "durationMs"> {
   readonly atMs: number | undefined;
@@ -108,7 +116,7 @@ const commonKeys = z.strictObject({
   after: z
     .string()
     .describe(
-      `Wait for a trigger, from which \`at\` counts: \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` (a member starts sending one to a peer), or the name of a fault that must heal first.`,
+      `Wait for a trigger, from which \`at\` counts: \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` (a member starts sending one to a peer), ${EVENT_TRIGGERS.map((name) => `\`${name}\``).join(", ")}, or the name of a fault that must heal first. \`member: trigger\` selects the member that it concerns.`,
     )
     .optional(),
   at: durationOrZero.describe("Delay from the start of the phase, or from the trigger. Default: 0s.").optional(),
@@ -196,8 +204,10 @@ export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly V
     const fewest = Math.max(fewestMembers(kind, fault, role), planned.until === NEEDS_SNAPSHOT ? 3 : 1);
     if (members < fewest)
       errors.push({ path: ["members"], message: `the fault ${name} needs at least ${fewest} members` });
+    const hasTriggerMember = planned.after !== undefined && planned.after !== MEMBER_REMOVED;
     for (const { path, message } of kind?.validate?.(fault, { ...plan, members }) ?? [])
-      errors.push({ path: ["faults", i, fault.kind, ...path], message });
+      if (message !== NEEDS_TRIGGER || !hasTriggerMember)
+        errors.push({ path: ["faults", i, fault.kind, ...path], message });
     return errors;
   });
 }
@@ -228,11 +238,12 @@ function leaseExpiryError({ kind, app }: Fault, { apps = [] }: Plan, kinds: read
 }
 
 function triggerError({ name, phase, after }: PlannedFault, faults: readonly PlannedFault[]): string | null {
-  if (after === undefined || FAULT_TRIGGERS.includes(after)) return null;
+  if (after === undefined || after === LEADER_CHANGE || after === SNAPSHOT) return null;
   const earlier = faults.find((fault) => fault.name === after);
+  if (earlier === undefined && EVENT_TRIGGERS.includes(after)) return null;
   const names = faults.map((each) => each.name);
   if (earlier === undefined)
-    return `must be \`${LEADER_CHANGE}\`, \`${SNAPSHOT}\` or a fault's name (${names.join(", ")})${suggestion(after, [...FAULT_TRIGGERS, ...names])}`;
+    return `must be ${FAULT_TRIGGERS.map((trigger) => `\`${trigger}\``).join(", ")} or a fault's name (${names.join(", ")})${suggestion(after, [...FAULT_TRIGGERS, ...names])}`;
   if (earlier.phase !== phase) return `${after} belongs to another phase`;
   const waits = new Set([name]);
   for (let next: PlannedFault | undefined = earlier; next !== undefined; ) {

@@ -22,7 +22,7 @@ export interface FaultRanges<Settings = unknown> extends Ranges {
   /** The conditions that an injection can last until, because it brings them about. Default: none. */
   until?(settings: Settings): readonly FaultCondition[];
   /** The trigger that the fault fires, for which other faults may then wait. Default: none. */
-  readonly fires?: "leader-change" | "snapshot";
+  readonly fires?: "leader-change" | "snapshot" | "member-added";
   /** For a fault that acts at one lock site: the settings to add so that it tries these sites first. */
   sweep?(untried: readonly string[]): object;
   /** The fault is the only one of its plan. */

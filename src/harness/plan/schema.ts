@@ -3,8 +3,8 @@ import { z } from "zod";
 import { SLICES_MAX, SLICES_MIN } from "../model/alternation.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import {
-  DEFAULT_EPOCHS,
   CANCEL_PERCENT_MAX,
+  DEFAULT_EPOCHS,
   DEFAULT_KEYS,
   IDLE,
   MEMBERS_MAX,

@@ -261,3 +261,22 @@ test("a fault can wait for another fault to heal or for a leader change, and is 
     [null, null, null, { cause: "not-injected", reason: "the load ended before its trigger (after: fifth)" }],
   );
 });
+
+for (const [after, event, members] of [
+  ["member-added", { kind: "member-added", member: "n3", isLearner: true }, ["n3"]],
+  ["election", { kind: "election", member: "n1", term: 4 }, ["n1"]],
+  ["snapshot", { kind: "snapshot-sent", member: "n2", to: "n3" }, ["n3"]],
+  ["snapshot", { kind: "snapshot-sent", member: "n2" }, []],
+  ["first", { kind: "fault-healed", fault: "first" }, ["n1"]],
+] as const)
+  test(`\`trigger\` after ${JSON.stringify(event)} selects ${members[0] ?? "no member"}`, { timeout }, async (t) => {
+    const { controller, events } = await control(t);
+    const aimed = { ...partition(0, 1, "aimed"), fault: { kind: "pause", member: "trigger" }, after };
+    const [result] = await controller.runPhase(PHASE, [aimed], new AbortController().signal, async () => {
+      controller.onEvent({ atNs: 0, kind: "fault-injected", fault: "first", members: ["n1"], description: "" });
+      controller.onEvent({ atNs: 0, ...event });
+      await eventually(() => events.length > 0);
+    });
+    assert.deepEqual(result?.members, members);
+    assert.equal(result?.unverified?.cause === "not-injected", members.length === 0);
+  });

@@ -155,6 +155,7 @@ export function begin(
     log: () => undefined,
     recordRefusal: (member) => refusals.push(member),
     recordDivergence: (_, text) => divergences.push(text),
+    recordMembership: () => undefined,
     recordSites: (reached) => sites.push(...reached),
     injectNested: async () => undefined,
   };

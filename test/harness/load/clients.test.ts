@@ -8,14 +8,14 @@ test("a spare gets requests only while it is connected; a disconnected initial m
   const spare: { connection: Connection | null } = { connection: null };
   const clients = ["n1", "n2", "n3"].map((member) => ({
     member,
-    isSpare: member === "n3",
+    isLasting: () => member !== "n3",
     link: member === "n3" ? spare : { connection: null },
   }));
   const picks = (ask: "any" | "leader" | "follower", leader: string | null): string =>
     [0, 1, 2, 3, 4, 5].map((sequence) => clientPicker(clients, { ask }, leader)(0, sequence)).join("");
   assert.deepEqual(
     [picks("any", null), picks("follower", "n1"), picks("leader", "n3")],
-    ["010011", "111111", "222222"],
+    ["010011", "111111", "010101"],
   );
   spare.connection = {} as Connection;
   assert.deepEqual(

@@ -793,3 +793,28 @@ test("above 100 per member, watchers share connections, and each gets its events
     { plan: { ...plan, clients, phases: [puts] }, network: { ...nodeStreams, connect } },
   );
 });
+
+test("watchers and final reads move from a removed member to the one that joins later", async (t) => {
+  const server = new TinyServer();
+  const options = await optionsFor(server, [], new AbortController());
+  const spares = [{ name: "n4", address: await server.listen() }];
+  const driver = await LoadDriver.open({ ...options, spares, plan: { ...plan, phases: [trickle] } });
+  t.after(async () => {
+    driver.close();
+    await server.close();
+  });
+  const watched = (): string =>
+    driver.recorder.watchers
+      .flatMap(({ watcher, what, member }) => (watcher === 0 && what === "opened" ? member : []))
+      .join();
+  driver.roster.onEvent({ atNs: 0, kind: "member-removed", member: "n1" });
+  driver.roster.onEvent({ atNs: 0, kind: "member-added", member: "n4", isLearner: true });
+  await eventually(() => watched() === "n1,n2", watched);
+  driver.roster.onEvent({ atNs: 0, kind: "member-promoted", member: "n4" });
+  await eventually(() => watched() === "n1,n2,n4", watched);
+  await driver.runPhase(trickle);
+  assert.ok(await driver.watchersCaughtUp(LONG_MS));
+  await driver.finalReads(LONG_MS);
+  const reads = [...driver.recorder.records()].filter(({ type, phase }) => type === "operation" && phase === "final");
+  assert.deepEqual([...new Set(reads.map(({ member }) => member))].sort(), ["n2", "n3", "n4"]);
+});

@@ -310,5 +310,8 @@ test("a fault's trigger must exist and must not form a cycle", () => {
     ["leader-change", "a"],
   );
   assert.throws(() => read("b", "a"), /would wait for itself/);
-  assert.throws(() => read("leader-change", "c"), /must be `leader-change`, `snapshot` or a fault's name \(a, b\)/);
+  assert.throws(
+    () => read("leader-change", "c"),
+    /must be `leader-change`, `snapshot`, `election`, `member-added`, `member-promoted`, `member-removed` or a fault's name \(a, b\)/,
+  );
 });

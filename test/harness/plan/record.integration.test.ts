@@ -103,9 +103,10 @@ function someValue({ enum: words, type, minimum, anyOf, examples }: Setting): un
 }
 
 test("every kind of fault survives the round trip with all its settings", () => {
-  const text = `${readFileSync("workloads/quickstart.yaml", "utf8")}\napps: [{ name: worker }]`;
+  const quickstart = readFileSync("workloads/quickstart.yaml", "utf8");
+  const text = `${quickstart}\napps: [{ name: worker }]`;
   const { faults: _, ...rest } = JSON.parse(JSON.stringify(parsePlan(text, "q", () => 7, BUILT_IN)));
-  for (const { name, settings, needsApp } of FAULT_KINDS) {
+  for (const { name, settings, needsApp, addsMembers } of FAULT_KINDS) {
     const { properties = {} } = z.toJSONSchema(settings, { io: "input" });
     const entries = Object.entries(properties)
       .filter(([key]) => key !== "app" || needsApp)
@@ -119,7 +120,11 @@ test("every kind of fault survives the round trip with all its settings", () => 
       atMs: 0,
       durationMs: 1,
     };
-    const whole = { ...rest, members: 5, faults: [fault] } as Plan;
+    const whole = {
+      ...(addsMembers === undefined ? rest : parsePlan(quickstart, "q", () => 7, BUILT_IN)),
+      members: 5,
+      faults: [fault],
+    } as Plan;
     assert.deepEqual(readBack(JSON.stringify(whole)).faults, [fault]);
     assert.deepEqual(readBack(planText(whole, BUILT_IN)).faults, [fault]);
   }

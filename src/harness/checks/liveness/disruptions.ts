@@ -3,6 +3,7 @@ import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { hasQuorumWithout } from "../../model/exempt.ts";
+import { membersAfter } from "../../model/membership.ts";
 import type { PlannedFault } from "../../model/plan.ts";
 
 const FOREVER = Number.POSITIVE_INFINITY;
@@ -16,10 +17,10 @@ export interface Disruptions {
   readonly unhealed: readonly string[];
 }
 
-/** `events` must be sorted by time. `members` are the initial members. */
+/** `events` must be sorted by time. `initial` are the members at the start. */
 export function disruptionsOf(
   events: readonly RunEvent[],
-  members: readonly string[],
+  initial: readonly string[],
   faults: readonly PlannedFault[],
   recoveryNs: number,
 ): Disruptions {
@@ -32,7 +33,9 @@ export function disruptionsOf(
     if (startNs !== undefined) spans.push({ startNs, endNs: atNs + recoveryNs });
     since.delete(name);
   };
+  let members = initial;
   for (const event of events) {
+    members = membersAfter(members, event);
     const { atNs } = event;
     if (event.kind === "phase-started") phaseStarts.set(event.phase, atNs);
     else if (event.kind === "fault-injected") active.set(event.fault, atNs);
@@ -45,12 +48,12 @@ export function disruptionsOf(
       const firstNs = (phaseStarts.get(planned.phase) ?? atNs) + planned.atMs * 1e6;
       const startNs = planned.everyMs === undefined ? firstNs : atNs - ((atNs - firstNs) % (planned.everyMs * 1e6));
       spans.push({ startNs: Math.min(startNs, atNs), endNs: atNs + recoveryNs });
-    } else if (event.kind === "member-started") end(down, event.member, atNs);
+    } else if (event.kind === "member-started" || event.kind === "member-removed") end(down, event.member, atNs);
     else if (event.kind === "member-refused" || (event.kind === "member-exited" && event.crashed)) {
       if (members.includes(event.member) && !lostNs.has(event.member)) lostNs.set(event.member, atNs);
       // The member is now permanently lost rather than down, so the others must serve without it.
       end(down, event.member, atNs);
-      const hasQuorum = hasQuorumWithout(lostNs.size, members.length);
+      const hasQuorum = hasQuorumWithout(members.filter((name) => lostNs.has(name)).length, members.length);
       spans.push({ startNs: atNs, endNs: hasQuorum ? atNs + recoveryNs : FOREVER });
     } else if (event.kind === "member-exited") {
       // A member that was killed and later restarted counts as a fault, even if the kill came from outside the run.

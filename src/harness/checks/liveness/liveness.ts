@@ -9,6 +9,7 @@ import { SpanSet } from "../../metrics/span-set.ts";
 import { type AccountEntry, shapeLabel } from "../../model/account.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { formatCount, plural } from "../../model/format.ts";
+import { pastAndFinalMembers } from "../../model/membership.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
 import type { Starvation } from "../../model/samples.ts";
@@ -146,7 +147,7 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
   const context = {
     ...options,
     disruptions,
-    members: header.members,
+    members: pastAndFinalMembers(header.members, events),
     deadlineNs: options.deadlineMs * 1e6,
     stalls,
     elections: new SpanSet(elections),

@@ -4,6 +4,7 @@ import type { Span } from "../../metrics/intervals.ts";
 import type { RecoveryFailure } from "../../model/account.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { exemptMembers } from "../../model/exempt.ts";
+import { finalMembers } from "../../model/membership.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Disruptions } from "./disruptions.ts";
 import type { LivenessHistory } from "./overdue.ts";
@@ -67,9 +68,10 @@ type Converged = Extract<RunEvent, { kind: "converged" }>;
 
 /** Names the members that served no read or no write after the load; null if there are none. */
 function unservedText({ header, events }: LivenessHistory, final: Converged, { lostNs }: Disruptions): string | null {
-  const exempt = exemptMembers(events, header.members);
+  const members = finalMembers(header.members, events);
+  const exempt = exemptMembers(events, members);
   const unserved = Object.entries(final.unserved ?? unservedOfRelease(final, events)).filter(
-    ([member]) => header.members.includes(member) && !exempt.includes(member) && !lostNs.has(member),
+    ([member]) => members.includes(member) && !exempt.includes(member) && !lostNs.has(member),
   );
   if (unserved.length === 0) return null;
   const text = (["reads", "writes"] as const)

@@ -4,6 +4,7 @@ import type { RunHistory } from "../../history/run-history.ts";
 import type { Doubt } from "../../model/doubts.ts";
 import { exemptMembers } from "../../model/exempt.ts";
 import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
+import { finalMembers, pastAndFinalMembers } from "../../model/membership.ts";
 import { isRefusal, isSelected, refusalText, type Session } from "../index/watch-sessions.ts";
 import { isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type ModelStore, UNKNOWN } from "../model/store.ts";
@@ -38,7 +39,8 @@ export function checkWatches(replay: Replay, compactions: Compactions): Doubt | 
 function checkCatchUp({ header, events }: RunHistory, latest: ReadonlyMap<number, SessionCheck>): Doubt | null {
   const waited = events.find((event) => event.kind === "watchers-waited");
   const { revisions = {}, unserved = {} } = events.find((event) => event.kind === "converged") ?? {};
-  const exempt = exemptMembers(events, header.members);
+  const exempt = exemptMembers(events, finalMembers(header.members, events));
+  const members = pastAndFinalMembers(header.members, events);
   let lacking: string | null = null;
   let refused: string | null = null;
   for (let watcher = 0; watcher < header.watchers; watcher++) {
@@ -50,8 +52,7 @@ function checkCatchUp({ header, events }: RunHistory, latest: ReadonlyMap<number
     const { member, opened } = check.session;
     const missing = waited === undefined || exempt.includes(member) ? undefined : check.lastMissing();
     const refusal = refusalOf(check.session, waited?.atNs);
-    const isUnresponsive =
-      header.members.includes(member) && ((revisions[member] ?? -1) < 0 || unserved[member] === "reads");
+    const isUnresponsive = members.includes(member) && ((revisions[member] ?? -1) < 0 || unserved[member] === "reads");
     if (missing !== undefined && isUnresponsive)
       lacking = `${member} was unresponsive at the end, so watcher ${watcher} could not catch up`;
     else if (refusal !== undefined && (missing !== undefined || opened === null))

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
-import { initialMemberNames } from "../../cluster/cluster.ts";
+import { lastingMemberNames } from "../../cluster/cluster.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
@@ -70,7 +70,7 @@ export const FAILPOINT: FaultKind<Settings> = {
   async inject({ point, member: wanted = FAILPOINTS[point].role, sleep: sleepMs = null }, faultContext) {
     const { cluster, prng, undo } = faultContext;
     if (cluster.failpoints === undefined) throw new Error("the cluster was launched without failpoints");
-    const initial = initialMemberNames(cluster);
+    const initial = lastingMemberNames(cluster);
     const choice = wanted ?? (prng.pick(initial) as MemberChoice);
     const member = await chooseMember(choice, faultContext, initial);
     const failpoint = cluster.failpoints.claim(member, { point, sleepMs });

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import type { EtcdClient } from "../../../client/client.ts";
 import { readMetrics } from "../../../client/metrics.ts";
-import { allMemberNames, initialMemberNames, isMember, memberOf } from "../../cluster/cluster.ts";
+import { allMemberNames, isMember, lastingMemberNames, memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
@@ -57,7 +57,7 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
   async inject({ member: choice, transferMs }, context) {
     const { cluster } = context;
     const operator = new Operator(context);
-    const member = await chooseMember(choice, context, initialMemberNames(cluster));
+    const member = await chooseMember(choice, context, lastingMemberNames(cluster));
     return {
       members: [member],
       description: `${memberText(choice, member)} stopped until it needs a snapshot`,
@@ -74,7 +74,7 @@ async function forceSnapshot(
   context: FaultContext,
 ): Promise<void> {
   const { cluster, undo, metric } = context;
-  const others = initialMemberNames(cluster).filter((name) => name !== member);
+  const others = lastingMemberNames(cluster).filter((name) => name !== member);
   const { directClientEndpoint = "" } = memberOf(cluster, member) ?? {};
   const hadSnapshot = async (): Promise<boolean> =>
     ((await readMetrics(directClientEndpoint, [RECEIVED]))?.get(RECEIVED) ?? 0) > 0;

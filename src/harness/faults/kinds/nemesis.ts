@@ -3,7 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { Prng } from "../../../base/prng.ts";
-import { type ClusterBuilds, initialMemberNames } from "../../cluster/cluster.ts";
+import { type ClusterBuilds, lastingMemberNames } from "../../cluster/cluster.ts";
 import type { Fault } from "../../model/plan.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration, durationOrZero } from "../../plan/duration.ts";
@@ -27,7 +27,9 @@ interface Nemesis {
 
 /** A nemesis that chooses among `all`, except for kinds that need another build, which a plan must name itself. */
 export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind[]): FaultKind<Nemesis> {
-  const eligible = all.filter(({ programs, needsApp }) => programs === undefined && needsApp !== true);
+  const eligible = all.filter(
+    ({ programs, addsMembers, needsApp }) => programs === undefined && addsMembers === undefined && needsApp !== true,
+  );
   // Plugins' faults are chosen only if `kinds` names them, so that loading a plugin does not change the faults of a
   // seed.
   const among = (kinds: Nemesis["kinds"]): readonly FaultKind[] =>
@@ -80,7 +82,7 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
       return typeof fault === "string" ? fault : null;
     },
     async inject({ kinds, eachMs, restMs }, { cluster, prng, name, injectNested }) {
-      const members = initialMemberNames(cluster);
+      const members = lastingMemberNames(cluster);
       return {
         members,
         description: `random faults, ${eachMs} ms each`,

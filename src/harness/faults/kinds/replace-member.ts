@@ -1,7 +1,7 @@
 /** The fault `replace-member`: removes a member and adds a new one with the same name and an empty disk. */
 
 import { z } from "zod";
-import { initialMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
+import { lastingMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
 import { MEMBER_ROLES, type MemberChoice } from "../../model/plan.ts";
 import type { FaultKind } from "../fault.ts";
 import { chooseMember, memberText, shuffled, validateMember, wordOrMember } from "../members/choose.ts";
@@ -36,7 +36,7 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
   validate: validateMember,
   async inject({ member: choice, learner }, context) {
     const { cluster, prng, interrupted, metric } = context;
-    const names = initialMemberNames(cluster);
+    const names = lastingMemberNames(cluster);
     const members = choice === "all" ? shuffled(names, prng) : [await chooseMember(choice, context, names)];
     const membership = new Membership(context);
     const replaced =

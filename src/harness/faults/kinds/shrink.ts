@@ -2,7 +2,7 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import { initialMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
+import { lastingMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
@@ -29,7 +29,7 @@ export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
   refuse: (_, builds) => whyNoMembershipChange(builds),
   async inject({ to: wanted }, context) {
     const { cluster, prng, metric } = context;
-    const all = initialMemberNames(cluster);
+    const all = lastingMemberNames(cluster);
     const to = wanted ?? Math.floor(all.length / 2) + 1;
     const leaving = shuffled(all, prng).slice(to);
     const membership = new Membership(context);

@@ -1,7 +1,7 @@
 /** The fault `upgrade`: a rolling upgrade or downgrade to another build. */
 
 import { z } from "zod";
-import { initialMemberNames, memberOf } from "../../cluster/cluster.ts";
+import { lastingMemberNames, memberOf } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
@@ -47,7 +47,7 @@ export const UPGRADE: FaultKind<Upgrade> = {
   async inject({ to, back }, context) {
     const { cluster, prng, metric } = context;
     // Spares go first, even those that have not joined: none may join later with a build that all others have left.
-    const members = [...cluster.spares.map(({ name }) => name), ...shuffled(initialMemberNames(cluster), prng)];
+    const members = [...cluster.spares.map(({ name }) => name), ...shuffled(lastingMemberNames(cluster), prng)];
     const { initial, others } = cluster.builds;
     const other = others.get(to) as ServerBuild;
     return {

@@ -1,6 +1,6 @@
 /** Advances the Raft log while a member is away, so that it can catch up only by snapshot. */
 
-import { initialMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
+import { type LaunchedCluster, lastingMemberNames } from "../../cluster/cluster.ts";
 import { noOpTxn } from "../../cluster/probe.ts";
 import { CATCHUP_ENTRIES_FLAG } from "../../targets/command-line.ts";
 import type { FaultContext } from "../fault.ts";
@@ -36,7 +36,7 @@ export function entriesToFallBehind({ builds }: LaunchedCluster): number {
 /** Leaves the members that a fault has cut off behind the others' logs. Rejects if those do not take the entries. */
 export async function leaveBehind(members: readonly string[], context: FaultContext): Promise<void> {
   const { cluster, metric } = context;
-  const others = initialMemberNames(cluster).filter((name) => !members.includes(name));
+  const others = lastingMemberNames(cluster).filter((name) => !members.includes(name));
   if (others.length <= members.length) throw new Error("the unaffected members have no quorum to append entries");
   const behind = entriesToFallBehind(cluster) + BUFFERED_ENTRIES;
   const limits = { untilMs: performance.now() + FALL_BEHIND_TIMEOUT_MS, stallMs: STALL_MS };

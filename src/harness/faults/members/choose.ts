@@ -14,8 +14,10 @@ import {
   memberNames,
   NEEDS_SNAPSHOT,
   type Plan,
+  TRIGGER_MEMBER,
 } from "../../model/plan.ts";
 import { isSiteChoice, membersAt, type SiteChoice } from "../../model/topology.ts";
+import { NEEDS_TRIGGER } from "../../plan/faults.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { siteChoice, whyEmptySite } from "../../plan/topology.ts";
 import { chooseInstance } from "../apps/instances.ts";
@@ -23,14 +25,14 @@ import type { FaultContext } from "../fault.ts";
 import { waitForLeader } from "./leaders.ts";
 
 /**
- * A schema that accepts one of `words` or any member's name. Random settings use only the `examples`, and so never a
- * name. `forApps` adds the words for an application's instances, which `chooseMember` resolves too.
+ * A schema that accepts one of `words`, `trigger` or any member's name. Random settings use only the `examples`, which
+ * are the `words`. `forApps` adds the words for an application's instances, which `chooseMember` resolves too.
  */
 export function wordOrMember<const Word extends string>(
   words: readonly Word[],
   forApps = false,
 ): z.ZodType<Word | MemberName> {
-  const all = z.enum([...words, ...memberNames(MEMBERS_MAX), ...(forApps ? INSTANCE_CHOICES : [])]);
+  const all = z.enum([...words, TRIGGER_MEMBER, ...memberNames(MEMBERS_MAX), ...(forApps ? INSTANCE_CHOICES : [])]);
   return all.meta({ examples: [...words] }) as z.ZodType<Word | MemberName>;
 }
 
@@ -67,7 +69,7 @@ function isMemberName(choice: string): choice is MemberName {
   return /^n\d+$/.test(choice);
 }
 
-/** Returns an error at `path` if `choice` names a member or site that the plan's cluster does not have. */
+/** Returns an error at `path` if `choice` names a member or site that the plan's cluster lacks, or is `trigger`. */
 export function unknownMember(
   choice: string | SiteChoice | null,
   plan: Plan,
@@ -77,6 +79,7 @@ export function unknownMember(
     const message = whyEmptySite(choice.site, plan);
     return message === null ? [] : [{ path: [...path, "site"], message }];
   }
+  if (choice === TRIGGER_MEMBER) return [{ path, message: NEEDS_TRIGGER }];
   const names = memberNames(plan.members);
   if (choice === null || !isMemberName(choice) || names.includes(choice)) return [];
   return [{ path, message: `no member is named ${choice}; the members are ${names.join(", ")}` }];
@@ -92,7 +95,7 @@ export function validateMember(
 
 /** Names a chosen member in a fault's description: "leader n2" if it was chosen by role, "member n2" if by name. */
 export function memberText(choice: string, member: string | undefined): string {
-  return `${isMemberName(choice) ? "member" : choice === "random" ? "instance" : choice} ${member}`;
+  return `${isMemberName(choice) || choice === TRIGGER_MEMBER ? "member" : choice === "random" ? "instance" : choice} ${member}`;
 }
 
 /** Like `memberText`, for any choice: "all members", "site east (n1, n4)". */
@@ -104,7 +107,7 @@ export function membersText(choice: string | SiteChoice, members: readonly strin
 /** Resolves a choice to current members. Rejects as `chooseMember` does, and for an empty site. */
 export async function chooseMembers(
   choice: MembersChoice,
-  context: Pick<FaultContext, "cluster" | "topology" | "prng" | "interrupted">,
+  context: Pick<FaultContext, "cluster" | "topology" | "prng" | "interrupted" | "triggerMember">,
 ): Promise<readonly string[]> {
   const names = context.cluster.members.map(({ name }) => name);
   if (!isSiteChoice(choice)) return choice === "all" ? names : [await chooseMember(choice, context)];
@@ -120,12 +123,18 @@ export async function chooseMembers(
  */
 export async function chooseMember(
   choice: MemberChoice,
-  { cluster, prng, interrupted }: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
+  {
+    cluster,
+    prng,
+    interrupted,
+    triggerMember,
+  }: Pick<FaultContext, "cluster" | "prng" | "interrupted" | "triggerMember">,
   preferred: readonly string[] = [],
 ): Promise<string> {
   if (isAppCluster(cluster)) return await chooseInstance(choice, cluster, prng, interrupted);
-  if (isMemberName(choice)) {
-    const name = `${cluster.namePrefix ?? ""}${choice}`;
+  if (isMemberName(choice) || choice === TRIGGER_MEMBER) {
+    const name = choice === TRIGGER_MEMBER ? triggerMember : `${cluster.namePrefix ?? ""}${choice}`;
+    if (name === undefined) throw new Error("its trigger concerned no known member");
     if (!isMember(cluster, name)) throw new Error(`the cluster has no member ${name}`);
     return name;
   }

@@ -1,5 +1,5 @@
 /** Makes a member do the work in which a failpoint lies: compact, defragment, install a snapshot or replay its log. */
-import { allMemberNames, initialMemberNames } from "../../cluster/cluster.ts";
+import { allMemberNames, lastingMemberNames } from "../../cluster/cluster.ts";
 import type { Failpoint } from "../../cluster/failpoints.ts";
 import { CATCHUP_ENTRIES_FLAG, COMPACTION_BATCH_FLAG } from "../../targets/command-line.ts";
 import type { FaultContext } from "../fault.ts";
@@ -76,7 +76,7 @@ async function cutOffUntilBehind(context: TriggerContext): Promise<void> {
   const links = allMemberNames(cluster).flatMap((other) =>
     other === member ? [] : [...peerLinks(member, other), ...peerLinks(other, member)],
   );
-  const others = initialMemberNames(cluster).filter((name) => name !== member);
+  const others = lastingMemberNames(cluster).filter((name) => name !== member);
   // A membership change during the partition could cost the quorum.
   const unlock = await lockMembership(cluster);
   const cut = new Cut(context, "refusal", links);

@@ -1,11 +1,11 @@
-/**
- * Adds and removes members through etcd's Cluster API, and restores the original membership when the fault is undone.
- */
+/** Adds, promotes and removes members through etcd's Cluster API, for the time of a fault or for good. */
+
+import { assert } from "../../../base/assert.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { Member } from "../../../proto/gen/etcdserverpb.ts";
-import { isMember, mayHaveQuorum, type SpareMember } from "../../cluster/cluster.ts";
+import { isMember, mayHaveQuorum, memberOf, type Reconfiguration, type SpareMember } from "../../cluster/cluster.ts";
 import { type FaultContext, UnverifiedError } from "../fault.ts";
 import type { Release } from "../holds.ts";
 import { keepDown } from "./down.ts";
@@ -18,6 +18,9 @@ import { waitUntilServing } from "./rolling.ts";
  * learner must catch up first.
  */
 const CHANGE_TIMEOUT_MS = 60_000;
+
+/** The smallest cluster that keeps a quorum without one of its voters, and so can remove it safely. */
+export const REMOVAL_VOTERS_MIN = 3;
 
 /** The state of a member that is about to be added. */
 interface Joiner {
@@ -36,8 +39,9 @@ interface Joiner {
 }
 
 /**
- * Changes the cluster's membership. Undoing the fault re-adds removed members and removes added ones. A member's
- * MemberList may be stale, so ids are compared to tell whether it has seen a change.
+ * Changes the cluster's membership. Undoing the fault re-adds removed members and removes added ones, except those
+ * that were adopted or retired. A member's MemberList may be stale, so ids are compared to tell whether it has seen
+ * a change.
  */
 export class Membership {
   readonly #context: FaultContext;
@@ -49,7 +53,7 @@ export class Membership {
   constructor(context: FaultContext) {
     this.#context = context;
     this.#operator = new Operator(context);
-    context.undo(() => this.#restore().finally(() => this.#releaseLock()));
+    context.undo(() => this.#restore().finally(() => this.releaseLock()));
   }
 
   /**
@@ -58,13 +62,11 @@ export class Membership {
    */
   async remove(member: string): Promise<void> {
     const { cluster } = this.#context;
-    await this.#acquireLock();
+    await this.acquireLock();
     if (!isMember(cluster, member)) throw new Error(`${member} has left the cluster`);
-    const { id, peerUrls } = await this.#retry(member, "found", async (client) => {
-      const found = (await membersOf(client)).find(({ name }) => name === member);
-      if (found === undefined) throw new Error("it is not in the member list");
-      return found;
-    });
+    if (cluster.members.length - this.#removed.size < REMOVAL_VOTERS_MIN)
+      throw new Error(`the cluster has become too small to have a quorum without ${member}`);
+    const { id, peerUrls } = await this.#find(member);
     const joiner: Joiner = { peerUrls, oldId: id, newId: null, start: await keepDown(cluster, [member]) };
     this.#removed.set(member, joiner);
     await cluster.terminate(member);
@@ -82,17 +84,69 @@ export class Membership {
       this.#removed.delete(member);
       await waitUntilServing(member, this.#context);
     }
-    this.#releaseLock();
+    this.releaseLock();
   }
 
   /** Adds a spare, and resolves when it votes and serves. Waits for other faults' membership changes. */
-  async addSpare({ name, peerUrl }: SpareMember, asLearner: boolean): Promise<void> {
-    await this.#acquireLock();
-    const start = await keepDown(this.#context.cluster, [name]);
+  async addSpare(spare: SpareMember, asLearner: boolean): Promise<void> {
+    await this.startSpare(spare, asLearner);
+    await this.promote(spare.name);
+    await waitUntilServing(spare.name, this.#context);
+  }
+
+  /** Adds a spare and starts its process. Waits for other faults' membership changes. */
+  async startSpare({ name, peerUrl }: SpareMember, asLearner: boolean): Promise<void> {
+    const { cluster } = this.#context;
+    await this.acquireLock();
+    if (!cluster.spares.some((spare) => spare.name === name)) throw new Error(`another fault has added ${name}`);
+    const start = await keepDown(cluster, [name]);
     const joiner: Joiner = { peerUrls: [peerUrl], oldId: null, newId: null, start };
     this.#added.set(name, joiner);
-    await this.#join(name, joiner, asLearner);
-    await waitUntilServing(name, this.#context);
+    await this.#add(name, joiner, asLearner);
+    await start();
+  }
+
+  /** Resolves when a spare that this fault has started is a voter. A learner must catch up first. */
+  async promote(spare: string): Promise<void> {
+    const joiner = this.#added.get(spare);
+    assert(joiner !== undefined, "a spare is added before it is promoted", { spare });
+    await this.#join(spare, joiner, true);
+  }
+
+  /** Keeps a spare that this fault has started in the cluster for good. */
+  adopt(spare: string): void {
+    this.#added.delete(spare);
+    this.#reconfiguration.adopt(spare);
+  }
+
+  /** Removes a member for good, while it runs unless `stopFirst`. The caller must hold the lock. */
+  async retire(member: string, stopFirst: boolean): Promise<void> {
+    const { cluster, undo, recordMembership } = this.#context;
+    const id = this.#added.get(member)?.newId ?? (await this.#find(member)).id;
+    // No other fault may restart the member once its data could be that of a removed one.
+    undo(await keepDown(cluster, [member]));
+    undo(async () => this.#reconfiguration.setLeaving(member, false));
+    this.#reconfiguration.setLeaving(member, true);
+    if (stopFirst) await cluster.terminate(member);
+    await this.#retry(member, "removed", (client) => remove(client, id));
+    this.#added.delete(member);
+    recordMembership({ kind: "member-removed", member });
+    await this.#reconfiguration.retire(member);
+  }
+
+  /** Resolves when `member` lists exactly the current members, and only `learner` as a learner. Rejects on timeout. */
+  async awaitAgreement(member: string, learner: string | null): Promise<void> {
+    const textOf = (members: readonly Pick<Member, "name" | "isLearner">[]): string =>
+      members
+        .map(({ name, isLearner }) => `${name || "an unstarted member"}${isLearner ? " (learner)" : ""}`)
+        .sort()
+        .join(", ");
+    const expected = textOf(this.#context.cluster.members.map(({ name }) => ({ name, isLearner: name === learner })));
+    await this.#retry("the new membership", `confirmed by ${member}`, async () => {
+      if (memberOf(this.#context.cluster, member)?.hasCrashed === true) return;
+      const listed = textOf(await membersOf(this.#operator.at(member)));
+      if (listed !== expected) throw new Error(`it lists ${listed} instead of ${expected}`);
+    });
   }
 
   /**
@@ -113,7 +167,21 @@ export class Membership {
       await Promise.all([release(), joiner.start()]);
       this.#added.delete(member);
     }
-    this.#releaseLock();
+    this.releaseLock();
+  }
+
+  get #reconfiguration(): Reconfiguration {
+    const { reconfiguration } = this.#context.cluster;
+    assert(reconfiguration !== undefined, "a plan that changes fixed members is refused before its run");
+    return reconfiguration;
+  }
+
+  #find(member: string): Promise<Member> {
+    return this.#retry(member, "found", async (client) => {
+      const found = (await membersOf(client)).find(({ name }) => name === member);
+      if (found === undefined) throw new Error("it is not in the member list");
+      return found;
+    });
   }
 
   async #restore(): Promise<void> {
@@ -121,12 +189,13 @@ export class Membership {
     else await this.readdRemoved(false);
   }
 
-  #releaseLock(): void {
+  releaseLock(): void {
     this.#unlock?.();
     this.#unlock = null;
   }
 
-  async #acquireLock(): Promise<void> {
+  /** Waits for other faults' membership changes, and holds further ones off until `releaseLock` or the undo. */
+  async acquireLock(): Promise<void> {
     this.#unlock ??= await lockMembership(this.#context.cluster);
   }
 
@@ -166,6 +235,7 @@ export class Membership {
     const joins = members.flatMap((each) => each.peerUrls);
     if (!joiner.isStartedEarly) await this.#context.cluster.prepareToJoin(member, joins);
     joiner.newId = members.find((each) => hasPeerUrls(joiner, each))?.id ?? null;
+    if (joiner.newId !== null) this.#context.cluster.nameOfId?.set(joiner.newId, member);
   }
 
   /**

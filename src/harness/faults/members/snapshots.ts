@@ -14,9 +14,11 @@ const CHUNK_BYTES = 64 * 1024;
  * Matches the log lines of etcd 3.4, later releases and etcd-ts, but not Go etcd's similar line for a client's backup.
  */
 const SENDS = /\b(?:start to send|sending) database snapshot\b(?! to client)/;
+/** The receiver's ID in those lines. */
+const RECEIVER = /\b(?:to|remote-peer-id)"?[:= ] ?"?([0-9a-f]{1,16})\b/;
 
 interface SnapshotWatchOptions {
-  readonly cluster: Pick<LaunchedCluster, "members" | "spares" | "logFile">;
+  readonly cluster: Pick<LaunchedCluster, "members" | "spares" | "logFile" | "nameOfId">;
   /** Nanoseconds since the run began. */
   readonly nowNs: () => number;
   readonly record: (event: RunEvent) => void;
@@ -33,12 +35,19 @@ export async function watchSnapshots({ cluster, nowNs, record, signal }: Snapsho
     while (!signal.aborted) {
       for (const { name, log } of logs)
         for (const line of log.newLines())
-          if (SENDS.test(line)) record({ atNs: nowNs(), kind: "snapshot-sent", member: name });
+          if (SENDS.test(line))
+            record({ atNs: nowNs(), kind: "snapshot-sent", member: name, ...receiverIn(line, cluster) });
       await delay(READ_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
     }
   } finally {
     for (const { log } of logs) log.close();
   }
+}
+
+function receiverIn(line: string, { nameOfId }: SnapshotWatchOptions["cluster"]): { readonly to?: string } {
+  const id = RECEIVER.exec(line)?.[1];
+  const to = id === undefined ? undefined : nameOfId?.get(BigInt(`0x${id}`));
+  return to === undefined ? {} : { to };
 }
 
 class LogTail {

@@ -25,7 +25,9 @@ export const EVENT: Format<StoredEvent> = format(
     ofMember.extend({ kind: z.literal("member-refused"), fault: text.optional(), reason: text.optional() }),
     ofMember.extend({ kind: z.literal("leader"), term: number }),
     ofMember.extend({ kind: z.literal("election"), term: number }),
-    ofMember.extend({ kind: z.literal("snapshot-sent") }),
+    ofMember.extend({ kind: z.literal("snapshot-sent"), to: text.optional() }),
+    ofMember.extend({ kind: z.literal("member-added"), isLearner: z.boolean() }),
+    ofMember.extend({ kind: z.enum(["member-promoted", "member-removed"]) }),
     ofFault.extend({
       kind: z.literal("fault-injected"),
       members: texts,

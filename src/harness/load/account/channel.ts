@@ -39,13 +39,18 @@ export function accountedBy(accountant: Accountant, canceller?: Canceller): Pick
 export class AccountedChannel implements Calls {
   readonly #channel: Calls;
   readonly #accountant: Accountant;
-  readonly #member: string;
+  readonly #address: StreamAddress;
   #isClosed = false;
 
   constructor(channel: Calls, accountant: Accountant, address: StreamAddress) {
     this.#channel = channel;
     this.#accountant = accountant;
-    this.#member = accountant.memberAt(address);
+    this.#address = address;
+  }
+
+  /** An address leads to another member once its own has been removed. */
+  get #member(): string {
+    return this.#accountant.memberAt(this.#address);
   }
 
   unary<Request, Response>(

@@ -43,18 +43,23 @@ const NOT_CONNECTED: Unsuccessful = { kind: "failed", reason: "not connected" };
 
 /** Never retries, so each request has at most one effect. Every method resolves by the deadline, and never rejects. */
 export class ApiClient {
-  readonly member: string;
   /** The number of recorded requests, by outcome. */
   readonly tally: OutcomeCounts = { ok: 0, failed: 0, unknown: 0 };
+  readonly #member: LoadMember;
   readonly #number: number;
   readonly #context: ApiContext;
   readonly #link: Link;
 
-  constructor({ name, address, scheme = "http" }: LoadMember, context: ApiContext) {
-    this.member = name;
+  constructor(member: LoadMember, context: ApiContext) {
+    const { address, scheme = "http" } = member;
+    this.#member = member;
     this.#number = context.recorder.addClient();
     this.#context = context;
     this.#link = new Link({ ...context, address, scheme, prng: context.prng.fork() });
+  }
+
+  get member(): string {
+    return this.#member.name;
   }
 
   get connection(): Connection | null {

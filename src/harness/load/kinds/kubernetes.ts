@@ -67,13 +67,15 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
     // The API servers' connections are not awaited: each server stays idle until it has one.
     const apiServers = Array.from({ length: plan.apiServers }, (_, index) => {
       const memberIndex = index % members.length;
-      const { name, address, scheme = "http" } = members[memberIndex] as LoadMember;
+      const member = members[memberIndex] as LoadMember;
+      const { address, scheme = "http" } = member;
       return new ApiServer({
         ...context,
         plan,
         index,
-        member: name,
-        client: memberIndex,
+        get member() {
+          return member.name;
+        },
         // Compaction requires the root role.
         link: { ...context, address, scheme, prng: prng.fork(), login: context.operator },
         watcher: watchers[memberIndex] ?? null,

@@ -131,8 +131,9 @@ class V2Registers implements Workload {
     this.#agent.destroy();
   }
 
-  async #run(client: number, member: LoadMember, key: string, request: V2Request): Promise<void> {
+  async #run(client: number, endpoint: LoadMember, key: string, request: V2Request): Promise<void> {
     const { nowNs, record, deadlineMs, accountant } = this.#context;
+    const member = this.#context.resolve?.(endpoint) ?? endpoint;
     const startNs = nowNs();
     const outcome = await this.#send(member, key, request, deadlineMs);
     const sent = { member: member.name, shape: `v2-${request.kind}`, startNs };

@@ -77,7 +77,7 @@ async function open(): Promise<void> {
   await pollUntil(() => mix.unconnected.length === 0, polling);
   const { unconnected } = mix;
   const pending = new Set<Login>();
-  const loggingIn = mix.initial.flatMap(({ login, link: { connection } }) => {
+  const loggingIn = mix.lasting.flatMap(({ login, link: { connection } }) => {
     if (login === undefined || pending.has(login) || connection === null) return [];
     pending.add(login);
     return [login.begin(connection)];

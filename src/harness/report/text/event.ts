@@ -31,12 +31,18 @@ export function eventText(event: RunEvent): string {
     }
     case "member-refused":
       return `${event.member} refused to start${event.reason === undefined ? "" : `: ${event.reason}`}`;
+    case "member-added":
+      return `${event.member} was added as a ${event.isLearner ? "learner" : "voter"}`;
+    case "member-promoted":
+      return `${event.member} was promoted to a voter`;
+    case "member-removed":
+      return `${event.member} was removed from the cluster`;
     case "leader":
       return `${event.member} leads term ${event.term}`;
     case "election":
       return `${event.member} is in term ${event.term} without a leader`;
     case "snapshot-sent":
-      return `${event.member} is sending a snapshot to a peer`;
+      return `${event.member} is sending a snapshot to ${event.to ?? "a peer"}`;
     case "fault-injected":
       return `fault ${event.fault}: ${event.description}`;
     case "fault-unproven":
@@ -55,15 +61,8 @@ export function eventText(event: RunEvent): string {
     }
     case "interrupted":
       return `interrupted by ${event.signal}`;
-    case "converged": {
-      const all = Object.entries(event.revisions).map(([member, revision]) => `${member} ${revision}`);
-      const agree = event.converged ? "all members converged" : "the members did not converge";
-      const reached = `${event.converged ? "every member has" : "not every member has"} reached revision ${event.needed}`;
-      // A run without recorded requests has no revision for the members to reach.
-      if (event.needed === 0)
-        return `${event.converged ? "every" : "not every"} member has responded: revision ${all.join(", ")}`;
-      return `${event.needed === undefined ? agree : reached}: revision ${all.join(", ")}`;
-    }
+    case "converged":
+      return convergedText(event);
     case "watchers-waited":
       return event.caughtUp ? "every watcher has caught up" : "a watcher has not caught up";
     case "recovery-probed": {
@@ -91,4 +90,14 @@ export function eventText(event: RunEvent): string {
 function preloadText({ keys, startNs, atNs, failure }: Extract<RunEvent, { kind: "preloaded" }>): string {
   const done = `preloaded ${plural(keys, "key")} in ${formatDuration(atNs - startNs)}`;
   return failure === undefined ? done : `${done}, and gave up (${failure})`;
+}
+
+function convergedText(event: Extract<RunEvent, { kind: "converged" }>): string {
+  const all = Object.entries(event.revisions).map(([member, revision]) => `${member} ${revision}`);
+  const agree = event.converged ? "all members converged" : "the members did not converge";
+  const reached = `${event.converged ? "every member has" : "not every member has"} reached revision ${event.needed}`;
+  // A run without recorded requests has no revision for the members to reach.
+  if (event.needed === 0)
+    return `${event.converged ? "every" : "not every"} member has responded: revision ${all.join(", ")}`;
+  return `${event.needed === undefined ? agree : reached}: revision ${all.join(", ")}`;
 }

@@ -6,10 +6,19 @@ import type { FaultKind } from "../../faults/fault.ts";
 import { KILL } from "../../faults/kinds/kill.ts";
 import { PARTITION } from "../../faults/kinds/partition.ts";
 import { byName, randomSettings } from "../../faults/random-settings.ts";
-import { isFileTarget, LEASE_EXPIRED, NEEDS_SNAPSHOT, type Plan, roleOf, SNAPSHOT } from "../../model/plan.ts";
+import {
+  isFileTarget,
+  LEASE_EXPIRED,
+  NEEDS_SNAPSHOT,
+  type Plan,
+  roleOf,
+  SNAPSHOT,
+  TRIGGER_MEMBER,
+} from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
-import { fewestMembers } from "../../plan/faults.ts";
+import { fewestMembers, NEEDS_TRIGGER } from "../../plan/faults.ts";
 import type { Draw } from "../../plan/ranges.ts";
+import { isRaftRole } from "../../plan/roles.ts";
 import { whyImpossible } from "../../run/launch/possible.ts";
 import { FAULT_PHASE, type Ground, QUIET_PHASE, type Written } from "./ground.ts";
 import type { Upgrade } from "./server-setup.ts";
@@ -22,6 +31,8 @@ const BACKGROUND_SHARE = { each: 0.07, max: 0.8 } as const;
 const LEASE_EXPIRY_SHARE = 0.7;
 /** How many of a hunt's first plans cut off the holder of each application, so that even a short hunt tests that. */
 const HOLDER_CUTS = 3;
+/** How often a triggered fault is aimed at the member that its trigger concerns. */
+const AIMED_SHARE = 0.7;
 /** How often settings are drawn before a kind is taken not to apply. */
 const TRIES = 10;
 
@@ -150,11 +161,13 @@ class Schedule {
     return true;
   }
 
-  /** Adds an injection that hits an election or a snapshot transfer, if another fault causes one. */
-  addTriggered(kind: FaultKind): void {
+  /** Adds an injection that hits an election, a snapshot transfer or a new member, if another fault causes one. */
+  addTriggered(wanted: FaultKind): void {
+    // A kind that is too slow to repeat cannot hit its own event.
+    const kind = (wanted.ranges?.repeats ?? REPEATS) < REPEATS ? KILL : wanted;
     const draw = this.#draw;
-    const { durationMs: range = DURATION_MS, repeats = REPEATS } = kind.ranges ?? {};
-    const drawn = this.#triggers.length === 0 || repeats < REPEATS ? null : this.#drawFault(kind);
+    const { durationMs: range = DURATION_MS } = kind.ranges ?? {};
+    const drawn = this.#triggers.length === 0 ? null : this.#drawFault(kind);
     if (drawn === null) return;
     const durationMs = Math.min(range === "phase" ? 1000 : draw.integer(...range), this.#options.phaseMs / 2);
     const times = {
@@ -162,7 +175,19 @@ class Schedule {
       at: `${draw.integer(1, 100) - 1}ms`,
       duration: `${durationMs}ms`,
     };
-    this.faults.push({ ...drawn.entry, phase: FAULT_PHASE, ...times });
+    const entry = draw.chance(AIMED_SHARE) ? this.#aimed(kind, drawn.entry) : drawn.entry;
+    this.faults.push({ ...entry, phase: FAULT_PHASE, ...times });
+  }
+
+  /** Selects the trigger's member in place of a role, if the kind's validation shows that it knows that choice. */
+  #aimed(kind: FaultKind, entry: Written): Written {
+    const written = Object.entries(entry[kind.name] as object);
+    const aimed = Object.fromEntries(written.map(([key, value]) => [key, isRaftRole(value) ? TRIGGER_MEMBER : value]));
+    const { success, data } = kind.settings.safeParse(aimed);
+    const errors = success ? (kind.validate?.(data, this.#options.plan) ?? []) : [];
+    // Events concern only the role that serves the clients.
+    const canAim = errors.length === 1 && errors[0]?.message === NEEDS_TRIGGER && entry["role"] === undefined;
+    return canAim ? { ...entry, [kind.name]: aimed } : entry;
   }
 
   /** Restarts all members after the other faults have healed, so that they must recover from what those left. */

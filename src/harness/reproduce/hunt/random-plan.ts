@@ -76,7 +76,9 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
     upgrade?.durationMs ?? Math.max(draw.integer(PHASE_MS.low, PHASE_MS.high), Math.min(baseMs, PHASE_MS.max));
   const found = { ...ground.builds, others: new Map(upgrade === undefined ? [] : [[upgrade.target, upgrade.build]]) };
   const { peerTls, ...setup } = randomSetup(draw, [found.initial, ...found.others.values()], seed);
-  const load = randomLoad(draw, phaseMs);
+  // A stream of its own leaves each seed the load and the workloads that it had without cancellations.
+  const cancelDraw = new Draw(namedPrng(seed, "cancel"), { plan: start, members, scale, avoided });
+  const load = randomLoad(draw, cancelDraw, phaseMs);
   // Faults and short deadlines are meant to cause errors, so any rate of them is allowed. Members must still recover.
   const drawn = { name, members, ...setup, ...load, thresholds: ["request.run.errors <= 100%"] };
   const bare = overridden(drawn, kept);
@@ -108,7 +110,7 @@ function overridden(drawn: Written, kept: Written): Written {
   return { ...drawn, ...Object.fromEntries(merged) };
 }
 
-function randomLoad(draw: Draw, phaseMs: number): Written & { readonly phases: readonly Written[] } {
+function randomLoad(draw: Draw, cancelDraw: Draw, phaseMs: number): Written & { readonly phases: readonly Written[] } {
   const { members, plan } = draw;
   const isEtcd = traitsOf(plan.target).profile === "etcd";
   const ratePerSecond = draw.scaled(3, 1500);
@@ -135,7 +137,7 @@ function randomLoad(draw: Draw, phaseMs: number): Written & { readonly phases: r
       connectionsPerMember: draw.integer(1, 8),
       // A short deadline makes clients cancel requests that the members are working on.
       deadline: draw.chance(0.15) ? draw.duration(50, 300) : draw.duration(500, 2000),
-      ...randomCancel(draw, ratePerSecond),
+      ...randomCancel(cancelDraw, ratePerSecond),
       ...randomWatchers(draw, count, bytes * ratePerSecond),
       // An application may not be able to log in.
       ...draw.sometimes({ users: draw.integer(1, 3) }, isEtcd && !isFileTarget(plan.target) && !plan.apps ? 0.15 : 0),

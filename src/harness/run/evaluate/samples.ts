@@ -2,6 +2,7 @@
 
 import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
 import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
+import { initialMemberNames } from "../../cluster/cluster.ts";
 import type { LoadDriver } from "../../load/driver.ts";
 import { saturationWarning } from "../../load/saturation.ts";
 import { failoversOf } from "../../metrics/locks.ts";
@@ -50,7 +51,7 @@ export function headerOf(
     type: "history",
     version: 1,
     run,
-    members: cluster.members.map(({ name }) => name),
+    members: initialMemberNames(cluster),
     initialRevision: driver.initialRevision,
     watchers: plan.clients.watchersPerMember * plan.members,
     watchEventsLost: 0,
@@ -94,7 +95,7 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
   const { operations, watchEvents } = load.driver.recorder;
   const { events } = journal;
   const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry) * 1e6;
-  const members = cluster.members.map(({ name }) => name);
+  const members = initialMemberNames(cluster);
   const disrupted = disruptionsOf(events, members, plan.faults, recoveryNs).spans;
   const samples = samplesOf(
     {

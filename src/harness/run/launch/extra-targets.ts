@@ -38,10 +38,12 @@ export function diskNeeds({ faults }: Plan, registry: Registry): DiskNeeds {
 }
 
 /**
- * The number of spare members. Membership faults run one at a time, so this is the maximum that any one of them needs.
+ * The number of spare members: all that faults add for good, and the most that any one fault borrows, since membership
+ * faults run one at a time.
  */
 export function spareCount({ faults }: Plan, registry: Registry): number {
-  return Math.max(0, ...faults.map(({ fault }) => kindOf(fault.kind, registry)?.spares?.(fault) ?? 0));
+  const added = faults.reduce((sum, { fault }) => sum + (kindOf(fault.kind, registry)?.addsMembers?.(fault) ?? 0), 0);
+  return added + Math.max(0, ...faults.map(({ fault }) => kindOf(fault.kind, registry)?.spares?.(fault) ?? 0));
 }
 
 /** Whether one of the plan's faults needs the members' failpoints. */

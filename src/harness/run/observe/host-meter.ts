@@ -1,7 +1,7 @@
 /** Measures during a run what the host withholds from it, so that the store is not blamed for that. */
 import { nodeClock } from "../../../env/node/clock.ts";
 import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
-import type { Cluster } from "../../cluster/cluster.ts";
+import { type Cluster, initialMemberNames } from "../../cluster/cluster.ts";
 import { StarvationMeter } from "../../host/starvation-meter.ts";
 import { type ClusterPids, waitCounters } from "../../host/wait-counters.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -42,7 +42,7 @@ export class HostMeter {
   async finish(workerDelays: readonly Starvation[]): Promise<HostReadings> {
     await this.stop();
     const { plan, cluster, journal } = this.#run;
-    const members = cluster.members.map(({ name }) => name);
+    const members = initialMemberNames(cluster);
     const faults = disruptionsOf(journal.events, members, plan.faults, 0).spans;
     return {
       starvation: this.#waits.starvation([...this.#delays.found, ...workerDelays], faults),

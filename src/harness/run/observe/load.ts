@@ -114,6 +114,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     meter.happened(event);
     live.happened(event);
     context.onEvent?.(event, cluster);
+    driver?.roster.onEvent(event);
     controller?.onEvent(event);
   };
   let driver: LoadDriver | null = null;

@@ -132,6 +132,20 @@ test("cancelled requests are no errors, and do not dilute the timeouts of the ot
   assert.equal(kindOf({ put: (_, __, i) => cancelled(i) || (i < 72 && DEADLINE_REASON) }), "liveness");
 });
 
+test("a removed member excuses no later errors, and an added one must serve like any other", () => {
+  const exit = { kind: "member-exited", code: 0, signal: null, planned: true, crashed: false } as const;
+  const events: RunEvent[] = [
+    { atNs: S, kind: "member-added", member: "n4", isLearner: false },
+    { atNs: 2 * S, ...exit, member: "n1" },
+    { atNs: 3 * S, kind: "member-removed", member: "n1" },
+  ];
+  const entry = { workload: "api", shape: "put", member: "n4", count: 100, startNs: 30 * S, endNs: 31 * S };
+  assert.equal(kindOf({ events }), "pass");
+  assert.equal(kindOf({ events, put: between(20, 40, INTERNAL) }), "liveness");
+  assert.equal(kindOf({ events, account: [{ ...entry, outcome: "failed", reason: INTERNAL }] }), "liveness");
+  assert.equal(kindOf({ events, end: { unserved: { n4: "writes" } } }), "liveness");
+});
+
 test("a failure is exit code 1 and names class, interval, rate, count and the most frequent error", () => {
   const { records, events, liveness } = runOf({ put: (_, __, i) => i % 20 > 0 && (i < 100 ? NO_LEADER : INTERNAL) });
   const { exitCode, headline } = runChecks(

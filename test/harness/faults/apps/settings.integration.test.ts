@@ -43,7 +43,7 @@ test("a fault must name an instance that exists, and that has what the fault act
 });
 
 test("hunts draw every application fault, and never enable authentication, for a plan with applications", () => {
-  const plans = plansFor("ts", 40, { base: planWith() });
+  const plans = plansFor("ts", 80, { base: planWith() });
   const onApps = plans.flatMap(({ faults }) => faults.filter(({ fault }) => fault["app"] !== undefined));
   const kinds = "compact-watch kill latency lose-response partition pause reset-connections revoke-lease stop";
   assert.equal([...new Set(onApps.map(({ fault }) => fault.kind))].sort().join(" "), kinds);

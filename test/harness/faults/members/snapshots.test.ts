@@ -34,7 +34,7 @@ test("a snapshot transfer in a member's log is recorded, and fires the snapshot 
     triggers.onEvent(event);
   };
   const watching = watchSnapshots({
-    cluster: { members, spares: [], logFile },
+    cluster: { members, spares: [], logFile, nameOfId: new Map([[0xa1n, "n3"]]) },
     nowNs: () => 5,
     record,
     signal: end.signal,
@@ -43,14 +43,14 @@ test("a snapshot transfer in a member's log is recorded, and fires the snapshot 
   const [first = "", ...others] = LINES;
   appendFileSync(logFile("n2"), first.slice(0, 60));
   appendFileSync(logFile("n1"), others.join(""));
-  await fired;
+  assert.equal(await fired, "n3");
   appendFileSync(logFile("n2"), first.slice(60));
   await eventually(() => events.length === 2);
   end.abort();
   await watching;
   assert.deepEqual(
     events,
-    ["n1", "n2"].map((member) => ({ atNs: 5, kind: "snapshot-sent", member })),
+    ["n1", "n2"].map((member) => ({ atNs: 5, kind: "snapshot-sent", member, to: "n3" })),
   );
 });
 

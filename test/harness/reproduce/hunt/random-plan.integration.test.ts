@@ -38,6 +38,10 @@ test("plans are deterministic and dense, and together use every feature", () => 
   assert.ok(!faults.some(({ name }) => name === "nemesis"));
   some("until", (plan) => plan.faults.some(({ until }) => until === "leader-change"));
   some("after", (plan) => plan.faults.some(({ after }) => after === "snapshot"));
+  some("aimed", (plan) =>
+    plan.faults.some(({ after, fault }) => after === "member-added" && fault.member === "trigger"),
+  );
+  some("cancel", ({ clients }) => clients.cancel !== undefined);
   some("peer TLS", ({ peerTls }) => peerTls === true);
   assert.ok(plans.filter((plan) => plan.faults.length >= 3).length > 200);
   assert.ok(plans.every((plan) => !hasFault(plan, "corrupt") || plan.faults.length === 1));

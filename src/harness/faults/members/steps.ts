@@ -1,0 +1,65 @@
+/** The steps of a membership sequence, and which of them a cluster can take without risking its quorum. */
+import { MEMBERS_MAX } from "../../model/plan.ts";
+import type { Draw } from "../../plan/ranges.ts";
+import { REMOVAL_VOTERS_MIN } from "./membership.ts";
+
+export const STEPS = ["add", "add-learner", "promote", "remove-learner", "remove-follower", "remove-leader"] as const;
+export type Step = (typeof STEPS)[number];
+
+/** A hunt's clusters stay small enough for a small host, and its sequences short, since Go etcd needs 5 s per voter. */
+const DRAWN_VOTERS_MAX = 5;
+const DRAWN_STEPS_MAX = 4;
+
+interface Configuration {
+  readonly voters: number;
+  readonly hasLearner: boolean;
+}
+
+export function addsMember(step: Step): boolean {
+  return step === "add" || step === "add-learner";
+}
+
+/** Returns why the cluster cannot take this step, or null if it can. */
+export function whyNoStep(step: Step, { voters, hasLearner }: Configuration): string | null {
+  if (step === "promote" || step === "remove-learner") return hasLearner ? null : `${step} requires a learner`;
+  if (step === "add-learner" && hasLearner) return "etcd allows only one learner at a time";
+  if (addsMember(step))
+    return voters + Number(hasLearner) < MEMBERS_MAX ? null : `a cluster has at most ${MEMBERS_MAX} members`;
+  if (voters >= REMOVAL_VOTERS_MIN) return null;
+  return `${step} requires ${REMOVAL_VOTERS_MIN} voters to keep a quorum, and the cluster has ${voters} at that point`;
+}
+
+export function afterStep({ voters, hasLearner }: Configuration, step: Step): Configuration {
+  switch (step) {
+    case "add":
+      return { voters: voters + 1, hasLearner };
+    case "add-learner":
+      return { voters, hasLearner: true };
+    case "promote":
+      return { voters: voters + 1, hasLearner: false };
+    case "remove-learner":
+      return { voters, hasLearner: false };
+    case "remove-follower":
+    case "remove-leader":
+      return { voters: voters - 1, hasLearner };
+  }
+}
+
+/**
+ * A valid random sequence. It adds a member, for which other faults may wait, and a cluster that could lose a member
+ * before still can afterwards.
+ */
+export function drawSteps(draw: Draw): readonly Step[] {
+  const steps: Step[] = [];
+  let configuration: Configuration = { voters: draw.members, hasLearner: false };
+  const take = (step: Step): void => {
+    steps.push(step);
+    configuration = afterStep(configuration, step);
+  };
+  const isPossible = (step: Step): boolean =>
+    whyNoStep(step, configuration) === null && !(addsMember(step) && configuration.voters >= DRAWN_VOTERS_MAX);
+  for (let left = draw.integer(1, DRAWN_STEPS_MAX); left > 0; left--) take(draw.pick(STEPS.filter(isPossible)));
+  if (configuration.hasLearner) take("promote");
+  if (configuration.voters < Math.min(draw.members, REMOVAL_VOTERS_MIN) || !steps.some(addsMember)) take("add");
+  return steps;
+}

@@ -1,0 +1,104 @@
+/** Keeps the load on the current members while faults add and remove members for good. */
+import { assert } from "../../base/assert.ts";
+import type { ByteStream, StreamAddress, StreamNetwork } from "../../env/streams.ts";
+import type { RunEvent } from "../model/events.ts";
+import { membersAfter } from "../model/membership.ts";
+import type { LoadMember } from "./kind.ts";
+
+/** Where the address of an initial member leads, and the connections that were opened to that address. */
+interface Route {
+  readonly initial: LoadMember;
+  current: LoadMember;
+  readonly streams: Set<ByteStream>;
+}
+
+/**
+ * Watchers and workloads know only the addresses of the initial members. When one of those is removed, its address is
+ * redirected, as an operator would repoint a DNS name, so they follow by reconnecting and need no code of their own.
+ */
+export class Roster {
+  /** The initial members as their clients see them: each `name` is that of the member to which the address leads. */
+  readonly endpoints: readonly LoadMember[];
+  /** Connects to the member to which an address leads. */
+  readonly network: StreamNetwork;
+  readonly #all: readonly LoadMember[];
+  readonly #routes: readonly Route[];
+  readonly #flags: Uint8Array;
+  #names: readonly string[] = [];
+
+  constructor(members: readonly LoadMember[], spares: readonly LoadMember[], network: StreamNetwork) {
+    this.#all = [...members, ...spares];
+    this.#flags = new Uint8Array(new SharedArrayBuffer(this.#all.length));
+    this.#routes = members.map((initial) => ({ initial, current: initial, streams: new Set() }));
+    this.endpoints = this.#routes.map((route) => ({
+      ...route.initial,
+      get name() {
+        return route.current.name;
+      },
+    }));
+    this.network = {
+      listen: (address, accept) => network.listen(address, accept),
+      connect: (address) => {
+        const route = this.#routeAt(address);
+        return route === undefined ? network.connect(address) : tracked(network.connect(route.current.address), route);
+      },
+    };
+    this.#setMembers(members.map(({ name }) => name));
+  }
+
+  /** The current voters, except those that leave again when their fault ends. */
+  get members(): readonly LoadMember[] {
+    return this.#all.filter(({ name }) => this.#names.includes(name));
+  }
+
+  /** One byte, which all threads share, and which is 1 while `member` is among `members`. */
+  flagOf(member: LoadMember): Uint8Array {
+    const index = this.#all.indexOf(member);
+    return this.#flags.subarray(index, index + 1);
+  }
+
+  /** The member to which an endpoint leads, with its own address, for a client that does not use `network`. */
+  readonly resolve = (endpoint: LoadMember): LoadMember => this.#routeAt(endpoint.address)?.current ?? endpoint;
+
+  /** Spreads the clients of removed members evenly over the current ones. The clients of any other member stay. */
+  onEvent(event: RunEvent): void {
+    const names = membersAfter(this.#names, event);
+    if (names === this.#names) return;
+    this.#setMembers(names);
+    const routesTo = (member: LoadMember): number => this.#routes.filter(({ current }) => current === member).length;
+    for (const route of this.#routes.filter(({ initial }) => !names.includes(initial.name))) {
+      const [leastUsed] = this.members.toSorted((a, b) => routesTo(a) - routesTo(b));
+      assert(leastUsed !== undefined, "the last member is never removed");
+      if (names.includes(route.current.name) && routesTo(route.current) <= routesTo(leastUsed) + 1) continue;
+      // No response of the former member may arrive from now on, or it would be recorded under the new one's name.
+      for (const stream of route.streams) stream.destroy();
+      route.current = leastUsed;
+    }
+  }
+
+  #setMembers(names: readonly string[]): void {
+    this.#names = names;
+    for (const [i, { name }] of this.#all.entries()) Atomics.store(this.#flags, i, Number(names.includes(name)));
+  }
+
+  #routeAt({ host, port }: StreamAddress): Route | undefined {
+    return this.#routes.find(({ initial: { address } }) => address.host === host && address.port === port);
+  }
+}
+
+/** Keeps `stream` among the route's streams until it closes. */
+function tracked(stream: ByteStream, { streams }: Route): ByteStream {
+  const handle = stream.handle.bind(stream);
+  streams.add(stream);
+  stream.handle = (handler) =>
+    handle({
+      connected: () => handler.connected?.(),
+      data: (bytes) => handler.data(bytes),
+      drained: () => handler.drained?.(),
+      closed(error) {
+        streams.delete(stream);
+        handler.closed(error);
+      },
+    });
+  return stream;
+}
