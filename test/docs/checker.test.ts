@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { Analysis } from "../../src/harness/checks/analysis.ts";
+import { compareWithModel } from "../../src/harness/checks/analysis.ts";
 import { Operations } from "../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../src/harness/history/watch-events.ts";
 import type { OperationRecord } from "../../src/harness/model/history.ts";
@@ -41,7 +41,7 @@ test("the worked history passes, with the pins, the need and the log that the pa
   assert.equal(checkOne("linearizable", { operations: records }).verdict, "valid");
   const operations = Operations.of(records);
   const header = { type: "history", version: 1, run: "", members: [], initialRevision: 1 } as const;
-  const { history, gaps } = new Analysis(
+  const { history, gaps } = compareWithModel(
     {
       header: { ...header, watchers: 0, watchEventsLost: 0 },
       operations,
@@ -52,7 +52,7 @@ test("the worked history passes, with the pins, the need and the log that the pa
     },
     {
       checks: ["linearizable"],
-      budget: { steps: 1000, expired: () => false },
+      budgetFor: () => ({ steps: 1000, expired: () => false }),
       unrecorded: { anyTime: false, faults: [], isShared: false },
     },
   ).replay;

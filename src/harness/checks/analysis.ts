@@ -11,8 +11,9 @@ import type { Budget } from "./budget.ts";
 import { type CheckLabels, Findings } from "./findings.ts";
 import { Gaps } from "./gaps/gaps.ts";
 import { IndexedHistory } from "./index/history.ts";
-import type { CheckAnomalies } from "./replay/anomalies.ts";
-import type { ModelCheck } from "./replay/anomaly.ts";
+import type { Continuation } from "./index/past.ts";
+import type { Anomalies, CheckAnomalies } from "./replay/anomalies.ts";
+import { MODEL_CHECKS, type ModelCheck } from "./replay/anomaly.ts";
 import { checkCompactionPace } from "./replay/compaction-pace.ts";
 import { Compactions, type UnrecordedCompactions } from "./replay/compactions.ts";
 import { checkErrors } from "./replay/errors.ts";
@@ -32,7 +33,8 @@ const REPEATED_RECORDS_MAX = 20_000;
 export interface AnalysisOptions {
   /** The checks whose results are wanted. An anomaly is explained by a finding of one of these only. */
   readonly checks: readonly string[];
-  readonly budget: Budget;
+  /** Returns the budget of one search over this many operations. */
+  readonly budgetFor: (operations: number) => Budget;
   readonly unrecorded: UnrecordedCompactions;
 }
 
@@ -50,46 +52,77 @@ interface Presentation {
   readonly findings?: readonly Finding[];
 }
 
+/** A history with the best log that the search found for it. */
+export interface Comparison {
+  readonly replay: Replay;
+  readonly compactions: Compactions;
+  /** The anomalies to report. */
+  readonly anomalies: Anomalies;
+  /** Whether no log explains the history. */
+  readonly isRefuted: boolean;
+}
+
+/** The counts of all epochs so far, by check: the uses of each rule, and the responses not checked in full. */
+export type Totals = Readonly<Partial<Record<ModelCheck, CheckTotals>>>;
+type CheckTotals = Record<"uses" | "skipped" | "unproven", Readonly<Record<string, number>>>;
+
+/** Finds the log of a history, or with `continuation` of a window, and compares every response with it. */
+export function compareWithModel(
+  recorded: RunHistory,
+  { budgetFor, unrecorded }: AnalysisOptions,
+  continuation: Continuation | null = null,
+): Comparison {
+  const history = new IndexedHistory(recorded, continuation);
+  const gaps = new Gaps(history);
+  const prover = new Prover(gaps);
+  const oracle = new Oracle(gaps, prover);
+  const compactions = new Compactions(gaps, unrecorded);
+  let latest: { readonly replay: Replay; readonly rewinds: number } | null = null;
+  const replayed = (): Replay => {
+    if (latest?.rewinds !== search.rewinds)
+      latest = { replay: compare(new Replay(oracle, search.unexplained), compactions), rewinds: search.rewinds };
+    return latest.replay;
+  };
+  // The whole comparison is the last constraint, which makes the search exact for what the others do not cover.
+  const cost = history.length + history.events.length;
+  const whole = {
+    revision: gaps.clock.lastRevision,
+    cost,
+    isMet: () => cost > REPEATED_RECORDS_MAX || replayed().anomalies.isDecided,
+  };
+  const search: LogSearch = new LogSearch(gaps, {
+    constraints: [...oracle.constraints().filter(({ revision }) => revision <= whole.revision), whole],
+    budget: budgetFor(history.operations.length),
+    isHopeless: (gap) => prover.isHopeless(gap),
+  });
+  search.run();
+  const replay = replayed();
+  return { replay, compactions, anomalies: replay.anomalies, isRefuted: search.isRefuted };
+}
+
 export class Analysis {
   readonly replay: Replay;
+  readonly totals: Readonly<Record<ModelCheck, CheckTotals>>;
+  readonly #comparison: Comparison;
   readonly #anomalies: ReadonlyMap<string, CheckAnomalies>;
-  readonly #isRefuted: boolean;
-  readonly #hasUnrecordedCompactions: boolean;
 
-  constructor(recorded: RunHistory, { checks, budget, unrecorded }: AnalysisOptions) {
-    const history = new IndexedHistory(recorded);
-    const gaps = new Gaps(history);
-    const prover = new Prover(gaps);
-    const oracle = new Oracle(gaps, prover);
-    const compactions = new Compactions(gaps, unrecorded);
-    let latest: { readonly replay: Replay; readonly rewinds: number } | null = null;
-    const replayed = (): Replay => {
-      if (latest?.rewinds !== search.rewinds)
-        latest = { replay: compare(new Replay(oracle, search.unexplained), compactions), rewinds: search.rewinds };
-      return latest.replay;
-    };
-    // The whole comparison is the last constraint, which makes the search exact for what the others do not cover.
-    const cost = history.length + history.events.length;
-    const whole = {
-      revision: gaps.clock.lastRevision,
-      cost,
-      isMet: () => cost > REPEATED_RECORDS_MAX || replayed().anomalies.isDecided,
-    };
-    const search: LogSearch = new LogSearch(gaps, {
-      constraints: [...oracle.constraints().filter(({ revision }) => revision <= whole.revision), whole],
-      budget,
-      isHopeless: (gap) => prover.isHopeless(gap),
+  /** `checks` are those of `AnalysisOptions`, and `earlier` the totals of the previous epoch. */
+  constructor(comparison: Comparison, checks: readonly string[], earlier: Totals = {}) {
+    const { replay, anomalies, isRefuted } = comparison;
+    this.replay = replay;
+    this.#comparison = comparison;
+    this.#anomalies = anomalies.summarize(checks, isRefuted);
+    const totalsOf = (check: ModelCheck): CheckTotals => ({
+      uses: added(earlier[check]?.uses, replay.exercised[check]),
+      skipped: added(earlier[check]?.skipped, replay.unchecked[check]),
+      unproven: added(earlier[check]?.unproven, this.#anomalies.get(check)?.unchecked),
     });
-    search.run();
-    this.replay = replayed();
-    this.#isRefuted = search.isRefuted;
-    this.#anomalies = this.replay.anomalies.summarize(checks, search.isRefuted);
-    this.#hasUnrecordedCompactions = compactions.isIncomplete;
+    this.totals = Object.fromEntries(MODEL_CHECKS.map((check) => [check, totalsOf(check)])) as Analysis["totals"];
   }
 
-  /** How often the history exercised a rule of a check. */
+  /** How often the history so far exercised a rule of a check. */
   uses(check: ModelCheck, rule = "responses"): number {
-    return this.replay.exercised[check].get(rule) ?? 0;
+    return this.totals[check].uses[rule] ?? 0;
   }
 
   result(kind: CheckLabels & { readonly name: ModelCheck }, presentation: Presentation): CheckResult {
@@ -99,7 +132,10 @@ export class Analysis {
     for (const finding of [...(own?.findings ?? []), ...others]) findings.addFinding(finding);
     for (const found of own?.kinds ?? []) findings.addKind(found);
     const total = (own?.total ?? 0) + others.length;
-    const doubt = this.#doubt(kind.name, presentation.doubt ?? null, own?.undecided ?? 0);
+    const ownDoubt = this.#doubt(kind.name, own?.undecided ?? 0);
+    const missing: Doubt | null = presentation.doubt ? { cause: "missing-data", text: presentation.doubt } : null;
+    // A later epoch may bring the missing data, but does not repeat the model's doubt.
+    const doubt = this.replay.history.continuation === null ? (missing ?? ownDoubt) : (ownDoubt ?? missing);
     const causes =
       own === undefined || own.explainedBy.size === 0 ? "" : ` (see the ${[...own.explainedBy].join(" and the ")})`;
     const rules = kind.rules?.filter((rule) => own?.rules.has(rule));
@@ -125,7 +161,8 @@ export class Analysis {
 
   /** The worst verdict of these checks, whether or not the plan has them. */
   verdictOn(checks: readonly ModelCheck[]): VerdictKind {
-    const all = [...this.replay.anomalies.summarize(checks, this.#isRefuted).values()];
+    const { anomalies, isRefuted } = this.#comparison;
+    const all = [...anomalies.summarize(checks, isRefuted).values()];
     return all.some(({ total }) => total > 0)
       ? "invalid"
       : all.some(({ undecided }) => undecided > 0)
@@ -133,8 +170,7 @@ export class Analysis {
         : "valid";
   }
 
-  #doubt(check: ModelCheck, missing: string | null, undecided: number): Doubt | null {
-    if (missing !== null) return { cause: "missing-data", text: missing };
+  #doubt(check: ModelCheck, undecided: number): Doubt | null {
     const doubt = this.replay.doubts.get(check);
     if (doubt !== undefined) return doubt;
     const [overwritten] = [...this.replay.sharedKeys].find(([, isOursToo]) => isOursToo) ?? [];
@@ -146,11 +182,12 @@ export class Analysis {
   }
 
   #unchecked(check: ModelCheck): string[] {
-    const { unchecked, history, gaps } = this.replay;
-    const notes = [...unchecked[check]].map(
+    const { history, gaps } = this.replay;
+    const { skipped, unproven } = this.totals[check];
+    const notes = Object.entries(skipped).map(
       ([reason, number]) => `${plural(number, "response")} not checked in full: ${reason}.`,
     );
-    for (const [rule, number] of this.#anomalies.get(check)?.unchecked ?? [])
+    for (const [rule, number] of Object.entries(unproven))
       notes.push(
         `${plural(number, rule === "Errors" ? "error" : rule === "Lease" ? "lease" : rule === "Field deleted" ? "rewrite" : "range")} not checked in full: unobserved writes of unknown outcome may matter.`,
       );
@@ -163,7 +200,7 @@ export class Analysis {
         `${plural(gaps.oldKeys, "key")} existed before the history. The first response about each is trusted.`,
       );
     if (
-      this.#hasUnrecordedCompactions &&
+      this.#comparison.compactions.isIncomplete &&
       (check === "watch" || (check === "lists" && this.uses(check, "compacted errors") > 0))
     )
       notes.push('The history may lack compactions, so "compacted" errors and a missing prev_kv are accepted.');
@@ -172,6 +209,7 @@ export class Analysis {
 }
 
 function compare(replay: Replay, compactions: Compactions): Replay {
+  countRequests(replay);
   checkResponses(replay);
   checkRealTime(replay);
   checkMonotonicReads(replay);
@@ -183,4 +221,22 @@ function compare(replay: Replay, compactions: Compactions): Replay {
   if (doubt !== null) replay.doubts.set("watch", doubt);
   checkCompactionPace(replay, compactions);
   return replay;
+}
+
+/** Counts the requests that the summaries mention beside the responses. */
+function countRequests(replay: Replay): void {
+  const { history, gaps } = replay;
+  const unknown = gaps.candidates.requests.flatMap(({ writers }) => writers);
+  replay.exercise("linearizable", "unknown writes", unknown.filter((writer) => history.isNew(writer)).length);
+  for (const record of history.recorded.compactions ?? [])
+    if (record.outcome.kind === "ok" && history.isNew(record)) replay.exercise("lists", "compactions");
+}
+
+function added(
+  earlier: Readonly<Record<string, number>> = {},
+  counts: ReadonlyMap<string, number> = new Map(),
+): Record<string, number> {
+  const sums = { ...earlier };
+  for (const [name, count] of counts) sums[name] = (sums[name] ?? 0) + count;
+  return sums;
 }

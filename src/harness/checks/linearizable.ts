@@ -18,13 +18,15 @@ export const LINEARIZABLE: ModelCheckKind = {
   checksEpochs: true,
   check({ header, identities = [], events }, options) {
     const analysis = options.analysis();
-    const { history, gaps } = analysis.replay;
+    const { history } = analysis.replay;
     const operations = plural(analysis.uses("linearizable"), "operation");
-    const unknown = `${plural(gaps.candidates.requests, "write")} of unknown outcome`;
+    // An epoch does not know the keys that were deleted long ago.
+    const keys = `${history.past === null ? "" : "at least "}${plural(history.store.keys.length, "key")}`;
+    const unknown = `${plural(analysis.uses("linearizable", "unknown writes"), "write")} of unknown outcome`;
     const finalReads = analysis.uses("linearizable", "final reads");
     const finals = finalReads === 0 ? "" : ` and ${plural(finalReads, "final read")}`;
     return analysis.result(LINEARIZABLE, {
-      scope: `${operations} on ${plural(history.store.keys.length, "key")} (${unknown})${finals}`,
+      scope: `${operations} on ${keys} (${unknown})${finals}`,
       success: "linearizable",
       features: ["comparisons", "multi-key transactions", "range deletes", "prev_kv", "keys on leases"],
       findings: identityAnomalies(ownIdentities(header, identities), events).filter(({ atNs }) =>

@@ -11,9 +11,9 @@ export const LISTS: ModelCheckKind = {
   whenEmpty: "No list request succeeded",
   whyNotApplicable: (plan) => (hasOperation(plan, "look-back") ? null : lacksWorkload(plan, "kubernetes")),
   checksEpochs: true,
-  check({ compactions = [] }, options) {
+  check(_, options) {
     const analysis = options.analysis();
-    const done = compactions.filter(({ outcome }) => outcome.kind === "ok").length;
+    const done = analysis.uses("lists", "compactions");
     return analysis.result(LISTS, {
       scope: `${plural(analysis.uses("lists"), "list")}, ${plural(done, "compaction")}`,
       success: "every list was a consistent snapshot, and only compacted revisions were rejected",

@@ -8,7 +8,7 @@ import type { RunEvent } from "../model/events.ts";
 import { formatCount, plural } from "../model/format.ts";
 import type { WindowSummary } from "../model/samples.ts";
 import type { CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
-import { Analysis, type AnalysisOptions } from "./analysis.ts";
+import { Analysis, type AnalysisOptions, compareWithModel } from "./analysis.ts";
 import { type Budget, DEFAULT_STEPS } from "./budget.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
 import { withinTraits } from "./deviations.ts";
@@ -80,7 +80,10 @@ export function runChecks(all: RunRecords | RunHistory, options: RunChecksOption
   const records = { ...all, operations, watchEvents, events: usableEvents(all.events) };
   let analysed: Analysis | null = null;
   const analysis = (): Analysis => {
-    analysed ??= new Analysis(withinTraits(records), analysisOptionsOf(records, options));
+    analysed ??= new Analysis(
+      compareWithModel(withinTraits(records), analysisOptionsOf(records, options)),
+      options.checks,
+    );
     return analysed;
   };
   return verdictOf(checkRecords(records, options, analysis), records, options);
@@ -139,11 +142,11 @@ export function verdictOf(
   });
 }
 
-export function analysisOptionsOf({ header, operations }: RunHistory, options: RunChecksOptions): AnalysisOptions {
+export function analysisOptionsOf({ header }: RunHistory, options: RunChecksOptions): AnalysisOptions {
   // Only the plan tells whether faultline recorded every compaction of a run.
   const { checks, hasUnrecordedCompactions = header.run !== "", compactingFaults = [], isShared = false } = options;
   const unrecorded = { anyTime: hasUnrecordedCompactions, faults: compactingFaults, isShared };
-  return { checks, budget: budgetOf(options, operations.length), unrecorded };
+  return { checks, budgetFor: (operations) => budgetOf(options, operations), unrecorded };
 }
 
 function resultsOf(

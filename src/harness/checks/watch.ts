@@ -26,12 +26,11 @@ export const WATCH: ModelCheckKind = {
       return new Findings().result(WATCH, watchEvents.length, "missing-data", summary);
     }
     const analysis = options.analysis();
-    const { sessions } = analysis.replay.history;
-    const watchers = new Set(sessions.map(({ watcher }) => watcher)).size;
-    const idle = watchers - new Set(sessions.flatMap(({ watcher, events }) => (events.length > 0 ? watcher : []))).size;
+    const watchers = analysis.uses("watch", "watchers");
+    const idle = watchers - analysis.uses("watch", "active watchers");
     const until = events.some(({ kind }) => kind === "watchers-waited") ? "" : " up to each watcher's last event";
     const result = analysis.result(WATCH, {
-      scope: `${plural(watchers, "watcher")}, ${plural(watchEvents.length, "event")}`,
+      scope: `${plural(watchers, "watcher")}, ${plural(analysis.uses("watch", "events"), "event")}`,
       success: `in order, no duplicates, none missing${until}${idle > 0 ? ` (${plural(idle, "watcher")} received none)` : ""}`,
       features: RULES,
     });

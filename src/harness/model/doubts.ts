@@ -6,6 +6,7 @@ export type DoubtCause =
   | "missing-data"
   | "watch-refused"
   | "checker-budget"
+  | "history-released"
   | "other-clients"
   | "store-failed"
   | "fault-unverified"
@@ -50,6 +51,10 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "checker-budget": {
     meaning: "The search for a valid order of the operations ended with neither an order nor a counterexample.",
     advice: "Use more keys or fewer clients, so that fewer writes of unknown outcome overlap.",
+  },
+  "history-released": {
+    meaning: "A run that was checked in epochs had released the records that would decide a later response.",
+    advice: "Add watchers, or repeat the run at a length that is checked whole.",
   },
   "other-clients": {
     meaning: "Requests that the history does not contain may explain what the store returned.",

@@ -2,9 +2,10 @@
 import { CLOCK_RATE_ENTRY } from "../../model/clock.ts";
 import type { CustomRecord, IdentityRecord } from "../../model/history.ts";
 import { analysisOptionsOf, type Checked, checkRecords, type RunChecksOptions, usableEvents } from "../run-checks.ts";
-import type { Archive, ArchivedWrite } from "./archive.ts";
+import type { ArchiveEntry } from "./archive.ts";
 import type { Epoch, EpochTimes } from "./epoch.ts";
-import { type ModelCarry, ModelEpoch, type Segment } from "./model-epoch.ts";
+import { type ModelCarry, ModelEpoch, type ModelEpochOptions } from "./model-epoch.ts";
+import type { Segment } from "./window.ts";
 
 /** How long, beyond a request's deadline, it may take until a term, a stall or a failed injection is recorded. */
 const SETTLING_MS = 60_000;
@@ -28,19 +29,25 @@ export interface EpochResult extends Checked {
   readonly carry: Carry;
   /** Whether a check found a violation in this step. It may lie in an earlier segment. */
   readonly hasNewViolation: boolean;
-  /** The writes that the caller must add to the archive before the next step. */
-  readonly archived: readonly ArchivedWrite[];
+  /** The entries that the caller must add to the archive before the next step. */
+  readonly archived: readonly ArchiveEntry[];
 }
 
 /** `carry` is null for the first segment. Throws if the archive cannot be read. */
 export function checkEpoch(
   carry: Carry | null,
   recorded: Segment,
-  options: RunChecksOptions & { readonly archive?: Archive | undefined },
+  options: RunChecksOptions & ModelEpochOptions,
 ): EpochResult {
-  const segment = { ...recorded, events: usableEvents(recorded.events) };
-  const { archive } = options;
-  const model = new ModelEpoch(carry?.model ?? null, segment, { ...analysisOptionsOf(segment, options), archive });
+  const identities = [...(carry?.identities ?? []), ...(recorded.identities ?? [])];
+  const custom = [...(carry?.clockRates ?? []), ...(recorded.custom ?? [])];
+  const segment = { ...recorded, identities, custom, events: usableEvents(recorded.events) };
+  const { archive, margins } = options;
+  const model = new ModelEpoch(carry?.model ?? null, segment, {
+    ...analysisOptionsOf(segment, options),
+    archive,
+    margins,
+  });
   const states = { ...carry?.checks };
   const epochOf = (check: string): Epoch => ({
     ...timesOf(carry, segment, options),
@@ -49,16 +56,13 @@ export function checkEpoch(
       states[check] = state;
     },
   });
-  const identities = [...(carry?.identities ?? []), ...(segment.identities ?? [])];
-  const custom = [...(carry?.clockRates ?? []), ...(segment.custom ?? [])];
-  const checked = checkRecords({ ...segment, identities, custom }, options, () => model.analysis, epochOf);
-  const finished = model.finish();
+  const checked = checkRecords(segment, options, () => model.analysis, epochOf);
   const clockRates = custom.filter(({ name }) => name === CLOCK_RATE_ENTRY);
   return {
-    ...finished,
     ...checked,
+    archived: model.archived,
     hasNewViolation: checked.checks.some(({ verdict }) => verdict === "invalid"),
-    carry: { model: finished.carry, checks: states, untilNs: segment.untilNs, identities, clockRates },
+    carry: { model: model.carry, checks: states, untilNs: segment.untilNs, identities, clockRates },
   };
 }
 

@@ -60,8 +60,8 @@ export class CandidateWrite {
 }
 
 export class Candidates {
-  /** The number of writes of unknown outcome. */
-  readonly requests: number;
+  /** The writes of unknown outcome. */
+  readonly requests: readonly CandidateWrite[];
   /** The start of each write, ascending. */
   readonly startsNs: readonly number[];
   /** The candidates that may change each key, without those in `reserved`. Conditional ones come first. */
@@ -75,7 +75,7 @@ export class Candidates {
   readonly coupled: Set<Key> = new Set();
   readonly #history: IndexedHistory;
   /** The keys whose value matters even if no response returns it at its own revision. */
-  readonly #valueSensitive = new Set<Key>();
+  readonly valueSensitive: Set<Key> = new Set();
   /** The candidate that puts each key and value; null if there are several. */
   readonly #authors = new Map<string, CandidateWrite | null>();
   /** The keys whose value a candidate may copy into its own revision. */
@@ -85,8 +85,10 @@ export class Candidates {
     this.#history = history;
     this.#inspectRequests();
     const requests = this.#requests(observed);
-    this.requests = requests.reduce((sum, { writers }) => sum + writers.length, 0);
+    this.requests = requests;
     const all = [...requests, ...[...leases].map(([id, lease]) => this.#leaseEnd(id, lease))];
+    for (const { id, ends } of history.past?.leases ?? [])
+      for (const { revision } of ends) this.leaseEnds.get(id)?.revisions.push(revision);
     this.startsNs = all.flatMap(({ startsNs }) => startsNs).sort((a, b) => a - b);
     this.#reserve(all, observed);
     const reserved = new Set(this.reserved.values());
@@ -117,7 +119,7 @@ export class Candidates {
         step.kind === "put" ? step.ignoreValue : step.kind === "range" && step.sortTarget === "value",
       );
       for (const range of [...byValue, ...comparisons(call).filter(({ target }) => target === "value")])
-        for (const key of store.keysIn(range)) this.#valueSensitive.add(key);
+        for (const key of store.keysIn(range)) this.valueSensitive.add(key);
       for (const { kind, key } of own)
         if (kind === "put" && own.some((step) => step.kind === "delete" && inRange(key, step)))
           this.recreated.add(store.key(key));
@@ -139,7 +141,7 @@ export class Candidates {
       const name = JSON.stringify(call, (_, part: Partial<PutCall> | null) => {
         const key = part?.kind === "put" ? store.key(part.key as string) : null;
         const isHidden =
-          key !== null && !this.#valueSensitive.has(key) && !seen.has(valueName(key, toValue(part?.value ?? "")));
+          key !== null && !this.valueSensitive.has(key) && !seen.has(valueName(key, toValue(part?.value ?? "")));
         return isHidden ? { ...part, value: null } : part;
       });
       const compacted = simpleCalls(call).some((step) => step.kind === "range" && step.revision)
@@ -212,7 +214,7 @@ function compactedBefore(history: IndexedHistory, request: number): number {
   const { compactions = [] } = history.recorded;
   return compactions.reduce(
     (to, one) => (one.outcome.kind === "ok" && one.endNs < startNs ? Math.max(to, one.revision) : to),
-    0,
+    history.past?.compacted ?? 0,
   );
 }
 

@@ -33,9 +33,10 @@ export class Gaps {
 
   constructor(history: IndexedHistory) {
     this.history = history;
-    this.oldKeys = history.initialRevision > 1 ? addOldKeys(history) : 0;
+    const startsWithData = history.past === null && history.initialRevision > 1;
+    this.oldKeys = startsWithData ? addOldKeys(history) : 0;
     // faultline does not start a run if its keys exist.
-    this.mayHaveOldKeys = this.oldKeys > 0 || (history.initialRevision > 1 && history.recorded.header.run === "");
+    this.mayHaveOldKeys = this.oldKeys > 0 || (startsWithData && history.recorded.header.run === "");
     this.clock = new RevisionClock(history);
     this.observed = new ObservedChanges(history, this.clock.lastRevision);
     this.leases = leasesOf(history);

@@ -58,6 +58,7 @@ export class KeyTimeline {
     this.#state = key.current;
     this.#since = history.initialRevision;
     facts.sort((a, b) => a.modRevision - b.modRevision);
+    if (history.past !== null) this.#continue(facts, history);
     for (let begin = 0, end = 1; end <= facts.length; end++) {
       if (end < facts.length && facts[end]?.modRevision === facts[begin]?.modRevision) continue;
       const only = end - begin === 1 && isPlain(facts[begin] as Fact, history);
@@ -68,6 +69,24 @@ export class KeyTimeline {
       // The put itself happened, whatever its version.
       else if (fact.kind === "put") this.#push({ ...fact, version: UNKNOWN, createRevision: UNKNOWN }, history);
     }
+  }
+
+  /** Makes the key's state at the cut the first anchor, which lasts for as long as responses show it. */
+  #continue(facts: readonly Fact[], history: IndexedHistory): void {
+    const { key } = this;
+    const cut = history.initialRevision;
+    let until = cut;
+    for (const fact of facts) {
+      if (fact.modRevision > cut) break;
+      if (fact.until <= cut) continue;
+      if (isSameState(key.current, fact)) until = Math.max(until, fact.until);
+      else this.#refuted.push([fact.until, fact.until]);
+    }
+    if (key.current === null) return;
+    const { modRevision, value, createRevision, version, lease } = key.current;
+    this.#push({ key, kind: "put", modRevision, until, value, createRevision, version, lease, source: -1 }, history);
+    this.#nextAnchor.push(0);
+    this.#anchoredPuts = this.#puts;
   }
 
   /** Whether unobserved writes can lead from the last anchor to the next. If so, it records them as needs. */

@@ -7,7 +7,7 @@ import { isSelected } from "../index/watch-sessions.ts";
 import { type Key, type KeyChange, UNKNOWN } from "../model/store.ts";
 
 /** The revisions from `first` through `last`. */
-interface RevisionSpan {
+export interface RevisionSpan {
   readonly first: number;
   last: number;
 }
@@ -80,6 +80,12 @@ export class ObservedChanges {
     return span !== undefined && span.last >= revision ? span.first - 1 : revision;
   }
 
+  /** The first revision from `revision` on at which a put or a delete of `key` may have escaped the watches. */
+  nextUnwatched(key: Key, revision: number): number {
+    const ends = [false, true].map((isDelete) => this.#spanFrom(key, isDelete, revision)?.last ?? -1);
+    return Math.max(revision, Math.min(...ends) + 1);
+  }
+
   /** The last span of watched puts (or deletes) of `key` that starts at or before `first`. */
   #spanFrom(key: Key, isDelete: boolean, first: number): RevisionSpan | undefined {
     if (this.#watched.size === 0) return undefined;
@@ -113,7 +119,8 @@ function changeName(revision: number, key: Key, isDelete: boolean): string {
   return `${revision}${isDelete ? "-" : "+"}${key.name}`;
 }
 
-function merged(spans: readonly RevisionSpan[]): RevisionSpan[] {
+/** The same revisions, in order and in as few spans as possible. */
+export function merged(spans: readonly RevisionSpan[]): RevisionSpan[] {
   const result: RevisionSpan[] = [];
   for (const span of [...spans].sort((a, b) => a.first - b.first)) {
     const previous = result.at(-1);

@@ -51,6 +51,7 @@ export function keysOfOthers(history: IndexedHistory, observed: ObservedChanges)
     foreign.get(key)?.delete(value);
     foreign.get(key)?.delete(UNKNOWN);
   };
+  for (const name of history.past?.keys ?? []) put(store.key(name), UNKNOWN);
   for (let row = 0; row < operations.length && foreign.size > 0; row++)
     if (!operations.isGet(row) && !operations.isDelete(row))
       put(history.keyOf(operations.key.get(row)), history.valueOf(operations.value.get(row)));

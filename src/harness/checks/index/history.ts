@@ -19,6 +19,7 @@ import type {
 import { type Key, type KeyState, leaseOf, ModelStore, toValue, UNKNOWN, type Value } from "../model/store.ts";
 import { numbersOf, type Rows, rowsWhere, sortedBy } from "../rows.ts";
 import { callOfRecord, isSerializable, simpleCalls, writes } from "./calls.ts";
+import { type Continuation, type Past, restoreLog } from "./past.ts";
 import { type Session, sessionsOf } from "./watch-sessions.ts";
 
 /** A request or watch response that is not stored in columns. */
@@ -52,9 +53,15 @@ export class IndexedHistory {
   readonly events: WatchEvents;
   readonly entries: readonly Entry[];
   readonly sessions: readonly Session[];
-  /** The reference model's store. It knows every key that the history names, and starts without changes. */
+  /** The reference model's store. It knows every key that the history names, and starts with the log of `past`. */
   readonly store: ModelStore = new ModelStore();
+  /** Null for a whole history. */
+  readonly continuation: Continuation | null;
+  readonly past: Past | null;
+  /** The revision after which the log must be found: that of the header, or the cut of `past`. */
   readonly initialRevision: number;
+  /** The oldest revision that the model has. */
+  readonly floor: number;
   /** Whether the history records every write to the store. */
   readonly isExclusive: boolean;
   /** The acknowledged writes above the initial revision, one per revision and in order, and their revisions. */
@@ -64,21 +71,27 @@ export class IndexedHistory {
   readonly duplicates: number[] = [];
   /** The number of requests. */
   readonly length: number;
+  readonly #pastGaps: ReadonlySet<number>;
   readonly #claims: Uint8Array;
   readonly #revisions: Float64Array;
   readonly #keys: (Key | null)[] = [];
   /** `writesThrough` for the revisions from the initial one on, as far as they are mostly the history's. */
   readonly #writesThrough: Int32Array;
 
-  constructor(recorded: RunHistory) {
+  constructor(recorded: RunHistory, continuation: Continuation | null = null) {
     const { operations, watchEvents, header } = recorded;
     this.recorded = recorded;
     this.operations = operations;
     this.events = watchEvents;
-    this.initialRevision = header.initialRevision;
+    this.continuation = continuation;
+    this.past = continuation?.past ?? null;
+    this.initialRevision = this.past?.cut ?? header.initialRevision;
+    this.floor = this.past?.floor ?? header.initialRevision;
+    this.#pastGaps = new Set(this.past?.gaps);
+    if (this.past !== null) restoreLog(this.store, this.past);
     this.isExclusive = header.exclusive ?? true;
     this.entries = entriesOf(recorded);
-    this.sessions = sessionsOf(watchEvents, recorded.watchers);
+    this.sessions = sessionsOf(watchEvents, recorded.watchers, this.past?.watches);
     this.length = operations.length + this.entries.length;
     this.#claims = new Uint8Array(this.length);
     this.#revisions = new Float64Array(this.length);
@@ -95,7 +108,7 @@ export class IndexedHistory {
     for (let row = 0; row < watchEvents.length; row++) this.keyOf(watchEvents.key.get(row));
     for (const { call } of this.entries)
       for (const step of call === null ? [] : simpleCalls(call)) if (step.kind === "put") this.store.key(step.key);
-    const all = rowsWhere(this.length, (i) => this.claim(i) === "write" && this.revision(i) > header.initialRevision);
+    const all = rowsWhere(this.length, (i) => this.claim(i) === "write" && this.revision(i) > this.initialRevision);
     const sorted = sortedBy(
       sortedBy(all, (i) => this.startNs(i)),
       (i) => this.revision(i),
@@ -111,6 +124,20 @@ export class IndexedHistory {
       if (this.writeRevisions[count] === this.initialRevision + at) count++;
       this.#writesThrough[at] = count;
     }
+  }
+
+  /** Whether the model had the state at `revision`, and has released it. */
+  isReleased(revision: number): boolean {
+    return revision < this.floor && this.floor > this.recorded.header.initialRevision;
+  }
+
+  /** Whether no earlier epoch has counted this request, event or record. */
+  isNew(source: number | Entry["record"]): boolean {
+    if (this.continuation === null) return true;
+    const { operations, events, records } = this.continuation.counted;
+    if (typeof source !== "number") return !records.has(source);
+    if (source < this.operations.length) return source >= operations;
+    return source >= this.length ? source - this.length >= events : !records.has(this.record(source));
   }
 
   eventIndex(row: number): number {
@@ -230,13 +257,25 @@ export class IndexedHistory {
     return revision > this.initialRevision && this.writesThrough(revision) === this.writesThrough(revision - 1);
   }
 
+  /** Whether `revision` is a gap, or was one in an earlier epoch. */
+  isUnacknowledged(revision: number): boolean {
+    return this.isGap(revision) || this.#pastGaps.has(revision);
+  }
+
   /** The number of gaps above `from` and up to `to`. */
   gapsBetween(from: number, to: number): number {
-    return to <= from ? 0 : to - from - this.writesThrough(to) + this.writesThrough(from);
+    const above = Math.max(from, this.past?.cut ?? from);
+    return to <= above ? 0 : to - above - this.writesThrough(to) + this.writesThrough(above);
   }
 }
 
-function entriesOf({ calls = [], lists = [], leases, compactions = [], watchers }: RunHistory): Entry[] {
+export function entriesOf({
+  calls = [],
+  lists = [],
+  leases,
+  compactions = [],
+  watchers,
+}: Pick<RunHistory, "calls" | "lists" | "leases" | "compactions" | "watchers">): Entry[] {
   const ofCall = (record: CallRecord | ListRecord): Entry => {
     const { call, result } = callOfRecord(record);
     // A stream's header has the revision that was read, which may be the old one that was requested.

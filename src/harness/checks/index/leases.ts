@@ -27,11 +27,11 @@ export interface Lease {
 export function leasesOf(history: IndexedHistory): ReadonlyMap<string, Lease> {
   const { operations } = history;
   const leases = new Map<string, Lease>();
-  const attach = (id: string, key: Key, put: number, isAcknowledged: boolean): void => {
+  const attach = (id: string, key: Key | null, put: number, isAcknowledged: boolean): void => {
     const fresh = { lastPut: 0, origin: put, grantedNs: 0, endsFromNs: 0, revocation: -1, grants: 0 };
     const lease = leases.get(id) ?? { keys: new Set<Key>(), ...fresh };
     leases.set(id, lease);
-    lease.keys.add(key);
+    if (key !== null) lease.keys.add(key);
     if (isAcknowledged) lease.lastPut = Math.max(lease.lastPut, history.revision(put));
   };
   for (let row = 0; row < operations.length; row++)
@@ -41,10 +41,8 @@ export function leasesOf(history: IndexedHistory): ReadonlyMap<string, Lease> {
     for (const step of call === null ? [] : simpleCalls(call))
       if (step.kind === "put" && step.lease)
         attach(step.lease, history.store.key(step.key), operations.length + at, step === call);
-  for (const key of history.store.keys) {
-    const [initial] = key.changes;
-    if (initial?.lease) attach(initial.lease, key, -1, false);
-  }
+  for (const key of history.store.keys) for (const { lease } of key.changes) if (lease) attach(lease, key, -1, false);
+  for (const { id } of history.past?.leases ?? []) attach(id, null, -1, false);
   const clocks = new MemberClocks(history.recorded);
   for (const [id, own] of groupBy(history.recorded.leases, ({ lease }) => lease)) {
     const lease = leases.get(id);

@@ -2,6 +2,7 @@
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { numbersOf, type Rows, rowsFrom, rowsWhere, sortedBy } from "../rows.ts";
 import type { IndexedHistory } from "./history.ts";
+import type { KnownRevisions } from "./past.ts";
 
 /** The linearizable requests by start, and the lowest revision from each on. */
 interface LaterRequests {
@@ -51,7 +52,20 @@ export class RevisionClock {
   /** The highest revision that was known before `ns`. */
   revisionBefore(ns: number): number {
     const count = this.#countBefore(ns);
-    return count === 0 ? this.#history.initialRevision : (this.#revisions[count - 1] as number);
+    if (count > 0) return this.#revisions[count - 1] as number;
+    const { past, recorded } = this.#history;
+    const known = past?.known.revisions[partitionPoint(past.known.timesNs, (each) => each < ns) - 1];
+    return known ?? recorded.header.initialRevision;
+  }
+
+  /** The rises up to revision `cut`, from the last one that is not above `floor`. */
+  knownBetween(floor: number, cut: number): KnownRevisions {
+    const earlier = this.#history.past?.known ?? { revisions: [], timesNs: [] };
+    const revisions = earlier.revisions.concat(Array.from(this.#revisions));
+    const timesNs = earlier.timesNs.concat(Array.from(this.#timesNs));
+    const begin = Math.max(0, partitionPoint(revisions, (each) => each <= floor) - 1);
+    const end = partitionPoint(revisions, (each) => each <= cut);
+    return { revisions: revisions.slice(begin, end), timesNs: timesNs.slice(begin, end) };
   }
 
   /** The highest revision that the store can have had at `ns`, according to the requests that started later. */

@@ -4,6 +4,7 @@ import { clip } from "../../model/format.ts";
 import { CANCELED_PREFIX, type WatcherRecord, type WatchSelection } from "../../model/history.ts";
 import { precedes } from "../model/store.ts";
 import { groupedBy, type Rows, rowsFrom, sortedBy } from "../rows.ts";
+import type { PastWatch } from "./past.ts";
 
 /** One watch from its start revision on. Reopening a watcher begins a new session. */
 export interface Session {
@@ -16,7 +17,11 @@ export interface Session {
   readonly events: Rows;
   /** The session's other records, each with the number of events that preceded it. */
   readonly notices: readonly { readonly record: WatcherRecord; readonly eventsBefore: number }[];
-  /** The revisions that it covers: from its start (or first event) to its last event or progress notification. */
+  /** What earlier epochs have released of it. */
+  readonly past: PastWatch | undefined;
+  /** Its start revision, or that of its first event. */
+  readonly start: number;
+  /** The revisions that it covers: from its start (or the end of `past`) to its last event or progress notification. */
   readonly first: number;
   readonly last: number;
 }
@@ -39,7 +44,12 @@ export function refusalText({ member, watcher, reason }: WatcherRecord): string 
 }
 
 /** The sessions of all watchers. Each `opened` record begins a new one. */
-export function sessionsOf(events: WatchEvents, watchers: readonly WatcherRecord[]): Session[] {
+export function sessionsOf(
+  events: WatchEvents,
+  watchers: readonly WatcherRecord[],
+  pasts: readonly PastWatch[] = [],
+): Session[] {
+  const pastOf = new Map(pasts.map((past) => [past.watcher, past]));
   const records = new Map<number, WatcherRecord[]>();
   for (const record of watchers) {
     const own = records.get(record.watcher);
@@ -51,7 +61,9 @@ export function sessionsOf(events: WatchEvents, watchers: readonly WatcherRecord
     groupedBy(all, (row) => events.watcher.get(row)).map((own) => [events.watcher.get(own[0] as number), own]),
   );
   return [...new Set([...records.keys(), ...rows.keys()])].flatMap((watcher) =>
-    new Arrivals(events, records.get(watcher) ?? [], rows.get(watcher) ?? new Int32Array(0)).sessions(),
+    new Arrivals(events, records.get(watcher) ?? [], rows.get(watcher) ?? new Int32Array(0)).sessions(
+      pastOf.get(watcher),
+    ),
   );
 }
 
@@ -73,12 +85,12 @@ class Arrivals {
     this.#breakTies();
   }
 
-  sessions(): Session[] {
+  sessions(past: PastWatch | undefined): Session[] {
     const order = this.#order;
     const sessions: Session[] = [];
     for (let begin = 0, end = 1; end <= order.length; end++) {
       if (end < order.length && this.#rank(order[end] as number) !== 0) continue;
-      sessions.push(this.#session(order.subarray(begin, end)));
+      sessions.push(this.#session(order.subarray(begin, end), begin === 0 ? past : undefined));
       begin = end;
     }
     return sessions;
@@ -124,7 +136,7 @@ class Arrivals {
     return arrival >= 0 ? this.#events.response(arrival) : this.#record(arrival).response;
   }
 
-  #session(arrivals: Rows): Session {
+  #session(arrivals: Rows, past: PastWatch | undefined): Session {
     const head = arrivals[0] as number;
     const { watcher, member } = head >= 0 ? this.#events.record(head) : this.#record(head);
     const opened = head < 0 && this.#rank(head) === 0 ? this.#record(head) : null;
@@ -145,7 +157,8 @@ class Arrivals {
     }
     const firstEvent = events.length === 0 ? null : this.#events.revision.get(events[0] as number);
     // etcd registers a watch from now before it reads the revision for the header, so earlier events may follow.
-    const start = opened?.fromNow ? Math.min(opened.revision, firstEvent ?? opened.revision) : opened?.revision;
+    const requested = opened?.fromNow ? Math.min(opened.revision, firstEvent ?? opened.revision) : opened?.revision;
+    const start = past?.start ?? requested ?? firstEvent ?? progress + 1;
     return {
       watcher,
       member,
@@ -153,7 +166,9 @@ class Arrivals {
       selects: opened?.selects ?? EVERYTHING,
       events,
       notices,
-      first: start ?? firstEvent ?? progress + 1,
+      past,
+      start,
+      first: Math.max(start, past?.next ?? start),
       last: Math.max(last, progress),
     };
   }

@@ -36,6 +36,8 @@ export interface CheckAnomalies {
 }
 
 export class Anomalies {
+  /** Every anomaly of a window, of which its epoch reports a part. Empty for a whole history. */
+  readonly ofWindow: Anomaly[] = [];
   readonly #history: IndexedHistory;
   readonly #groups = new Map<string, Group>();
   readonly #faultAt: (ns: number) => string;
@@ -53,6 +55,7 @@ export class Anomalies {
   add(anomaly: Anomaly): void {
     const { check, rule, key, source, signature, isProven = true } = anomaly;
     const history = this.#history;
+    if (history.continuation !== null) this.ofWindow.push(anomaly);
     const [atNs, member] =
       typeof source === "number" ? [history.endNs(source), history.member(source)] : [source.atNs, source.member];
     const name = `${check} ${rule} ${isProven} ${anomaly.isOptional} ${key?.name}`;

@@ -10,7 +10,8 @@ import type { Key } from "../model/store.ts";
 import { stepOf } from "../steps.ts";
 
 /** The checks that the reference model decides. */
-export type ModelCheck = "linearizable" | "serializable" | "lists" | "watch" | "converged";
+export const MODEL_CHECKS = ["linearizable", "serializable", "lists", "watch", "converged"] as const;
+export type ModelCheck = (typeof MODEL_CHECKS)[number];
 
 /** A request or event as an index of `IndexedHistory`, or a record that has none. */
 export type AnomalySource = number | WatcherRecord;

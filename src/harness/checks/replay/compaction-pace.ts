@@ -11,7 +11,7 @@ import type { Loss, Replay } from "./replay.ts";
 
 /** A compactor retains some history. A compaction to the newest revision is rare, like etcd's every five minutes. */
 const RECENT_NS = 1e9;
-const APART_NS = 60e9;
+export const APART_NS = 60e9;
 
 /** Reports history under a second old that was lost to two different compactions within a minute. */
 export function checkCompactionPace(replay: Replay, compactions: Compactions): void {

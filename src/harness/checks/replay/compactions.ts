@@ -5,6 +5,7 @@ import { faultSpans } from "../../model/fault-spans.ts";
 import type { CompactionRecord } from "../../model/history.ts";
 import { declares } from "../../model/store-traits.ts";
 import type { Gaps } from "../gaps/gaps.ts";
+import type { Past } from "../index/past.ts";
 import type { RevisionClock } from "../index/revision-clock.ts";
 
 /** The causes of compactions without a record, apart from the deviation `own-compaction`. */
@@ -32,14 +33,17 @@ export class Compactions {
   /** The revision up to which faults, the members or earlier clients may have compacted. */
   readonly #unrecordedUntil: number;
   /** Whether the store or its other clients decide on compactions, which `checkCompactionPace` limits. */
-  readonly #hasOwn: boolean;
+  readonly hasOwn: boolean;
   readonly #clock: RevisionClock;
   /** Whether compactions may have happened during the history that it does not record. */
   readonly isIncomplete: boolean;
   readonly isShared: boolean;
+  /** The end of each compacting fault. Its numbers are infinite while they are not known. */
+  readonly healed: Past["healed"];
 
   constructor({ history, clock, candidates, hasOtherWriters }: Gaps, unrecorded: UnrecordedCompactions) {
-    const writesMax = hasOtherWriters ? Number.POSITIVE_INFINITY : history.writes.length + candidates.startsNs.length;
+    const hasMoreWrites = hasOtherWriters || history.continuation?.isLast === false;
+    const writesMax = hasMoreWrites ? Number.POSITIVE_INFINITY : history.writes.length + candidates.startsNs.length;
     const revisionMax = Math.max(clock.lastRevision, history.initialRevision + writesMax);
     const all = (outcomes: readonly string[], time: "startNs" | "endNs"): Compaction[] =>
       history.entries
@@ -56,28 +60,30 @@ export class Compactions {
     this.#ended = rises(acknowledged);
     this.#byRevision = new Map(acknowledged.toReversed().map((one) => [one.revision, one]));
     const { header, events } = history.recorded;
-    const healedNs = (fault: string): number =>
-      faultSpans(events).findLast(({ name }) => name === fault)?.toNs ?? Number.POSITIVE_INFINITY;
+    this.healed = unrecorded.faults.map((fault) => {
+      const atNs = faultSpans(events).findLast(({ name }) => name === fault)?.toNs ?? Number.POSITIVE_INFINITY;
+      return history.past?.healed.find((end) => end.atNs === atNs) ?? { atNs, revision: clock.revisionAfter(atNs) };
+    });
     this.#unrecordedUntil = Math.max(
-      unrecorded.anyTime ? Number.POSITIVE_INFINITY : history.initialRevision > 1 ? history.initialRevision : 0,
-      ...unrecorded.faults.map((fault) => clock.revisionAfter(healedNs(fault))),
+      unrecorded.anyTime ? Number.POSITIVE_INFINITY : header.initialRevision > 1 ? header.initialRevision : 0,
+      ...this.healed.map(({ revision }) => revision),
     );
-    this.#hasOwn = unrecorded.isShared || declares(header, "own-compaction");
+    this.hasOwn = unrecorded.isShared || declares(header, "own-compaction");
     this.#clock = clock;
     this.isShared = unrecorded.isShared;
-    this.isIncomplete = this.#hasOwn || unrecorded.anyTime || unrecorded.faults.length > 0;
+    this.isIncomplete = this.hasOwn || unrecorded.anyTime || unrecorded.faults.length > 0;
   }
 
   /** Whether a compaction to `revision` or beyond may have happened by `ns`, while the store was at `current`. */
   mayHaveReached(revision: number, ns: number, current: number = Number.POSITIVE_INFINITY): boolean {
-    const mayBeUnrecorded = this.#hasOwn || revision <= this.#unrecordedUntil;
+    const mayBeUnrecorded = this.hasOwn || revision <= this.#unrecordedUntil;
     return (mayBeUnrecorded && revision <= this.#clock.revisionAfter(ns)) || this.#wasRequested(revision, ns, current);
   }
 
   /** Whether only a compaction that the store or another client decided on can have reached `revision` by `ns`. */
   needsOwn(revision: number, ns: number): boolean {
     const isExplained = revision <= this.#unrecordedUntil || this.#wasRequested(revision, ns, Number.POSITIVE_INFINITY);
-    return this.#hasOwn && !isExplained;
+    return this.hasOwn && !isExplained;
   }
 
   #wasRequested(revision: number, ns: number, current: number): boolean {

@@ -3,6 +3,7 @@ import { comparisons, executedCalls, isSerializable, rangesOf, type SimpleCall, 
 import type { Entry, IndexedHistory } from "../index/history.ts";
 import type { Lease } from "../index/leases.ts";
 import { Execution } from "../model/execute.ts";
+import type { Key } from "../model/store.ts";
 import type { Explanation, ModelCheck } from "./anomaly.ts";
 import type { Compactions } from "./compactions.ts";
 import type { Replay } from "./replay.ts";
@@ -26,16 +27,21 @@ const ERRORS = Object.keys(REASONS);
 /** A failed request that overlaps more revisions than this is not compared with each of them. */
 const WINDOW_MAX = 1000;
 
+/** etcd's message in the reason for a failure, if that error depends on the store's state. */
+export function stateErrorOf(reason: string | null): string | undefined {
+  return reason === null ? undefined : ERRORS.find((text) => reason.endsWith(text));
+}
+
 export function checkErrors(replay: Replay, compactions: Compactions): void {
   const { history, anomalies } = replay;
   const { operations } = history;
   for (let i = 0; i < history.length; i++) {
     const record = history.entry(i)?.record;
-    const reason = failureOf(history, i);
-    const error = reason === null ? undefined : ERRORS.find((text) => reason.endsWith(text));
+    const error = stateErrorOf(failureOf(history, i));
     if (error === undefined && (record === undefined || history.outcome(i) !== "ok")) continue;
     const check = record === undefined && operations.form(i) === "look-back" ? "lists" : checkOf(history, i);
-    if (error !== undefined && check === "lists" && record?.type !== "compaction") replay.exercise(check, "responses");
+    if (error !== undefined && check === "lists" && record?.type !== "compaction" && history.isNew(i))
+      replay.exercise(check, "responses");
     if (error === COMPACTED && record?.type !== "compaction") replay.exercise(check, "compacted errors");
     const wrong =
       error === undefined ? servedCompacted(history, compactions, i) : wrongError(replay, compactions, i, error);
@@ -84,11 +90,12 @@ function servedCompacted(history: IndexedHistory, compactions: Compactions, i: n
 
 /** An error is right if the model gives it at any revision that the store can have had during the request. */
 function wrongError(replay: Replay, compactions: Compactions, i: number, error: string): Wrong | null {
-  const { history, gaps, prover } = replay;
+  const { history, gaps } = replay;
   const { call } = history.call(i);
   const record = history.entry(i)?.record;
   const [startNs, endNs] = [history.startNs(i), history.endNs(i)];
-  const first = call !== null && isSerializable(call) ? history.initialRevision : gaps.clock.revisionBefore(startNs);
+  const isLocal = call !== null && isSerializable(call);
+  const first = isLocal ? history.recorded.header.initialRevision : gaps.clock.revisionBefore(startNs);
   const against = error === FUTURE ? gaps.clock.newestBefore(startNs) : -1;
   const wrong: Explanation = {
     class: error === LEASE_NOT_FOUND ? "premature expiry" : "wrong error",
@@ -126,22 +133,45 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
     const { errors, steps: taken } = new Execution(history.store, revision, i, call);
     return errors.some((one) => error.endsWith(one)) || taken.some((step) => isCause(step, revision));
   };
+  if ((error === COMPACTED || error === FUTURE) && comparisons(call).length === 0) return failsAt(first) ? null : wrong;
+  const limit = isLocal ? Number.POSITIVE_INFINITY : gaps.clock.revisionAfter(endNs);
+  const refutation = refuteError(replay, i, { keys, failsAt, first: Math.max(first, history.floor), limit });
+  if (refutation === null) return null;
+  if (!history.isReleased(first)) return { ...wrong, ...refutation };
+  replay.cannotCompare(checkOf(history, i), history.member(i), first);
+  return null;
+}
+
+/** A failed request's keys, whether the model gives its error at a revision, and the revisions that it may have seen. */
+interface Failure {
+  readonly keys: readonly Key[];
+  readonly failsAt: (revision: number) => boolean;
+  readonly first: number;
+  readonly limit: number;
+}
+
+/** Returns null if some revision explains the error of request `i`. */
+function refuteError(
+  replay: Replay,
+  i: number,
+  { keys, failsAt, first, limit }: Failure,
+): { readonly isProven: boolean } | null {
+  const { history, gaps, prover } = replay;
+  const endNs = history.endNs(i);
   if (failsAt(first)) return null;
-  if ((error === COMPACTED || error === FUTURE) && comparisons(call).length === 0) return wrong;
-  const limit = isSerializable(call) ? Number.POSITIVE_INFINITY : gaps.clock.revisionAfter(endNs);
   let isProven = true;
   for (let revision = first; revision <= limit; revision++) {
     if (revision > gaps.clock.lastRevision)
-      return failsLater(replay, revision, endNs, failsAt) ? null : { ...wrong, isProven: false };
+      return failsLater(replay, revision, endNs, failsAt) ? null : { isProven: false };
     if (
       revision > first &&
       history.startNs(history.store.changesAt(revision).find(({ writer }) => writer >= 0)?.writer ?? i) > endNs
     )
-      return { ...wrong, isProven: isProven && !history.isGap(revision) };
+      return { isProven: isProven && !history.isGap(revision) };
     if (revision > first + WINDOW_MAX || failsAt(revision)) return null;
     isProven &&= keys.every((key) => prover.isCertain(key, revision));
   }
-  return { ...wrong, isProven };
+  return { isProven };
 }
 
 /** Whether writes of unknown outcome after the end of the log can make `failsAt` true. Gives up, with true, on many. */

@@ -39,16 +39,20 @@ export function checkLeaseKeyLists(replay: Replay): void {
     const source = history.operations.length + at;
     const list = { lease, keys: record.outcome.keys, last: gaps.clock.revisionAfter(endNs) };
     let first = gaps.clock.revisionBefore(startNs);
+    if (history.isReleased(first)) {
+      replay.cannotCompare("linearizable", member, first);
+      continue;
+    }
     let mismatches = [...mismatchesOf(replay, { ...list, first })];
     if (mismatches.length > 0 && tolerated.applies) {
       const proven = mismatches.find(({ isProven }) => isProven);
       appliedEverywhere ??= lowestApplied(history);
-      first = appliedEverywhere(source);
+      first = Math.max(appliedEverywhere(source), history.floor);
       mismatches = [...mismatchesOf(replay, { ...list, first })];
       if (proven !== undefined && mismatches.length === 0 && !staleLeases.has(lease)) {
         staleLeases.add(lease);
         const example = `${member} listed the keys of lease ${lease} at ${formatTimestamp(endNs)}, but ${proven.reason}`;
-        tolerated.add("stale-lease-view", example);
+        if (history.isNew(source)) tolerated.add("stale-lease-view", example);
       }
     }
     for (const { isProven, reason, against } of mismatches) {
@@ -95,7 +99,7 @@ function isCertainThrough({ history, prover }: Replay, key: Key, first: number, 
 
 /**
  * Returns a function that gives a revision which every member, and so the leader, had applied throughout a request: the
- * lowest of those in their last responses before it. That is the initial one if the leader may be another process.
+ * lowest of those in their last responses before it. That is the oldest one if the leader may be another process.
  */
 function lowestApplied(history: IndexedHistory): (request: number) => number {
   const { header, events } = history.recorded;
@@ -104,7 +108,7 @@ function lowestApplied(history: IndexedHistory): (request: number) => number {
   const isLaunched = header.members.every((name) => starts.some(({ member }) => member === name));
   const hasOtherLeader = events.some((event) => event.kind === "leader" && !header.members.includes(event.member));
   if (hasOtherLeader || !(isLaunched || history.isExclusive) || declares(header, "backend-member-ids"))
-    return () => history.initialRevision;
+    return () => history.floor;
   const responses = Array.from(rowsWhere(history.length, (i) => history.entry(i)?.result != null));
   const byMember = groupBy(
     responses.sort((a, b) => history.endNs(a) - history.endNs(b)),
@@ -113,13 +117,19 @@ function lowestApplied(history: IndexedHistory): (request: number) => number {
   const applied = (member: string, request: number): number => {
     const own = byMember.get(member) ?? [];
     const last = own[partitionPoint(own, (i) => history.endNs(i) < history.startNs(request)) - 1];
-    if (last === undefined) return history.initialRevision;
+    const response =
+      last === undefined
+        ? history.past?.members.find((past) => past.member === member && past.endNs < history.startNs(request))
+        : { startNs: history.startNs(last), revision: history.revision(last) };
+    if (response === undefined) return history.floor;
     // A member that restarts applies the end of its log again.
     const hasRestarted = starts.some(
-      (start) => start.member === member && start.atNs > history.startNs(last) && start.atNs <= history.endNs(request),
+      (start) => start.member === member && start.atNs > response.startNs && start.atNs <= history.endNs(request),
     );
-    return hasRestarted ? history.initialRevision : history.revision(last);
+    return hasRestarted ? history.floor : response.revision;
   };
-  const members = [...new Set([...header.members, ...byMember.keys()])];
+  const members = [
+    ...new Set([...header.members, ...byMember.keys(), ...(history.past?.members ?? []).map(({ member }) => member)]),
+  ];
   return (request) => Math.min(...[history.member(request), ...members].map((member) => applied(member, request)));
 }

@@ -1,21 +1,25 @@
 /** Checks that a key can be put only on a live lease, and goes when its lease ends. */
 import { groupBy } from "../../../base/group-by.ts";
 import { simpleCalls } from "../index/calls.ts";
+import type { Lease } from "../index/leases.ts";
 import type { KeyChange } from "../model/store.ts";
 import { stateText } from "../steps.ts";
 import type { Explanation } from "./anomaly.ts";
 import { failureOf, LEASE_NOT_FOUND } from "./errors.ts";
 import type { Replay } from "./replay.ts";
 
-/** A request that shows that a lease had ended, and the highest revision that the store can have had then. */
+/** A request that shows that a lease had ended (-1 if released), and the highest revision that the store had then. */
 interface End {
   readonly request: number;
   readonly revision: number;
+  /** The end of the request. */
+  readonly byNs: number;
 }
 
 export function checkLeasedKeys(replay: Replay): void {
   const { history, gaps, prover, anomalies } = replay;
   checkRevocations(replay);
+  checkReleasedEnds(replay);
   if (gaps.leases.size === 0) return;
   const add = (
     source: number,
@@ -36,7 +40,7 @@ export function checkLeasedKeys(replay: Replay): void {
   const ends = endsOf(replay);
   for (const [id, { keys }] of gaps.leases) {
     const { request, revision } = ends.get(id) ?? { request: -1, revision: Number.POSITIVE_INFINITY };
-    for (const key of revision > gaps.clock.lastRevision ? [] : keys) {
+    for (const key of request < 0 || revision > gaps.clock.lastRevision ? [] : keys) {
       const left = key.at(revision);
       if (left?.lease !== id) continue;
       const reason = `its key remained: ${stateText(key.name, left)}`;
@@ -55,14 +59,31 @@ export function checkLeasedKeys(replay: Replay): void {
     if (lease === undefined || writer < 0) continue;
     replay.exercise("linearizable", "keys on leases");
     const end = ends.get(id as string);
-    const isLate =
-      end !== undefined && (modRevision > end.revision || history.startNs(writer) > history.endNs(end.request));
+    const isLate = end !== undefined && (modRevision > end.revision || history.startNs(writer) > end.byNs);
     if (!isLate && !gaps.isOnDeadLease(change)) continue;
     const ended = gaps.candidates.leaseEnds.get(id as string)?.revisions[0] ?? modRevision;
     const isKnown = !history.isGap(modRevision) || gaps.observed.pins.has(modRevision);
     const reason = `lease ${id} did not exist at revision ${modRevision}`;
     const explanation: Explanation = { class: "put on a dead lease", reason, against: end?.request ?? lease.origin };
     add(writer, change, isKnown && (isLate || ended >= modRevision || prover.isLeaseEnd(ended)), explanation);
+  }
+}
+
+/** A lease that ended in an earlier epoch cannot be renewed or revoked afterwards. */
+function checkReleasedEnds({ history, gaps, anomalies }: Replay): void {
+  for (const { id, ends, gone } of history.past?.leases ?? []) {
+    const { grants, origin, revocation, endsFromNs } = gaps.leases.get(id) as Lease;
+    const source = revocation >= 0 ? revocation : origin;
+    if (grants > 1 || source < 0) continue;
+    const isOutlived = ({ revision, byNs }: Omit<End, "request">): boolean =>
+      revocation < 0
+        ? endsFromNs > byNs
+        : history.revision(revocation) > revision || history.startNs(revocation) > byNs;
+    const revision = [...ends, ...(gone === null ? [] : [gone])].find(isOutlived)?.revision;
+    if (revision === undefined) continue;
+    const reason = `lease ${id} had ended by revision ${revision}, and was ${revocation >= 0 ? "revoked" : "valid"} later`;
+    const explain = (): Explanation => ({ class: "premature expiry", reason });
+    anomalies.add({ check: "linearizable", rule: "Lease", source, revision, explain });
   }
 }
 
@@ -84,10 +105,14 @@ function checkRevocations({ history, anomalies }: Replay): void {
 /**
  * The earliest proof of each lease's end: its revocation, or "not found" from a put or a revocation after its grant.
  */
-function endsOf({ history, gaps }: Replay): Map<string, End> {
+export function endsOf({ history, gaps }: Replay): Map<string, End> {
   const ends = new Map<string, End>();
   for (const [id, { revocation }] of gaps.leases)
-    if (revocation >= 0) ends.set(id, { request: revocation, revision: history.revision(revocation) });
+    if (revocation >= 0)
+      ends.set(id, { request: revocation, revision: history.revision(revocation), byNs: history.endNs(revocation) });
+  for (const { id, gone } of history.past?.leases ?? [])
+    if (gone !== null && gaps.leases.get(id)?.grants === 1 && gone.revision < (ends.get(id)?.revision ?? Infinity))
+      ends.set(id, { request: -1, ...gone });
   for (let request = 0; request < history.length; request++) {
     if (!failureOf(history, request)?.endsWith(LEASE_NOT_FOUND)) continue;
     const [record, { call }] = [history.entry(request)?.record, history.call(request)];
@@ -97,7 +122,8 @@ function endsOf({ history, gaps }: Replay): Map<string, End> {
     if (others.length > 0 || lease?.grants !== 1 || history.outcome(lease.origin) !== "ok") continue;
     if (history.endNs(lease.origin) >= history.startNs(request)) continue;
     const revision = gaps.clock.revisionAfter(history.endNs(request));
-    if (!ends.has(id) || revision < (ends.get(id) as End).revision) ends.set(id, { request, revision });
+    if (!ends.has(id) || revision < (ends.get(id) as End).revision)
+      ends.set(id, { request, revision, byNs: history.endNs(request) });
   }
   return ends;
 }

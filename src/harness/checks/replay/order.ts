@@ -47,7 +47,7 @@ export function checkRealTime(replay: Replay): void {
       const against = missed?.writer ?? clock.newestBefore(startNs);
       const reason =
         against < 0
-          ? `the store was at revision ${known} before the history began`
+          ? `the store was at revision ${known} before the ${history.past === null ? "history" : "request"} began`
           : `revision ${missed?.modRevision ?? known} was known ${formatRoughDuration(startNs - history.endNs(against))} before the request`;
       if (claim === "read") return { class: "stale read", reason, against };
       return { class: "lost write", reason, against, cause: { revision, scope: "store" } };
@@ -81,12 +81,16 @@ function missedWrite(history: IndexedHistory, i: number, known: number): KeyChan
  */
 export function checkMonotonicReads(replay: Replay): void {
   const { history } = replay;
-  const { operations, initialRevision } = history;
+  const { operations } = history;
+  const { initialRevision } = history.recorded.header;
   if (!replay.exercised.serializable.get("responses")) return;
+  const sessionAt = ({ client, member }: { readonly client: number; readonly member: string }): number =>
+    client * 0x10000 + operations.texts.members.code(member);
+  const released = new Map(history.past?.clients.map((response) => [sessionAt(response), response]));
   const sessionOf = (i: number): number => {
     const record = history.entry(i)?.record;
     if (record?.type !== "call") return operations.client.get(i) * 0x10000 + operations.member.get(i);
-    return record.client * 0x10000 + operations.texts.members.code(record.member);
+    return sessionAt(record);
   };
   const responses = rowsWhere(history.length, (i) =>
     i < operations.length
@@ -96,7 +100,10 @@ export function checkMonotonicReads(replay: Replay): void {
   const reads = responses.filter((i) => history.claim(i) === "witness");
   const byEnd = sortedBy(responses, (i) => history.endNs(i));
   const newest = new Map<number, number>();
-  replay.exercise("serializable", "sessions", new Set(Array.from(reads, sessionOf)).size);
+  const newSessions = new Set(Array.from(reads, sessionOf));
+  for (const read of reads) if (!history.isNew(read)) newSessions.delete(sessionOf(read));
+  for (const [session, { hasReadLocally }] of released) if (hasReadLocally) newSessions.delete(session);
+  replay.exercise("serializable", "sessions", newSessions.size);
   const mayBeCached = declares(history.recorded.header, "cached-serializable-reads");
   let next = 0;
   for (const read of sortedBy(reads, (i) => history.startNs(i))) {
@@ -110,9 +117,15 @@ export function checkMonotonicReads(replay: Replay): void {
       if (known === undefined || history.revision(response) > history.revision(known))
         newest.set(sessionOf(response), response);
     }
-    const [against, revision] = [mayBeCached ? undefined : newest.get(sessionOf(read)), history.revision(read)];
+    const revision = history.revision(read);
+    let against = mayBeCached ? undefined : newest.get(sessionOf(read));
     // In a shared store, a member may lag behind writes from before the run.
-    const least = against === undefined ? (history.isExclusive ? initialRevision : 0) : history.revision(against);
+    let least = against === undefined ? (history.isExclusive ? initialRevision : 0) : history.revision(against);
+    const earlier = mayBeCached ? undefined : released.get(sessionOf(read));
+    if (earlier !== undefined && earlier.endNs < history.startNs(read) && earlier.revision > least) {
+      least = earlier.revision;
+      against = -1;
+    }
     if (revision >= least) continue;
     const reason =
       against === undefined

@@ -63,8 +63,14 @@ export class Replay {
   }
 
   /** Counts a response that could not be checked. `reason` completes "3 responses were not checked in full: ...". */
-  skip(check: ModelCheck, reason: string): void {
-    increase(this.unchecked[check], reason, 1);
+  skip(check: ModelCheck, source: number, reason: string): void {
+    if (this.history.isNew(source)) increase(this.unchecked[check], reason, 1);
+  }
+
+  /** Notes that a response cannot be compared, because the state at `revision` has been released. */
+  cannotCompare(check: ModelCheck, member: string, revision: number): void {
+    const text = `${member} responded about revision ${revision}, which was released after every member had compacted it`;
+    if (!this.doubts.has(check)) this.doubts.set(check, { cause: "history-released", text });
   }
 
   /** Reports that response `source` shows `key` as `got` at `revision`, unlike the log. */
@@ -77,7 +83,7 @@ export class Replay {
     isProven: boolean,
   ): void {
     if (this.sharedKeys.has(key)) {
-      this.skip(check, SHARED);
+      this.skip(check, source, SHARED);
       return;
     }
     const expected = key.lastChange(revision);
@@ -96,7 +102,7 @@ export class Replay {
     const { key, modRevision } = change;
     const gap = this.unexplained.get(modRevision);
     if (gap === undefined || this.sharedKeys.has(key)) {
-      this.skip(check, SHARED);
+      this.skip(check, source, SHARED);
       return;
     }
     const rule = check === "watch" ? "Reliable" : "Contents";

@@ -35,13 +35,15 @@ export function checkResponses(replay: Replay): void {
     if (!operations.isOk(row)) continue;
     const check = operations.isSerializable(row) ? "serializable" : "linearizable";
     const isFinal = operations.phase.get(row) === final;
-    counts[isFinal && check === "linearizable" ? "final" : check]++;
+    if (history.isNew(row)) counts[isFinal && check === "linearizable" ? "final" : check]++;
     if (operations.isConditional(row)) counts.conditional++;
     if (duplicates.size > 0 && duplicates.has(row)) continue;
     const key = history.keyOf(operations.key.get(row));
-    if (!isPlainlyRight(replay, check, row, key)) checkCall(replay, check, row);
-    const details = operations.details(row);
-    if (details !== undefined) checkDetails(replay, check, row, details);
+    if (!isAboutReleased(replay, check, row)) {
+      if (!isPlainlyRight(replay, check, row, key)) checkCall(replay, check, row);
+      const details = operations.details(row);
+      if (details !== undefined) checkDetails(replay, check, row, details);
+    }
     if (isFinal && operations.isGet(row)) checkFinalRead(replay, row, key);
   }
   replay.exercise("linearizable", "responses", counts.linearizable);
@@ -51,9 +53,17 @@ export function checkResponses(replay: Replay): void {
   for (let i = operations.length; i < history.length; i++) {
     if (history.entry(i)?.result == null) continue;
     const check = checkOf(history, i);
-    for (const feature of featuresOf(history, i)) replay.exercise(check, feature);
-    if (!duplicates.has(i)) checkCall(replay, check, i);
+    if (history.isNew(i)) for (const feature of featuresOf(history, i)) replay.exercise(check, feature);
+    if (!duplicates.has(i) && !isAboutReleased(replay, check, i)) checkCall(replay, check, i);
   }
+}
+
+/** Whether the response to request `i` needs a released revision. If so, its check can no longer pass. */
+function isAboutReleased(replay: Replay, check: ModelCheck, i: number): boolean {
+  const { history, oracle } = replay;
+  if (history.past === null || !history.isReleased(oracle.oldestRead(i))) return false;
+  replay.cannotCompare(check, history.member(i), oracle.oldestRead(i));
+  return true;
 }
 
 /** A shortcut for the operations in columns, which spares almost all of them the general comparison. */
@@ -83,7 +93,7 @@ function checkCall(replay: Replay, check: ModelCheck, i: number): void {
   const difference = replay.oracle.difference(i, call, result, (change) => replay.matched(check, i, change, revision));
   if (difference === null) return;
   if (replay.oracle.isExcused(difference, call, i)) {
-    replay.skip(check, SHARED);
+    replay.skip(check, i, SHARED);
     return;
   }
   const isProven = replay.prover.proves(difference, call, revision);
@@ -152,7 +162,7 @@ function checkDetails(
     const existed = key.at(revision - 1) === null ? 0 : 1;
     // The delete is open-ended, so it also counts the keys of writers that the history does not have.
     const mayCountOthers = replaced > existed && (!replay.history.isExclusive || replay.gaps.mayHaveOldKeys);
-    if (mayCountOthers || replay.sharedKeys.has(key)) replay.skip(check, SHARED);
+    if (mayCountOthers || replay.sharedKeys.has(key)) replay.skip(check, row, SHARED);
     else if (replaced !== existed)
       add(wrongField("deleted", replaced, existed, false), replay.prover.isCertain(key, revision - 1));
   }
@@ -170,14 +180,14 @@ function checkDetails(
   }
   if (total === range.count && [digest | 0, versionless | 0].includes(range.digest | 0)) return;
   if (replay.gaps.mayHaveOldKeys || keys.some((key) => replay.sharedKeys.has(key))) {
-    replay.skip(check, SHARED);
+    replay.skip(check, row, SHARED);
     return;
   }
   const isProven = keys.every((key) => replay.prover.isCertain(key, revision));
   if (total !== range.count) add(wrongField("count", range.count, total, false), isProven);
   else if (isProven) add(wrongField("the digest of its keys", range.digest, digest, false));
   // The search treats writes whose values no response shows as interchangeable, so it cannot refute a digest.
-  else replay.skip(check, "unobserved writes of unknown outcome may matter");
+  else replay.skip(check, row, "unobserved writes of unknown outcome may matter");
 }
 
 /** A read after the load must show every write that had been acknowledged, whatever its own revision. */

@@ -1,4 +1,5 @@
 /** Compares what each watch delivered with the log, by the rules that etcd's robustness tests name. */
+import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import type { Doubt } from "../../model/doubts.ts";
@@ -32,7 +33,20 @@ export function checkWatches(replay: Replay, compactions: Compactions): Doubt | 
     const earlier = latest.get(session.watcher);
     if (!isLate || earlier === undefined || earlier.lastMissing() !== undefined) latest.set(session.watcher, check);
   }
-  return checkCatchUp(recorded, latest);
+  countWatchers(replay);
+  return replay.history.continuation?.isLast === false ? null : checkCatchUp(recorded, latest);
+}
+
+/** Counts the watchers, and those with events, unless an earlier epoch has done so. */
+function countWatchers(replay: Replay): void {
+  const { history } = replay;
+  for (const own of groupBy(history.sessions, ({ watcher }) => watcher).values()) {
+    const { past, opened, notices } = own[0] as Session;
+    const row = own.find(({ events }) => events.length > 0)?.events[0];
+    const event = row === undefined ? undefined : history.eventIndex(row);
+    if (history.isNew(opened ?? notices[0]?.record ?? (event as number))) replay.exercise("watch", "watchers");
+    if (event !== undefined && history.isNew(event) && !past?.hasEvents) replay.exercise("watch", "active watchers");
+  }
 }
 
 /** If the run waited for the plan's watchers, each must have delivered every acknowledged write that it selects. */
@@ -76,7 +90,8 @@ function refusalOf({ opened, notices }: Session, waitedNs = Number.POSITIVE_INFI
   return wasOpen ? undefined : records.findLast(isRefusal);
 }
 
-function changesIn(store: ModelStore, selects: WatchSelection): readonly KeyChange[] {
+/** The changes of the log that a watch selects, in order. */
+export function changesIn(store: ModelStore, selects: WatchSelection): readonly KeyChange[] {
   const keys = store.keysIn({ key: selects.from, rangeEnd: selects.to ?? "\0" });
   const names = new Set(keys);
   const isIncluded = ({ key, version, index }: KeyChange): boolean =>
@@ -116,20 +131,26 @@ class SessionCheck {
   }
 
   run(): void {
-    const { events, notices, opened, first } = this.session;
+    const { history } = this.#replay;
+    const { member, events, notices, opened, first, last, past } = this.session;
+    if (first <= last && history.isReleased(first - 1)) this.#replay.cannotCompare("watch", member, first);
+    const checked = past?.notices ?? 0;
+    this.#isCancelling = notices.slice(0, checked).some(({ record }) => record.what === "cancel-requested");
     let next = 0;
-    for (const { record, eventsBefore } of notices) {
+    for (const { record, eventsBefore } of notices.slice(checked)) {
       for (; next < eventsBefore; next++) this.#event(events[next] as number);
       this.#notice(record);
     }
     for (; next < events.length; next++) this.#event(events[next] as number);
     this.#missed();
-    const { store } = this.#replay.history;
+    const { store } = history;
+    const newEvents = events.filter((row) => history.isNew(history.eventIndex(row))).length;
     // A watch from a future revision that receives nothing is correct, and counts as checked.
     const isAhead = events.length === 0 && store.log.length > 0 && first > this.#replay.gaps.clock.lastRevision + 1;
     const uses = {
       ...this.#uses,
-      responses: events.length + (isAhead ? 1 : 0),
+      events: newEvents,
+      responses: newEvents + (isAhead && history.continuation?.isLast !== false ? 1 : 0),
       Resumable: opened === null ? 0 : events.length,
     };
     for (const [rule, times] of Object.entries(uses)) this.#replay.exercise("watch", rule, times);
@@ -141,7 +162,7 @@ class SessionCheck {
   /** The last acknowledged change after the revisions that the session covers. */
   lastMissing(): KeyChange | undefined {
     const later = this.#expected.slice(Math.max(this.#begin, this.#end));
-    return later.findLast(({ modRevision }) => !this.#replay.history.isGap(modRevision));
+    return later.findLast(({ modRevision }) => !this.#replay.history.isUnacknowledged(modRevision));
   }
 
   reportStall(missing: KeyChange): void {
@@ -154,7 +175,8 @@ class SessionCheck {
   #event(row: number): void {
     const { history } = this.#replay;
     const { events } = history;
-    const { selects, opened, first } = this.session;
+    const { selects, opened, start, past } = this.session;
+    const { initialRevision } = history.recorded.header;
     const [key, revision, isDelete] = [
       history.keyOf(events.key.get(row)),
       events.revision.get(row),
@@ -166,13 +188,19 @@ class SessionCheck {
       this.#altered.add(revision);
       if (!isSelected(selects, isDelete, key.name))
         this.#add("Filter", source, revision, { class: "unrequested event", reason: "the watch does not select that" });
-      else if (opened !== null && revision < first)
+      else if (opened !== null && revision < start)
         this.#add("Resumable", source, revision, {
           class: "early event",
-          reason: `the watch starts at revision ${first}`,
+          reason: `the watch starts at revision ${start}`,
           against: opened,
         });
-      else if (revision <= history.initialRevision && history.initialRevision > 1) this.#replay.skip("watch", SHARED);
+      else if (revision <= initialRevision && initialRevision > 1) this.#replay.skip("watch", source, SHARED);
+      else if (past !== undefined && revision <= past.delivered)
+        this.#add("Ordered", source, revision, {
+          class: "reordered event",
+          reason: `the watch had passed revision ${past.delivered}`,
+        });
+      else if (history.isReleased(revision - 1)) this.#replay.cannotCompare("watch", this.session.member, revision);
       else this.#wrong("Reliable", row, key, `revision ${revision} made no such change`, history.writerOf(revision));
       return;
     }
@@ -276,7 +304,8 @@ class SessionCheck {
     const tolerated = this.#replay.toleratedBy("watch");
     if (previous === null && this.#isCancelling && tolerated.applies) {
       const example = `watcher ${this.session.watcher} received no prev_kv for ${key.name} at revision ${modRevision}`;
-      if (!this.#compactions.mayHaveReached(modRevision, atNs)) tolerated.add("prev-kv-after-cancel", example);
+      if (history.isNew(history.eventIndex(row)) && !this.#compactions.mayHaveReached(modRevision, atNs))
+        tolerated.add("prev-kv-after-cancel", example);
       return;
     }
     if (previous === null && this.#compactions.mayHaveReached(modRevision, atNs)) {
@@ -295,7 +324,7 @@ class SessionCheck {
   #notice(record: WatcherRecord): void {
     const { what, revision, atNs, compactRevision } = record;
     const { history } = this.#replay;
-    const start = what === "refused" ? revision : this.session.first;
+    const start = what === "refused" ? revision : this.session.start;
     if (what === "cancel-requested") this.#isCancelling = true;
     if (what === "unexpected")
       this.#add("Reliable", record, revision, {
@@ -315,10 +344,10 @@ class SessionCheck {
     const isAfterEvent = this.#row >= 0 && (record.response !== undefined || atNs > history.events.atNs.get(this.#row));
     const [delivered, notified] = [
       isAfterEvent ? history.events.revision.get(this.#row) : 0,
-      this.#progress?.revision ?? 0,
+      this.#progress?.revision ?? this.session.past?.delivered ?? 0,
     ];
     if (revision < Math.max(delivered, notified)) {
-      const against = notified > delivered ? (this.#progress as WatcherRecord) : history.eventIndex(this.#row);
+      const against = notified > delivered ? (this.#progress ?? -1) : history.eventIndex(this.#row);
       const reason = `revision ${Math.max(delivered, notified)} had been delivered`;
       this.#add("Bookmarkable", record, revision, { class: "stale progress notification", reason, against });
     } else this.#progress = record;
@@ -353,6 +382,7 @@ class SessionCheck {
           : history.eventIndex(passedBy < 0 ? (events.at(-1) as number) : passedBy);
       const isAtStart =
         opened !== null &&
+        this.session.past?.start == null &&
         (this.#expected[firstDelivered]?.modRevision ?? 0) > change.modRevision &&
         firstDelivered >= this.#begin;
       // A notification that comes too early and an event that is skipped have different causes.
@@ -382,7 +412,7 @@ class SessionCheck {
     const isProven = history.isGap(revision)
       ? isPinned || (gaps.candidates.reserved.has(revision) && !gaps.candidates.coupled.has(key))
       : version > 0 ||
-        (writer < history.operations.length && history.operations.isDelete(writer)) ||
+        (writer >= 0 && writer < history.operations.length && history.operations.isDelete(writer)) ||
         prover.isCertain(key, revision - 1);
     const what = version === 0 ? `the delete of ${key.name} (revision ${revision})` : stateText(key.name, change);
     const context = this.session.opened === null ? [] : [this.session.opened];
@@ -394,7 +424,7 @@ class SessionCheck {
   #wrong(rule: string, row: number, key: Key, reason: string, against: number | undefined, at?: number): void {
     const { history, prover, sharedKeys, anomalies } = this.#replay;
     if (sharedKeys.has(key)) {
-      this.#replay.skip("watch", SHARED);
+      this.#replay.skip("watch", history.eventIndex(row), SHARED);
       return;
     }
     const revision = at ?? history.events.revision.get(row);

@@ -3,7 +3,7 @@ import type { Call, CallResult } from "../../model/calls.ts";
 import type { Gaps } from "../gaps/gaps.ts";
 import { holds } from "../gaps/key-timeline.ts";
 import { keysOfOthers } from "../gaps/outside.ts";
-import { rangesOf } from "../index/calls.ts";
+import { executedCalls, rangesOf } from "../index/calls.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { type Difference, ResponseComparison, wrongField } from "../model/difference.ts";
 import { Execution } from "../model/execute.ts";
@@ -30,6 +30,16 @@ export class Oracle {
     return this.history.revision(i) - (this.history.claim(i) === "write" ? 1 : 0);
   }
 
+  /** The oldest revision whose state the response to request `i` depends on. */
+  oldestRead(i: number): number {
+    const { call, result } = this.history.entry(i) ?? {};
+    let oldest = this.executedAt(i);
+    if (call == null || result == null) return oldest;
+    for (const [step] of executedCalls(call, result))
+      if (step.kind === "range" && step.revision) oldest = Math.min(oldest, step.revision);
+    return oldest;
+  }
+
   /** The first difference between the response to request `i` and the model's, or null. */
   difference(
     i: number,
@@ -49,7 +59,8 @@ export class Oracle {
 
   /** Whether keys that the model cannot know may account for a difference in the response to request `i`. */
   isExcused(difference: Difference, call: Call, i: number): boolean {
-    const { store, initialRevision } = this.history;
+    const { store } = this.history;
+    const { initialRevision } = this.history.recorded.header;
     if (difference.kind === "field" && difference.isMalformed) return false;
     if (difference.kind === "state" && (difference.got?.modRevision ?? 0) > difference.revision) return false;
     const revision = this.executedAt(i);
@@ -83,6 +94,7 @@ export class Oracle {
       const keys = rangesOf(call).flatMap((range) => history.store.keysIn(range));
       if (!keys.some((key) => timelines.has(key)) || keys.some((key) => this.sharedKeys.has(key))) continue;
       const i = history.operations.length + at;
+      if (history.isReleased(this.oldestRead(i))) continue;
       const isMet = (): boolean => {
         const difference = this.difference(i, call, result);
         return (

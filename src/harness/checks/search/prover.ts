@@ -23,7 +23,7 @@ export class Prover {
     const { timelines, history, observed, candidates, clock } = this.#gaps;
     if ((this.#gaps.guessedFrom.get(key) ?? Number.POSITIVE_INFINITY) <= revision) return false;
     const timeline = timelines.get(key);
-    if (timeline === undefined) return true;
+    if (timeline === undefined || revision <= history.initialRevision) return true;
     const deadlineNs = clock.deadlineNs(revision);
     if (!candidates.byKey.get(key)?.some(({ startsNs }) => (startsNs[0] as number) <= deadlineNs)) return true;
     const since = timeline.lastConfirmed(revision) ?? history.initialRevision;
@@ -52,7 +52,8 @@ export class Prover {
 
   /** Whether the lease that the log ends at `revision` is the only explanation of a delete that is pinned there. */
   isLeaseEnd(revision: number): boolean {
-    const { observed, candidates, clock } = this.#gaps;
+    const { history, observed, candidates, clock } = this.#gaps;
+    if (revision <= history.initialRevision) return true;
     const mayDelete = ({ action, deletes, startsNs, revisions }: CandidateWrite, key: Key): boolean =>
       typeof action === "string"
         ? !revisions.includes(revision) && !this.isCertain(key, revision - 1)

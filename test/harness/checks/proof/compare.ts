@@ -64,7 +64,7 @@ function check(history: SmallHistory): readonly CheckResult[] {
   return runChecks(recordsOf(history), { ...options, hasUnrecordedCompactions: false }).checks;
 }
 
-function recordsOf(history: SmallHistory): RunRecords {
+export function recordsOf(history: SmallHistory): RunRecords {
   const requests = history.filter(isRequest);
   const byEnd = [...requests].sort((a, b) => a.endNs - b.endNs);
   const watchers = history.filter((record) => record.type === "watcher");

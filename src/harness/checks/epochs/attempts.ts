@@ -1,0 +1,90 @@
+/** Compares a window with the model in up to three attempts, of which only the later ones need the archived writes. */
+import { type AnalysisOptions, type Comparison, compareWithModel } from "../analysis.ts";
+import type { Past, PastLease } from "../index/past.ts";
+import { MODEL_CHECKS } from "../replay/anomaly.ts";
+import type { Archive, UnknownWrite } from "./archive.ts";
+import { leasesNamedIn, recallLeases } from "./leases.ts";
+import { recallWrites, tradePlaces, usedWrites } from "./unknown-writes.ts";
+import type { Window } from "./window.ts";
+
+interface Inputs {
+  readonly window: Window;
+  readonly past: Past | null;
+  /** The earlier writes of unknown outcome that are not in the archive. */
+  readonly recent: readonly UnknownWrite[];
+  readonly archive: Archive;
+  readonly isLast: boolean;
+  readonly options: AnalysisOptions;
+}
+
+export interface Attempt extends Comparison {
+  /** The writes that the log contains, each with its revision. */
+  readonly used: ReadonlyMap<UnknownWrite, number>;
+  /** The writes that the archive lacks, or has in an outdated state. */
+  readonly unarchived: readonly UnknownWrite[];
+}
+
+export function compareWindow(inputs: Inputs): Attempt {
+  const { window, past, recent, archive } = inputs;
+  const first = attempt(inputs, recent, "recent");
+  if (past === null || isExplained(first)) return first;
+  const all = [...recallWrites(archive, first.unarchived, first.replay), ...recent];
+  if (all.length === recent.length && first.replay.gaps.leases.size === 0) return first;
+  const lenient = attempt(inputs, all, "lenient");
+  if (!isExplained(lenient)) {
+    // A later search may remove an anomaly that is not proven, and the log that is released now must then be valid.
+    const isProven = lenient.isRefuted || lenient.anomalies.ofWindow.some((anomaly) => anomaly.isProven !== false);
+    const hasGuessedEnd = past.leases.some(({ ends }) => ends.some(({ isGuess }) => isGuess));
+    const mayRepeat = hasGuessedEnd || [...lenient.used.keys()].some(({ spent }) => spent !== undefined);
+    return mayRepeat && !isProven ? doubted(lenient) : lenient;
+  }
+  const traded = tradePlaces(all, lenient.used, lenient.replay);
+  const strict = attempt(
+    inputs,
+    traded.filter(({ spent }) => spent === undefined),
+    "strict",
+  );
+  if (isExplained(strict)) {
+    const unarchived = traded.filter((write, at) => write !== all[at] || at >= all.length - recent.length);
+    return { ...strict, unarchived: [...unarchived, ...window.newWrites] };
+  }
+  return doubted(lenient);
+}
+
+/** Keeps every check from passing on a log that may contain a write twice. */
+function doubted(lenient: Attempt): Attempt {
+  const text = "a response needs a write of unknown outcome that may have taken effect in an earlier epoch already";
+  for (const check of MODEL_CHECKS) lenient.replay.doubts.set(check, { cause: "history-released", text });
+  return lenient;
+}
+
+/** `recent` recalls only the leases whose grant is missing. `lenient` forgets the ends of leases that were guessed. */
+function attempt(inputs: Inputs, writes: readonly UnknownWrite[], mode: "recent" | "lenient" | "strict"): Attempt {
+  const { window, past, recent, archive, isLast, options } = inputs;
+  let input = window.with(writes, []);
+  const wanted = leasesNamedIn(input.history);
+  for (const { lease, action, outcome } of mode === "recent" ? input.history.leases : [])
+    if (action === "grant" && outcome.kind === "ok") wanted.delete(lease);
+  const recalled = recallLeases(archive, wanted, input.history.leases, past?.leases ?? []);
+  if (recalled.records.length > 0) input = window.with(writes, recalled.records);
+  const leases = mode === "lenient" ? recalled.pasts.map(withoutGuesses) : recalled.pasts;
+  const continuation = { past: past && { ...past, leases }, isLast, counted: input.counted };
+  const comparison = compareWithModel(input.history, options, continuation);
+  return {
+    ...comparison,
+    used: usedWrites(comparison.replay, input.writes),
+    unarchived: [...recent, ...window.newWrites],
+  };
+}
+
+function withoutGuesses(lease: PastLease): PastLease {
+  return { ...lease, ends: lease.ends.filter(({ isGuess }) => !isGuess) };
+}
+
+/** Whether the comparison lets every check pass. A value that seems to be another client's may be an archived write's. */
+function isExplained({ replay, anomalies, isRefuted }: Comparison): boolean {
+  const isHarmless = anomalies.ofWindow.every(
+    ({ isProven, isOptional }) => !isRefuted && isProven === false && isOptional,
+  );
+  return isHarmless && replay.sharedKeys.size === 0;
+}

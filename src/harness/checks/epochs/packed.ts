@@ -1,0 +1,80 @@
+/** The form in which a carry has records. Plain operations, which most are, take a fifth of their usual JSON. */
+import type { Operations } from "../../history/operations.ts";
+import type { ObjectRecord } from "../../history/record-lists.ts";
+import type { OperationRecord, WatchEventRecord } from "../../model/history.ts";
+
+export interface PackedRecords {
+  readonly operations: PackedOperation[];
+  readonly events: WatchEventRecord[];
+  readonly others: ObjectRecord[];
+}
+
+export type PackedOperation = OperationRecord | PlainOperation;
+
+/** A successful get or put. The model does not need its scheduled start. */
+type PlainOperation = [
+  kind: "get" | "local" | "put",
+  id: number,
+  client: number,
+  member: string,
+  phase: string,
+  key: string,
+  startNs: number,
+  tookNs: number,
+  revision: number,
+  value?: string,
+  createRevision?: number,
+  modRevision?: number,
+  version?: number,
+];
+
+export function noRecords(): PackedRecords {
+  return { operations: [], events: [], others: [] };
+}
+
+export function packOperation(operations: Operations, row: number): PackedOperation {
+  if (!operations.isPlainSuccess(row) || operations.isDelete(row)) return operations.record(row);
+  const { members, phases, keys, values } = operations.texts;
+  const readKind = operations.isSerializable(row) ? "local" : "get";
+  const startNs = operations.startNs.get(row);
+  const packed: PlainOperation = [
+    operations.isGet(row) ? readKind : "put",
+    operations.id.get(row),
+    operations.client.get(row),
+    members.text(operations.member.get(row)),
+    phases.text(operations.phase.get(row)),
+    keys.text(operations.key.get(row)),
+    startNs,
+    operations.endNs.get(row) - startNs,
+    operations.revision.get(row),
+  ];
+  const kv = operations.observed(row);
+  if (kv !== null) packed.push(kv.value, kv.createRevision, kv.modRevision, kv.version);
+  else if (!operations.isGet(row)) packed.push(values.text(operations.value.get(row)));
+  return packed;
+}
+
+export function addPacked(operations: Operations, packed: PackedOperation): void {
+  if (!Array.isArray(packed)) {
+    operations.add(packed);
+    return;
+  }
+  const [kind, id, client, member, phase, key, startNs, tookNs, revision, value, create = 0, mod = 0, version = 0] =
+    packed;
+  const { members, phases, keys, values } = operations.texts;
+  const traits = { request: kind === "put" ? "put" : "get", serializable: kind === "local", form: null } as const;
+  const row = operations.begin(
+    client,
+    members.code(member),
+    phases.code(phase),
+    keys.code(key),
+    startNs,
+    startNs,
+    traits,
+  );
+  operations.id.set(row, id);
+  operations.complete(row, startNs + tookNs, revision);
+  if (value === undefined) return;
+  if (kind === "put") operations.value.set(row, values.code(value));
+  else operations.setResult(row, values.code(value), create, mod, version);
+}

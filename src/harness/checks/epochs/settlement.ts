@@ -1,0 +1,196 @@
+/** Finds the settled revisions of a window: those at which every log that explains it leaves the same state. */
+import { partitionPoint } from "../../../base/partition-point.ts";
+import type { KeyRange } from "../../model/calls.ts";
+import type { WatchSelection } from "../../model/history.ts";
+import { merged, type RevisionSpan } from "../gaps/observed.ts";
+import { type Fact, forEachFact } from "../index/facts.ts";
+import { isSelected } from "../index/watch-sessions.ts";
+import { isSameState } from "../model/difference.ts";
+import { type Key, type KeyChange, UNKNOWN } from "../model/store.ts";
+import type { Replay } from "../replay/replay.ts";
+
+/** What the writes in the archive may change: single keys, and the ranges of writes that have several keys. */
+export interface ArchivedKeys {
+  readonly single: readonly string[];
+  readonly coupled: readonly KeyRange[];
+}
+
+/** A span throughout which responses show a key's whole state. `state` is null if it is absent. */
+interface Shown extends RevisionSpan {
+  readonly state: KeyChange | null;
+}
+
+/** A span in which the logs may differ in a key. `isCounted`: versions tell how many puts it has, and it has no delete. */
+interface Doubt extends RevisionSpan {
+  readonly isCounted: boolean;
+}
+
+export class Settlement {
+  readonly #replay: Replay;
+  readonly #doubts = new Map<Key, Doubt[]>();
+  /** The unsettled revisions, in order and without overlap. */
+  readonly #unsettled: readonly RevisionSpan[];
+
+  constructor(replay: Replay, archived: ArchivedKeys) {
+    this.#replay = replay;
+    const { history, gaps } = replay;
+    const hasGaps = history.gapsBetween(history.initialRevision, gaps.clock.lastRevision) > 0;
+    const suspects = hasGaps ? suspectsOf(replay, archived) : new Map<Key, NextGap>();
+    for (const [key, shown] of shownStates(replay, suspects.keys()))
+      this.#doubts.set(key, this.#doubtsOf(key, shown, suspects.get(key) as NextGap));
+    this.#unsettled = merged([...this.#doubts.values()].flat());
+  }
+
+  /** The highest settled revision up to `revision`. */
+  lastSettled(revision: number): number {
+    const span = spanFrom(this.#unsettled, revision);
+    return Math.min(revision, (span?.first ?? Infinity) - 1);
+  }
+
+  /** The lowest unsettled revision from `revision` on; infinite if there is none. */
+  nextUnsettled(revision: number): number {
+    return Math.max(revision, spanFrom(this.#unsettled, revision)?.first ?? Infinity);
+  }
+
+  /** Like `nextUnsettled`, for the keys that a watch selects. */
+  nextUnsettledIn(selects: WatchSelection): (revision: number) => number {
+    const range = { ...selects, kinds: "all" } as const;
+    const spans = merged([...this.#doubts].flatMap(([key, own]) => (isSelected(range, false, key.name) ? own : [])));
+    return (revision) => Math.max(revision, spanFrom(spans, revision)?.first ?? Infinity);
+  }
+
+  /** Whether versions prove that the key had the put that the log gives it at `revision`, or one near it. */
+  isCounted(key: Key, revision: number): boolean {
+    const doubt = spanFrom(this.#doubts.get(key) ?? [], revision);
+    return doubt !== undefined && doubt.first <= revision && doubt.isCounted;
+  }
+
+  #doubtsOf(key: Key, shown: readonly Shown[], nextGap: NextGap): Doubt[] {
+    const { history } = this.#replay;
+    const doubts: Doubt[] = [];
+    let last = history.initialRevision;
+    let state = key.at(last);
+    let gap = nextGap(last + 1);
+    for (const next of shown) {
+      if (gap < next.first) {
+        const isCounted = state !== null && state.createRevision === next.state?.createRevision;
+        if (!isCounted || this.#hasUnacknowledged(key, last, next.first))
+          doubts.push({ first: gap, last: next.first - 1, isCounted });
+      }
+      last = Math.max(last, next.last);
+      state = next.state;
+      if (gap <= last) gap = nextGap(last + 1);
+    }
+    if (Number.isFinite(gap)) doubts.push({ first: gap, last: Infinity, isCounted: false });
+    return doubts;
+  }
+
+  /** Whether the log changes `key` in a gap between the two revisions. */
+  #hasUnacknowledged({ changes }: Key, above: number, below: number): boolean {
+    const begin = partitionPoint(changes, ({ modRevision }) => modRevision <= above);
+    const end = partitionPoint(changes, ({ modRevision }) => modRevision < below);
+    return changes.slice(begin, end).some(({ modRevision }) => this.#replay.history.isGap(modRevision));
+  }
+}
+
+/** Returns the first gap from `revision` on that may change a key unseen; infinite if there is none. */
+type NextGap = (revision: number) => number;
+
+/** The keys that a gap may change unseen, by a write of the window or of the archive. */
+function suspectsOf({ history, gaps, unexplained }: Replay, archived: ArchivedKeys): Map<Key, NextGap> {
+  const { store, initialRevision } = history;
+  const { candidates, observed, clock } = gaps;
+  const oldSingle = archived.single.map((name) => store.key(name));
+  // A range covers only the keys that the store knows.
+  for (const { key, rangeEnd } of archived.coupled) if (!rangeEnd) store.key(key);
+  const oldCoupled = new Set(archived.coupled.flatMap((range) => store.keysIn(range)));
+  const old = new Set([...oldSingle, ...oldCoupled]);
+  const pinned = new Map<Key, number[]>();
+  for (const revision of observed.pinned)
+    for (const { key } of observed.pins.get(revision) ?? []) {
+      if (!pinned.has(key)) pinned.set(key, []);
+      pinned.get(key)?.push(revision);
+    }
+  const anyGaps = spansBetween(history.writeRevisions, initialRevision, clock.lastRevision);
+  const explained = Float64Array.from([...history.writeRevisions, ...observed.pinned]).sort();
+  const openGaps = spansBetween(explained, initialRevision, clock.lastRevision);
+  const hasGuess = [...unexplained.values()].some(({ isProven }) => !isProven);
+  const suspects = new Map<Key, NextGap>();
+  for (const key of new Set([...old, ...candidates.byKey.keys(), ...gaps.guessedFrom.keys()])) {
+    const isGuessed = gaps.guessedFrom.has(key);
+    const startNs = (candidates.byKey.get(key) ?? []).reduce(
+      (ns, { startsNs }) => Math.min(ns, startsNs[0] as number),
+      Infinity,
+    );
+    const possibleFrom = old.has(key) || isGuessed ? 0 : clock.revisionBefore(startNs) + 1;
+    const spans = isGuessed || oldCoupled.has(key) || candidates.coupled.has(key) ? anyGaps : openGaps;
+    const own = pinned.get(key) ?? [];
+    const nextGap: NextGap = (revision) => {
+      for (let from = Math.max(revision, possibleFrom); ; ) {
+        const nextOwn = own[partitionPoint(own, (each) => each < from)] ?? Infinity;
+        const gap = Math.min(nextOwn, Math.max(from, spanFrom(spans, from)?.first ?? Infinity));
+        // A log with a guess need not agree with the watches.
+        from = hasGuess ? gap : observed.nextUnwatched(key, gap);
+        if (from === gap) return gap;
+      }
+    };
+    if (Number.isFinite(nextGap(initialRevision + 1))) suspects.set(key, nextGap);
+  }
+  return suspects;
+}
+
+/** For each key, in order: the spans in which a response shows its whole state, and the log agrees. */
+function shownStates(replay: Replay, keys: Iterable<Key>): Map<Key, Shown[]> {
+  const { history, oracle } = replay;
+  const shown = new Map<Key, Shown[]>(Array.from(keys, (key) => [key, []]));
+  if (shown.size === 0) return shown;
+  forEachFact(history, (fact) => {
+    const own = shown.get(fact.key);
+    if (own === undefined || !isWhole(replay, fact)) return;
+    const state = fact.key.at(fact.until);
+    if (!isSameState(state, fact.kind === "put" ? fact : null)) return;
+    const previous = own.at(-1);
+    if (previous?.first === fact.modRevision) previous.last = Math.max(previous.last, fact.until);
+    else own.push({ first: fact.modRevision, last: fact.until, state });
+  });
+  // A page of a list yields no fact about absent keys, but has every key up to its last.
+  for (const [at, { record }] of history.entries.entries()) {
+    if (record.type !== "list" || record.outcome.kind !== "ok" || !record.outcome.more) continue;
+    const listed = new Set(record.outcome.kvs.map(({ key }) => key));
+    const rangeEnd = record.outcome.kvs.at(-1)?.key;
+    const revision = oracle.oldestRead(history.operations.length + at);
+    for (const key of rangeEnd ? history.store.keysIn({ key: record.request.from, rangeEnd }) : [])
+      if (revision > history.initialRevision && !listed.has(key.name) && key.at(revision) === null)
+        shown.get(key)?.push({ first: revision, last: revision, state: null });
+  }
+  for (const own of shown.values()) own.sort((a, b) => a.first - b.first);
+  return shown;
+}
+
+/** Whether a fact leaves nothing open about the state of its key. */
+function isWhole(
+  { history, gaps }: Replay,
+  { key, kind, modRevision, value, version, createRevision, lease }: Fact,
+): boolean {
+  if (kind === "put") return value !== UNKNOWN && version !== UNKNOWN && createRevision !== UNKNOWN && lease !== null;
+  // A watch of deletes alone does not show whether the same revision put the key again.
+  return (
+    kind !== "delete" || !history.isGap(modRevision) || gaps.observed.isWatched(key, false, modRevision, modRevision)
+  );
+}
+
+/** The revisions above `above` and up to `last` that are not in the ascending list `taken`. */
+function spansBetween(taken: Float64Array, above: number, last: number): RevisionSpan[] {
+  const spans: RevisionSpan[] = [];
+  let first = above + 1;
+  for (const revision of [...taken, last + 1]) {
+    if (revision > first) spans.push({ first, last: revision - 1 });
+    first = revision + 1;
+  }
+  return spans;
+}
+
+/** The first span that ends at `revision` or later. */
+function spanFrom<Kind extends RevisionSpan>(spans: readonly Kind[], revision: number): Kind | undefined {
+  return spans[partitionPoint(spans, ({ last }) => last < revision)];
+}

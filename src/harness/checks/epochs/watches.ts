@@ -1,0 +1,126 @@
+/** Carries watch sessions over a cut: how much of the log they still need, and what remains of their records. */
+import { groupBy } from "../../../base/group-by.ts";
+import { partitionPoint } from "../../../base/partition-point.ts";
+import type { WatchEventRecord, WatcherRecord } from "../../model/history.ts";
+import type { IndexedHistory } from "../index/history.ts";
+import type { PastWatch } from "../index/past.ts";
+import { isRefusal, type Session } from "../index/watch-sessions.ts";
+import { changesIn } from "../replay/watches.ts";
+import type { Cut } from "./cut.ts";
+import type { Settlement } from "./settlement.ts";
+
+/** The highest floor that leaves each watch the changes that it has yet to deliver, with the states before them. */
+export function floorOfWatches(history: IndexedHistory, settlement: Settlement): number {
+  const latest = new Map(history.sessions.map((session) => [session.watcher, session]));
+  const unfinished = [...latest.values()].filter((session) => mayContinue(history, session));
+  let needed = Infinity;
+  for (const sessions of groupBy(unfinished, ({ selects }) => JSON.stringify(selects)).values()) {
+    const { selects } = sessions[0] as Session;
+    const changes = changesIn(history.store, selects);
+    const nextUnsettled = settlement.nextUnsettledIn(selects);
+    const lastAcknowledged =
+      changes.findLast(({ modRevision }) => !history.isUnacknowledged(modRevision))?.modRevision ?? 0;
+    for (const session of sessions) {
+      const next = Math.max(session.first, session.last + 1);
+      const owed = changes[partitionPoint(changes, ({ modRevision }) => modRevision < next)];
+      if (isOpen(session)) needed = Math.min(needed, owed?.modRevision ?? Infinity, nextUnsettled(next));
+      // One change is enough to show at the end that a closed watch did not catch up.
+      else if (lastAcknowledged >= next) needed = Math.min(needed, lastAcknowledged);
+    }
+  }
+  return needed - 1;
+}
+
+interface KeptWatches {
+  readonly pasts: PastWatch[];
+  readonly records: WatcherRecord[];
+  readonly events: WatchEventRecord[];
+}
+
+/** Releases each watcher's arrivals up to the first that must stay. */
+export function cutWatches(history: IndexedHistory, cut: Cut): KeptWatches {
+  const kept: KeptWatches = { pasts: [], records: [], events: [] };
+  const keep = ({ opened, events, notices }: Session, from: Position, ending: readonly WatcherRecord[]): void => {
+    kept.records.push(...(opened === null ? [] : [opened]), ...ending);
+    for (const { record } of notices.slice(from.notices)) kept.records.push(record);
+    for (const row of events.subarray(from.events)) kept.events.push(history.events.record(row));
+  };
+  for (const [watcher, sessions] of groupBy(history.sessions, (session) => session.watcher)) {
+    let hasEvents = sessions[0]?.past?.hasEvents ?? false;
+    for (const [at, session] of sessions.entries()) {
+      const released = releasedOf(history, cut, session);
+      hasEvents ||= released.events > 0;
+      const isSpent = released.events === session.events.length && released.notices === session.notices.length;
+      const isNeeded = at === sessions.length - 1 && mayContinue(history, session);
+      if (isSpent && !isNeeded && (session.opened === null || releasesNotice(cut, session.opened))) continue;
+      const ending = endingOf(session.notices.slice(0, released.notices).map(({ record }) => record));
+      kept.pasts.push({ watcher, ...progressOf(history, cut, session, released), notices: ending.length, hasEvents });
+      keep(session, released, ending);
+      for (const later of sessions.slice(at + 1)) keep(later, { events: 0, notices: 0 }, []);
+      break;
+    }
+  }
+  return kept;
+}
+
+/** A number of a session's events and notices. */
+interface Position {
+  readonly events: number;
+  readonly notices: number;
+}
+
+function releasedOf(history: IndexedHistory, cut: Cut, { opened, events, notices }: Session): Position {
+  // Without the record of its start, a session consists of its events.
+  if (opened === null && events.length > 0) return { events: 0, notices: 0 };
+  const firstKept = events.findIndex((row) => !cut.releases(history.eventIndex(row)));
+  const eventsMax = firstKept < 0 ? events.length : firstKept;
+  const at = notices.findIndex(({ record, eventsBefore }) => eventsBefore > eventsMax || !releasesNotice(cut, record));
+  return { events: Math.min(eventsMax, notices[at]?.eventsBefore ?? eventsMax), notices: at < 0 ? notices.length : at };
+}
+
+/** Whether nothing that a later epoch learns can change the result of a watcher's record. */
+export function releasesNotice(cut: Cut, { what, fromNow, revision, atNs }: WatcherRecord): boolean {
+  const shown = what === "progress" ? revision : fromNow ? revision - 1 : 0;
+  return atNs < cut.beforeNs && shown <= cut.revision;
+}
+
+function progressOf(
+  history: IndexedHistory,
+  cut: Cut,
+  session: Session,
+  released: Position,
+): Pick<PastWatch, "start" | "delivered" | "next"> {
+  const { events, notices, past, start, first } = session;
+  let delivered = past?.delivered ?? 0;
+  for (const row of events.subarray(0, released.events))
+    delivered = Math.max(delivered, history.events.revision.get(row));
+  for (const { record } of notices.slice(0, released.notices))
+    if (record.what === "progress") delivered = Math.max(delivered, record.revision);
+  // A watch that started below the floor has not held it, so what it owes is not known.
+  const owesFrom = history.isReleased(first - 1) ? 0 : cut.floor + 1;
+  return {
+    start: released.events > 0 ? start : (past?.start ?? null),
+    delivered,
+    next: Math.max(delivered + 1, owesFrom),
+  };
+}
+
+/** The records that tell whether and how a session has ended. */
+function endingOf(records: readonly WatcherRecord[]): WatcherRecord[] {
+  const telling = [
+    records.find(({ what }) => what === "cancel-requested"),
+    records.find(({ what }) => what === "closed"),
+    records.findLast(({ what }) => what === "refused"),
+    records.findLast(isRefusal),
+  ];
+  return records.filter((record) => telling.includes(record));
+}
+
+function isOpen({ opened, events, notices }: Session): boolean {
+  return (opened !== null || events.length > 0) && !notices.some(({ record }) => record.what === "closed");
+}
+
+/** Whether a watcher's latest session still matters. The plan's watchers must have caught up at the end. */
+function mayContinue(history: IndexedHistory, session: Session): boolean {
+  return isOpen(session) || session.watcher < history.recorded.header.watchers;
+}
