@@ -15,7 +15,12 @@ import { ScratchRepository } from "../../support/git.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
 const KINDS = BUILT_IN.targets;
-const GO_FILES = { "server/main.go": "echo first\n", "server/etcdmain/main.go": "", ".gitignore": "ignored.go\n" };
+const GO_FILES = {
+  "server/go.mod": "replace api => ../api\n// replace raft => /src/raft\n",
+  "server/main.go": "echo first\n",
+  "server/etcdmain/main.go": "",
+  ".gitignore": "ignored.go\n",
+};
 /** Its "binary" is a script that consists of the main package's files. */
 const GO_BUILD = `
   [ "$1" = build ] || exit 0
@@ -106,6 +111,14 @@ test("a source that cannot be built gets one line with the cause, and leaves not
   ] as const)
     await assert.rejects(find(text), { name: "TargetError", message });
   assert.deepEqual(readdirSync(join(folder, "faultline/source-builds")), []);
+});
+
+test("a module outside the repository is refused, because the cache would miss its changes", async (t) => {
+  const { repository, find } = setUp(t);
+  for (const path of ["/src/raft", "../../raft"]) {
+    repository.write({ "server/go.mod": `replace (\n\traft => ${path}\n)\n` });
+    await assert.rejects(find("etcd@git:DIR"), /go\.mod uses \S+\/raft, which is outside the repository/);
+  }
 });
 
 test("with a newer Go, an instrumented build uses a copy of a downloaded toolchain", async (t) => {

@@ -10,6 +10,8 @@ import { LOST_WRITE, plantBugs, SLOW_FUNCTION, WASTED_CPU } from "./planted.ts";
 
 const [out = "", proof = ""] = process.argv.slice(2);
 const PLAN = "test/system/bisect/plan.yaml";
+/** A release without bundles, and one whose bundler has no --servers. */
+const OLD_COMMITS = ["2d1094b", "4da1c54c"];
 
 /** Returns the JSON of a command, which must exit with `code`. */
 function faultline(code: number, ...args: readonly string[]) {
@@ -34,6 +36,9 @@ const bisectPlanted = (code: number, ...args: readonly string[]) =>
 const PROOFS: Readonly<Record<string, () => void>> = {
   build() {
     faultline(0, "run", PLAN, "--target", planted("first"));
+  },
+  "old-commits"() {
+    for (const commit of OLD_COMMITS) faultline(0, "run", PLAN, "--target", `ts@git:.#${commit}`);
   },
   failure() {
     const { folder } = bisectPlanted(3, "--budget", "15s");

@@ -29,7 +29,7 @@ const CAUSES: Readonly<Record<Exclude<SearchResult["kind"], "found">, DoubtCause
 };
 
 /** Gives the command line of this bisection with some of its options replaced. */
-type Repeat = (changes: { readonly good: string; readonly bad: string; readonly resume?: string }) => string;
+type Repeat = (changes: { readonly good: string; readonly bad: string; readonly resume: readonly string[] }) => string;
 
 interface TriedBuild extends Revision {
   readonly observations: readonly Observation[];
@@ -47,7 +47,7 @@ export async function saveBisection(bisection: Bisection, repeat: Repeat): Promi
   const outcome = decideOutcome([SUBJECT], [{ subject: SUBJECT, ...answer, summary: headline }, ...evidence]);
   // A branch may have moved by the time that the command is used.
   const ends = { good: targetText(session.good, bisection), bad: targetText(session.bad, bisection) };
-  const footer: Fact[] = answer.cause === "too-few-runs" ? [["resume", repeat({ ...ends, resume: folder })]] : [];
+  const footer: Fact[] = answer.cause === "too-few-runs" ? [["resume", repeat({ ...ends, resume: [folder] })]] : [];
   const json = jsonOf(bisection, builds, headline);
   const sections = [
     { blocks: [{ facts: factsOf(bisection) }, explanation?.text ?? null] },
@@ -59,7 +59,7 @@ export async function saveBisection(bisection: Bisection, repeat: Repeat): Promi
       name: "bisect",
       outcome,
       headline,
-      command: repeat(ends),
+      command: repeat({ ...ends, resume: [] }),
       json,
       evidence,
       sections,

@@ -2,7 +2,7 @@
  * Builds etcd-ts from a commit or a working tree into the cache. A bisection builds many commits, so this compiles only
  * the servers, checks no types, and installs the dependencies once for each lock file.
  */
-import { existsSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { runCommand } from "../../host/exec.ts";
 import { commitText } from "../../model/build.ts";
@@ -44,11 +44,18 @@ export function buildTsSource(
       writeFileSync(join(work, "tsconfig.json"), JSON.stringify(SERVERS_ONLY));
       await runStep([join(work, "node_modules", ".bin", "tsc")], work, context);
       // The first releases have no bundles.
-      if (existsSync(join(work, BUNDLER))) await runStep([process.execPath, BUNDLER, "--servers"], work, context);
+      if (existsSync(join(work, BUNDLER))) await bundle(work, context);
       rmSync(join(work, "src"), { recursive: true });
     });
     return { root, identity };
   });
+}
+
+async function bundle(root: string, context: ResolveContext): Promise<void> {
+  // An older bundler ignores --servers, and expects the folders of a full build for its other bundles.
+  const filter = (path: string): boolean => statSync(path).isDirectory();
+  cpSync(join(root, "src"), join(root, "dist", "src"), { recursive: true, filter });
+  await runStep([process.execPath, BUNDLER, "--servers"], root, context);
 }
 
 async function installDependencies(snapshot: Snapshot, context: ResolveContext): Promise<string> {
