@@ -1,4 +1,5 @@
 /** `faultline hunt`: its options and its output. */
+
 import { join } from "node:path";
 import { shellLine } from "../base/shell-word.ts";
 import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
@@ -6,6 +7,7 @@ import { formatTarget, readLaunchedTarget } from "../harness/plan/target.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
 import { huntInPods } from "../harness/reproduce/hunt/fan-out.ts";
 import { readFindings, type StoredFindings, writeFindings } from "../harness/reproduce/hunt/findings.ts";
+import type { CauseGroup } from "../harness/reproduce/hunt/groups.ts";
 import type { FailureGroup } from "../harness/reproduce/hunt/hunt.ts";
 import {
   huntTarget,
@@ -15,11 +17,12 @@ import {
   type TargetHuntResult,
 } from "../harness/reproduce/hunt/hunt-target.ts";
 import { huntJson, outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
+import { HuntPage } from "../harness/reproduce/hunt/page/page.ts";
 import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";
 import { stockText } from "../harness/reproduce/shrink/stock.ts";
 import { loadPlanFile, randomSeed } from "../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
-import { withShards } from "../harness/worker/fan-out.ts";
+import { type ShardResults, withShards } from "../harness/worker/fan-out.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { option, toggle, type Values } from "./shared/option.ts";
@@ -30,6 +33,7 @@ import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
 const PLANS_MAX = 1_000_000;
+const LABEL_WIDTH = 9;
 
 const OPTIONS = {
   target: option("<target>", `${TARGET_FORMS} (default: that of --plan, or ts)`),
@@ -43,12 +47,13 @@ const OPTIONS = {
   findings: option("<file>", "continue the hunts that this file records, and add this one to it"),
   skipShrinking: toggle("spend the whole budget on random plans"),
   jobs: JOBS,
-  out: outOption("directory for the folders of failed runs"),
+  out: outOption("directory for the results"),
   ...outputOptions("print the findings as JSON"),
   ...PLUGIN_OPTIONS,
   ...PARALLEL_OPTIONS,
 };
 type Example = Pick<FailureGroup, "first" | "shrunk">;
+type Labelled = readonly [label: string, text: string];
 type Options = Values<typeof OPTIONS>;
 
 /** `faultline hunt`: runs random plans until the budget is spent, and shrinks those that fail. */
@@ -89,15 +94,25 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
     includeKnownBugs: options.includeKnownBugs,
   };
   const trials = { registry, reportsDir: options.out, pluginArguments: line.words(PLUGIN_OPTIONS) };
+  const reproduction = (example: Example): readonly Labelled[] => reproductionOf(example, options.out, line, isInPods);
+  const detailsOf = (example: Example): readonly string[] =>
+    reproduction(example).map(([label, text]) => label.padEnd(LABEL_WIDTH) + text);
+  const commandsOf = (group: CauseGroup): readonly Labelled[] => [
+    ...reproduction(group),
+    ...nextCommands(group, targetText, trials.pluginArguments),
+  ];
+  const page = new HuntPage({ ...trials, target: targetText, seed, command: line.repeat({ seed }), commandsOf });
   return await withSeriesContext("stopping", async (context) => {
+    const documentOf = (result: TargetHuntResult, shards: ShardResults | null = null): ResultDocument => {
+      const interruptedBy = context.interruption.by;
+      const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
+      return huntResult(result, shards === null ? ofRuns : withShards(ofRuns, shards), targetText, seed);
+    };
+    const observed = { ...request, onProgress: (soFar: TargetHuntResult) => page.refresh(soFar, documentOf) };
     const { result, shards } = isInPods
-      ? await huntInPods(request, trials, await fanOutRuntime("hunt", options, context), context)
-      : { result: await huntTarget(request, trials, context), shards: null };
-    const interruptedBy = context.interruption.by;
-    const detailsOf = (example: Example): readonly string[] => reproductionLines(example, options.out, line, isInPods);
-    const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
-    const outcome = shards === null ? ofRuns : withShards(ofRuns, shards);
-    return huntResult(result, outcome, targetText, seed);
+      ? await huntInPods(observed, trials, await fanOutRuntime("hunt", options, context), context)
+      : { result: await huntTarget(observed, trials, context), shards: null };
+    return await page.save(result, documentOf(result, shards));
   });
 }
 
@@ -108,12 +123,12 @@ export function huntResult(result: TargetHuntResult, outcome: Outcome, target: s
   return { name: "hunt", outcome, headline, json: { seed, ...huntJson(result) }, sections };
 }
 
-function reproductionLines(
+function reproductionOf(
   { first: { plan, folder }, shrunk }: Example,
   out: string,
   line: CommandLine<typeof OPTIONS>,
   isInPods: boolean,
-): readonly string[] {
+): readonly Labelled[] {
   const { target, plan: base, set, upgradeTo, includeKnownBugs } = OPTIONS;
   const choices = line.words({ target, plan: base, set, upgradeTo, includeKnownBugs });
   // A seed can give another plan here than in a pod, which may lack the privileges for disk faults.
@@ -121,10 +136,16 @@ function reproductionLines(
     !isInPods && isRepeatedBySeed(plan)
       ? ["hunt", ...choices, "--seed", plan.name.slice(PLAN_NAME_PREFIX.length), "--plans", "1"]
       : ["run", folder === "" ? savedPlanFile(out, plan) : folder];
-  return [
-    `repeat   ${shellLine("faultline", [...args, ...line.words(PLUGIN_OPTIONS)])}`,
-    ...(folder === "" ? [] : [`first    ${folder}`]),
-    ...(shrunk === null ? [] : [`shrunk   ${join(folder, SHRUNK_FILE)}`]),
-    ...(shrunk?.stock === undefined ? [] : [`stock    ${stockText(shrunk.stock)}`]),
-  ];
+  const lines: Labelled[] = [["repeat", shellLine("faultline", [...args, ...line.words(PLUGIN_OPTIONS)])]];
+  if (folder !== "") lines.push(["first", folder]);
+  if (shrunk !== null) lines.push(["shrunk", join(folder, SHRUNK_FILE)]);
+  if (shrunk?.stock !== undefined) lines.push(["stock", stockText(shrunk.stock)]);
+  return lines;
+}
+
+/** The commands that run the group's smallest plan, and the shipped plans of its bug. */
+function nextCommands({ first, shrunk, match }: CauseGroup, target: string, plugins: readonly string[]): Labelled[] {
+  const run = (...args: readonly string[]): string => shellLine("faultline", ["run", ...args, ...plugins]);
+  const shipped = (match?.plans ?? []).map((plan): Labelled => ["shipped plan", run(plan, "--target", target)]);
+  return shrunk === null ? shipped : [["smallest plan", run(join(first.folder, SHRUNK_FILE))], ...shipped];
 }

@@ -40,13 +40,14 @@ export const REPORT: Command = defineCommand({
   },
 });
 
-/** Whether the folder holds a suite history or runs. Throws rather than replace an index.html that is not ours. */
+/** Whether the folder holds suite runs, runs or hunts. Throws rather than replace an index.html that is not ours. */
 async function isReportsFolder(folder: string): Promise<boolean> {
   // A run folder can have a file named like the suite history: its own history, decompressed.
   if (existsSync(join(folder, RUN_FILES.plan))) return false;
   if (existsSync(join(folder, SUITE_HISTORY_FILE))) return true;
   const { findOtherRuns } = await import("../harness/report/dashboard/other-runs.ts");
-  if (findOtherRuns(folder, new Set()).runs.length === 0) return false;
+  const { runs, hunts } = findOtherRuns(folder, new Set());
+  if (runs.length + hunts.length === 0) return false;
   const index = requireConfined(folder, "index.html");
   if (existsSync(index) && !readFileSync(index, "utf8").includes("<title>faultline: "))
     throw new CommandError(`${index} was not written by faultline, and would be replaced`);

@@ -76,10 +76,12 @@ test("a hunt enables a plugin's workload, and names the plugin in its plan and i
   const { code, stdout, stderr } = await faultline("hunt", "--plugin", plugin, ...limits, ...flags);
   assert.equal(code, 2, stdout + stderr);
   assert.match(stderr, /the workload feed is left out/);
-  const { kinds, outcome } = JSON.parse(stdout);
+  const { kinds, outcome, coverage, report } = JSON.parse(stdout);
   assert.equal(kinds[0].failure, "quiet");
   assert.deepEqual(parse(readFileSync(join(kinds[0].first.folder, "plan.yaml"), "utf8")).plugins, [plugin]);
   assert.ok(outcome.reasons[0].details[0].endsWith(`--plans 1 --plugin ${plugin}`));
+  assert.ok(coverage.some(({ name, verified }) => name === "quiet" && verified === 1));
+  assert.match(readFileSync(report, "utf8"), /Unknown findings.*quiet.*Never reached.*feed/s);
 });
 
 test("shrink needs consent for a plan's plugin, drops an unneeded fault, and names the plugin in the result", async (t) => {

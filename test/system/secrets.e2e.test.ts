@@ -28,7 +28,7 @@ const SETTINGS = Object.entries(variablesOf("set")).map(([name, value]) => [`app
 const SET = SETTINGS.flatMap((setting) => ["--set", setting.join("=")]);
 const OUTPUTS = ["--junit", "junit.xml", "--markdown", "result.md", "--github"];
 /** All other files belong to a run folder's own record. */
-const SHARED_FILE = /\.(html|xml|md|csv|svg)$|^(history|night)\.jsonl$|^(vary|comparison|findings)\.json$/;
+const SHARED_FILE = /\.(html|xml|md|csv|svg)$|^(history|night)\.jsonl$|^(vary|comparison|findings|hunt)\.json$/;
 
 const APP = `
 const values = [...Object.values(process.env), ...process.argv].flatMap((text) => text.match(/Zq[9]x[^@]*/) ?? []);

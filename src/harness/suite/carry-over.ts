@@ -2,10 +2,12 @@
  * Lists what a CI job must take from one suite run to the next, so that no workflow has to know the names: the suite's
  * state, and the pages that the dashboard links to. The list may be published, so it leaves out the raw files of runs.
  */
+
 import { readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { replaceFile } from "../../env/node/replace-file.ts";
 import { filesIn, findConfined } from "../history/confined-path.ts";
+import { HUNT_FILES } from "../history/hunt-files.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../history/suite-history.ts";
 import { findOtherRuns } from "../report/dashboard/other-runs.ts";
@@ -41,6 +43,7 @@ function pagesIn(reportsDir: string): readonly string[] {
     .flatMap(filesIn)
     .filter((file) => file.endsWith(".html"))
     .map((file) => relative(reportsDir, file));
-  const { runs, pages } = findOtherRuns(reportsDir, suiteRuns);
-  return [DASHBOARD_FILE, ...ofSuites, ...pages, ...runs.map((run) => join(run, RUN_FILES.report))];
+  const { runs, hunts, pages } = findOtherRuns(reportsDir, suiteRuns);
+  const ofHunts = hunts.flatMap((hunt) => Object.values(HUNT_FILES).map((file) => join(hunt, file)));
+  return [DASHBOARD_FILE, ...ofSuites, ...ofHunts, ...pages, ...runs.map((run) => join(run, RUN_FILES.report))];
 }

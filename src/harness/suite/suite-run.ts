@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { shellLine } from "../../base/shell-word.ts";
 import { removeConfined, requireConfined } from "../history/confined-path.ts";
+import { newestHuntPage } from "../history/hunt-files.ts";
 import { RUN_FILES } from "../history/run-files.ts";
 import { appendSuiteRun, readSuiteHistory } from "../history/suite-history.ts";
 import { EXIT, isSystemError, SIGNAL_EXITS } from "../model/exit.ts";
@@ -196,7 +197,8 @@ export class SuiteRunner {
     const machine = this.#machine;
     const { name, header } = this.#opened;
     const { startedAt, faultlineVersion, seed } = header;
-    const reportOf = ({ folder }: Attempt): string | null => {
+    const reportOf = ({ part, folder }: Attempt): string | null => {
+      if (part === "hunts" && folder !== null) return newestHuntPage(reportsDir, join(name, folder));
       const report = folder === null ? null : join(name, folder, RUN_FILES.report);
       return report !== null && existsSync(join(reportsDir, report)) ? report : null;
     };

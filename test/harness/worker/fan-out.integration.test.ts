@@ -50,6 +50,7 @@ describe("a hunt", () => {
       evidence: [],
       unproven: [],
       idle: [],
+      coverage: [{ area: "check", name: "watch", planned: 1, verified: seed % 2, missing: [] }],
       status: isBroken ? "FAIL" : "PASS",
       folder,
     };
@@ -91,6 +92,7 @@ describe("a hunt", () => {
     const { result, outcome } = await run(7);
     assert.deepEqual(sorted(ran), [10, 11, 12, 13, 14, 15, 16]);
     assert.deepEqual([outcome.status, result.plans, result.passed, result.states], ["PASS", 7, 7, ["s0", "s1"]]);
+    assert.deepEqual(result.coverage, [{ area: "check", name: "watch", planned: 7, verified: 3, missing: [] }]);
     assert.deepEqual(new Set(job.pods.map(({ state }) => state.phase)), new Set(["ended"]));
   });
 

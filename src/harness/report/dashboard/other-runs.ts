@@ -1,7 +1,8 @@
-/** Finds and lists the runs in a reports folder that no suite made, and the pages of other commands. */
+/** Finds and lists the runs and hunts in a reports folder that no suite made, and the pages of other commands. */
 
 import { type Dirent, existsSync, readdirSync } from "node:fs";
 import { join, posix } from "node:path";
+import { HUNT_FILES, readHuntSummary } from "../../history/hunt-files.ts";
 import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
 import { RunFileError } from "../../history/run-file-error.ts";
 import { isUnfinished, RUN_FILES, readSamples, readVerdict } from "../../history/run-files.ts";
@@ -24,16 +25,19 @@ const EXPANDED = 20;
 /** Paths relative to the reports folder, newest first. */
 interface OtherRuns {
   readonly runs: readonly string[];
+  readonly hunts: readonly string[];
   readonly pages: readonly string[];
 }
 
 /** Skips hidden and unreadable folders, links, and the folders named in `ofSuites`. */
 export function findOtherRuns(reportsDir: string, ofSuites: ReadonlySet<string>): OtherRuns {
   const [runs, pages]: [string[], string[]] = [[], []];
+  const hunts: string[] = [];
   const visit = (path: string, depth: number): void => {
     const entries = entriesOf(join(reportsDir, path));
     const names = entries.map(({ name }) => name);
     if (depth > 0 && (names.includes(RUN_FILES.verdict) || names.includes(RUN_FILES.unfinished))) runs.push(path);
+    else if (depth > 0 && Object.values(HUNT_FILES).every((file) => names.includes(file))) hunts.push(path);
     else if (depth === 0 || !names.includes(RUN_FILES.plan)) {
       if (depth > 0) pages.push(...names.filter((name) => name.endsWith(".html")).map((name) => `${path}/${name}`));
       for (const entry of depth < DEPTH_MAX ? entries : [])
@@ -43,7 +47,7 @@ export function findOtherRuns(reportsDir: string, ofSuites: ReadonlySet<string>)
   };
   visit("", 0);
   const newestFirst = (a: string, b: string): number => posix.basename(b).localeCompare(posix.basename(a));
-  return { runs: runs.sort(newestFirst), pages: pages.sort().reverse() };
+  return { runs: runs.sort(newestFirst), hunts: hunts.sort(newestFirst), pages: pages.sort().reverse() };
 }
 
 function entriesOf(folder: string): readonly Dirent[] {
@@ -54,22 +58,43 @@ function entriesOf(folder: string): readonly Dirent[] {
   }
 }
 
-/** A table of the runs and a list of the pages; null if there are none. */
-export function otherRunsList(reportsDir: string, { runs, pages }: OtherRuns): Html | null {
-  if (runs.length + pages.length === 0) return null;
-  const columns = [
-    { title: "run", kind: "name" },
-    { title: "result", kind: "text" },
-    { title: "target", kind: "text" },
-  ] as const;
-  const rows = runs.slice(0, RUNS_MAX).map((run) => rowOf(reportsDir, run));
+/** Tables of the hunts and the runs, and a list of the pages; null if there are none. */
+export function otherRunsList(reportsDir: string, { runs, hunts, pages }: OtherRuns): Html | null {
+  if (runs.length + hunts.length + pages.length === 0) return null;
+  const table = (
+    noun: string,
+    paths: readonly string[],
+    read: (reportsDir: string, path: string) => Row,
+  ): Html | null => {
+    const columns = [
+      { title: noun, kind: "name" },
+      { title: "result", kind: "text" },
+      { title: "target", kind: "text" },
+    ] as const;
+    const rows = paths.slice(0, RUNS_MAX).map((path) => read(reportsDir, path));
+    return rows.length === 0 ? null : folded(rows, EXPANDED, `${noun}s`, (some) => dataTable(columns, some));
+  };
   const links = pages.slice(0, RUNS_MAX).map((page) => html`<li><a href="${hrefOf(page)}">${page}</a></li>`);
-  return html`<div class="other-runs">${rows.length === 0 ? null : folded(rows, EXPANDED, "runs", (some) => dataTable(columns, some))}
+  return html`<div class="other-runs">${table("hunt", hunts, huntRow)}${table("run", runs, runRow)}
 ${runs.length > RUNS_MAX ? html`<p class="soft">${formatCount(runs.length - RUNS_MAX)} older runs are not listed.</p>` : null}
 ${links.length === 0 ? null : html`<h3>Other results</h3>${folded(links, EXPANDED, "results", (some) => html`<ul>${some}</ul>`)}`}</div>`;
 }
 
-function rowOf(reportsDir: string, run: string): Row {
+function huntRow(reportsDir: string, hunt: string): Row {
+  const name = html`<a href="${hrefOf(`${hunt}/${HUNT_FILES.page}`)}">${hunt}</a>`;
+  try {
+    const summary = redact(readHuntSummary(join(reportsDir, hunt)));
+    return [
+      html`${name}<div class="soft">${startTimeOf(summary)}</div>`,
+      html`${statusBadge(summary.outcome.status)} ${summary.title}`,
+      summary.target,
+    ];
+  } catch (error) {
+    return [name, whyUnreadable(error)];
+  }
+}
+
+function runRow(reportsDir: string, run: string): Row {
   const folder = join(reportsDir, run);
   const report = `${run}/${RUN_FILES.report}`;
   const name = existsSync(join(reportsDir, report)) ? html`<a href="${hrefOf(report)}">${run}</a>` : run;
@@ -86,7 +111,12 @@ function rowOf(reportsDir: string, run: string): Row {
       html`${formatTarget(environment.target)}<div class="soft">${labelledBuildText(environment)}</div>`,
     ];
   } catch (error) {
-    if (!(error instanceof RunFileError) && !isSystemError(error)) throw error;
-    return [name, html`<span class="soft">Cannot be read: ${(error as Error).message}</span>`];
+    return [name, whyUnreadable(error)];
   }
+}
+
+/** Rethrows an error that no file has caused. */
+function whyUnreadable(error: unknown): Html {
+  if (!(error instanceof RunFileError) && !isSystemError(error)) throw error;
+  return html`<span class="soft">Cannot be read: ${(error as Error).message}</span>`;
 }

@@ -30,7 +30,8 @@ import { KeptData } from "./kept-data.ts";
 /** Stands for "unlimited", which JSON cannot express. No budget is long enough to reach it. */
 const PLANS_MAX = 1e12;
 
-export interface HuntInput extends Omit<HuntRequest, "target" | "upgrade" | "observer" | "base" | "saveFindings"> {
+export interface HuntInput
+  extends Omit<HuntRequest, "target" | "upgrade" | "observer" | "base" | "saveFindings" | "onProgress"> {
   readonly upgradeTo: string | undefined;
   readonly plugins: readonly string[];
   readonly reportsDir: string;
@@ -131,6 +132,7 @@ export async function huntInPods(
       if ("shrunk" in report) return await merged.addShrunk(report, shard);
       share.add(report.run.plan.seed);
       await merged.addRun(report, shard, elapsedMs());
+      await request.onProgress?.(merged.soFar);
     };
     const isDone = (): boolean => share.missing === 0 || (share.missing < all && elapsedMs() >= budgetMs);
     while (!(await shard.run(HUNT_TASK, input, take)) && !isDone());
@@ -197,6 +199,10 @@ class MergedHunt {
   result(): TargetHuntResult {
     // A second signal does not wait for downloads, but their findings count.
     for (const [run, elapsedMs] of this.#arriving) this.#tally.add({ ...run, folder: "" }, elapsedMs);
+    return this.soFar;
+  }
+
+  get soFar(): TargetHuntResult {
     return { ...this.#tally.result, states: [...this.#states].sort() };
   }
 

@@ -66,6 +66,8 @@ export interface HuntRequest {
   readonly findings?: StoredFindings | undefined;
   /** Gets `findings` with this hunt's runs added, after each run. */
   readonly saveFindings?: ((findings: StoredFindings) => void) | undefined;
+  /** Gets the result so far after each plan. */
+  readonly onProgress?: (result: TargetHuntResult) => Promise<void>;
   /** The most runs at a time. Default: 1. */
   readonly jobs?: number | undefined;
   /** Whether to spend the whole budget on random plans. Default: false. */
@@ -139,6 +141,7 @@ export async function huntTarget(
     observer?.shrank(found, failure, shrunk, text);
     return shrunk;
   };
+  const completed = (result: HuntResult): TargetHuntResult => ({ ...result, states: [...states].sort() });
   const result = await hunt(series, {
     plansMax,
     baseline: baseline && (await diagnosed(baseline)),
@@ -165,12 +168,13 @@ export async function huntTarget(
       data.trim(record);
       saveFindings?.(findings.stored);
     },
+    onProgress: (soFar) => request.onProgress?.(completed(soFar)),
     shrink: request.skipShrinking === true ? null : shrink,
     discard: ({ folder }) => {
       if (folder !== "") rmSync(folder, { recursive: true, force: true });
     },
   });
-  return { ...result, states: [...states].sort() };
+  return completed(result);
 }
 
 /** A run whose records cannot be read still counts, with each symptom as a finding of its own. */

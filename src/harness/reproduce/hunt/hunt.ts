@@ -1,10 +1,12 @@
 /** The strategy of `faultline hunt`: how the budget is split between running random plans and shrinking failures. */
+
 import type { Evidence } from "../../model/outcome.ts";
 import type { SeriesRun } from "../../model/series.ts";
 import { WAIVER_LIMITS, waive } from "../../model/waivers.ts";
 import type { Series } from "../../run/series/series.ts";
 import { isSymptom } from "../diagnosis/diagnosis.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
+import { type Coverage, mergeCoverage } from "../trials/coverage.ts";
 import { type Anomaly, type Failure, failureKey, failureText } from "../trials/failure.ts";
 import { RunTally } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
@@ -26,6 +28,8 @@ interface HuntOptions {
   readonly includeKnownBugs?: boolean | undefined;
   /** Called after each run has been added to `findings`. */
   readonly counted?: (run: DiagnosedRun) => void;
+  /** Gets the result so far after each plan. */
+  readonly onProgress?: (result: HuntResult) => Promise<void> | undefined;
   /** Deletes the folder of a run, once enough runs with the same cause have been kept. */
   readonly discard: (found: TrialRecord) => void;
   /** Whether to leave the runs' results out of the progress log. Default: false. */
@@ -60,6 +64,7 @@ export interface HuntResult {
    * The checks that had nothing to check in most of their runs, so that the hunt says little about their guarantees.
    */
   readonly idle: readonly string[];
+  readonly coverage: readonly Coverage[];
   /** The evidence of all runs. */
   readonly runs: readonly SeriesRun[];
 }
@@ -79,6 +84,7 @@ export class HuntTally {
   readonly #log: (text: string) => void;
   /** For each check: the number of runs in which it had nothing to check, minus the number that is allowed. */
   readonly #idleness = new Map<string, number>();
+  #coverage: readonly Coverage[] = [];
 
   /** Each run is added to `findings` too. */
   constructor(findings: Findings, log: (text: string) => void, includeKnownBugs = false) {
@@ -90,7 +96,7 @@ export class HuntTally {
   get result(): HuntResult {
     const kinds = [...this.#kinds.values()].sort((a, b) => Number(b.isNew) - Number(a.isNew));
     const idle = [...this.#idleness].flatMap(([check, excess]) => (excess > 0 ? [check] : []));
-    return { ...this.#counts, groups: this.#groups.all, kinds, idle, runs: this.#runs.runs };
+    return { ...this.#counts, groups: this.#groups.all, kinds, idle, coverage: this.#coverage, runs: this.#runs.runs };
   }
 
   /** Whether the run has a cause or a doubt of which too few folders have been kept. */
@@ -104,6 +110,7 @@ export class HuntTally {
     const { name, checks } = one.plan;
     const [found, isKept] = [foundIn(one), this.keepsFolderOf(one)];
     this.#counts.plans++;
+    this.#coverage = mergeCoverage([...this.#coverage, ...(one.coverage ?? [])]);
     if (one.status === "PASS") this.#counts.passed++;
     else if (found.length > 0) this.#counts.failed += Number(!found.every(isExpected));
     else if (one.unproven.length > 0 && isMostlyExercised(one)) this.#counts.partial++;
@@ -199,6 +206,7 @@ export async function hunt(series: Series, options: HuntOptions): Promise<HuntRe
   const runPlan = async (index: number): Promise<void> => {
     count(await options.run(index));
     for (const control of (await options.takeCrashedControls?.()) ?? []) count(control);
+    await options.onProgress?.(tally.result);
   };
   if (baseline?.status === "FAIL") count(baseline);
   else if (baseline !== undefined) options.discard(baseline);

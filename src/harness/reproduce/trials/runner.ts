@@ -1,4 +1,5 @@
 /** Runs plans in this process for `hunt`, `shrink` and `fixed`, which ask how often a plan fails. */
+
 import { existsSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { shellLine } from "../../../base/shell-word.ts";
@@ -11,6 +12,7 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import type { Series } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
+import { coverageOfRun } from "./coverage.ts";
 import { type Failure, failuresOf, failureText, includesFailure } from "./failure.ts";
 import { type TrialRecord, trialOf } from "./trial.ts";
 
@@ -91,7 +93,7 @@ export class TrialRunner {
     observe?.(events, folder);
     const record = { plan, folder, ...trialOf(verdict, events, series.isInterrupted || events.some(trial.endsAt)) };
     if (record.status !== "FAIL" && record.anomalies.length === 0) rmSync(folder, { recursive: true, force: true });
-    return record;
+    return { ...record, coverage: coverageOfRun({ plan, events, verdict, samples: result.samples }, registry) };
   }
 }
 

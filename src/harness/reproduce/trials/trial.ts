@@ -1,10 +1,12 @@
 /** A trial is one run of a plan, reduced to how it failed. */
+
 import type { RunEvent } from "../../model/events.ts";
 import { SIGNAL_EXITS } from "../../model/exit.ts";
 import { type Evidence, evidenceOf, type Status } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { waive } from "../../model/waivers.ts";
+import type { Coverage } from "./coverage.ts";
 import { type Anomaly, anomaliesOf, type Failure, failuresOf, idleChecksOf } from "./failure.ts";
 
 /** The result of one run. */
@@ -23,6 +25,8 @@ export interface TrialRecord extends Trial {
   readonly unproven: readonly string[];
   /** The checks that had nothing to check. */
   readonly idle: readonly string[];
+  /** What the run exercised. Absent if it ended without a verdict. */
+  readonly coverage?: readonly Coverage[];
   /** The run's folder, or "" if it ended without one. It is deleted if the run has no failure or anomaly. */
   readonly folder: string;
 }

@@ -104,6 +104,7 @@ test("a hunt with nothing to shrink spends its whole budget on plans", async () 
     groups: [],
     kinds: [],
     idle: [],
+    coverage: [],
   });
 });
 
@@ -118,6 +119,7 @@ test("a run whose fault had no effect is reported, and does not count as passed"
     groups: [],
     kinds: [],
     idle: [],
+    coverage: [],
   });
   assert.deepEqual(log, ["p: fault kill could not be verified: n1 runs"]);
 });
@@ -126,7 +128,17 @@ test("runs that verified only some of their faults do not make a hunt pass", () 
   const facts = { interruptedBy: null, durationMs: 1, detailsOf: () => [] };
   const statusOf = (passed: number, partial: number) =>
     outcomeOfHunt(
-      { plans: 3, passed, partial, failed: 0, groups: [], kinds: [], idle: [], runs: [{ evidence: [], times: 3 }] },
+      {
+        plans: 3,
+        passed,
+        partial,
+        failed: 0,
+        groups: [],
+        kinds: [],
+        idle: [],
+        coverage: [],
+        runs: [{ evidence: [], times: 3 }],
+      },
       facts,
     ).status;
   assert.deepEqual([statusOf(1, 2), statusOf(0, 3)], ["PASS", "INCONCLUSIVE"]);
@@ -143,6 +155,7 @@ test("a check with nothing to check is reported, and counts as idle if that happ
     groups: [],
     kinds: [],
     idle: [],
+    coverage: [],
   });
   assert.deepEqual(log, ["p: nothing to check for watch"]);
   assert.deepEqual((await runHunt(3000, { 0: idle, 2: idle })).idle, ["watch"]);

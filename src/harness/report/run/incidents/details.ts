@@ -117,7 +117,11 @@ function proofOf(finding: Finding, operations: ReadonlyMap<number, OperationReco
       omitted: Math.max(0, finding.operations.length - STEPS_MAX),
     };
   }
-  const { steps: all, conflict } = counterexample;
+  return proofOfCounterexample(counterexample);
+}
+
+/** Keeps the steps that conflict, and as many others as a timeline has room for. */
+export function proofOfCounterexample({ steps: all, conflict }: Counterexample): Proof {
   const [wrong, against] = [all[conflict.wrong], all[conflict.against ?? -1]];
   const kept = new Set([...new Set([wrong, against, ...all])].filter((step) => step !== undefined).slice(0, STEPS_MAX));
   const steps: readonly DrawnStep[] = all.filter((step) => kept.has(step));

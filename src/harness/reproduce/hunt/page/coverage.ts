@@ -1,0 +1,75 @@
+/** The sections of a hunt's page on what it exercised, and on what it never reached. */
+import { groupBy } from "../../../../base/group-by.ts";
+import { formatCount, plural } from "../../../model/format.ts";
+import { type Html, html } from "../../../report/document/html.ts";
+import type { Block, ResultSection } from "../../../report/document/result.ts";
+import { dataTable } from "../../../report/document/table.ts";
+import type { Coverage, CoverageArea, Unreached } from "../../trials/coverage.ts";
+import type { TargetHuntResult } from "../hunt-target.ts";
+
+/** What verifies a kind of each area. */
+const VERIFIED: Readonly<Record<CoverageArea, string>> = {
+  fault: "took effect",
+  check: "reached a verdict",
+  operation: "succeeded",
+  workload: "was served",
+};
+
+const REASONS: Readonly<Record<Unreached["reason"], string>> = {
+  unverified: "Planned, but never verified",
+  "not-exercised": "Checked, but no history had the case",
+  "not-drawn": "In no plan: the hunt was too short, or the target or this host rules them out",
+  "needs-application": "In no plan: they need a --plan with a suitable application",
+  "needs-load": "In no plan: none had the load or the settings that they check",
+  "needs-build": "In no plan: they need a second build from --upgrade-to",
+  "never-drawn": "Never drawn by a hunt",
+};
+
+export const COVERAGE_STYLE = `
+.coverage { columns: 380px; } .coverage .scroll { break-inside: avoid; margin-bottom: 12px; }
+.states { columns: 300px; font-size: 14px; overflow-wrap: anywhere; }
+@media screen and (max-width: 820px) { .coverage .data tr { grid-template-columns: 3fr 2fr 3fr; } .coverage .data .name { grid-column: auto; } }
+`;
+
+export function coverageSections(
+  { coverage, states }: TargetHuntResult,
+  unreached: readonly Unreached[],
+): readonly ResultSection[] {
+  const exercised = [
+    "The number of runs whose plan had each kind, and in how many of them it was verified.",
+    coverageTables(coverage),
+    stateList(states),
+  ];
+  return [
+    { title: "Exercised", blocks: coverage.length === 0 ? ["No run has ended with a verdict."] : exercised },
+    { title: "Never reached", blocks: unreachedBlocks(unreached) },
+  ];
+}
+
+function coverageTables(coverage: readonly Coverage[]): Html {
+  const tables = Object.entries(VERIFIED).flatMap(([area, heading]) => {
+    const rows = coverage
+      .filter((row) => row.area === area)
+      .sort((a, b) => b.verified - a.verified || a.name.localeCompare(b.name))
+      .map(({ name, planned, verified }) => [name, formatCount(planned), formatCount(verified)]);
+    return rows.length === 0 ? [] : [dataTable([{ title: area, kind: "name" }, "planned", heading], rows)];
+  });
+  return html`<div class="coverage">${tables}</div>`;
+}
+
+function stateList(states: readonly string[]): Html | null {
+  if (states.length === 0) return null;
+  return html`<details><summary>${plural(states.length, "state")} reached: whom the faults hit, and what they overlapped</summary>
+<ul class="states">${states.map((state) => html`<li>${state}</li>`)}</ul></details>`;
+}
+
+function unreachedBlocks(unreached: readonly Unreached[]): readonly Block[] {
+  return Object.entries(REASONS).flatMap(([reason, heading]) => {
+    const areas = groupBy(
+      unreached.filter((kind) => kind.reason === reason),
+      ({ area }) => area,
+    );
+    const facts = [...areas].map(([area, kinds]) => [`${area}s`, kinds.map(({ name }) => name).join(", ")] as const);
+    return facts.length === 0 ? [] : [html`<h3>${heading}</h3>`, { facts }];
+  });
+}

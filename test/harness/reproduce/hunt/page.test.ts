@@ -1,0 +1,190 @@
+/** The page and the summary of a hunt, from constructed runs. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { after, test } from "node:test";
+import { huntResult } from "../../../../src/commands/hunt.ts";
+import { newestHuntPage, readHuntSummary } from "../../../../src/harness/history/hunt-files.ts";
+import type { StopSignal } from "../../../../src/harness/model/events.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
+import { Findings } from "../../../../src/harness/reproduce/hunt/findings.ts";
+import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
+import type { DiagnosedRun } from "../../../../src/harness/reproduce/hunt/groups.ts";
+import { HuntTally } from "../../../../src/harness/reproduce/hunt/hunt.ts";
+import type { TargetHuntResult } from "../../../../src/harness/reproduce/hunt/hunt-target.ts";
+import { outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/outcome.ts";
+import { CARDS_MAX } from "../../../../src/harness/reproduce/hunt/page/findings.ts";
+import { HuntPage } from "../../../../src/harness/reproduce/hunt/page/page.ts";
+import type { Failure } from "../../../../src/harness/reproduce/trials/failure.ts";
+import { addSecretsOfPlan } from "../../../../src/harness/secrets/known.ts";
+
+const root = mkdtempSync(join(tmpdir(), "faultline-hunt-page-"));
+after(() => rmSync(root, { recursive: true, force: true }));
+
+const PLAN = parsePlan(EMPTY_PLAN, "hunt", () => 1, BUILT_IN);
+const PASSED: DiagnosedRun = {
+  plan: PLAN,
+  folder: "",
+  status: "PASS",
+  failures: [],
+  anomalies: [],
+  evidence: [],
+  unproven: [],
+  idle: [],
+  coverage: [{ area: "fault", name: "kill", planned: 1, verified: 1, missing: [] }],
+};
+const CRASH: Failure = { kind: "crash", site: "no room" };
+const LISTED: Failure = { kind: "violation", check: "watch", rule: "Bookmarkable" };
+const MATCH = { bug: "15220", summary: "", isAffected: true, fixedIn: "3.4.31", evidence: "it asked", plans: [] };
+
+function failed(cause: string, symptoms: readonly Failure[], diagnosis: object = {}): DiagnosedRun {
+  const diagnoses = [{ cause, symptoms, text: "", counterexample: null, match: null, ...diagnosis }];
+  return { ...PASSED, status: "FAIL", folder: "out/run #1", failures: symptoms, diagnoses };
+}
+
+function resultOf(...runs: readonly DiagnosedRun[]): TargetHuntResult {
+  const tally = new HuntTally(new Findings(BUILT_IN), () => {});
+  for (const run of runs) tally.add(run, 1000);
+  return { ...tally.result, states: [] };
+}
+
+function documentOf(result: TargetHuntResult, interruptedBy: StopSignal | null = null) {
+  return huntResult(result, outcomeOfHunt(result, { interruptedBy, durationMs: 0, detailsOf: () => [] }), "etcd", 7);
+}
+
+function pageIn(out: string): HuntPage {
+  const commandsOf = () => [["repeat", "faultline run it"] as const];
+  return new HuntPage({
+    registry: BUILT_IN,
+    reportsDir: join(root, out),
+    target: "etcd",
+    seed: 7,
+    command: "",
+    commandsOf,
+  });
+}
+
+async function saved(result: TargetHuntResult, interruptedBy: StopSignal | null = null) {
+  const { report = assert.fail("no report") } = await pageIn("saved").save(result, documentOf(result, interruptedBy));
+  return { page: readFileSync(report, "utf8"), summary: readHuntSummary(dirname(report)) };
+}
+
+test("unknown findings come first with their proof, then what was waived, exercised and never reached", async () => {
+  const step = {
+    actor: "client 1",
+    member: "n1",
+    startNs: 1,
+    endNs: 2,
+    outcome: "ok",
+    request: "get k",
+    response: "7",
+    entries: [],
+  };
+  const counterexample = { steps: [step], conflict: { wrong: 0, against: null, reason: "7 was never written" } };
+  const unknown = failed("a new cause", [CRASH], { counterexample });
+  const result = resultOf(failed("etcd 15220", [LISTED], { match: MATCH }), unknown, unknown, PASSED);
+  const shrunk = { plan: PLAN, after: { failed: 4, runs: 5 }, stoppedBy: null };
+  const { page, summary } = await saved({
+    ...result,
+    groups: result.groups.map((group) => ({ ...group, shrunk })),
+  } as never);
+  assert.equal(summary.title, "1 unknown finding and 1 known bug in 4 plans");
+  let position = page.indexOf("<main>");
+  for (const text of [
+    "Unknown findings",
+    "a new cause",
+    "in 2 of 4 runs",
+    "7 was never written",
+    'href="../run%20%231/report.html"',
+    "It failed in 4 of 5 runs",
+    "phases:",
+    "faultline run it",
+    ">Waived<",
+    "known-bug",
+    "matches etcd 15220, fixed in 3.4.31",
+    "it asked",
+    ">Exercised<",
+    'took effect">4<',
+    ">Never reached<",
+    "partition",
+  ]) {
+    position = page.indexOf(text, position);
+    assert.notEqual(position, -1, text);
+  }
+});
+
+test("a resemblance is unknown, and so is a known bug with a symptom that it does not list", async () => {
+  const resembling = failed("resembling", [LISTED], { match: { ...MATCH, isAffected: false } });
+  const { page, summary } = await saved(resultOf(resembling, failed("etcd 15220", [LISTED, CRASH], { match: MATCH })));
+  assert.equal(summary.title, "2 unknown findings in 2 plans");
+  assert.match(page, /no room[^<]*<b class="worse">not a listed symptom/);
+});
+
+test("a store's text stays text, and no secret is stored, even where a text is cut", async () => {
+  const secret = "Zq9<hunter>&'2-long-enough";
+  const plan = { ...PLAN, env: { API_TOKEN: secret } };
+  addSecretsOfPlan(plan);
+  const run = failed(`<script>${secret}`, [{ kind: "crash", site: `<script> ${secret}` }], {
+    text: `${" ".repeat(997)}${secret}`,
+  });
+  const { page, summary } = await saved(resultOf({ ...run, plan }));
+  assert.doesNotMatch(page, /<script|Zq9/);
+  assert.doesNotMatch(JSON.stringify(summary), /Zq9/);
+  assert.match(page, /API_TOKEN: \S*_REDACTED_/);
+});
+
+test("only the first findings are shown in full", async () => {
+  const { page } = await saved(
+    resultOf(...Array.from({ length: CARDS_MAX + 2 }, (_, i) => failed(`cause ${i}`, [CRASH]))),
+  );
+  assert.equal(page.match(/<article/g)?.length, CARDS_MAX);
+  assert.match(page, /hunt\.json has 2 more findings/);
+});
+
+test("a hunt that has not ended is no pass, shows a new finding at once, and keeps its folder", async () => {
+  const page = pageIn("running");
+  const stored = () => readHuntSummary(dirname(join(root, newestHuntPage(root, "running") ?? assert.fail()))).outcome;
+  await page.refresh(resultOf(PASSED), documentOf);
+  assert.deepEqual(
+    [stored().status, stored().reasons[0]?.summary],
+    ["INCONCLUSIVE", "The hunt is still running, or was killed"],
+  );
+  const result = resultOf(PASSED, failed("a new cause", [CRASH]));
+  await page.refresh(result, documentOf);
+  assert.equal(stored().status, "FAIL");
+  await page.save(result, documentOf(result));
+  assert.deepEqual([stored().reasons.length, readdirSync(join(root, "running")).length], [1, 1]);
+});
+
+test("a hunt that was interrupted before its first verdict has a page", async () => {
+  const { page } = await saved(resultOf(), "SIGINT");
+  assert.match(page, /INCONCLUSIVE.*interrupted.*No run has ended with a verdict/is);
+});
+
+test("a page that cannot be written loses no finding", async () => {
+  writeFileSync(join(root, "file"), "");
+  const result = resultOf(failed("a new cause", [CRASH]));
+  const { outcome } = await pageIn("file/out").save(result, documentOf(result));
+  assert.deepEqual(
+    outcome.reasons.map(({ kind }) => kind),
+    ["crash", "environment"],
+  );
+});
+
+test("the dashboard lists a hunt with a summary of version 1, and one whose summary is damaged", () => {
+  const summary = `{"version":1,"target":"etcd","startedAt":"2026-12-28T11:00:00.000Z","title":"No finding in 3 plans",
+    "outcome":{"status":"PASS","exitCode":0,"reasons":[],"notes":[]}}`;
+  for (const [name, text] of Object.entries({ "2-hunt": summary, "1-hunt": "{}" })) {
+    mkdirSync(join(root, "listed", name), { recursive: true });
+    for (const file of ["hunt.json", "report.html"]) writeFileSync(join(root, "listed", name, file), text);
+  }
+  const dashboard = readFileSync(writeDashboard(join(root, "listed")), "utf8");
+  assert.match(
+    dashboard,
+    /href="2-hunt\/report\.html".*PASS.*No finding in 3 plans.*\n.*href="1-hunt\/report\.html".*Cannot be read/,
+  );
+  assert.equal(newestHuntPage(root, "listed"), "listed/2-hunt/report.html");
+});
