@@ -12,6 +12,7 @@ import { isDeclaredDisposable, isExternal, type Plan, roleOf } from "../harness/
 import { fileKindsOf } from "../harness/plan/file-kind.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";
+import { lengthWarnings } from "../harness/run/epochs/mode.ts";
 import { accessOf } from "../harness/run/launch/access.ts";
 import { refuseFlags } from "../harness/run/launch/extra-targets.ts";
 import { refuseImpossible } from "../harness/run/launch/possible.ts";
@@ -95,7 +96,7 @@ async function validatePlan(file: string, text: string, options: Options): Promi
   const disposable = isDeclaredDisposable(plan.target) ? plan.target.name : undefined;
   if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true, disposable });
   await refuseFlags(plan, registry);
-  return { kind: "plan", name: plan.name, plans: [described(plan.name, plan, [])] };
+  return { kind: "plan", name: plan.name, plans: [described(plan.name, plan, [], lengthWarnings(plan, registry))] };
 }
 
 async function validateSuite(
@@ -115,11 +116,11 @@ async function validateSuite(
   };
   const { name, entries, known } = await loadSuite(file, overrides, text);
   for (const { plan, registry } of entries) await refuseFlags(plan, registry);
-  const plans = entries.flatMap(({ name, part, plan, thresholds, limits }) => {
+  const plans = entries.flatMap(({ name, part, plan, registry, thresholds, limits }) => {
     const phase = part === "compare" ? comparedPhase(plan) : null;
     if (phase === null)
       return LISTS.some((one) => one === part)
-        ? [described(name, plan, thresholds, unknownClassWarnings(known, name))]
+        ? [described(name, plan, thresholds, [...lengthWarnings(plan, registry), ...unknownClassWarnings(known, name)])]
         : [];
     const all = withDefaultLimits(phase, readLimits(limits, plan, phase).limits).map(({ text }) => text);
     return [{ name, checks: [], thresholds: all, metrics: listed(comparedMetrics(plan, phase, planMetrics)) }];
@@ -127,9 +128,9 @@ async function validateSuite(
   return { kind: "suite", name, plans };
 }
 
-function described(name: string, plan: Plan, more: readonly string[], ofSuite: readonly string[] = []): ValidatedPlan {
+function described(name: string, plan: Plan, more: readonly string[], others: readonly string[] = []): ValidatedPlan {
   const thresholds = [...(plan.thresholds ?? []), ...more];
-  const warnings = [...leaderWarnings(plan, thresholds), ...appWarnings(plan), ...ofSuite];
+  const warnings = [...leaderWarnings(plan, thresholds), ...appWarnings(plan), ...others];
   return {
     name,
     checks: plan.checks,

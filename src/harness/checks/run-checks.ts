@@ -7,7 +7,7 @@ import type { Doubt } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, plural } from "../model/format.ts";
 import type { WindowSummary } from "../model/samples.ts";
-import type { CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
+import type { Checked, CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
 import { Analysis, type AnalysisOptions, compareWithModel } from "./analysis.ts";
 import { type Budget, DEFAULT_STEPS } from "./budget.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
@@ -57,16 +57,6 @@ export interface RunChecksOptions {
   readonly apps?: AppEvidence | undefined;
   /** Absent for a standalone history, which does not record when faults were active. */
   readonly liveness?: LivenessOptions;
-}
-
-/** What the checks found in a whole history, in one epoch or in several. It survives JSON. */
-export interface Checked
-  extends Required<Pick<VerdictInput, "checks" | "silentPhases" | "staleness" | "stretchStaleness" | "liveness">> {
-  /** The start of the window `after` in `staleness`; null if there is none. */
-  readonly afterStartNs: number | null;
-  readonly hasSerializableReads: boolean;
-  /** The verdict on all requests if serializable reads had to be linearizable too. */
-  readonly readsVerdict: VerdictKind;
 }
 
 const SEARCH_TIMEOUT_MS = 20_000;

@@ -14,6 +14,8 @@ type Counted = { -readonly [Field in keyof AccountEntry]: AccountEntry[Field] };
 
 export class Account {
   readonly #entries = new Map<string, Counted>();
+  /** What `take` has removed, in one entry for each workload, shape and outcome. */
+  readonly #taken = new Map<string, AccountEntry>();
   readonly #reasons = new Set<string>();
   readonly #entriesPerSlotLength: number;
 
@@ -40,11 +42,21 @@ export class Account {
     }
   }
 
-  /** Removes and returns the entries, for a thread that hands them to the run's account. */
+  /** Removes and returns the entries, at the end of an epoch or to hand them to another thread. */
   take(): readonly AccountEntry[] {
     const { entries } = this;
     this.#entries.clear();
+    for (const entry of entries) {
+      const key = `${entry.workload} ${entry.shape} ${entry.outcome}`;
+      const earlier = this.#taken.get(key);
+      this.#taken.set(key, earlier === undefined ? entry : { ...earlier, count: earlier.count + entry.count });
+    }
     return entries;
+  }
+
+  /** The totals of the requests that started before `ns`, including those whose entries were taken. */
+  totalsBefore(ns: number): readonly ShapeTotal[] {
+    return shapeTotals([...this.#taken.values(), ...this.#entries.values()].filter(({ startNs }) => startNs < ns));
   }
 
   #admit(whole: string): string {

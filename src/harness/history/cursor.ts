@@ -38,6 +38,9 @@ interface RecordedTables {
   readonly isBehind?: boolean;
 }
 
+/** How many records of each table lie before the end of an epoch. */
+export type EpochEnd = Readonly<Record<Exclude<keyof RecordedTables, "isBehind"> | "untilNs", number>>;
+
 /**
  * Yields each record of a run once, in history order, while the run is in progress: operations and reserved requests
  * by start time, interleaved with the watch events and other records that had arrived by then.
@@ -50,6 +53,8 @@ export class HistoryCursor {
   #watcher = 0;
   #lease = 0;
   #other = 0;
+  #untilNs = Number.POSITIVE_INFINITY;
+  #isAtEpochEnd = false;
 
   constructor(tables: RecordedTables) {
     this.#tables = tables;
@@ -59,6 +64,36 @@ export class HistoryCursor {
   get isAtEnd(): boolean {
     const { operations, reserved } = this.#tables;
     return this.#operation === operations.length && this.#reserved === reserved.length;
+  }
+
+  /** Holds back the records from `untilNs` on, which must not be in the future, until `nextEpoch`. */
+  endEpochAt(untilNs: number): void {
+    this.#untilNs = untilNs;
+  }
+
+  /** Whether every record before the time of `endEpochAt` has been yielded. */
+  get isAtEpochEnd(): boolean {
+    return this.#isAtEpochEnd;
+  }
+
+  /** Goes on after the end of an epoch. The caller must pass the result to `Recorder.release` at once. */
+  nextEpoch(): EpochEnd {
+    const end = {
+      untilNs: this.#untilNs,
+      operations: this.#operation,
+      watchEvents: this.#event,
+      watchers: this.#watcher,
+      leases: this.#lease,
+      otherRecords: this.#other,
+      reserved: this.#reserved,
+    };
+    this.#watcher = 0;
+    this.#lease = 0;
+    this.#other = 0;
+    this.#reserved = 0;
+    this.#untilNs = Number.POSITIVE_INFINITY;
+    this.#isAtEpochEnd = false;
+    return end;
   }
 
   /** Yields the records whose position is final. */
@@ -87,9 +122,14 @@ export class HistoryCursor {
     if (!hasOperation && this.#tables.isBehind === true) return null;
     const operationNs = hasOperation ? operations.startNs.get(this.#operation) : Number.POSITIVE_INFINITY;
     const isRequestFirst = request !== undefined && request.startNs < operationNs;
-    const arrival = this.#arrival(isRequestFirst ? request.startNs : operationNs);
+    const startNs = isRequestFirst ? request.startNs : operationNs;
+    const arrival = this.#arrival(Math.min(startNs, this.#untilNs));
     if (arrival !== null) return arrival;
-    if (!isRequestFirst) return hasOperation && !operations.isOpen(this.#operation) ? this.#operation++ : null;
+    if (startNs >= this.#untilNs) {
+      this.#isAtEpochEnd = Number.isFinite(this.#untilNs);
+      return null;
+    }
+    if (!isRequestFirst) return operations.isOpen(this.#operation) ? null : this.#operation++;
     if (request.record !== null) this.#reserved++;
     return request.record;
   }

@@ -3,6 +3,8 @@
 const CHUNK_BITS = 12;
 const CHUNK_ROWS: number = 1 << CHUNK_BITS;
 const CHUNK_MASK: number = CHUNK_ROWS - 1;
+/** Shifts take a row modulo 2^32, which the events of a week can pass, so the numbers of chunks wrap around too. */
+const CHUNK_NUMBER_MASK: number = -1 >>> CHUNK_BITS;
 
 type Chunk = Int16Array | Int32Array | Float64Array;
 
@@ -23,6 +25,7 @@ export class IntColumn {
   readonly #bases: number[] = [];
   readonly #limits: number[] = [];
   readonly #isSparse: boolean;
+  #firstChunk = 0;
 
   /** A sparse column returns 0 for rows that were not set, and takes no memory until one is. */
   constructor({ sparse = false }: { readonly sparse?: boolean } = {}) {
@@ -30,13 +33,13 @@ export class IntColumn {
   }
 
   get(row: number): number {
-    const at = row >>> CHUNK_BITS;
+    const at = this.#chunkOf(row);
     const chunk = this.#chunks[at];
     return chunk === undefined ? 0 : (this.#bases[at] as number) + (chunk[row & CHUNK_MASK] as number);
   }
 
   set(row: number, value: number): void {
-    const at = row >>> CHUNK_BITS;
+    const at = this.#chunkOf(row);
     while (this.#chunks.length <= at) {
       this.#chunks.push(undefined);
       this.#bases.push(0);
@@ -51,6 +54,17 @@ export class IntColumn {
     (this.#chunks[at] as Chunk)[row & CHUNK_MASK] = value - (this.#bases[at] as number);
   }
 
+  /** Frees the rows before `row`, which must not be used again. The other rows keep their numbers. */
+  release(row: number): void {
+    const count = this.#chunkOf(row);
+    for (const list of [this.#chunks, this.#bases, this.#limits]) list.splice(0, count);
+    this.#firstChunk = row >>> CHUNK_BITS;
+  }
+
+  #chunkOf(row: number): number {
+    return ((row >>> CHUNK_BITS) - this.#firstChunk) & CHUNK_NUMBER_MASK;
+  }
+
   #widen(at: number, value: number): void {
     const base = this.#bases[at] as number;
     const [limit, Wider] = LIMITS.find(([max]) => Math.abs(value - base) <= max) as (typeof LIMITS)[number];
@@ -61,5 +75,20 @@ export class IntColumn {
     // The difference of two safe integers may be unsafe, so the widest chunks store absolute values.
     for (let row = 0; row < CHUNK_ROWS; row++) wider[row] = (wider[row] as number) + base;
     this.#bases[at] = 0;
+  }
+}
+
+/** The columns of one table, which are released together. */
+export class Columns {
+  readonly #all: IntColumn[] = [];
+
+  add(options?: { readonly sparse?: boolean }): IntColumn {
+    const column = new IntColumn(options);
+    this.#all.push(column);
+    return column;
+  }
+
+  release(row: number): void {
+    for (const column of this.#all) column.release(row);
   }
 }

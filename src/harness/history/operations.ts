@@ -11,7 +11,7 @@ import type {
   UnexpectedField,
 } from "../model/history.ts";
 import { FORMS, type Form, type GetForm, type Operation, type PutForm } from "../model/operations.ts";
-import { IntColumn } from "./numbers.ts";
+import { Columns, type IntColumn } from "./numbers.ts";
 import { LeaseColumn, type Texts, TextTable, ValueTexts, withLease } from "./texts.ts";
 
 const KINDS = ["get", "put", "delete"] as const;
@@ -58,43 +58,45 @@ export function newTexts(): OperationTexts {
  * and phases are interned as numbers.
  */
 export class Operations {
+  readonly #columns = new Columns();
   readonly texts: OperationTexts;
-  readonly id: IntColumn = new IntColumn();
-  readonly client: IntColumn = new IntColumn();
-  readonly member: IntColumn = new IntColumn();
-  readonly phase: IntColumn = new IntColumn();
-  readonly key: IntColumn = new IntColumn();
+  readonly id: IntColumn = this.#columns.add();
+  readonly client: IntColumn = this.#columns.add();
+  readonly member: IntColumn = this.#columns.add();
+  readonly phase: IntColumn = this.#columns.add();
+  readonly key: IntColumn = this.#columns.add();
   /** The value that a put writes or that a get returned. */
-  readonly value: IntColumn = new IntColumn();
-  readonly intendedNs: IntColumn = new IntColumn();
-  readonly startNs: IntColumn = new IntColumn();
-  readonly endNs: IntColumn = new IntColumn();
+  readonly value: IntColumn = this.#columns.add();
+  readonly intendedNs: IntColumn = this.#columns.add();
+  readonly startNs: IntColumn = this.#columns.add();
+  readonly endNs: IntColumn = this.#columns.add();
   /** The header revision; set only for successful operations. */
-  readonly revision: IntColumn = new IntColumn();
+  readonly revision: IntColumn = this.#columns.add();
   /** `createRevision`, `modRevision` and `version` are set only if `hasValue`. */
-  readonly createRevision: IntColumn = new IntColumn();
-  readonly modRevision: IntColumn = new IntColumn();
-  readonly version: IntColumn = new IntColumn();
+  readonly createRevision: IntColumn = this.#columns.add();
+  readonly modRevision: IntColumn = this.#columns.add();
+  readonly version: IntColumn = this.#columns.add();
   /** Number of keys that a successful delete removed. */
-  readonly deleted: IntColumn = new IntColumn();
-  readonly #requestFlags = new IntColumn();
-  readonly #outcome = new IntColumn();
-  readonly #reason = new IntColumn();
-  readonly #compared = new IntColumn();
+  readonly deleted: IntColumn = this.#columns.add();
+  readonly #requestFlags = this.#columns.add();
+  readonly #outcome = this.#columns.add();
+  readonly #reason = this.#columns.add();
+  readonly #compared = this.#columns.add();
   readonly #lease: LeaseColumn;
   /** The summary of a `range` response. Its bounds are key codes, and `#rangeTo` is 0 in a row without a summary. */
-  readonly #rangeFrom = new IntColumn();
-  readonly #rangeTo = new IntColumn({ sparse: true });
-  readonly #rangeCount = new IntColumn();
-  readonly #rangeDigest = new IntColumn({ sparse: true });
+  readonly #rangeFrom = this.#columns.add();
+  readonly #rangeTo = this.#columns.add({ sparse: true });
+  readonly #rangeCount = this.#columns.add();
+  readonly #rangeDigest = this.#columns.add({ sparse: true });
   /** The number of keys that a `rewrite` deleted, plus one; 0 if it was not recorded. */
-  readonly #replaced = new IntColumn({ sparse: true });
+  readonly #replaced = this.#columns.add({ sparse: true });
   readonly #unexpected = new Map<number, readonly UnexpectedField[]>();
   #length = 0;
+  #firstRow = 0;
 
   constructor(texts: OperationTexts = newTexts()) {
     this.texts = texts;
-    this.#lease = new LeaseColumn(texts.leases);
+    this.#lease = new LeaseColumn(texts.leases, this.#columns);
   }
 
   static of(records: Operations | readonly OperationRecord[]): Operations {
@@ -106,6 +108,19 @@ export class Operations {
 
   get length(): number {
     return this.#length;
+  }
+
+  /** @internal The first row that may be read. It is 0 except in the recorder of a run in epochs. */
+  get firstRow(): number {
+    return this.#firstRow;
+  }
+
+  /** @internal Frees the rows before `row`, which must have ended. The other rows keep their numbers. */
+  release(row: number): void {
+    if (row <= this.#firstRow) return;
+    this.#firstRow = row;
+    this.#columns.release(row);
+    for (const released of this.#unexpected.keys()) if (released < row) this.#unexpected.delete(released);
   }
 
   /** The request's kind and options as a small integer, equal for requests that differ only in key and value. */

@@ -52,7 +52,7 @@ export async function openHistory(
       const at = lines.findIndex((line) => !isBlank(line));
       if (at < 0) number += lines.length;
       else {
-        const header = parse(name, number + at, lines[at] as string, readHeader);
+        const header = parseLine(name, number + at, lines[at] as string, readHeader);
         return { header, records: recordsOf(name, number + at + 1, lines.slice(at + 1), pieces, isWanted) };
       }
     }
@@ -74,7 +74,7 @@ async function* recordsOf(
   try {
     for (let lines = first; ; ) {
       for (const line of lines) {
-        if (!isBlank(line) && isWanted(line)) yield parse(name, number, line, readRecord);
+        if (!isBlank(line) && isWanted(line)) yield parseLine(name, number, line, readRecord);
         number++;
       }
       const next = await pieces.next();
@@ -152,7 +152,8 @@ function isJson(text: string): boolean {
   }
 }
 
-function parse<Result>(
+/** Parses one line with `read`. Throws `HistoryError`, with `name` as the file. */
+export function parseLine<Result>(
   name: string,
   line: number,
   text: string,

@@ -15,7 +15,7 @@ import type {
 } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import { Account } from "./account.ts";
-import { HistoryCursor, type OtherRecord, type Reservation, type WriteRecord } from "./cursor.ts";
+import { type EpochEnd, HistoryCursor, type OtherRecord, type Reservation, type WriteRecord } from "./cursor.ts";
 import { type LimitOptions, OPERATION_IDS_MAX, Usage } from "./limits.ts";
 import { newTexts, Operations } from "./operations.ts";
 import { bytesOf, type RecordLists, recordLists } from "./record-lists.ts";
@@ -24,6 +24,9 @@ import { type DeliveredEvent, WatchEvents } from "./watch-events.ts";
 
 /** In characters of JSON. */
 const CUSTOM_ENTRY_MAX_BYTES = 64 * 1024;
+
+/** The operations that stay in memory after their epoch, for the progress line and the recovery probe. */
+const RECENT_OPERATIONS = 100_000;
 
 const CLASSES = OPERATION_CLASSES.map((name) => OPERATIONS[name]);
 
@@ -111,6 +114,8 @@ export class Recorder {
   readonly #names: RecorderNames;
   readonly #foreign = new TextTable();
   readonly #reasons = new TextTable();
+  readonly #leaseIds = new TextTable();
+  #epochStartNs = 0;
   /**
    * The column code of each of the load generator's keys, by index. `#members` and `#phases` are the same for their
    * names.
@@ -120,7 +125,12 @@ export class Recorder {
   readonly #phases: readonly number[];
 
   constructor(names: RecorderNames, options: LimitOptions = {}) {
-    const texts = { ...newTexts(), values: new ValueTexts(this.#foreign), reasons: this.#reasons };
+    const texts = {
+      ...newTexts(),
+      values: new ValueTexts(this.#foreign),
+      reasons: this.#reasons,
+      leases: this.#leaseIds,
+    };
     this.operations = new Operations(texts);
     this.watchEvents = new WatchEvents(texts);
     this.#names = names;
@@ -130,7 +140,7 @@ export class Recorder {
     this.usage = new Usage(options);
   }
 
-  /** The code of a key or value that the load generator did not produce. */
+  /** The code of a key or value that the load generator did not produce. Use it at once: it may be released. */
   foreign(text: string): number {
     if (!this.#foreign.has(text)) this.usage.add("texts");
     return -1 - this.#foreign.code(text);
@@ -390,6 +400,20 @@ export class Recorder {
     const cursor = new HistoryCursor(this);
     yield* cursor.take();
     assert(cursor.isAtEnd, "every operation has ended when the history is read");
+  }
+
+  /** When the current epoch began. It is 0 as long as the recorder holds the whole history. */
+  get epochStartNs(): number {
+    return this.#epochStartNs;
+  }
+
+  /** Frees the records of an epoch that has been written. */
+  release(end: EpochEnd): void {
+    this.#epochStartNs = end.untilNs;
+    this.operations.release(end.operations - RECENT_OPERATIONS);
+    this.watchEvents.release(end.watchEvents);
+    for (const list of ["watchers", "leases", "otherRecords", "reserved"] as const) this[list].splice(0, end[list]);
+    for (const texts of [this.#foreign, this.#reasons, this.#leaseIds]) texts.releaseUnused();
   }
 
   /** The column code of a key. Cached, so that each key's text is built only once. */

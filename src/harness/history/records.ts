@@ -66,7 +66,7 @@ export function readHeader(input: unknown): HistoryHeader {
   if (fields["type"] !== "history")
     throw new RecordError(`the first line must be a history header, such as ${SHORTEST_HEADER}`);
   const { version = 1, members = [], exclusive = true } = fields;
-  if (version !== 1) throw new RecordError(`unsupported history format version ${show(version)}`);
+  if (version !== 1 && version !== 2) throw new RecordError(`unsupported history format version ${show(version)}`);
   if (!Array.isArray(members) || !members.every((member) => typeof member === "string"))
     throw new RecordError("members: expected a list of names");
   if (fields["initialRevision"] === undefined)
@@ -78,7 +78,7 @@ export function readHeader(input: unknown): HistoryHeader {
   const watchers = nonNegative(fields, "watchers", 0);
   const run = text(fields, "run", "");
   if (typeof exclusive !== "boolean") throw invalidField(fields, "exclusive", "true or false");
-  const header = { type: "history", version: 1, run, members, initialRevision, watchers, watchEventsLost } as const;
+  const header = { type: "history", version, run, members, initialRevision, watchers, watchEventsLost } as const;
   return {
     ...header,
     ...(exclusive ? {} : { exclusive }),

@@ -34,6 +34,9 @@ export const RUN_FILES = {
   events: "events.jsonl",
   unfinished: "unfinished.jsonl",
   history: "history.jsonl.gz",
+  /** A run in epochs has these two in place of the history and the account (epochs/files.ts). */
+  epochs: "epochs",
+  epochResults: "epochs.jsonl.gz",
   account: "requests.jsonl.gz",
   apps: "apps.jsonl.gz",
   samples: "samples.json",
@@ -182,12 +185,12 @@ function writeJson(folder: string, name: string, value: unknown): void {
   replaceFile(join(folder, name), `${JSON.stringify(value, null, 1)}\n`);
 }
 
-function readJson<Value>(folder: string, name: string, schema: z.ZodType<Value>): Value {
+export function readJson<Value>(folder: string, name: string, schema: z.ZodType<Value>): Value {
   const path = requireConfined(folder, name);
   return parseStored(readStoredText(path), schema, path);
 }
 
-function readLines<Value>(path: ConfinedPath, schema: z.ZodType<Value>): Value[] {
+export function readLines<Value>(path: ConfinedPath, schema: z.ZodType<Value>): Value[] {
   const lines = readStoredText(path).split("\n");
   return lines.flatMap((line, i) => (line === "" ? [] : [parseStored(line, schema, `${path}:${i + 1}`)]));
 }

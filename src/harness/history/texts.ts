@@ -1,5 +1,5 @@
 /** String interning for the columnar history. */
-import { IntColumn } from "./numbers.ts";
+import type { Columns, IntColumn } from "./numbers.ts";
 
 /** A two-way mapping between strings and the numeric codes that columns store. */
 export interface Texts {
@@ -7,22 +7,40 @@ export interface Texts {
   text(code: number): string;
 }
 
+export const TOO_MANY_TEXTS = "(too many distinct strings)";
+
 /** Assigns codes in order of first appearance. Beyond `limit` distinct strings, all new ones share one placeholder. */
 export class TextTable implements Texts {
   readonly #codes = new Map<string, number>();
-  readonly #texts: string[] = ["(too many distinct strings)"];
+  readonly #texts: string[] = [TOO_MANY_TEXTS];
   readonly #limit: number;
+  /** The strings that were coded since the last `releaseUnused`. Null before the first. */
+  #used: Set<string> | null = null;
+  readonly #freeCodes: number[] = [];
 
   constructor(limit: number = Number.POSITIVE_INFINITY) {
     this.#limit = limit;
   }
 
   code(text: string): number {
+    this.#used?.add(text);
     const known = this.#codes.get(text);
     if (known !== undefined) return known;
     if (this.#texts.length >= this.#limit) return 0;
-    this.#codes.set(text, this.#texts.length);
-    return this.#texts.push(text) - 1;
+    const code = this.#freeCodes.pop() ?? this.#texts.length;
+    this.#codes.set(text, code);
+    this.#texts[code] = text;
+    return code;
+  }
+
+  /** Frees the codes of the strings that were not coded since the previous call, so a code outlives one call. */
+  releaseUnused(): void {
+    for (const [text, code] of this.#codes) {
+      if (this.#used?.has(text) !== false) continue;
+      this.#codes.delete(text);
+      this.#freeCodes.push(code);
+    }
+    this.#used = new Set();
   }
 
   has(text: string): boolean {
@@ -36,10 +54,11 @@ export class TextTable implements Texts {
 
 /** A column of lease ids, which takes no memory while no row has one. A row without a lease has "". */
 export class LeaseColumn {
-  readonly #codes = new IntColumn({ sparse: true });
+  readonly #codes: IntColumn;
   readonly #texts: Texts;
 
-  constructor(texts: Texts) {
+  constructor(texts: Texts, columns: Columns) {
+    this.#codes = columns.add({ sparse: true });
     this.#texts = texts;
   }
 

@@ -1,6 +1,6 @@
 /** Columnar in-memory storage for the watch events of a history. */
 import type { ObservedKeyValue, WatchEventRecord } from "../model/history.ts";
-import { IntColumn } from "./numbers.ts";
+import { Columns, type IntColumn } from "./numbers.ts";
 import { newTexts, type OperationTexts } from "./operations.ts";
 import { LeaseColumn, withLease } from "./texts.ts";
 
@@ -23,30 +23,31 @@ const RECREATED = 32;
 
 /** Watch events stored in columns, one row each, like `Operations`. */
 export class WatchEvents {
+  readonly #columns = new Columns();
   readonly texts: OperationTexts;
-  readonly atNs: IntColumn = new IntColumn();
-  readonly watcher: IntColumn = new IntColumn();
-  readonly member: IntColumn = new IntColumn();
-  readonly key: IntColumn = new IntColumn();
+  readonly atNs: IntColumn = this.#columns.add();
+  readonly watcher: IntColumn = this.#columns.add();
+  readonly member: IntColumn = this.#columns.add();
+  readonly key: IntColumn = this.#columns.add();
   /** The code of the value that was written. Set only for puts. */
-  readonly value: IntColumn = new IntColumn();
-  readonly revision: IntColumn = new IntColumn();
-  readonly version: IntColumn = new IntColumn();
-  readonly #createRevision = new IntColumn();
-  readonly #response = new IntColumn();
-  readonly #flags = new IntColumn();
-  readonly #previousValue = new IntColumn();
-  readonly #previousCreateRevision = new IntColumn();
-  readonly #previousModRevision = new IntColumn();
-  readonly #previousVersion = new IntColumn();
+  readonly value: IntColumn = this.#columns.add();
+  readonly revision: IntColumn = this.#columns.add();
+  readonly version: IntColumn = this.#columns.add();
+  readonly #createRevision = this.#columns.add();
+  readonly #response = this.#columns.add();
+  readonly #flags = this.#columns.add();
+  readonly #previousValue = this.#columns.add();
+  readonly #previousCreateRevision = this.#columns.add();
+  readonly #previousModRevision = this.#columns.add();
+  readonly #previousVersion = this.#columns.add();
   readonly #lease: LeaseColumn;
   readonly #previousLease: LeaseColumn;
   #length = 0;
 
   constructor(texts: OperationTexts = newTexts()) {
     this.texts = texts;
-    this.#lease = new LeaseColumn(texts.leases);
-    this.#previousLease = new LeaseColumn(texts.leases);
+    this.#lease = new LeaseColumn(texts.leases, this.#columns);
+    this.#previousLease = new LeaseColumn(texts.leases, this.#columns);
   }
 
   /**
@@ -62,6 +63,11 @@ export class WatchEvents {
 
   get length(): number {
     return this.#length;
+  }
+
+  /** @internal Frees the rows before `row`. The other rows keep their numbers. */
+  release(row: number): void {
+    this.#columns.release(row);
   }
 
   isDelete(row: number): boolean {

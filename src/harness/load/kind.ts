@@ -5,6 +5,7 @@ import type { EtcdClient } from "../../client/client.ts";
 import type { Login } from "../../client/login.ts";
 import type { Clock } from "../../env/clock.ts";
 import type { StreamAddress, StreamNetwork } from "../../env/streams.ts";
+import type { Amounts } from "../history/limits.ts";
 import type { Recorder } from "../history/recorder.ts";
 import type { RecoveryFailure } from "../model/account.ts";
 import type { Capability } from "../model/capabilities.ts";
@@ -41,6 +42,10 @@ export interface WorkloadKind<Settings = unknown> extends WorkloadSpec<Settings>
   readonly reservedKeys?: number;
   /** Every write of the workload is recorded as an operation, so the checks may treat a revision gap as a violation. */
   readonly recordsAllWrites?: true;
+  /** @internal The workload compacts regularly and records that, which lets a run in epochs forget old revisions. */
+  readonly compacts?: true;
+  /** @internal The least that the workload adds to the history in a second, if the store keeps up. */
+  recordsPerSecond?(settings: Settings): Partial<Amounts>;
   /** Called once, before the first phase. If it rejects, it must leave nothing open. */
   open(settings: Settings, context: WorkloadContext): Promise<Workload>;
 }

@@ -104,7 +104,7 @@ export class KvWorkload {
   readonly #onChange: NonNullable<KvOptions["onChange"]>;
   readonly #unexpected: UnexpectedFields;
   /** The recorder's code for the end of the key prefix. */
-  readonly #prefixEnd: number;
+  readonly #prefixEnd: string;
   readonly #isKubernetes: boolean;
   #newestChange = 0;
   #newestInHalf = 0;
@@ -121,7 +121,7 @@ export class KvWorkload {
     this.#recorder = recorder;
     this.#prng = prng;
     this.#unexpected = new UnexpectedFields(keys);
-    this.#prefixEnd = recorder.foreign(new TextDecoder().decode(keys.rangeEnd()));
+    this.#prefixEnd = new TextDecoder().decode(keys.rangeEnd());
     this.#ranges = new Ranges(keys, values, perRange, tables.subarray(2 * keys.count));
     this.#seenRevisions = tables.subarray(0, keys.count);
     this.#seenVersions = tables.subarray(keys.count, 2 * keys.count);
@@ -318,7 +318,8 @@ export class KvWorkload {
     const { key, kv, digest, stray } = this.#ranges.summaryOf(from, response);
     const end = this.#ranges.end(from);
     this.#unexpected.range(response, stray);
-    this.#recorder.range(id, from, end === this.#keys.count ? this.#prefixEnd : end, response.count, digest);
+    const to = end === this.#keys.count ? this.#recorder.foreign(this.#prefixEnd) : end;
+    this.#recorder.range(id, from, to, response.count, digest);
     this.#recorder.setKey(id, key);
     this.#recordRead(key, id, endNs, revision, kv ?? undefined);
   }

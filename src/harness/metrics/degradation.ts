@@ -23,7 +23,7 @@ const SAMPLES_MIN = 5;
 const SAMPLES_MAX = 20_000;
 
 /** The load and the latency just before the first fault. */
-interface HealthyPeriod {
+export interface HealthyPeriod {
   /** The phase that was running. An open loop has the constant rate that was served. */
   readonly phase: Phase;
   /** The median latency of each class that had enough successes. */
@@ -41,7 +41,7 @@ export function healthyPeriodOf(
   const { endNs, texts } = operations;
   for (const phase of phases.toReversed()) {
     const rows: number[] = [];
-    for (let row = operations.length - 1; row >= 0 && rows.length < SAMPLES_MAX; row--)
+    for (let row = operations.length - 1; row >= operations.firstRow && rows.length < SAMPLES_MAX; row--)
       if (
         endNs.get(row) < faultNs &&
         operations.isOk(row) &&
@@ -79,7 +79,11 @@ export function recentSlowdowns(
   const memberOf = (row: number): string => texts.members.text(operations.member.get(row));
   const healthyNs = (row: number): number => mediansNs.get(classOf(row)) as number;
   const rows: number[] = [];
-  for (let row = operations.length - 1; row >= 0 && startNs.get(row) >= sinceNs && rows.length < SAMPLES_MAX; row--) {
+  for (
+    let row = operations.length - 1;
+    row >= operations.firstRow && startNs.get(row) >= sinceNs && rows.length < SAMPLES_MAX;
+    row--
+  ) {
     if (operations.isOpen(row) || texts.phases.text(operations.phase.get(row)) === FINAL_PHASE) continue;
     const hasLatency = operations.isOk(row) || isTimeout(operations.reason(row));
     if (hasLatency && mediansNs.has(classOf(row)) && members.includes(memberOf(row))) rows.push(row);

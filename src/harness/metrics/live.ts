@@ -62,6 +62,7 @@ export class LiveMeter {
     const classOf = classesOf(operations);
     const open: number[] = [];
     const visit = (row: number): void => {
+      if (row < operations.firstRow) return;
       // The final reads are the checker's, and no part of the load.
       if (operations.texts.phases.text(operations.phase.get(row)) === FINAL_PHASE) return;
       if (operations.isOpen(row)) open.push(row);

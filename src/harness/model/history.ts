@@ -8,7 +8,8 @@ import type { HasTraits, Implementation } from "./store-traits.ts";
 
 export interface HistoryHeader extends HasTraits {
   readonly type: "history";
-  readonly version: 1;
+  /** Version 2 has the same records, but only those of one epoch, so it cannot be checked without its carry. */
+  readonly version: 1 | 2;
   readonly run: string;
   readonly members: readonly string[];
   /** The store's revision before any of the run's keys was written: 1 for an empty store. */

@@ -1,7 +1,7 @@
 /** The result of checking a run (verdict.json): each check's findings, the thresholds and the exit code. */
 
 import type { DoubtCause } from "./doubts.ts";
-import type { Outcome, Status, WaiverName } from "./outcome.ts";
+import type { Evidence, Outcome, Status, WaiverName } from "./outcome.ts";
 import type { CheckName } from "./plan.ts";
 import type { WindowSummary } from "./samples.ts";
 import type { HasTraits } from "./store-traits.ts";
@@ -186,4 +186,18 @@ export interface Verdict extends HasTraits {
   readonly stretchStaleness?: readonly StalenessSummary<string>[];
   /** The verdict of the linearizability checker on the serializable reads: `invalid` if a partition made them stale. */
   readonly serializableAsLinearizable: VerdictKind;
+}
+
+/** What the checks found in a whole history, in one epoch or in several. It survives JSON. */
+export interface Checked {
+  readonly checks: readonly CheckResult[];
+  readonly silentPhases: readonly UnresponsivePhase[];
+  readonly staleness: readonly StalenessSummary[];
+  readonly stretchStaleness: readonly StalenessSummary<string>[];
+  /** The start of the window `after` in `staleness`; null if there is none. */
+  readonly afterStartNs: number | null;
+  readonly liveness: readonly Evidence[];
+  readonly hasSerializableReads: boolean;
+  /** The verdict on all requests if serializable reads had to be linearizable too. */
+  readonly readsVerdict: VerdictKind;
 }

@@ -9,6 +9,7 @@ import { nodeClock } from "../../env/node/clock.ts";
 import { identifyStore } from "../cluster/implementation.ts";
 import { type MemberProfile, writeProfiles } from "../history/profiles/files.ts";
 import { QuotedSecrets } from "../history/quoted-secrets.ts";
+import type { Recorder } from "../history/recorder.ts";
 import {
   RUN_FILES,
   writeAccount,
@@ -30,13 +31,24 @@ import { sweep } from "../host/sweep.ts";
 import type { RunEvent } from "../model/events.ts";
 import { EXIT, isFullDisk } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
+import type { HistoryHeader } from "../model/history.ts";
 import { isExternal, type LaunchedTarget } from "../model/plan.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
 import { addSecretsOfPlan } from "../secrets/known.ts";
+import { LiveEpochs } from "./epochs/live.ts";
+import { epochsOf, lengthWarnings } from "./epochs/mode.ts";
+import { CheckerThread } from "./epochs/thread.ts";
 import { checkRecorded } from "./evaluate/evaluate.ts";
-import { environmentOf, headerOf, samplesOfRun } from "./evaluate/samples.ts";
+import {
+  environmentOf,
+  headerOf,
+  type Measurements,
+  measurementsOf,
+  type Recorded,
+  samplesOfRun,
+} from "./evaluate/samples.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { throwIfInterrupted, unlessForced } from "./hooks.ts";
 import { Journal } from "./journal.ts";
@@ -67,7 +79,10 @@ class Run {
   /** Ends a trial as an interrupt would, once its result is certain. */
   readonly #decided = new AbortController();
   #folder = "";
+  /** Once the load has begun, a run has either a whole history, or epochs and their checker. */
   #history: HistoryLog | null = null;
+  #epochs: LiveEpochs | null = null;
+  #checker: CheckerThread | null = null;
   readonly #quotedSecrets = new QuotedSecrets();
   /** Appends to the events that outlive a kill. Null before the load and after the verdict. */
   #storeEvent: ((event: RunEvent) => void) | null = null;
@@ -87,6 +102,7 @@ class Run {
     try {
       return await this.#launchAndConclude();
     } finally {
+      await this.#checker?.close();
       // After a forced stop, members may still be writing.
       if (this.#folder !== "" && !ProcessRegistry.isOpen(this.#folder))
         await makeSparse(join(this.#folder, RUN_FILES.data));
@@ -106,6 +122,7 @@ class Run {
     this.#folder = join(reportsDir, run);
     const members = `${plural(plan.members, "member")} ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
     progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
+    for (const warning of lengthWarnings(plan, registry)) progress.log(`warning: ${warning}`);
     let subject: SystemUnderTest;
     let load: LoadResult;
     try {
@@ -122,7 +139,7 @@ class Run {
       );
     } catch (error) {
       // Ignore errors from closing the history, so that the original error is reported.
-      await this.#history?.end().catch(() => undefined);
+      await (this.#history?.end() ?? this.#epochs?.abandon())?.catch(() => undefined);
       throw this.#toRunError(error);
     }
     if (interruption.by !== null)
@@ -164,18 +181,54 @@ class Run {
           profiler?.happened(event);
           this.#options.onEvent?.(event, cluster);
         },
-        opened: (driver, meter) => {
+        healthyPeriod: () => this.#epochs?.healthyPeriod,
+        opened: (driver, meter, readings) => {
           this.#options.onLoad?.({ run, plan, meter });
           this.#startStoringEvents(run, subject);
           const header = { ...headerOf(run, plan, registry, driver, subject), implementation };
-          this.#history = new HistoryLog(this.#folder, header, driver.recorder, ({ message }) =>
-            journal.note(`cannot write the history (${message}); the run continues and will be checked from memory`),
-          );
+          const soFar = () => ({ ...readings(), unsent: 0, realTimeNs: 0, saturated: [] });
+          const recorded = this.#recorded(subject);
+          this.#startHistory(header, driver.recorder, () => measurementsOf(run, { ...recorded, load: soFar() }));
         },
       });
     } finally {
+      this.#epochs?.endLoad();
       this.#profiles = (await profiler?.stop()) ?? [];
     }
+  }
+
+  #startHistory(header: HistoryHeader, recorder: Recorder, measure: () => Measurements): void {
+    const { plan, registry } = this.#options;
+    const folder = this.#folder;
+    const journal = this.#journal;
+    const epochs = epochsOf(plan, registry);
+    if (epochs === null) {
+      this.#history = new HistoryLog(folder, header, recorder, ({ message }) =>
+        journal.note(`cannot write the history (${message}); the run continues and will be checked from memory`),
+      );
+      return;
+    }
+    const { everyMs, keepMegabytes } = epochs;
+    journal.note(`checking in epochs of ${everyMs / 1000} s; ${RUN_FILES.report} is refreshed during the run`);
+    this.#checker = new CheckerThread({ folder, header, keepMegabytes });
+    this.#epochs = new LiveEpochs({
+      folder,
+      plan,
+      registry,
+      header,
+      everyMs,
+      recorder,
+      journal,
+      measure,
+      clock: nodeClock,
+      checker: this.#checker,
+      onCustom: (records) => this.#quotedSecrets.addOutput(folder, records),
+    });
+  }
+
+  #recorded(subject: SystemUnderTest): Omit<Recorded, "load"> {
+    const command = this.#options.command(this.#folder);
+    return { ...this.#options, version: faultlineVersion(), command, subject, journal: this.#journal };
   }
 
   #startStoringEvents(run: string, subject: SystemUnderTest): void {
@@ -214,24 +267,18 @@ class Run {
     const folder = this.#folder;
     let verdict: Verdict | null = null;
     try {
-      assert(this.#history !== null, "a run's history begins with its load");
+      const history = this.#history;
       // Defer write errors until the verdict, which is computed from memory, can be reported with them.
       const writeErrors: unknown[] = [];
-      await this.#history.end().catch((error: unknown) => writeErrors.push(error));
+      await history?.end().catch((error: unknown) => writeErrors.push(error));
+      const recorded = { ...this.#recorded(subject), load };
+      const ofEpochs = await this.#epochs?.finish(() => measurementsOf(run, recorded));
+      const samples = ofEpochs?.samples ?? samplesOfRun(run, recorded);
       const { events } = this.#journal;
-      const command = this.#options.command(folder);
-      const samples = samplesOfRun(run, {
-        ...this.#options,
-        version: faultlineVersion(),
-        command,
-        subject,
-        load,
-        journal: this.#journal,
-      });
       this.#quotedSecrets.addOutput(folder, [load.appRecords, recorder.lists().custom, events, samples]);
       try {
         writeEvents(folder, events);
-        writeAccount(folder, recorder.account.entries);
+        if (history !== null) writeAccount(folder, recorder.account.entries);
         writeAppRecords(folder, load.appRecords);
         writeSamples(folder, samples);
         writeServer(folder, load.server);
@@ -239,17 +286,16 @@ class Run {
       } catch (error) {
         writeErrors.push(error);
       }
-      verdict = checkRecorded(
-        { plan, registry, events, samples, appRecords: load.appRecords },
-        this.#history.header,
-        recorder,
-      );
+      const facts = { plan, registry, events, samples, appRecords: load.appRecords };
+      verdict = ofEpochs?.verdict ?? (history && checkRecorded(facts, history.header, recorder));
+      assert(verdict !== null, "a run's history begins with its load");
       if (writeErrors.length > 0) throw writeErrors[0];
       await this.#quotedSecrets.finish(folder, verdict);
       writeVerdict(folder, verdict);
       this.#storeEvent = null;
       markFinished(folder);
-      const leases = await readLeaseEvidence(folder, { ...this.#history.header, ...recorder.lists() });
+      const inMemory = history === null ? undefined : { ...history.header, ...recorder.lists() };
+      const leases = await readLeaseEvidence(folder, inMemory);
       const { noPage = false, noPageOfPass = false } = this.#options;
       const needsReport = !noPage && (verdict.exitCode !== EXIT.pass || !noPageOfPass);
       const reportPath = needsReport ? await this.#writeReport(leases) : join(folder, RUN_FILES.report);
@@ -296,7 +342,7 @@ class Run {
   #toRunError(error: unknown): unknown {
     const { interruption } = this.#options;
     // Before the load starts, a signal ends every wait early. Report the interrupt, not the timeout that it caused.
-    if (interruption.by !== null && this.#history === null) {
+    if (interruption.by !== null && this.#history === null && this.#epochs === null) {
       if (this.#folder !== "") this.#removeData();
       throwIfInterrupted(interruption, "the load started");
     }

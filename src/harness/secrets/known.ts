@@ -9,10 +9,19 @@ import { secretsIn } from "./find.ts";
 import { DISTINCT_MIN_LENGTH, Redactor } from "./redactor.ts";
 
 const known = new Redactor();
+const added = new Set<string>();
 
 /** Throws `RangeError` as `Redactor.add` does. */
 export function addSecrets(secrets: Iterable<string>): void {
-  for (const secret of secrets) known.add(secret);
+  for (const secret of secrets) {
+    known.add(secret);
+    added.add(secret);
+  }
+}
+
+/** All secrets so far, for another thread of this process. */
+export function knownSecrets(): readonly string[] {
+  return [...added];
 }
 
 /** Adds the secrets that the plan holds or passes by name, and those that its processes inherit. */

@@ -29,7 +29,13 @@ const LEVEL = 1;
  */
 const ABANDONED_MS = 7 * 24 * 3_600_000;
 /** The large parts of a failed run, without which its report can still be read. The most useful is first. */
-const BULK: readonly string[] = [RUN_FILES.history, RUN_FILES.logs, RUN_FILES.profiles, RUN_FILES.data];
+const BULK: readonly string[] = [
+  RUN_FILES.history,
+  RUN_FILES.epochs,
+  RUN_FILES.logs,
+  RUN_FILES.profiles,
+  RUN_FILES.data,
+];
 
 /**
  * Compresses each file of a run's member data in place. `gunzip -r data` restores them. Rejects with system errors, and

@@ -19,7 +19,7 @@ import { memberCount, type Phase, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
-import { livenessOptionsOf } from "../../run/evaluate/evaluate.ts";
+import { livenessOptionsOf } from "../../run/evaluate/check-settings.ts";
 import { headerOf } from "../../run/evaluate/samples.ts";
 import { type Interruption, type Progress, throwIfInterrupted } from "../../run/hooks.ts";
 import { Journal } from "../../run/journal.ts";

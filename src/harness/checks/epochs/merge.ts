@@ -1,10 +1,9 @@
 /** Merges the results of a run's epochs into one of bounded size. */
 import { groupBy } from "../../../base/group-by.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
-import type { CheckResult, Finding, StalenessSummary } from "../../model/verdict.ts";
+import type { Checked, CheckResult, Finding, StalenessSummary } from "../../model/verdict.ts";
 import { CHECK_KINDS } from "../catalogue.ts";
 import { earliestOf, Findings, increase } from "../findings.ts";
-import type { Checked } from "../run-checks.ts";
 import { mergeTolerated } from "../tolerated.ts";
 import { worstOf } from "../verdict.ts";
 

@@ -1,7 +1,9 @@
 /** Checks one segment of a long history. A live run and `faultline check` both repeat this step. */
+
 import { CLOCK_RATE_ENTRY } from "../../model/clock.ts";
 import type { CustomRecord, IdentityRecord } from "../../model/history.ts";
-import { analysisOptionsOf, type Checked, checkRecords, type RunChecksOptions, usableEvents } from "../run-checks.ts";
+import type { Checked } from "../../model/verdict.ts";
+import { analysisOptionsOf, checkRecords, type RunChecksOptions, usableEvents } from "../run-checks.ts";
 import type { ArchiveEntry } from "./archive.ts";
 import type { Epoch, EpochTimes } from "./epoch.ts";
 import { type ModelCarry, ModelEpoch, type ModelEpochOptions } from "./model-epoch.ts";

@@ -1,6 +1,8 @@
 /** The formats of a run's measurements: samples.json, server.json and requests.jsonl.gz. */
+
 import { z } from "zod";
 import { ACCOUNT_OUTCOMES, type AccountEntry } from "../../model/account.ts";
+import type { EpochFacts } from "../../model/epochs.ts";
 import { GROWTH_MEASURES } from "../../model/growth.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { CONDITIONS, type Samples, STARVATION_CAUSES } from "../../model/samples.ts";
@@ -147,6 +149,23 @@ const growth = z.object({
   samples: number,
 });
 
+const starvation = z.array(
+  span.extend({ resource: z.enum(["cpu", "disk"]), cause: z.enum(STARVATION_CAUSES).optional() }),
+);
+
+export const EPOCH_FACTS: Format<EpochFacts> = format(
+  z.object({
+    epoch: z.int(),
+    fromNs: z.number(),
+    untilNs: z.number(),
+    isLast: z.boolean(),
+    closedNs: z.number(),
+    dbBytes: z.number().optional(),
+    starvation,
+    cpuSaturation: z.array(span),
+  }),
+);
+
 export const SAMPLES: Format<Samples> = format(
   z.object({
     run: text,
@@ -169,9 +188,7 @@ export const SAMPLES: Format<Samples> = format(
     startLag: latency,
     indicativeOnly: z.boolean().optional(),
     realTimeNs: number.optional(),
-    starvation: z
-      .array(span.extend({ resource: z.enum(["cpu", "disk"]), cause: z.enum(STARVATION_CAUSES).optional() }))
-      .optional(),
+    starvation: starvation.optional(),
     cpuSaturation: z.array(span).optional(),
     unsent: number,
     account: z.array(shapeTotal).optional(),

@@ -1,10 +1,12 @@
 /** The format of verdict.json. */
+
 import { z } from "zod";
 import { DOUBT_CAUSES } from "../../model/doubts.ts";
+import type { Checked } from "../../model/verdict.ts";
 import { WAIVER_NAMES } from "../../model/waivers.ts";
 import type { StoredVerdict } from "../stored-causes.ts";
 import { type Format, format, number, numbers, text, texts } from "./format.ts";
-import { COMPARISON, OUTCOME, TRAITS, UNIT, WINDOW } from "./shared.ts";
+import { COMPARISON, EVIDENCE, OUTCOME, TRAITS, UNIT, WINDOW } from "./shared.ts";
 
 const verdict = z.enum(["valid", "invalid", "unknown"]);
 
@@ -86,6 +88,22 @@ const staleness = {
   worstAgeNs: number.optional(),
 };
 
+const silentPhases = z.array(z.object({ phase: text, requests: number, answered: number, reason: text }));
+
+/** A line of epochs.jsonl.gz. */
+export const EPOCH_RESULT: Format<Checked> = format(
+  z.object({
+    checks: z.array(check),
+    silentPhases,
+    staleness: z.array(z.object({ window: WINDOW, ...staleness })),
+    stretchStaleness: z.array(z.object({ window: text, ...staleness })),
+    afterStartNs: z.number().nullable(),
+    hasSerializableReads: z.boolean(),
+    readsVerdict: verdict,
+    liveness: z.array(EVIDENCE),
+  }),
+);
+
 export const VERDICT: Format<StoredVerdict> = format(
   z.object({
     run: text,
@@ -99,7 +117,7 @@ export const VERDICT: Format<StoredVerdict> = format(
     crashReasons: texts.optional(),
     thresholds: z.array(threshold).optional(),
     checks: z.array(check),
-    silentPhases: z.array(z.object({ phase: text, requests: number, answered: number, reason: text })).optional(),
+    silentPhases: silentPhases.optional(),
     staleness: z.array(z.object({ window: WINDOW, ...staleness })),
     stretchStaleness: z.array(z.object({ window: text, ...staleness })).optional(),
     serializableAsLinearizable: verdict,

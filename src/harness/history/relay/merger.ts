@@ -1,7 +1,9 @@
 /** Merges the operations of several worker threads into one recorder, in the order of their ids. */
+
 import { assert } from "../../../base/assert.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import type { Handover, Recorder } from "../recorder.ts";
+import { TOO_MANY_TEXTS } from "../texts.ts";
 import { CHARACTERS_PER_WORD, Entry, type RelayMemory, TEXT_WORD } from "./entries.ts";
 import { newRingMemory, Ring } from "./ring.ts";
 
@@ -18,8 +20,8 @@ interface MergerOptions {
 
 interface Source {
   readonly ring: Ring;
-  /** The recorder's codes for the worker's foreign texts. The first is the placeholder for too many. */
-  readonly foreign: number[];
+  /** The worker's foreign texts by its codes. The first is the placeholder for too many. */
+  readonly foreign: string[];
   /** The pieces of a text that have been read so far. */
   text: string;
 }
@@ -27,7 +29,7 @@ interface Source {
 /**
  * Workers read the clock, take an id from a shared counter, and then send. Two of them can take their ids in the other
  * order than they read the clock, so a start time is raised to that of the previous id. That moment still precedes the
- * request, which keeps the history both sound and in start order.
+ * request, which keeps the history both sound and in start order. The same goes for an epoch that ends in between.
  */
 export class Merger {
   /** For each worker's `RelayedLog`. */
@@ -45,7 +47,7 @@ export class Merger {
     this.#options = options;
     const memory = (): RelayMemory => ({ ring: newRingMemory(ringEntries), nextId: this.#nextId });
     this.memories = Array.from({ length: workers }, memory);
-    this.#sources = this.memories.map(({ ring }) => ({ ring: new Ring(ring), foreign: [-1], text: "" }));
+    this.#sources = this.memories.map(({ ring }) => ({ ring: new Ring(ring), foreign: [TOO_MANY_TEXTS], text: "" }));
   }
 
   /** Lets the workers, and only them, start operations in the phase with this index, until `end` or `abandon`. */
@@ -83,7 +85,7 @@ export class Merger {
     // An id that was never published belongs to a request that was never sent. A failed read holds its place.
     for (this.merge(); recorder.isBehind; this.merge())
       this.#fail(this.#begin(index, 0, GET, 0, 0, 0), 0, "failed", reason);
-    for (let id = firstId; id < recorder.operations.length; id++)
+    for (let id = Math.max(firstId, recorder.operations.firstRow); id < recorder.operations.length; id++)
       if (recorder.operations.isOpen(id)) this.#fail(id, nowNs, "unknown", reason);
     this.end();
   }
@@ -121,15 +123,15 @@ export class Merger {
       this.tally.ok++;
       this.tally.inFlight--;
     } else if (type === Entry.GET || type === Entry.GET_NOTHING)
-      recorder.completeGet(id, a, b, codeOf(source, c), d, e, f, type === Entry.GET);
+      recorder.completeGet(id, a, b, this.#codeOf(source, c), d, e, f, type === Entry.GET);
     else if (type === Entry.PUT) recorder.completePut(id, a, b, c);
     else if (type === Entry.CHANGE) onChange(id, a, b !== 0);
     else if (type === Entry.DELETE) recorder.completeDelete(id, a, b, c);
     else if (type === Entry.CONDITION) recorder.condition(id, a === 0 ? "mod-revision" : "version", b);
     else if (type === Entry.FAIL_COMPARISON) recorder.failComparison(id);
     else if (type === Entry.LOOK_BACK) recorder.lookBack(id, a);
-    else if (type === Entry.SET_KEY) recorder.setKey(id, codeOf(source, a));
-    else recorder.range(id, codeOf(source, a), codeOf(source, b), c, d);
+    else if (type === Entry.SET_KEY) recorder.setKey(id, this.#codeOf(source, a));
+    else recorder.range(id, this.#codeOf(source, a), this.#codeOf(source, b), c, d);
   }
 
   #applyText(source: Source, at: number): void {
@@ -140,7 +142,7 @@ export class Merger {
     if (type === Entry.TEXT) {
       const first = (at + TEXT_WORD) * CHARACTERS_PER_WORD;
       source.text = text + String.fromCharCode(...ring.characters.subarray(first, first + id));
-    } else if (type === Entry.FOREIGN) source.foreign.push(recorder.foreign(text));
+    } else if (type === Entry.FOREIGN) source.foreign.push(text);
     else if (type === Entry.LEASE) recorder.setLease(id, text);
     else if (type === Entry.UNEXPECTED) recorder.unexpected(id, JSON.parse(text));
     else if (type === Entry.LOOK_BACK_RESULT) recorder.lookBackResult(id, endNs, revision, JSON.parse(text));
@@ -149,7 +151,7 @@ export class Merger {
 
   #begin(phase: number, client: number, kind: number, key: number, intendedNs: number, readNs: number): number {
     assert(this.#phase !== null, "workers start operations only in a phase");
-    const startNs = Math.max(readNs, this.#lastStartNs);
+    const startNs = Math.max(readNs, this.#lastStartNs, this.#options.recorder.epochStartNs);
     this.#lastStartNs = startNs;
     this.tally.inFlight++;
     return this.#phase.handover.begin(phase, client, kind, key, intendedNs === readNs ? startNs : intendedNs, startNs);
@@ -162,9 +164,9 @@ export class Merger {
     this.tally[outcome]++;
     this.tally.inFlight--;
   }
-}
 
-/** Translates a worker's code for a key or value into the recorder's. */
-function codeOf({ foreign }: Source, code: number): number {
-  return code >= 0 ? code : (foreign[-1 - code] as number);
+  /** Translates a worker's code for a key or value into the recorder's. */
+  #codeOf({ foreign }: Source, code: number): number {
+    return code >= 0 ? code : this.#options.recorder.foreign(foreign[-1 - code] as string);
+  }
 }

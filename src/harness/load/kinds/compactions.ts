@@ -33,6 +33,7 @@ export const COMPACTIONS: WorkloadKind<Compactions> = {
   // A compaction affects all keys in the store, not only the run's.
   requires: ["own-cluster"],
   recordsAllWrites: true,
+  compacts: true,
   async open({ everyMs }, context) {
     const compactor = new Compactor(everyMs, context);
     return { during: (_, ended) => compactor.run(ended), close: () => compactor.close() };

@@ -42,6 +42,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   // The workload compacts, which affects all keys in the store, not only the run's.
   requires: ["own-cluster"],
   recordsAllWrites: true,
+  compacts: true,
   /** The last key serves as Kubernetes' `compact_rev_key`. */
   reservedKeys: 1,
   validate(_, plan) {

@@ -62,6 +62,7 @@ export const LEASES: WorkloadKind<LeasePlan> = {
   name: "leases",
   description: "Leases that clients hold and keep alive while the phases run.",
   settings,
+  recordsPerSecond: ({ count, keepAliveEveryMs }) => ({ leaseRecords: (count * 1000) / keepAliveEveryMs }),
   ranges: {
     weight: 2.5,
     settings: (draw) => ({

@@ -2,9 +2,8 @@
  * Summarizes a run folder as plain text for `faultline pack`, so that a failure can be understood without the folder.
  */
 import { stepOf } from "../../checks/steps.ts";
-import { openHistory } from "../../history/reader.ts";
-import { historyOf, logOf, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
-import { untilKilled } from "../../history/unfinished.ts";
+import { openRunHistory } from "../../history/open-run.ts";
+import { logOf, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
 import { isSliceEvent } from "../../model/events.ts";
 import { formatTimestamp } from "../../model/format.ts";
 import type { OperationRecord } from "../../model/history.ts";
@@ -41,9 +40,9 @@ export async function readEvidence(folder: string): Promise<PackEvidence> {
   const samples = readSamples(folder);
   const findings = verdict.checks.flatMap((check) => check.findings.slice(0, FINDINGS_MAX));
   const involved = new Set(findings.flatMap(({ operations }) => operations));
-  const { header, records } = await openHistory(historyOf(folder));
+  const { header, records } = await openRunHistory(folder);
   const operations: string[] = [];
-  for await (const record of untilKilled(folder, records))
+  for await (const record of records)
     if (record.type === "operation" && involved.has(record.id) && operations.length < OPERATIONS_MAX)
       operations.push(operationText(record));
   const events = readEvents(folder);

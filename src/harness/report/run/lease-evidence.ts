@@ -4,9 +4,8 @@
 
 import { type EarlyExpiry, earlyExpiries } from "../../checks/lease.ts";
 import { MemberClocks } from "../../checks/member-clocks.ts";
-import { openHistory } from "../../history/reader.ts";
-import { historyOf, logOf, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
-import { untilKilled } from "../../history/unfinished.ts";
+import { openRunHistory } from "../../history/open-run.ts";
+import { logOf, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import type { CustomRecord, IdentityRecord, LeaseRecord } from "../../model/history.ts";
@@ -126,11 +125,11 @@ export async function readLeaseEvidence(folder: string, history?: LeaseHistory):
 }
 
 async function readLeases(folder: string): Promise<LeaseHistory> {
-  const { header, records } = await openHistory(historyOf(folder));
+  const { header, records } = await openRunHistory(folder);
   const leases: LeaseRecord[] = [];
   const identities: IdentityRecord[] = [];
   const custom: CustomRecord[] = [];
-  for await (const record of untilKilled(folder, records))
+  for await (const record of records)
     if (record.type === "lease") leases.push(record);
     else if (record.type === "identity") identities.push(record);
     else if (record.type === "custom") custom.push(record);

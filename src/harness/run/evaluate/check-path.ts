@@ -1,10 +1,12 @@
 /** Checks a run folder or a history file again, with the plugins that its run had, or checks another tool's history. */
+
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { getHeapStatistics } from "node:v8";
 import { displayName, STANDARD_INPUT } from "../../../env/node/text-files.ts";
 import { DEFAULT_STEPS } from "../../checks/budget.ts";
 import { checkImported } from "../../checks/imported/check.ts";
+import { isInEpochs, readEpochFacts } from "../../history/epochs/files.ts";
 import { scalarOf } from "../../history/import/edn.ts";
 import { type HistoryFormat, importFile, jepsenFileIn, openSource } from "../../history/import/formats.ts";
 import { excerpt, type ImportedHistory } from "../../history/import/imported.ts";
@@ -15,6 +17,7 @@ import { historyOf, RUN_FILES, readPlan } from "../../history/run-files.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { loadNamedPlugins } from "../../plugins/load.ts";
 import type { Registry } from "../../registry.ts";
+import { checkEpochAlone } from "../epochs/stored.ts";
 import { RunError } from "../error.ts";
 import { checkHistory, checkRunFolder } from "./evaluate.ts";
 
@@ -63,10 +66,9 @@ export async function checkPath(
     return checkWithinLimits(history, value);
   };
   try {
-    if ((format ?? "faultline") === "faultline" && existsSync(historyOf(path))) {
+    if ((format ?? "faultline") === "faultline" && (existsSync(historyOf(path)) || isInEpochs(path))) {
       refuseInitial("a run folder");
-      addSecretsOfRun(path);
-      return await checkRunFolder(path, await registryOfRun(path, registry, trust));
+      return await checkOwnFolder(path, registry, trust);
     }
     if (path !== STANDARD_INPUT && statSync(path).isDirectory()) return checkOther(await importFolder(path, format));
     const source = await openSource(path, format);
@@ -80,6 +82,17 @@ export async function checkPath(
     if (code !== undefined) throw new RunError(`cannot read ${path}: ${message}`, "usage");
     throw error;
   }
+}
+
+/** Checks the folder of a run, or of one of its epochs. */
+async function checkOwnFolder(path: string, given: Registry, trust: boolean): Promise<Verdict> {
+  const epoch = readEpochFacts(path);
+  const folder = epoch === null ? path : join(path, "..", "..");
+  if (epoch !== null && !isInEpochs(folder))
+    throw new HistoryError(`${path} is an epoch outside its run folder, whose plan and events it needs`);
+  addSecretsOfRun(folder);
+  const registry = await registryOfRun(folder, given, trust);
+  return epoch === null ? await checkRunFolder(folder, registry) : await checkEpochAlone(folder, epoch, registry);
 }
 
 /** Reads a folder that is not a run folder: a report of etcd's robustness tests, or a Jepsen run. */

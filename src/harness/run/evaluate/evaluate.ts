@@ -2,10 +2,12 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { type LivenessOptions, RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
+import { displayName } from "../../../env/node/text-files.ts";
+import type { LivenessOptions } from "../../checks/liveness/liveness.ts";
 import { runChecks } from "../../checks/run-checks.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
-import { clockRatesOf } from "../../faults/kinds/clock.ts";
+import { isInEpochs } from "../../history/epochs/files.ts";
+import { HistoryError } from "../../history/reader.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import {
   historyOf,
@@ -18,31 +20,23 @@ import {
   readSamples,
   writeVerdict,
 } from "../../history/run-files.ts";
-import { LEASES } from "../../load/kinds/leases.ts";
-import { measuredIntervals } from "../../metrics/intervals.ts";
-import { metricsOf } from "../../metrics/metrics.ts";
-import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import type { AppRecord } from "../../model/app-checks.ts";
-import { type RunEvent, wasCutShort } from "../../model/events.ts";
+import type { RunEvent } from "../../model/events.ts";
 import type { HistoryHeader } from "../../model/history.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";
-import { isIdle, type Plan } from "../../model/plan.ts";
+import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import { isContention } from "../../model/starvation.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
-import { memberFlags } from "../launch/extra-targets.ts";
-import { sharesStore } from "../observe/load.ts";
-import { electionTimeoutMsOf, hasQuota } from "../observe/recovery.ts";
+import { checkRunInEpochs } from "../epochs/stored.ts";
 import { toWriteError } from "../write-error.ts";
-import { faultWarnings } from "./fault-warnings.ts";
-import { afterInterrupt, gate } from "./gate.ts";
-import { checkKilledRun, isFullyRecorded, KILLED } from "./killed-run.ts";
-import { missWarnings } from "./misses.ts";
+import { checkSettingsOf } from "./check-settings.ts";
+import { checkKilledRun, isFullyRecorded } from "./killed-run.ts";
 import { type ReadTables, readRunTables, readTables } from "./read-tables.ts";
 import { currentSamples, starvationOf } from "./released-samples.ts";
-import { isExplainedByStall, stabilityWarnings } from "./stability.ts";
+import { KILLED } from "./remains.ts";
+import { withMetrics } from "./with-metrics.ts";
 
 /** The inputs of a run's verdict other than its history. */
 interface RunFacts {
@@ -58,6 +52,7 @@ interface RunFacts {
  * only its history, as up to release 4da1c54c, nothing is written. Rejects with `HistoryError` or a file system error.
  */
 export async function checkRunFolder(folder: string, registry: Registry): Promise<Verdict> {
+  if (isInEpochs(folder)) return await checkRunInEpochs(folder, registry);
   const wasKilled = isUnfinished(folder);
   if (wasKilled && !isFullyRecorded(folder)) return await checkKilledRun(folder, registry);
   if (!existsSync(join(folder, RUN_FILES.samples))) return await checkWithoutSamples(folder, registry);
@@ -101,79 +96,29 @@ export function checkRecorded(run: RunFacts, header: HistoryHeader, recorder: Re
   );
 }
 
-/** Derives the liveness check's options from `plan`. Errors are counted per interval of `intervals`. */
-export function livenessOptionsOf(
-  plan: Plan,
-  registry: Registry,
-  intervals: LivenessOptions["intervals"],
-  starvation: LivenessOptions["starvation"],
-  account: LivenessOptions["account"],
-): LivenessOptions {
-  return {
-    intervals,
-    faults: plan.faults,
-    clockRates: clockRatesOf(plan.faults, registry.faults),
-    thresholds: readThresholds(plan).thresholds,
-    electionTimeoutMs: electionTimeoutMsOf(plan, registry),
-    deadlineMs: plan.clients.deadlineMs,
-    hasQuota: hasQuota(plan, registry),
-    starvation,
-    account,
-  };
-}
-
-/** The faults that compact the store, which the history does not show. */
-function compactingFaults(plan: Plan, registry: Registry): string[] {
-  return plan.faults.flatMap(({ name, fault }) => {
-    const { compacts } = registry.faults.find((kind) => kind.name === fault.kind) ?? {};
-    return (typeof compacts === "function" ? compacts(fault) : compacts) ? name : [];
-  });
-}
-
 function checkTables(
   { plan, registry, events, samples, appRecords = [] }: RunFacts,
   tables: ReadTables,
   account: LivenessOptions["account"],
 ): Verdict {
-  const interrupted = events.find((event) => event.kind === "interrupted");
-  const { thresholds } = readThresholds(plan);
-  const intervals = measuredIntervals(plan.phases, events, samples.durationNs);
+  const starvation = starvationOf(samples);
+  const measured = { ...samples, events, starvation, account, dbBytes: samples.total?.dbBytes };
+  const settings = checkSettingsOf(plan, registry, measured);
   const checked = runChecks(tables, {
+    ...settings,
     kinds: registry.checks,
-    checks: plan.checks,
-    leases: settingsOf(plan, LEASES)?.count ?? 0,
-    hasUnrecordedCompactions: "--auto-compaction-retention" in memberFlags(plan, registry),
-    compactingFaults: compactingFaults(plan, registry),
-    isShared: sharesStore(plan),
     apps: plan.apps && {
       planned: plan.apps,
       records: appRecords,
-      starvation: starvationOf(samples).filter((stall) => !isContention(stall)),
+      starvation: starvation.filter((stall) => !isContention(stall)),
     },
-    idlePhases: plan.phases.filter(isIdle).map(({ name }) => name),
     windows: samples.windows,
-    intervals,
-    liveness: {
-      ...livenessOptionsOf(plan, registry, intervals, starvationOf(samples), account),
-      hasQuota: hasQuota(plan, registry, samples.total?.dbBytes),
-      cpuSaturation: samples.cpuSaturation,
-    },
-    interruptedBy: interrupted === undefined ? null : interrupted.signal,
     doubts: tables.doubts ?? [],
     nowMs: () => performance.now(),
   });
-  const measured = thresholds.length === 0 ? samples : currentSamples({ plan, events, samples }, tables);
-  const results = evaluateRunThresholds(thresholds, measured, checked);
-  // A crashed load worker cuts the phases short, as an interrupt does.
-  const mayBeCutShort = wasCutShort(events) || events.some(({ kind }) => kind === "harness-broke");
-  const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry) * 1e6;
-  const stability = { plan, members: tables.header.members, events, samples, recoveryNs };
-  return gate(
-    amendVerdict(checked, [...faultWarnings(events), ...missWarnings(plan, samples), ...stabilityWarnings(stability)]),
-    mayBeCutShort ? afterInterrupt(results, plan.phases, intervals) : results,
-    (result) => isExplainedByStall(result, stability),
-    results.length === 0 ? [] : metricsOf(measured, checked),
-  );
+  const { electionTimeoutMs, thresholds } = settings.liveness;
+  const run = { plan, members: tables.header.members, events, samples, electionTimeoutMs };
+  return withMetrics(checked, run, thresholds.length === 0 ? samples : currentSamples(run, tables));
 }
 
 /**
@@ -187,6 +132,10 @@ export async function checkHistory(
   content?: AsyncIterable<Uint8Array>,
 ): Promise<Verdict> {
   const records = await readTables(file, [], bytesMax, content);
+  if (records.header.version === 2)
+    throw new HistoryError(
+      `${displayName(file)} has only one epoch of a run: check the folder of the epoch or the run`,
+    );
   return runChecks(records, {
     kinds: registry.checks,
     checks: registry.checks.filter(({ needsEvents }) => !needsEvents).map(({ name }) => name),

@@ -1,6 +1,8 @@
 /** Adds a run's thresholds to the verdict of its checks. */
+
 import { amendVerdict } from "../../checks/verdict.ts";
 import type { Interval } from "../../metrics/intervals.ts";
+import type { RunEvent } from "../../model/events.ts";
 import { type Metric, measureOf, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence } from "../../model/outcome.ts";
 import type { Phase } from "../../model/plan.ts";
@@ -68,10 +70,33 @@ export function afterInterrupt(
   }
   return results.map((result) => {
     const { where = "" } = splitMetricName(result.figure) ?? {};
-    const aggregation = measureOf(result.figure)?.aggregation;
-    const canOnlyRise = aggregation === "maximum" || aggregation === "sum";
-    const isExceeded = result.verdict === "missed" && result.comparison.startsWith("<") && canOnlyRise;
-    if (result.verdict === "inconclusive" || isExceeded || !incomplete.has(where)) return result;
+    if (result.verdict === "inconclusive" || isExceeded(result) || !incomplete.has(where)) return result;
     return { ...result, verdict: "inconclusive", reason: "the run was interrupted" };
   });
+}
+
+/**
+ * Adjusts the threshold results of a run that goes on, and is measured up to `untilNs`. Only those stand that nothing
+ * can change any more: an exceeded maximum or count, and any on an interval of a phase that has ended.
+ */
+export function beforeEnd(
+  results: readonly ThresholdResult[],
+  intervals: readonly Interval[],
+  events: readonly RunEvent[],
+  untilNs: number,
+): readonly ThresholdResult[] {
+  const ended = events.flatMap((event) => (event.kind === "phase-ended" && event.atNs <= untilNs ? event.phase : []));
+  return results.map((result) => {
+    const { where } = splitMetricName(result.figure) ?? {};
+    const own = intervals.filter(({ name }) => name === where);
+    const isComplete = own.length > 0 && own.every(({ phase }) => ended.includes(phase.name));
+    if (result.verdict === "inconclusive" || isExceeded(result) || isComplete) return result;
+    return { ...result, verdict: "inconclusive", reason: "the run has not ended" };
+  });
+}
+
+/** Whether a value that can only rise is already over its upper limit. */
+function isExceeded({ figure, verdict, comparison }: ThresholdResult): boolean {
+  const aggregation = measureOf(figure)?.aggregation;
+  return verdict === "missed" && comparison.startsWith("<") && (aggregation === "maximum" || aggregation === "sum");
 }

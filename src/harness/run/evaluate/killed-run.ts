@@ -1,7 +1,9 @@
 /** Gives a run that was killed the files of a finished one, from the history and the events that it had written. */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { runChecks } from "../../checks/run-checks.ts";
+import { isInEpochs } from "../../history/epochs/files.ts";
 import {
   isUnfinished,
   RUN_FILES,
@@ -11,27 +13,21 @@ import {
   writeSamples,
   writeVerdict,
 } from "../../history/run-files.ts";
-import { readUnfinished, type UnfinishedRun } from "../../history/unfinished.ts";
-import { isRunning } from "../../host/pid.ts";
 import { LEASES } from "../../load/kinds/leases.ts";
-import { samplesOf } from "../../metrics/samples.ts";
-import { isIdle, type Plan } from "../../model/plan.ts";
-import type { Samples } from "../../model/samples.ts";
+import { isIdle } from "../../model/plan.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import { BUILT_IN, type Registry } from "../../registry.ts";
-import { RunError } from "../error.ts";
+import { checkRunInEpochs } from "../epochs/stored.ts";
 import { sharesStore } from "../observe/load.ts";
-import { type ReadTables, readRunTables } from "./read-tables.ts";
-
-/** Why such a run cannot pass. */
-export const KILLED = "the run was killed or did not finish";
-const PARTIAL = `${KILLED}: the metrics end with its stored history, and requests in flight count as errors`;
+import { readRunTables } from "./read-tables.ts";
+import { KILLED, partialSamples, readKilled } from "./remains.ts";
 
 /** Gives a killed run a verdict if it has none, and leaves any other folder as it is. Loads no plugin. */
 export async function concludeIfKilled(folder: string): Promise<void> {
   if (!isUnfinished(folder) || existsSync(join(folder, RUN_FILES.verdict))) return;
-  await checkKilledRun(folder, BUILT_IN);
+  if (isInEpochs(folder)) await checkRunInEpochs(folder, BUILT_IN, { repeats: false });
+  else await checkKilledRun(folder, BUILT_IN);
 }
 
 /** Whether an unfinished run got as far as its checks. Only samples that it wrote itself have the account's totals. */
@@ -44,10 +40,7 @@ export function isFullyRecorded(folder: string): boolean {
  * is inconclusive otherwise. Rejects with `RunError` if it is still running, or as the readers of its files do.
  */
 export async function checkKilledRun(folder: string, registry: Registry): Promise<Verdict> {
-  const unfinished = readUnfinished(folder);
-  const { harness } = unfinished.header;
-  // A run that is alive out of sight loses nothing: it replaces these files when it ends.
-  if (isRunning(harness)) throw new RunError(`${folder} is still running, in process ${harness.pid}`, "usage");
+  const unfinished = readKilled(folder);
   const plan = readPlan(folder);
   const tables = await readRunTables(folder, plan, registry, unfinished.events);
   const isRecorded = isFullyRecorded(folder);
@@ -73,26 +66,4 @@ export async function checkKilledRun(folder: string, registry: Registry): Promis
   }
   writeVerdict(folder, verdict);
   return verdict;
-}
-
-/** The history is written later than the events. Measuring beyond its end would show an outage that never was. */
-function partialSamples(
-  plan: Plan,
-  { header, events }: UnfinishedRun,
-  { operations, watchEvents }: ReadTables,
-): Samples {
-  const { run, command, startedAt, environment } = header;
-  const recordedNs = operations.length === 0 ? 0 : operations.startNs.get(operations.length - 1);
-  const input = {
-    run,
-    command,
-    startedAt,
-    durationNs: recordedNs,
-    environment: { ...environment, warnings: [...environment.warnings, PARTIAL] },
-    phases: plan.phases,
-    events: events.filter(({ atNs }) => atNs <= recordedNs),
-    unsent: 0,
-    cpu: [],
-  };
-  return { ...samplesOf(input, operations, watchEvents), durationNs: Math.max(recordedNs, events.at(-1)?.atNs ?? 0) };
 }

@@ -5,27 +5,32 @@ import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import type { LoadDriver } from "../../load/driver.ts";
 import { saturationWarning } from "../../load/saturation.ts";
+import type { Span } from "../../metrics/intervals.ts";
 import { failoversOf } from "../../metrics/locks.ts";
 import { placesOf } from "../../metrics/places.ts";
 import type { SamplesSettings } from "../../metrics/run-tallies.ts";
 import { samplesOf } from "../../metrics/samples.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
+import type { RunFacts } from "../../metrics/summaries.ts";
 import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";
 import { warmingWarnings } from "../../metrics/warm-up.ts";
 import { keysPerRange } from "../../model/data-set.ts";
 import type { HistoryHeader } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
+import type { ServerSamples } from "../../model/server.ts";
 import { traitsField, traitsOf } from "../../model/store-traits.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
 import type { Journal } from "../journal.ts";
 import type { SystemUnderTest } from "../launch/launch.ts";
+import type { HostReadings } from "../observe/host-meter.ts";
 import { type LoadResult, sharesStore } from "../observe/load.ts";
 import { electionTimeoutMsOf } from "../observe/recovery.ts";
 
 const PROFILED = "the members ran under a CPU profiler, which adds to their CPU time and latency";
 
-interface Recorded {
+export interface Recorded {
   readonly plan: Plan;
   readonly registry: Registry;
   readonly command: string;
@@ -88,32 +93,56 @@ export function samplesSettingsOf(plan: Plan): SamplesSettings {
   };
 }
 
-/** Computes the metrics of a run that has just ended. */
-export function samplesOfRun(run: string, recorded: Recorded): Samples {
+/** What a run's metrics need besides its history, as plain data. */
+export interface Measurements extends HostReadings, Omit<RunFacts, "isDisrupted"> {
+  readonly server: ServerSamples;
+  readonly realTimeNs: number;
+  /** The periods in which a fault explains an election. */
+  readonly disrupted: readonly Span[];
+}
+
+export function measurementsOf(
+  run: string,
+  recorded: Omit<Recorded, "load"> & { readonly load: Omit<LoadResult, "driver" | "appRecords"> },
+): Measurements {
   const { plan, registry, command, subject, load, journal } = recorded;
-  const { cluster } = subject;
-  const { operations, watchEvents } = load.driver.recorder;
+  const { unsent, cpu, server, starvation, cpuSaturation, realTimeNs } = load;
   const { events } = journal;
   const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry) * 1e6;
-  const members = initialMemberNames(cluster);
-  const disrupted = disruptionsOf(events, members, plan.faults, recoveryNs).spans;
-  const samples = samplesOf(
-    {
-      run,
-      command,
-      startedAt: journal.startedAt.toISOString(),
-      durationNs: journal.nowNs(),
-      environment: environmentOf(recorded, load.saturated),
-      unsent: load.unsent,
-      entries: load.driver.recorder.account.entries,
-      ...samplesSettingsOf(plan),
-      events,
-      cpu: load.cpu,
-      server: load.server,
-      isDisrupted: (atNs) => disrupted.touches(atNs, atNs),
-    },
-    operations,
-    watchEvents,
+  const members = initialMemberNames(subject.cluster);
+  return {
+    run,
+    command,
+    startedAt: journal.startedAt.toISOString(),
+    durationNs: journal.nowNs(),
+    environment: environmentOf(recorded, load.saturated),
+    events,
+    disrupted: disruptionsOf(events, members, plan.faults, recoveryNs).spans.spans,
+    unsent,
+    cpu,
+    server,
+    starvation,
+    cpuSaturation,
+    realTimeNs,
+  };
+}
+
+/** Completes what `summarize` computes from the history, whole or in segments. */
+export function samplesWith(measurements: Measurements, summarize: (facts: RunFacts) => Samples): Samples {
+  const { starvation, cpuSaturation, realTimeNs, disrupted, ...facts } = measurements;
+  const spans = new SpanSet(disrupted);
+  const samples = summarize({ ...facts, isDisrupted: (atNs) => spans.touches(atNs, atNs) });
+  const warnings = [...samples.environment.warnings, ...warmingWarnings(samples)];
+  return { ...samples, environment: { ...samples.environment, warnings }, starvation, cpuSaturation, realTimeNs };
+}
+
+/** Computes the metrics of a run that has just ended, from its whole history. */
+export function samplesOfRun(run: string, recorded: Recorded): Samples {
+  const { plan, load, journal } = recorded;
+  const { operations, watchEvents, account } = load.driver.recorder;
+  const { events } = journal;
+  const samples = samplesWith(measurementsOf(run, recorded), (facts) =>
+    samplesOf({ ...facts, ...samplesSettingsOf(plan), entries: account.entries }, operations, watchEvents),
   );
   const failovers = (plan.apps ?? []).flatMap(({ name }) => {
     const all = failoversOf(
@@ -122,12 +151,5 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
     );
     return all.length === 0 ? [] : { app: name, count: all.length, maxNs: Math.max(...all) };
   });
-  return {
-    ...samples,
-    environment: { ...samples.environment, warnings: [...samples.environment.warnings, ...warmingWarnings(samples)] },
-    starvation: load.starvation,
-    cpuSaturation: load.cpuSaturation,
-    realTimeNs: load.realTimeNs,
-    ...(failovers.length === 0 ? {} : { failovers }),
-  };
+  return failovers.length === 0 ? samples : { ...samples, failovers };
 }

@@ -2,6 +2,7 @@
  * Decides whether a plan is possible with its target, runtime and proxy. Everything that validates, runs, draws or
  * shrinks a plan asks here, so that none of them accepts what another refuses.
  */
+
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
 import { type DiskFaultType, whyNotInContainers, whyNotInPods, whyUnsupported } from "../../cluster/disk-faults.ts";
 import type { FaultKind } from "../../faults/fault.ts";
@@ -27,6 +28,7 @@ import { descriptionOf } from "../../targets/file/kind.ts";
 import { uses } from "../../targets/file/parse.ts";
 import { describeTarget } from "../../targets/resolve.ts";
 import type { ServerBuild } from "../../targets/target.ts";
+import { whyTooLong } from "../epochs/mode.ts";
 import { RunError } from "../error.ts";
 import type { LoadedPlan } from "../plan-file.ts";
 import { kindOf, otherTargets } from "./extra-targets.ts";
@@ -65,8 +67,8 @@ export function refusalOf(use: PlanUse): PlanError | RunError | null {
   const { target } = plan;
   const invalid = whyMisplaced(plan) ?? whyNotOnExternal(use);
   if (invalid !== null) return new PlanError(invalid);
-  const outsideProfile = use.withoutLoad ? null : whyOutsideProfile(use);
-  if (outsideProfile !== null) return new RunError(outsideProfile, "usage");
+  const unfitLoad = use.withoutLoad ? null : (whyOutsideProfile(use) ?? whyTooLong(plan, use.registry));
+  if (unfitLoad !== null) return new RunError(unfitLoad, "usage");
   if (isExternal(target)) return null;
   const targets = [target, ...otherTargets(plan, use.registry).values()];
   const unsupported =

@@ -2,7 +2,7 @@
 import type { Clock } from "../../../env/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { LoadDriver } from "../../load/driver.ts";
-import { broadestSlowdowns, healthyPeriodOf, recentSlowdowns } from "../../metrics/degradation.ts";
+import { broadestSlowdowns, type HealthyPeriod, healthyPeriodOf, recentSlowdowns } from "../../metrics/degradation.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import type { LatencyAfterFaults } from "../../model/account.ts";
 import { DEGRADATION_METRIC } from "../../model/metric.ts";
@@ -12,7 +12,7 @@ import type { Journal } from "../journal.ts";
 /** Long enough for a queue to build up in a cluster that no longer keeps up with the load. */
 const CHECK_EVERY_MS = 1000;
 
-interface DegradationContext {
+export interface DegradationContext {
   readonly plan: Plan;
   readonly journal: Journal;
   readonly clock: Clock;
@@ -20,6 +20,8 @@ interface DegradationContext {
   /** How long the load may continue. */
   readonly recoveryMs: number;
   readonly isTrial?: boolean;
+  /** The period before the first fault, if the recorder has released it. */
+  readonly healthyPeriod?: (() => HealthyPeriod | null | undefined) | undefined;
 }
 
 /**
@@ -27,7 +29,7 @@ interface DegradationContext {
  * there was no fault, one is still active, or too few requests came before or after the faults.
  */
 export async function measureDegradation(
-  { plan, journal, clock, signal, recoveryMs, isTrial = false }: DegradationContext,
+  { plan, journal, clock, signal, recoveryMs, isTrial = false, healthyPeriod }: DegradationContext,
   driver: Pick<LoadDriver, "recorder" | "continueLoad">,
   members: readonly string[],
 ): Promise<LatencyAfterFaults | null> {
@@ -39,7 +41,7 @@ export async function measureDegradation(
   const isRequired = readThresholds(plan).thresholds.some(({ figure }) => figure === DEGRADATION_METRIC);
   // A trial only asks whether the plan fails, which a warning does not change.
   if (isTrial && !isRequired) return null;
-  const healthy = healthyPeriodOf(driver.recorder.operations, faultNs, plan);
+  const healthy = healthyPeriod?.() ?? healthyPeriodOf(driver.recorder.operations, faultNs, plan);
   if (healthy === null) return null;
 
   let checked = recentSlowdowns(driver.recorder.operations, healedNs, members, healthy);

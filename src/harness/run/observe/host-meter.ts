@@ -41,6 +41,11 @@ export class HostMeter {
   /** Stops measuring. `workerDelays` are what the load generator's other threads have measured. */
   async finish(workerDelays: readonly Starvation[]): Promise<HostReadings> {
     await this.stop();
+    return this.readings(workerDelays);
+  }
+
+  /** Like `finish`, for the run so far. */
+  readings(workerDelays: readonly Starvation[]): HostReadings {
     const { plan, cluster, journal } = this.#run;
     const members = initialMemberNames(cluster);
     const faults = disruptionsOf(journal.events, members, plan.faults, 0).spans;

@@ -30,6 +30,7 @@ import type { Registry } from "../../registry.ts";
 import type { Progress } from "../hooks.ts";
 import type { Journal } from "../journal.ts";
 import { AppObserver } from "./app-observer.ts";
+import type { DegradationContext } from "./degradation.ts";
 import { HostMeter, type HostReadings } from "./host-meter.ts";
 import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
 import { awaitStreams, recoveryMsOf, verifyRecovery } from "./recovery.ts";
@@ -68,8 +69,10 @@ export interface LoadContext {
   readonly session?: ((session: Session) => Promise<void>) | undefined;
   /** Called when a preload has ended. The first phase waits for it, so that two loads can start together. */
   readonly preloaded?: (() => Promise<void>) | undefined;
-  /** Called once all clients are connected, before the first request. */
-  readonly opened?: (driver: LoadDriver, live: LiveMeter) => void;
+  /** Called once all clients are connected, before the first request. `readings` returns what is measured so far. */
+  readonly opened?: (driver: LoadDriver, live: LiveMeter, readings: () => ServerReadings & HostReadings) => void;
+  /** The period before the first fault, if the recorder has released it. */
+  readonly healthyPeriod?: DegradationContext["healthyPeriod"];
 }
 
 /** A running cluster whose user supplies the load and decides on the faults. */
@@ -158,7 +161,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
       leader: async () => (await cluster.leader())?.member ?? null,
     });
     const opened = driver;
-    context.opened?.(opened, live);
+    context.opened?.(opened, live, () => ({ ...meter.readings(), ...host.readings(opened.workerStarvation) }));
     if (plan.keys.preload === true) await preload(context, opened, live);
     display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
     const realTimeNs = await runPhases(context, opened, controller, observer, runs);
@@ -284,8 +287,10 @@ async function runGroup(driver: LoadDriver, group: PhaseGroup, context: LoadCont
   return runs;
 }
 
+/** Assumes that there was one among the records that have been released. */
 function hasUnknownOutcome(driver: LoadDriver): boolean {
-  const { operations, reserved } = driver.recorder;
+  const { operations, reserved, epochStartNs } = driver.recorder;
+  if (epochStartNs > 0) return true;
   for (let row = 0; row < operations.length; row++) if (operations.isUnknown(row)) return true;
   return reserved.some(({ record }) => record?.outcome.kind === "unknown");
 }

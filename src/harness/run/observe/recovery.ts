@@ -5,7 +5,6 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { EXPIRIES_PER_SECOND } from "../../checks/lease.ts";
 import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
-import { shapeTotals } from "../../history/account.ts";
 import { mayBeSilent } from "../../load/account/shapes.ts";
 import { WORKLOAD_KINDS } from "../../load/catalogue.ts";
 import type { LoadDriver } from "../../load/driver.ts";
@@ -19,7 +18,7 @@ import type { Registry } from "../../registry.ts";
 import { ELECTION_TIMEOUT_MS } from "../../targets/command-line.ts";
 import type { Journal } from "../journal.ts";
 import { memberFlags } from "../launch/extra-targets.ts";
-import { measureDegradation } from "./degradation.ts";
+import { type DegradationContext, measureDegradation } from "./degradation.ts";
 import { lastWrites } from "./written-keys.ts";
 
 const RECOVERY_TIMEOUT_MIN_MS = 20_000;
@@ -60,7 +59,7 @@ export function toleranceOf(plan: Plan, registry: Registry): ProbeSettings["tole
     lacksSpace(error) ? hasQuota(plan, registry) && attempt.isStoreFull() : isTooManyRequests(error) && isLimited;
 }
 
-interface RecoveryContext {
+interface RecoveryContext extends Pick<DegradationContext, "healthyPeriod"> {
   readonly plan: Plan;
   readonly registry: Registry;
   readonly journal: Journal;
@@ -139,7 +138,7 @@ async function probe(
   members: readonly string[],
   endedNs: number,
 ): Promise<ProbeResult | null> {
-  const totals = shapeTotals(driver.recorder.account.entries.filter(({ startNs }) => startNs < endedNs));
+  const totals = driver.recorder.account.totalsBefore(endedNs);
   const { ok, failed, unknown } = driver.progress();
   const hadErrors = failed + unknown > 0 || totals.some(({ outcomes }) => outcomes.failed + outcomes.unknown > 0);
   const isDoubted = hadErrors || journal.events.some(({ kind }) => kind === "fault-injected");

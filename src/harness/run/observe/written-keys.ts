@@ -14,7 +14,7 @@ export function lastWrites(operations: Operations, count: number, isEligible: (k
   const seen = new Set<number>();
   const failed: number[] = [];
   const succeeded: number[] = [];
-  for (let row = operations.length - 1; row >= 0; row--) {
+  for (let row = operations.length - 1; row >= operations.firstRow; row--) {
     const key = operations.key.get(row);
     if (seen.has(key) || OPERATIONS[classOf(row)].request === "get") continue;
     seen.add(key);

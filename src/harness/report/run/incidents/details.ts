@@ -1,8 +1,8 @@
 /** Gathers what the report shows beside each incident from the run's history and logs. */
 
 import { stepOf } from "../../../checks/steps.ts";
+import { isInEpochs } from "../../../history/epochs/files.ts";
 import { HistoryError } from "../../../history/reader.ts";
-import { historyOf } from "../../../history/run-files.ts";
 import type { AppRecord } from "../../../model/app-checks.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { isSystemError } from "../../../model/exit.ts";
@@ -41,6 +41,8 @@ export interface Incidents {
   readonly details: readonly IncidentDetails[];
   /** The run folder, as commands name it. */
   readonly folder: string;
+  /** Whether the history is stored in epochs. Default: false. */
+  readonly isInEpochs?: boolean;
   /** Why the history or the logs could not be read. */
   readonly problems: readonly string[];
 }
@@ -66,11 +68,10 @@ export async function readIncidents(
       );
       return null;
     });
-  const history = historyOf(folder);
   const ids = new Set(detailed.flatMap(({ finding }) => idsToRead(finding)));
-  const operations = await attempt("the history", readOperations(history, ids));
+  const operations = await attempt("the history", readOperations(folder, ids));
   const proofs = detailed.map(({ finding }) => proofOf(finding, operations ?? new Map()));
-  const surroundings = await attempt("the history", readSurroundings(history, proofs));
+  const surroundings = await attempt("the history", readSurroundings(folder, proofs));
   const members = new Set(run.events.flatMap((event) => (event.kind === "member-started" ? [event.member] : [])));
   // Incidents without a time come last, so the moments keep their indexes.
   const moments = detailed.flatMap(({ atNs }) => atNs ?? []);
@@ -89,7 +90,7 @@ export async function readIncidents(
       return { proof, surroundings: null, logs: outputExcerpt(run.appRecords, atNs) };
     return { proof, surroundings: surroundings?.[i] ?? null, logs: logs?.[i] ?? null };
   });
-  return { all, details, folder, problems: [...problems] };
+  return { all, details, folder, isInEpochs: isInEpochs(folder), problems: [...problems] };
 }
 
 /** The incidents as far as the verdict describes them, without the history and the logs. */

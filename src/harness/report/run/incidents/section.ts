@@ -42,7 +42,7 @@ export function incidentSection(run: IncidentContext, incidents: Incidents): Sec
   if (all.length === 0) return { id: "violations", title, body: null };
   const render = (detailed: number, share: number): Html =>
     html`${problems.map((text) => html`<p class="warning">${text}.</p>`)}
-${details.slice(0, detailed).map((one, i) => article(run, incidents.folder, all[i] as Incident, one, share))}
+${details.slice(0, detailed).map((one, i) => article(run, incidents, all[i] as Incident, one, share))}
 ${listed(all.slice(detailed))}`;
   const bytesOf = ({ markup }: Html): number => Buffer.byteLength(markup);
   let detailed = details.length;
@@ -60,7 +60,7 @@ ${listed(all.slice(detailed))}`;
 
 function article(
   run: IncidentContext,
-  folder: string,
+  { folder, isInEpochs = false }: Incidents,
   incident: Incident,
   details: IncidentDetails,
   share: number,
@@ -74,7 +74,11 @@ function article(
   };
   const isInFigure = finding.text === clip(proof.conflict?.reason ?? "", REASON_MAX_CHARACTERS);
   const operations = proof.steps.flatMap(({ operation }) => operation ?? []);
-  const commands = commandsFor(incident, { plan: run.plan, command: run.samples.command, folder }, operations);
+  const commands = commandsFor(
+    incident,
+    { plan: run.plan, command: run.samples.command, folder, isInEpochs },
+    operations,
+  );
   return html`<article class="incident" id="${id}">${heading(incident)}
 ${isInFigure ? null : html`<p>${findingText(finding, proof.steps.length === 0, 2000)}</p>`}
 ${breakdown(finding, run.events)}
@@ -174,7 +178,7 @@ function listed(rest: readonly Incident[]): Html | null {
 /** Pairs of a purpose and its command. `command` is the one that repeats the run. */
 function commandsFor(
   { check, finding }: Incident,
-  run: { readonly plan: Plan; readonly command: string; readonly folder: string },
+  run: { readonly plan: Plan; readonly command: string; readonly folder: string; readonly isInEpochs?: boolean },
   operations: readonly number[],
 ): readonly (readonly [purpose: string, command: string])[] {
   const { plan, command, folder } = run;
@@ -191,7 +195,9 @@ function commandsFor(
   const failure = check === null ? "crash" : check.check + rule;
   const shrink = line("shrink", folder, "--check", failure, ...plugins, ...trust);
   const pattern = `"type":"operation","id":(${operations.join("|")}),`;
-  const records = shellLine("zgrep", ["-E", pattern, join(folder, RUN_FILES.history)]);
+  const records = run.isInEpochs
+    ? `${shellLine("zgrep", ["-hE", pattern, join(folder, RUN_FILES.epochs)])}/*/${RUN_FILES.history}`
+    : shellLine("zgrep", ["-E", pattern, join(folder, RUN_FILES.history)]);
   return [
     ["Repeat the run", command],
     ...(isExternal(plan.target) ? [] : [["Shrink it", shrink] as const]),

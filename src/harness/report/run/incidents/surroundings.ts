@@ -1,8 +1,6 @@
 /** Reads the operations of a finding, and those around them, from the history. Memory does not grow with its size. */
 
-import { dirname } from "node:path";
-import { openHistory } from "../../../history/reader.ts";
-import { untilKilled } from "../../../history/unfinished.ts";
+import { openRunHistory } from "../../../history/open-run.ts";
 import type { OperationRecord } from "../../../model/history.ts";
 import { type DrawnRecord, type DrawnStep, isDrawnRecord, touches } from "../step-records.ts";
 import { Nearest } from "./nearest.ts";
@@ -24,9 +22,9 @@ export interface Surroundings {
   readonly others: Nearest<DrawnRecord>;
 }
 
-/** The operations with the given ids. Rejects as `openHistory` does. */
+/** The operations with the given ids. Rejects as `openRunHistory` does. */
 export async function readOperations(
-  file: string,
+  folder: string,
   ids: ReadonlySet<number>,
 ): Promise<ReadonlyMap<number, OperationRecord>> {
   const found = new Map<number, OperationRecord>();
@@ -35,17 +33,17 @@ export async function readOperations(
     const id = /"id":(\d+),/.exec(line)?.[1];
     return id === undefined || ids.has(Number(id));
   };
-  const { records } = await openHistory(file, undefined, isWanted);
-  for await (const record of untilKilled(dirname(file), records)) {
+  const { records } = await openRunHistory(folder, isWanted);
+  for await (const record of records) {
     if (record.type === "operation" && ids.has(record.id)) found.set(record.id, record);
     if (found.size === ids.size) break;
   }
   return found;
 }
 
-/** The surroundings of each subject, without its own steps. Rejects as `openHistory` does. */
+/** The surroundings of each subject, without its own steps. Rejects as `openRunHistory` does. */
 export async function readSurroundings(
-  file: string,
+  folder: string,
   subjects: readonly IncidentScope[],
 ): Promise<readonly Surroundings[]> {
   const all = subjects.map((subject) => ({
@@ -64,8 +62,8 @@ export async function readSurroundings(
     const [, start, end = start] = /"startNs":(\d+),"endNs":(\d+),/.exec(line) ?? /"atNs":(\d+),/.exec(line) ?? [];
     return start === undefined || !isFar(Number(start)) || !isFar(Number(end));
   };
-  const { records } = await openHistory(file, undefined, isWanted);
-  for await (const record of untilKilled(dirname(file), records)) {
+  const { records } = await openRunHistory(folder, isWanted);
+  for await (const record of records) {
     if (!isDrawnRecord(record)) continue;
     const [startNs, endNs] = record.type === "event" ? [record.atNs, record.atNs] : [record.startNs, record.endNs];
     if (record.type === "operation" && startNs > untilNs) break;

@@ -1,0 +1,131 @@
+/**
+ * Reads and writes the files of a run in epochs. Readers throw as those of run-files.ts do.
+ *
+ *   epochs.jsonl.gz                  the history's header, then the result of each epoch; never pruned
+ *   epochs/000007/history.jsonl.gz   the epoch's records
+ *   epochs/000007/requests.jsonl.gz  its part of the account
+ *   epochs/000007/epoch.json         its EpochFacts, written once those two are complete
+ *   epochs/000007/carry.json.gz      the checker's state before it; the first epoch has none
+ *   epochs/archive/                  old writes of unknown outcome, and old leases; never pruned
+ */
+
+import { appendFileSync, existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+import { z } from "zod";
+import { replaceFile } from "../../../env/node/replace-file.ts";
+import { readBytes } from "../../../env/node/text-files.ts";
+import type { AccountEntry } from "../../model/account.ts";
+import type { EpochFacts } from "../../model/epochs.ts";
+import type { HistoryHeader } from "../../model/history.ts";
+import type { Checked } from "../../model/verdict.ts";
+import { type ConfinedPath, filesIn, findConfined, removeConfined, requireConfined } from "../confined-path.ts";
+import { parseStored } from "../formats/format.ts";
+import { ACCOUNT_ENTRY, EPOCH_FACTS } from "../formats/samples.ts";
+import { EPOCH_RESULT } from "../formats/verdict.ts";
+import { HistoryError, linesOf, parseLine } from "../reader.ts";
+import { readHeader } from "../records.ts";
+import { isUnfinished, jsonLines, RUN_FILES, readJson, readLines, writeAccount } from "../run-files.ts";
+
+const FACTS_FILE = "epoch.json";
+const CARRY_FILE = "carry.json.gz";
+const EPOCH_DIGITS = 6;
+
+/** The carry is the checker's own state. A release that changes its shape must raise this version. */
+const CARRY_VERSION = 1;
+const STORED_CARRY = z.object({ version: z.int(), carry: z.object({}) });
+
+export function isInEpochs(folder: string): boolean {
+  return existsSync(join(folder, RUN_FILES.epochResults));
+}
+
+export function epochFolder(folder: string, epoch: number): ConfinedPath {
+  return requireConfined(folder, `${RUN_FILES.epochs}/${String(epoch).padStart(EPOCH_DIGITS, "0")}`);
+}
+
+export function archiveFolder(folder: string): ConfinedPath {
+  return requireConfined(folder, `${RUN_FILES.epochs}/archive`);
+}
+
+/** Makes an epoch's folder, and returns the path for its history. */
+export function createEpoch(folder: string, epoch: number): string {
+  const path = epochFolder(folder, epoch);
+  mkdirSync(path, { recursive: true });
+  return join(path, RUN_FILES.history);
+}
+
+/** Call it when the epoch's history is complete. */
+export function completeEpoch(folder: string, facts: EpochFacts, entries: readonly AccountEntry[]): void {
+  const path = epochFolder(folder, facts.epoch);
+  writeAccount(path, entries);
+  replaceFile(join(path, FACTS_FILE), jsonLines([facts]));
+}
+
+/** The complete epochs that have not been deleted, in order. */
+export function keptEpochs(folder: string): readonly EpochFacts[] {
+  const parent = findConfined(folder, RUN_FILES.epochs, "folder");
+  const numbers = (parent === null ? [] : readdirSync(parent)).filter((name) => /^\d+$/.test(name)).map(Number);
+  return numbers.sort((a, b) => a - b).flatMap((epoch) => readEpochFacts(epochFolder(folder, epoch)) ?? []);
+}
+
+/** Null unless `path` is the folder of a complete epoch. */
+export function readEpochFacts(path: string): EpochFacts | null {
+  return existsSync(join(path, FACTS_FILE)) ? readJson(path, FACTS_FILE, EPOCH_FACTS) : null;
+}
+
+export function readEpochAccount(folder: string, epoch: number): readonly AccountEntry[] {
+  return readLines(requireConfined(epochFolder(folder, epoch), RUN_FILES.account), ACCOUNT_ENTRY);
+}
+
+export function epochBytes(folder: string, epoch: number): number {
+  return filesIn(epochFolder(folder, epoch)).reduce((sum, file) => sum + statSync(file).size, 0);
+}
+
+/** Removes the facts first, so that a kill cannot leave an epoch that looks complete and is not. */
+export function deleteEpoch(folder: string, epoch: number): void {
+  const path = epochFolder(folder, epoch);
+  removeConfined(requireConfined(path, FACTS_FILE));
+  removeConfined(path);
+}
+
+/** Stores the state that `epoch` starts from, and returns its size as JSON, in characters. */
+export function writeCarry(folder: string, epoch: number, carry: object): number {
+  const json = JSON.stringify({ version: CARRY_VERSION, carry });
+  replaceFile(join(epochFolder(folder, epoch), CARRY_FILE), gzipSync(json, { level: 1 }));
+  return json.length;
+}
+
+/** Undefined if there is none, or if it has another version. Only its outline is validated. */
+export function readCarry(folder: string, epoch: number): object | undefined {
+  const path = epochFolder(folder, epoch);
+  if (!existsSync(join(path, CARRY_FILE))) return undefined;
+  const { version, carry } = readJson(path, CARRY_FILE, STORED_CARRY);
+  return version === CARRY_VERSION ? carry : undefined;
+}
+
+/** Appends the header or a result as a gzip member of its own, so that a kill can tear only the last one. */
+export function appendToEpochResults(folder: string, line: HistoryHeader | Checked): void {
+  appendFileSync(join(folder, RUN_FILES.epochResults), gzipSync(jsonLines([line])));
+}
+
+export async function readEpochsHeader(folder: string): Promise<HistoryHeader> {
+  const path = requireConfined(folder, RUN_FILES.epochResults);
+  for await (const line of resultLines(folder, path)) return parseLine(path, 1, line, readHeader);
+  throw new HistoryError(`${path}: empty file, expected a history header`);
+}
+
+/** Yields the stored result of each epoch, from the first on. */
+export async function* readEpochResults(folder: string): AsyncGenerator<Checked> {
+  const path = requireConfined(folder, RUN_FILES.epochResults);
+  let number = 0;
+  for await (const line of resultLines(folder, path))
+    if (++number > 1) yield parseStored(line, EPOCH_RESULT, `${path}:${number}`);
+}
+
+async function* resultLines(folder: string, path: ConfinedPath): AsyncGenerator<string> {
+  try {
+    for await (const lines of linesOf(readBytes(path), path, () => {})) yield* lines;
+  } catch (error) {
+    if (!(error instanceof HistoryError && error.truncated && isUnfinished(folder))) throw error;
+  }
+}

@@ -1,0 +1,35 @@
+/** Opens the history of a run folder for a report or a pack, whether it is whole or in epochs. */
+import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
+import { epochFolder, isInEpochs, keptEpochs, readEpochsHeader } from "./epochs/files.ts";
+import { openHistory } from "./reader.ts";
+import { historyOf, readVerdict } from "./run-files.ts";
+import { untilKilled } from "./unfinished.ts";
+
+/** Reports and packs show the records this close to a finding. */
+const REACH_NS = 30e9;
+const EPOCHS_READ_MAX = 64;
+
+type LineFilter = (line: string) => boolean;
+
+/**
+ * Of a run in epochs, `records` has only the kept epochs around the findings of its verdict, since all of them could
+ * take an hour to read. Rejects as `openHistory` does, except that a killed run's history may break off.
+ */
+export async function openRunHistory(
+  folder: string,
+  isWanted?: LineFilter,
+): Promise<{ readonly header: HistoryHeader; readonly records: AsyncIterable<HistoryRecord> }> {
+  if (isInEpochs(folder)) return { header: await readEpochsHeader(folder), records: aroundFindings(folder, isWanted) };
+  const { header, records } = await openHistory(historyOf(folder), undefined, isWanted);
+  return { header, records: untilKilled(folder, records) };
+}
+
+async function* aroundFindings(folder: string, isWanted?: LineFilter): AsyncGenerator<HistoryRecord> {
+  const times = readVerdict(folder).checks.flatMap(({ findings }) => findings.flatMap(({ atNs }) => atNs ?? []));
+  if (times.length === 0) return;
+  const near = keptEpochs(folder).filter(({ fromNs, untilNs }) =>
+    times.some((ns) => ns > fromNs - REACH_NS && ns < untilNs + REACH_NS),
+  );
+  for (const { epoch } of near.slice(0, EPOCHS_READ_MAX))
+    yield* (await openHistory(historyOf(epochFolder(folder, epoch)), undefined, isWanted)).records;
+}

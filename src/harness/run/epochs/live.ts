@@ -1,0 +1,196 @@
+/** The load's side of a run in epochs: it ends epochs, hands them to the checker, and acts on the results. */
+
+import { assert } from "../../../base/assert.ts";
+import type { Clock, Timer } from "../../../env/clock.ts";
+import { appendToEpochResults, completeEpoch } from "../../history/epochs/files.ts";
+import type { Recorder } from "../../history/recorder.ts";
+import { type HealthyPeriod, healthyPeriodOf } from "../../metrics/degradation.ts";
+import type { Span } from "../../metrics/intervals.ts";
+import type { EpochFacts, EpochSpan } from "../../model/epochs.ts";
+import type { EarlyEnd } from "../../model/events.ts";
+import { EXIT } from "../../model/exit.ts";
+import type { CustomRecord, HistoryHeader } from "../../model/history.ts";
+import { statusOf } from "../../model/outcome.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Samples } from "../../model/samples.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import type { Registry } from "../../registry.ts";
+import { knownSecrets } from "../../secrets/known.ts";
+import { RunError } from "../error.ts";
+import type { Measurements } from "../evaluate/samples.ts";
+import type { Journal } from "../journal.ts";
+import type { RunSoFar } from "./checker.ts";
+import { EpochLog } from "./log.ts";
+import { epochInputOf } from "./step.ts";
+import type { CheckerThread } from "./thread.ts";
+
+const TICK_MS = 250;
+/** Unchecked epochs wait on disk, outside the budget. */
+const BACKLOG_MAX_MINUTES = 10;
+/** An epoch stores the stalls of this long before it, which covers what the checks have not yet judged. */
+const STALL_REACH_NS = 15 * 60e9;
+const STOP_REASONS = { violation: "a check found a violation", threshold: "a threshold can no longer be met" } as const;
+
+interface LiveEpochsOptions {
+  readonly folder: string;
+  readonly plan: Plan;
+  readonly registry: Registry;
+  readonly header: HistoryHeader;
+  readonly everyMs: number;
+  readonly recorder: Recorder;
+  readonly journal: Journal;
+  readonly clock: Clock;
+  readonly checker: Pick<CheckerThread, "check">;
+  /** Returns what has been measured so far. */
+  readonly measure: () => Measurements;
+  /** Receives the custom entries before they leave memory. */
+  readonly onCustom: (records: readonly CustomRecord[]) => void;
+}
+
+/** The creator must call `finish` or `abandon`. */
+export class LiveEpochs {
+  readonly #options: LiveEpochsOptions;
+  readonly #log: EpochLog;
+  #timer: Timer;
+  /** Resolves when every complete epoch has been checked, or the checker has failed. */
+  #checking: Promise<void> = Promise.resolve();
+  /** The complete epochs that have no result yet, oldest first. */
+  readonly #backlog: EpochFacts[] = [];
+  #soFar: RunSoFar | null = null;
+  /** Why the run can get no verdict on its last epoch. */
+  #failure: string | null = null;
+  #isPreloaded = false;
+  #isLoadOver = false;
+  readonly #announced = new Set<string>();
+  #healthyPeriod: HealthyPeriod | null | undefined;
+
+  /** Throws system errors. */
+  constructor(options: LiveEpochsOptions) {
+    const { folder, everyMs, clock } = options;
+    const header = { ...options.header, version: 2 } as const;
+    this.#options = options;
+    appendToEpochResults(folder, header);
+    this.#log = new EpochLog({
+      ...options,
+      header,
+      everyNs: everyMs * 1e6,
+      beforeRelease: () => this.#beforeRelease(),
+      onEpoch: (span) => this.#complete(span, options.measure),
+    });
+    this.#timer = clock.after(TICK_MS, () => void this.tick());
+  }
+
+  /** The period before the first fault. Undefined as long as the recorder has it. */
+  get healthyPeriod(): HealthyPeriod | null | undefined {
+    return this.#healthyPeriod;
+  }
+
+  /** Call it when every request has ended. The current epoch is then the last, and nothing is left to stop early. */
+  endLoad(): void {
+    this.#isLoadOver = true;
+    this.#timer.cancel();
+  }
+
+  /** Checks the remaining epochs. Rejects with `RunError`, which has the verdict so far, if that is impossible. */
+  async finish(measure: () => Measurements): Promise<{ readonly verdict: Verdict; readonly samples: Samples }> {
+    const { journal } = this.#options;
+    this.endLoad();
+    try {
+      this.#complete(await this.#log.end(journal.nowNs()), measure);
+    } catch (error) {
+      this.#failToWrite(error as Error);
+    }
+    await this.#checking;
+    const { verdict, samples = null } = this.#soFar ?? {};
+    if (verdict !== undefined && samples !== null) return { verdict, samples };
+    assert(this.#failure !== null, "the last epoch is checked unless something has failed");
+    const known = verdict?.outcome.status === "FAIL" ? `FAIL, ${verdict.headline}` : "no failure";
+    const kind = verdict?.exitCode === EXIT.safety ? "safety" : "environment";
+    throw new RunError(`${this.#failure}; the epochs so far: ${known}`, kind);
+  }
+
+  /** Closes the current file after an error of the run, and leaves its epoch incomplete. */
+  async abandon(): Promise<void> {
+    this.endLoad();
+    await this.#log.end(this.#options.journal.nowNs());
+  }
+
+  /** Writes the finished records, and ends the epoch if it is due. A timer calls it. Never rejects. */
+  async tick(): Promise<void> {
+    const { plan, journal, clock } = this.#options;
+    const nowNs = journal.nowNs();
+    // A preload reads its own operations back from the recorder.
+    this.#isPreloaded ||= plan.keys.preload !== true || journal.events.some(({ kind }) => kind === "preloaded");
+    if (this.#isPreloaded) this.#log.endEpochIfDue(nowNs);
+    if (nowNs - (this.#backlog[0]?.closedNs ?? nowNs) > BACKLOG_MAX_MINUTES * 60e9)
+      this.#endEarly("limit", `the checker fell more than ${BACKLOG_MAX_MINUTES} minutes behind the load`);
+    this.#timer = clock.after(TICK_MS, () => void this.tick());
+    await this.#log.flush().catch((error: Error) => this.#failToWrite(error));
+  }
+
+  #beforeRelease(): void {
+    const { plan, recorder, journal, onCustom } = this.#options;
+    onCustom(recorder.otherRecords.filter((record) => record.type === "custom"));
+    if (this.#healthyPeriod !== undefined) return;
+    const fault = journal.events.find(({ kind }) => kind === "fault-injected");
+    if (fault !== undefined) this.#healthyPeriod = healthyPeriodOf(recorder.operations, fault.atNs, plan);
+  }
+
+  #complete(span: EpochSpan, measure: () => Measurements): void {
+    const { folder, recorder } = this.#options;
+    const measurements = measure();
+    const facts = factsOf(span, measurements);
+    completeEpoch(folder, facts, recorder.account.take());
+    this.#backlog.push(facts);
+    this.#checking = this.#checking
+      .then(() => this.#check(facts, measurements))
+      .catch((error: Error) => this.#fail(`cannot check epoch ${span.epoch}: ${error.message}`));
+  }
+
+  async #check(facts: EpochFacts, measurements: Measurements): Promise<void> {
+    const { plan, registry, journal, checker } = this.#options;
+    // An epoch whose check has failed stays in the backlog, and the later ones lack its carry.
+    if (this.#backlog[0] !== facts) return;
+    const input = epochInputOf(plan, registry, facts, journal.events);
+    this.#soFar = await checker.check({ ...input, measurements, secrets: knownSecrets() });
+    this.#backlog.shift();
+    if (!this.#isLoadOver) this.#actOn(facts.epoch, this.#soFar);
+  }
+
+  #actOn(epoch: number, { verdict, obstacle }: RunSoFar): void {
+    const { plan, journal } = this.#options;
+    const failures = verdict.outcome.reasons.filter(({ kind }) => statusOf(kind) === "FAIL");
+    for (const { subject, summary } of failures) {
+      if (!this.#announced.has(subject)) journal.note(`FAIL in epoch ${epoch}: ${summary}`);
+      this.#announced.add(subject);
+    }
+    const cause = plan.stopEarly?.find((wanted) => failures.some(({ kind }) => kind === wanted));
+    if (cause !== undefined) this.#endEarly(cause, `${STOP_REASONS[cause]}, and the plan has stopEarly`);
+    else if (obstacle !== null) this.#endEarly("limit", obstacle);
+  }
+
+  #failToWrite({ message }: Error): void {
+    this.#fail(`cannot write to ${this.#options.folder}: ${message}`);
+  }
+
+  #fail(reason: string): void {
+    this.#failure ??= reason;
+    this.#endEarly("limit", reason);
+  }
+
+  #endEarly(cause: EarlyEnd, reason: string): void {
+    if (!this.#isLoadOver) this.#options.journal.endEarly(cause, reason);
+  }
+}
+
+function factsOf(span: EpochSpan, { durationNs, server, starvation, cpuSaturation }: Measurements): EpochFacts {
+  const isRecent = ({ endNs }: Span): boolean => span.isLast || endNs >= span.fromNs - STALL_REACH_NS;
+  const sizes = server.members.flatMap(({ metrics }) => metrics.flatMap(({ dbBytes }) => dbBytes ?? []));
+  return {
+    ...span,
+    closedNs: durationNs,
+    starvation: starvation.filter(isRecent),
+    cpuSaturation: cpuSaturation.filter(isRecent),
+    dbBytes: sizes.length === 0 ? undefined : Math.max(...sizes),
+  };
+}

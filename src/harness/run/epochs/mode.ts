@@ -1,0 +1,114 @@
+/** Decides before a run whether it keeps one whole history, is checked in epochs, or cannot be held at all. */
+import { CHECK_KINDS } from "../../checks/catalogue.ts";
+import { type Amounts, amountText, HISTORY_LIMITS, OPERATION_IDS_MAX, RESOURCES } from "../../history/limits.ts";
+import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
+import { DEFAULT_EPOCHS, type EpochPlan, isExternal, type Phase, type Plan } from "../../model/plan.ts";
+import { traitsOf } from "../../model/store-traits.ts";
+import { settingsOf } from "../../plan/workloads.ts";
+import type { Registry } from "../../registry.ts";
+
+/** A closed loop of this length fills a history at 14,000 requests a second. */
+const LONG_CLOSED_LOOP_MS = 30 * 60_000;
+
+/** The epochs of the plan's run, or null if it keeps one whole history. */
+export function epochsOf(plan: Plan, registry: Registry): EpochPlan | null {
+  const isWanted = asksForEpochs(plan) || excessOf(plan, registry) !== null;
+  return isWanted && whyWhole(plan, registry) === null ? (plan.epochs ?? DEFAULT_EPOCHS) : null;
+}
+
+/** Why the plan is sure to end at a limit, in one line, or null if it may run to its end. */
+export function whyTooLong(plan: Plan, registry: Registry): string | null {
+  const { operations = 0 } = plannedAmounts(plan, registry);
+  if (operations > OPERATION_IDS_MAX)
+    return `plan ${plan.name} sends about ${amountText("operations", operations)}, but a run has at most ${amountText("operations", OPERATION_IDS_MAX)}: lower its rate or its duration`;
+  const excess = excessOf(plan, registry);
+  // Whether the checker's state outgrows its own limit is not certain, so a plan that asks for epochs may try.
+  const obstacle = whyWhole(plan, registry) ?? (asksForEpochs(plan) ? null : whyStateGrows(plan, registry));
+  if (excess === null || obstacle === null) return null;
+  return `plan ${plan.name} ${excess}, and it cannot be checked in flat memory: ${obstacle}`;
+}
+
+/** What the user should know beforehand about a plan that may end at a limit. */
+export function lengthWarnings(plan: Plan, registry: Registry): readonly string[] {
+  if (asksForEpochs(plan)) {
+    const whole = whyWhole(plan, registry);
+    if (whole !== null)
+      return [`epochs and stopEarly have no effect, and the run ends if its history is full: ${whole}`];
+    const grows = whyStateGrows(plan, registry);
+    return grows === null ? [] : [`memory will not stay flat, and the run ends if it reaches a limit: ${grows}`];
+  }
+  const closedMs = sumOver(plan.phases, ({ loop, durationMs }) => (loop.kind === "closed" ? durationMs : 0));
+  if (closedMs < LONG_CLOSED_LOOP_MS || epochsOf(plan, registry) !== null) return [];
+  const limit = amountText("operations", HISTORY_LIMITS.operations);
+  return [`the run ends if its closed loops send more than ${limit}: add \`epochs: {}\` to check it as it goes`];
+}
+
+function asksForEpochs({ epochs, stopEarly = [] }: Plan): boolean {
+  return epochs !== undefined || stopEarly.length > 0;
+}
+
+/** Epochs are checked on a thread that loads no plugin. */
+function whyWhole(plan: Plan, registry: Registry): string | null {
+  if (plan.apps !== undefined) return "applications are checked against the whole history";
+  const whole = registry.checks.find(
+    (kind) => plan.checks.includes(kind.name) && !(kind.checksEpochs === true && CHECK_KINDS.includes(kind)),
+  );
+  return whole === undefined ? null : `the check ${whole.name} needs the whole history`;
+}
+
+/** The checker must remember every revision that a member may still serve. */
+function whyStateGrows(plan: Plan, registry: Registry): string | null {
+  const workloads = registry.workloads.filter((kind) => settingsOf(plan, kind) !== null);
+  const writes = plan.phases.some(({ mix }) =>
+    OPERATION_CLASSES.some((name) => (mix[name] ?? 0) > 0 && OPERATIONS[name].request !== "get"),
+  );
+  if (!writes && workloads.length === 0) return null;
+  if (isExternal(plan.target)) return "an external cluster has other clients, whose compactions are not recorded";
+  if (traitsOf(plan.target).deviations.includes("own-compaction"))
+    return "the store decides by itself what it compacts";
+  return workloads.some(({ compacts }) => compacts) ? null : "no workload compacts; add `compactions: { every: 1m }`";
+}
+
+/** The first limit of a whole history that the plan exceeds, as a predicate for a sentence about the plan. */
+function excessOf(plan: Plan, registry: Registry): string | null {
+  const planned = plannedAmounts(plan, registry);
+  const resource = RESOURCES.find((name) => (planned[name] ?? 0) > HISTORY_LIMITS[name]);
+  if (resource === undefined) return null;
+  const limit = amountText(resource, HISTORY_LIMITS[resource]);
+  return `records about ${amountText(resource, planned[resource] ?? 0)}, but one history holds ${limit}`;
+}
+
+/** Leaves out what depends on the store's speed or state, such as closed loops and conditional writes. */
+function plannedAmounts(plan: Plan, registry: Registry): Partial<Amounts> {
+  const { phases, members, keys, clients } = plan;
+  const puts = sumOver(phases, (phase) => {
+    const weight = phase.mix.put ?? 0;
+    return weight === 0 ? 0 : (requestsOf(phase) * weight) / sumOver(Object.values(phase.mix), Number);
+  });
+  // By default every second watcher covers all keys. The half that the others cover may get few writes.
+  const watchersPerKey =
+    clients.watchedKeys == null
+      ? Math.ceil(clients.watchersPerMember / 2)
+      : clients.watchersPerMember * Math.min(1, clients.watchedKeys / keys.count);
+  const amounts: Partial<Record<keyof Amounts, number>> = {
+    operations: sumOver(phases, requestsOf),
+    events: puts * watchersPerKey * members,
+  };
+  const seconds = sumOver(phases, ({ durationMs }) => durationMs / 1000);
+  for (const kind of registry.workloads) {
+    const settings = settingsOf(plan, kind);
+    const rates = settings === null ? undefined : kind.recordsPerSecond?.(settings);
+    for (const name of RESOURCES) amounts[name] = (amounts[name] ?? 0) + (rates?.[name] ?? 0) * seconds;
+  }
+  return amounts;
+}
+
+function requestsOf({ loop, durationMs }: Phase): number {
+  if (loop.kind === "closed") return 0;
+  const { ratePerSecond, to = ratePerSecond } = loop;
+  return (((ratePerSecond + to) / 2) * durationMs) / 1000;
+}
+
+function sumOver<Item>(items: readonly Item[], amountOf: (item: Item) => number): number {
+  return items.reduce((sum, item) => sum + amountOf(item), 0);
+}

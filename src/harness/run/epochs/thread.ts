@@ -1,0 +1,29 @@
+/** Runs an `EpochChecker` on a thread of its own, so that the load never waits for it. */
+import { once } from "node:events";
+import { Worker } from "node:worker_threads";
+import type { CheckerSetup, EpochJob, RunSoFar } from "./checker.ts";
+
+/** The creator must call `close`. */
+export class CheckerThread {
+  readonly #worker: Worker;
+  readonly #ended = new AbortController();
+
+  constructor(setup: CheckerSetup) {
+    // The process's own flags may not suit a thread: `--input-type`, for example, would keep it from starting.
+    this.#worker = new Worker(new URL("./worker.js", import.meta.url), { workerData: setup, execArgv: [] });
+    this.#worker.on("error", (error) => this.#ended.abort(error));
+    this.#worker.on("exit", () => this.#ended.abort(new Error("the checking thread has exited")));
+  }
+
+  /** Calls must not overlap. Rejects if the thread has failed, for example for lack of memory. */
+  async check(job: EpochJob): Promise<RunSoFar> {
+    const { signal } = this.#ended;
+    this.#worker.postMessage(job);
+    const [response] = await once(this.#worker, "message", { signal }).catch(() => Promise.reject(signal.reason));
+    return response;
+  }
+
+  async close(): Promise<void> {
+    await this.#worker.terminate();
+  }
+}

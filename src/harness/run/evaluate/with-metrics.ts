@@ -1,0 +1,42 @@
+/** Completes the verdict of a run's checks with what its metrics show: warnings and thresholds. */
+import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
+import { amendVerdict } from "../../checks/verdict.ts";
+import { measuredIntervals } from "../../metrics/intervals.ts";
+import { metricsOf } from "../../metrics/metrics.ts";
+import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
+import { type RunEvent, wasCutShort } from "../../model/events.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Samples } from "../../model/samples.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { faultWarnings } from "./fault-warnings.ts";
+import { afterInterrupt, beforeEnd, gate } from "./gate.ts";
+import { missWarnings } from "./misses.ts";
+import { isExplainedByStall, stabilityWarnings } from "./stability.ts";
+
+interface MeasuredRun {
+  readonly plan: Plan;
+  readonly members: readonly string[];
+  readonly events: readonly RunEvent[];
+  readonly samples: Samples;
+  readonly electionTimeoutMs: number;
+  /** Whether the run goes on or was killed. Default: false. */
+  readonly isUnfinished?: boolean;
+}
+
+/** The thresholds are evaluated on `measured`, which differs from the run's samples only for an old release's run. */
+export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Samples = run.samples): Verdict {
+  const { plan, events, samples } = run;
+  const intervals = measuredIntervals(plan.phases, events, samples.durationNs);
+  let results = evaluateRunThresholds(readThresholds(plan).thresholds, measured, checked);
+  // A crashed load worker cuts the phases short, as an interrupt does.
+  const mayBeCutShort = wasCutShort(events) || events.some(({ kind }) => kind === "harness-broke");
+  if (run.isUnfinished) results = beforeEnd(results, intervals, events, samples.durationNs);
+  else if (mayBeCutShort) results = afterInterrupt(results, plan.phases, intervals);
+  const stability = { ...run, recoveryNs: RECOVERY_ELECTIONS * run.electionTimeoutMs * 1e6 };
+  return gate(
+    amendVerdict(checked, [...faultWarnings(events), ...missWarnings(plan, samples), ...stabilityWarnings(stability)]),
+    results,
+    (result) => isExplainedByStall(result, stability),
+    results.length === 0 ? [] : metricsOf(measured, checked),
+  );
+}

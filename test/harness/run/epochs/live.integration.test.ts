@@ -1,0 +1,244 @@
+/** A run in epochs on a manual clock and a scripted store: what it announces, when it ends, and what it leaves. */
+import assert from "node:assert/strict";
+import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { gzipSync } from "node:zlib";
+import { deleteEpoch, epochFolder, keptEpochs } from "../../../../src/harness/history/epochs/files.ts";
+import { Recorder } from "../../../../src/harness/history/recorder.ts";
+import { readVerdict, writeEvents, writePlan, writeSamples } from "../../../../src/harness/history/run-files.ts";
+import { markUnfinished, readUnfinished } from "../../../../src/harness/history/unfinished.ts";
+import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
+import type { Verdict } from "../../../../src/harness/model/verdict.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { readEvidence } from "../../../../src/harness/report/run/evidence.ts";
+import { writeReport } from "../../../../src/harness/report/run/write.ts";
+import { EpochChecker, type EpochJob, type RunSoFar } from "../../../../src/harness/run/epochs/checker.ts";
+import { LiveEpochs } from "../../../../src/harness/run/epochs/live.ts";
+import { checkPath } from "../../../../src/harness/run/evaluate/check-path.ts";
+import { concludeIfKilled } from "../../../../src/harness/run/evaluate/killed-run.ts";
+import { Journal } from "../../../../src/harness/run/journal.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { temporaryDirectory } from "../../cluster/support.ts";
+
+const EPOCH_MS = 10_000;
+const KILLED_HEADER = readUnfinished("test/harness/run/killed-run").header;
+const HEADER = {
+  type: "history",
+  version: 1,
+  run: "r",
+  members: ["n1"],
+  initialRevision: 1,
+  watchers: 0,
+  watchEventsLost: 0,
+} as const;
+const PLAN = {
+  name: "long",
+  members: 1,
+  checks: ["linearizable"],
+  phases: [{ name: "steady", open: { ratePerSecond: 1 }, duration: "1h", mix: { put: 1, "get-linearizable": 1 } }],
+};
+
+const check = (path: string): Promise<Verdict> => checkPath(path, BUILT_IN, false);
+const withoutTimes = (verdict: Verdict): unknown =>
+  JSON.parse(JSON.stringify(verdict, (key, value) => (key === "tookMs" ? 0 : value)));
+
+class ScriptedRun {
+  readonly folder: string;
+  nowMs = 0;
+  readonly lines: string[] = [];
+  readonly journal = new Journal({ log: (line) => this.lines.push(line), status() {}, end() {} });
+  readonly #recorder = new Recorder({
+    members: ["n1"],
+    clients: [0],
+    watchers: [],
+    phases: ["steady"],
+    keyText: String,
+  });
+  readonly live: LiveEpochs;
+  check: (job: EpochJob) => Promise<RunSoFar>;
+  #checking: Promise<unknown> = Promise.resolve();
+  #epochs = 0;
+
+  constructor(t: TestContext, more: object = {}, keepMegabytes = 1) {
+    const { journal } = this;
+    const folder = temporaryDirectory(t);
+    const plan = parsePlan(JSON.stringify({ ...PLAN, ...more }), "plan", () => 1, BUILT_IN);
+    this.folder = folder;
+    writePlan(folder, plan);
+    Object.assign(journal, { nowNs: () => this.nowMs * 1e6 });
+    journal.record({ atNs: 0, kind: "phase-started", phase: "steady" });
+    const checker = new EpochChecker({ folder, header: HEADER, keepMegabytes });
+    this.check = (job) => {
+      const checking = checker.check(structuredClone(job));
+      this.#checking = checking;
+      return checking;
+    };
+    this.live = new LiveEpochs({
+      folder,
+      plan,
+      clock: new ManualClock(),
+      journal,
+      registry: BUILT_IN,
+      header: HEADER,
+      everyMs: EPOCH_MS,
+      recorder: this.#recorder,
+      checker: { check: (job) => this.check(job) },
+      measure: this.#measure,
+      onCustom() {},
+    });
+  }
+
+  readonly #measure = () => ({
+    ...KILLED_HEADER,
+    durationNs: this.journal.nowNs(),
+    events: this.journal.events,
+    server: { members: [] },
+    unsent: 0,
+    realTimeNs: 0,
+    cpu: [],
+    starvation: [],
+    cpuSaturation: [],
+    disrupted: [],
+  });
+
+  get ending(): string {
+    return this.journal.events
+      .flatMap((event) => (event.kind === "ended-early" ? `${event.cause}: ${event.reason}` : []))
+      .join();
+  }
+
+  /** Each epoch reads the key, which finds the put of the epoch before or, if stale, an older one, and then puts it. */
+  async play(...epochs: readonly ("good" | "stale" | "slow")[]): Promise<void> {
+    const recorder = this.#recorder;
+    for (const kind of epochs) {
+      const ns = this.journal.nowNs() + 1e6;
+      const version = this.#epochs - Number(kind === "stale");
+      const get = recorder.begin(0, 0, OPERATION_CLASSES.indexOf("get-linearizable"), 0, ns, ns);
+      recorder.completeGet(get, ns + 1e6, version + 1, 2 * version - 1, 2, version + 1, version, version > 0);
+      const put = recorder.begin(0, 0, OPERATION_CLASSES.indexOf("put"), 0, ns + 2e6, ns + 2e6);
+      recorder.completePut(put, ns + (kind === "slow" ? 1.5e9 : 3e6), ++this.#epochs + 1);
+      this.nowMs = this.#epochs * EPOCH_MS;
+      await this.live.tick();
+      await this.#checking;
+      await nextTurn();
+    }
+  }
+
+  async finish(): Promise<Verdict> {
+    const { verdict, samples } = await this.live.finish(this.#measure);
+    writeEvents(this.folder, this.journal.events);
+    writeSamples(this.folder, samples);
+    return verdict;
+  }
+
+  async kill(): Promise<void> {
+    await this.live.abandon();
+    markUnfinished(this.folder, { header: KILLED_HEADER, events: this.journal.events });
+  }
+}
+
+test("a violation is announced once during the run, and check, report and pack find it again", async (t) => {
+  const run = new ScriptedRun(t);
+  await run.play("good", "good", "good", "stale", "good", "good", "good");
+  const announced = run.lines.flatMap((line) => /FAIL in epoch (\d): Consistency violation/.exec(line)?.[1] ?? []);
+  assert.deepEqual([announced.length, run.ending], [1, ""]);
+  assert.match(readFileSync(join(run.folder, "report.html"), "utf8"), /stale read/i);
+  const verdict = await run.finish();
+  assert.equal(verdict.exitCode, 2);
+  assert.deepEqual(withoutTimes(await check(run.folder)), withoutTimes(verdict));
+  assert.doesNotMatch(readFileSync(await writeReport(run.folder), "utf8"), /Cannot read the history/);
+  assert.ok((await readEvidence(run.folder)).operations.length > 0);
+
+  deleteEpoch(run.folder, 1);
+  assert.equal((await check(epochFolder(run.folder, Number(announced[0])))).exitCode, 2);
+  assert.equal((await check(epochFolder(run.folder, 2))).exitCode, 3);
+  await assert.rejects(check(join(epochFolder(run.folder, 2), "history.jsonl.gz")), /only one epoch of a run/);
+  writeFileSync(join(epochFolder(run.folder, 2), "carry.json.gz"), gzipSync('{"version":1,"carry":{}}'));
+  await assert.rejects(check(run.folder), /carry.* is damaged/);
+
+  rmSync(join(run.folder, "epochs"), { recursive: true });
+  const { exitCode, outcome } = await check(run.folder);
+  assert.equal(exitCode, 2);
+  assert.match(outcome.notes.map(({ summary }) => summary).join(), /Not checked again: 8 of 8 epochs \(1 to 8\)/);
+});
+
+test("epochs beyond the disk budget are deleted", async (t) => {
+  const run = new ScriptedRun(t, {}, 0);
+  await run.play("good", "good");
+  await run.finish();
+  assert.deepEqual(keptEpochs(run.folder), []);
+});
+
+test("stopEarly ends the run at a violation", async (t) => {
+  const run = new ScriptedRun(t, { stopEarly: ["violation"], thresholds: ["put.run.max < 1s"] });
+  await run.play("slow", "good", "good", "good");
+  assert.equal(run.ending, "");
+  await run.play("stale", "good", "good");
+  assert.match(run.ending, /^violation/);
+  assert.equal((await run.finish()).exitCode, 2);
+});
+
+test("stopEarly ends the run at a threshold that cannot recover, and not at one that can", async (t) => {
+  const run = new ScriptedRun(t, {
+    stopEarly: ["threshold"],
+    thresholds: ["put.run.max < 1s", "put.steady.throughput > 100/s"],
+  });
+  await run.play("good", "good", "good", "good");
+  assert.equal(run.ending, "");
+  await run.play("slow", "good", "good");
+  assert.match(run.ending, /^threshold/);
+  const { exitCode, thresholds = [] } = await run.finish();
+  assert.deepEqual([exitCode, ...thresholds.map(({ verdict }) => verdict)], [1, "missed", "inconclusive"]);
+});
+
+for (const [epochs, exitCode] of [
+  [[], 3],
+  [["good", "good"], 3],
+  [["good", "good", "stale", "good", "good"], 2],
+] as const)
+  test(`a run that is killed after ${epochs.length} epochs keeps their results`, async (t) => {
+    const run = new ScriptedRun(t);
+    await run.play(...epochs);
+    await run.kill();
+    appendFileSync(join(run.folder, "epochs.jsonl.gz"), gzipSync('{"checks":[]}\n').subarray(0, 16));
+    await concludeIfKilled(run.folder);
+    assert.equal(readVerdict(run.folder).exitCode, exitCode);
+    await writeReport(run.folder);
+    assert.equal((await check(run.folder)).exitCode, exitCode);
+  });
+
+test("a checker that fails ends the run, and check gives the epochs that it left a result", async (t) => {
+  const run = new ScriptedRun(t);
+  await run.play("good", "good");
+  run.check = () => Promise.reject(new Error("out of memory"));
+  await run.play("stale");
+  assert.equal(run.ending, "limit: cannot check epoch 3: out of memory");
+  await assert.rejects(run.finish(), { kind: "environment" });
+  await run.kill();
+  assert.equal((await check(run.folder)).exitCode, 2);
+});
+
+test("a checker that falls behind ends the run", async (t) => {
+  const run = new ScriptedRun(t);
+  run.check = () => new Promise(() => {});
+  await run.play("good");
+  run.nowMs = 610_000;
+  await run.live.tick();
+  assert.equal(run.ending, "");
+  run.nowMs = 611_000;
+  await run.live.tick();
+  assert.match(run.ending, /^limit: the checker fell more than 10 minutes behind/);
+  await run.kill();
+});
+
+test("a write error ends the run, and hides no finding", async (t) => {
+  const run = new ScriptedRun(t);
+  mkdirSync(join(epochFolder(run.folder, 3), "carry.json.gz"), { recursive: true });
+  await run.play("good", "good", "stale");
+  assert.match(run.ending, /^limit: cannot write/);
+  assert.equal((await run.finish()).exitCode, 2);
+  assert.equal((await check(run.folder)).exitCode, 2);
+});

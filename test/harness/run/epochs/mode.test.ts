@@ -1,0 +1,50 @@
+/** Which plans run whole, which in epochs, and which are refused. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DEFAULT_EPOCHS } from "../../../../src/harness/model/plan.ts";
+import { parsePlan, planText } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { epochsOf, lengthWarnings } from "../../../../src/harness/run/epochs/mode.ts";
+import { whyImpossible } from "../../../../src/harness/run/launch/possible.ts";
+
+const COMPACTING = { compactions: { every: "1m" } };
+const open = (ratePerSecond: number) => ({ open: { ratePerSecond } });
+
+function modeOf(loop: object, duration: string, more: object = {}, registry = BUILT_IN) {
+  const phases = [{ name: "steady", ...loop, duration, mix: { put: 1, "get-linearizable": 9 } }];
+  const plan = parsePlan(JSON.stringify({ name: "long", phases, ...more }), "plan", () => 1, registry);
+  for (const text of [planText(plan, registry), JSON.stringify(plan)])
+    assert.deepEqual(
+      parsePlan(text, "plan", () => 1, registry),
+      plan,
+    );
+  const said = whyImpossible({ plan, registry }) ?? lengthWarnings(plan, registry).join();
+  return { epochs: epochsOf(plan, registry), said };
+}
+
+test("a plan has epochs only if it asks for them or does not fit one history", () => {
+  assert.deepEqual(modeOf(open(5000), "83m", COMPACTING), { epochs: null, said: "" });
+  assert.deepEqual(modeOf(open(5000), "84m", COMPACTING), { epochs: DEFAULT_EPOCHS, said: "" });
+  for (const asked of [{ epochs: {} }, { stopEarly: ["violation"] }])
+    assert.deepEqual(modeOf(open(10), "1m", { ...COMPACTING, ...asked }), { epochs: DEFAULT_EPOCHS, said: "" });
+});
+
+test("a plan that is sure to end at a limit is refused", () => {
+  assert.match(modeOf(open(5000), "8h").said, /^plan long records about 144,000,000 operations.*no workload compacts/);
+  assert.match(modeOf(open(1000), "1h", { clients: { watchersPerMember: 100 } }).said, /54,000,000 watch events/);
+  assert.match(modeOf(open(10), "8h", { api: {} }).said, /MiB of calls/);
+  assert.match(modeOf(open(50_000), "24h", COMPACTING).said, /at most 2,000,000,000 operations/);
+});
+
+test("a plan that may end at a limit says so beforehand", () => {
+  assert.match(modeOf(open(10), "1h", { epochs: {} }).said, /^memory will not stay flat/);
+  assert.match(modeOf({ closed: { concurrency: 8 } }, "1h").said, /add `epochs: \{\}`/);
+});
+
+test("a plugin's check gets the whole history, also in place of a built-in one", () => {
+  const registry = { ...BUILT_IN, checks: BUILT_IN.checks.map((kind) => (kind.name === "watch" ? { ...kind } : kind)) };
+  const { epochs, said } = modeOf(open(10), "1m", { ...COMPACTING, epochs: {} }, registry);
+  assert.equal(epochs, null);
+  assert.match(said, /no effect.*the check watch needs the whole history/);
+  assert.match(modeOf(open(5000), "8h", COMPACTING, registry).said, /^plan long records.*the check watch/);
+});
