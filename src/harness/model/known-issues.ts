@@ -60,7 +60,8 @@ function classesOf(check: string, ...classes: readonly (AnomalyClass | null)[]):
 /** A member with wrong contents or a wrong revision shows in whichever response touches them first. */
 const WRONG_STATE: readonly ListedSymptom[] = [
   ...[...READ_CHECKS, "hashes"].map((check) => ({ check })),
-  ...classesOf("watch", "wrong event", "future revision", "wrong prev_kv", "missed event", "wrong cancellation"),
+  ...classesOf("watch", "wrong event", "future revision", "wrong prev_kv", "wrong cancellation"),
+  ...classesOf("watch", "missed event", "stalled watch"),
 ];
 
 /** Watches, locks and recipes rely on revisions meaning the same on every member. */

@@ -113,11 +113,13 @@ export function causeName(root: Onset, onsets: readonly Onset[], facts: RunFacts
 function wrongStateName(first: Violation, atNs: number, onsets: readonly Onset[], facts: RunFacts): string {
   const violations = onsets.map(({ symptom }) => symptom).filter((symptom) => symptom.kind === "violation");
   if (violations.every(({ check }) => check === "hashes")) return "different hashes";
-  if (violations.some((violation) => violation.class === "failed write applied")) return "failed write applied";
-  const recovery = lastRecovery(facts, atNs);
+  const classes = new Set(violations.flatMap(({ check, class: name }) => name ?? (check === "hashes" ? check : [])));
+  // A rejected write that took effect points to how requests are applied, even if a restart came before it.
+  const recovery = classes.has("failed write applied") ? null : lastRecovery(facts, atNs);
   if (recovery !== null) return `wrong state after ${recovery}`;
-  const hasDiverged = violations.some(({ check, class: name }) => check === "hashes" || name === "diverged members");
-  return hasDiverged ? "diverged members" : (first.class ?? first.check);
+  // Members that agree, and are wrong in a single way, have a mistake in one kind of request.
+  const isSingleMistake = classes.size === 1 && !classes.has("diverged members");
+  return isSingleMistake ? (first.class ?? first.check) : "wrong state in normal operation";
 }
 
 /** How a member last rebuilt its state before `untilNs`; null if none has. */

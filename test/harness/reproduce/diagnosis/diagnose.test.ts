@@ -38,15 +38,23 @@ test("a divergence is one cause, whichever request notices it first and whatever
   ]) {
     const { diagnoses } = diagnosedRun([...later, found(5, first)]);
     const summaries = diagnoses.map(({ cause, text, symptoms }) => [cause, text, symptoms.length]);
-    assert.deepEqual(summaries, [["diverged members", first, 5]]);
+    assert.deepEqual(summaries, [["wrong state in normal operation", first, 5]]);
   }
+});
+
+test("a divergence keeps its name if the members' revisions agree again, or a rejected write shows after a restart", () => {
+  for (const parts of [
+    [found(5, "linearizable/duplicate revision")],
+    [...restart(3), found(5, "lists/failed write applied")],
+  ])
+    assert.deepEqual(causesOf([...parts, LOST]), causesOf([DIVERGED]));
 });
 
 test("a wrong state explains no earlier lease expiry, no disorder within a watch, and no crash", () => {
   const parts = [EXPIRED, DIVERGED, found(21, "watch/stale progress notification"), crash(22, "oops")];
   assert.deepEqual(causesOf(parts), [
     "premature expiry",
-    "diverged members",
+    "wrong state in normal operation",
     "progress notification out of order",
     "crash (oops)",
   ]);
