@@ -9,6 +9,8 @@ export type AppEvent = { readonly app: string; readonly instance: string } & (
   | { readonly kind: "started" }
   /** A chunk of stdout and stderr, which may end within a line. */
   | { readonly kind: "output"; readonly bytes: Buffer }
+  /** The instance runs on, but its output no longer arrives. */
+  | { readonly kind: "output-lost" }
   /** Follows the last output and the end of all descendants. `planned`: a fault or the end of the run caused it. */
   | ({ readonly kind: "exited"; readonly planned: boolean } & ProcessExit)
   /** The instance is frozen for at least the time between these two. */

@@ -34,6 +34,8 @@ export interface LaunchRole extends Role {
     readonly dir: string;
     /** Gets an instance's stdout and stderr in place of its log. */
     output(instance: string, bytes: Buffer): void;
+    /** Reports that the output of a running instance no longer arrives. */
+    outputLost(instance: string): void;
     /** Whether an instance is started again after this exit of its own. */
     restarts(exit: ProcessExit): boolean;
   };

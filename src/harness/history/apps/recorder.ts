@@ -195,6 +195,11 @@ export class AppRecorder {
     }
   }
 
+  /** Marks the instance's holds and view as unknown, unless a probe reports them. */
+  outputLost(name: string): void {
+    if (this.#app.probe === undefined) this.#discard(name, this.#instance(name));
+  }
+
   /** Reads the result of a probe that has just ended. */
   probed(name: string, result: CommandResult): void {
     const instance = this.#instance(name);

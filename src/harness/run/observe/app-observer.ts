@@ -66,6 +66,7 @@ export class AppObserver {
     apps.onEvent(({ app, ...event }) => {
       const recorder = this.#recorders.get(app);
       if (event.kind === "output") recorder?.output(event.instance, event.bytes);
+      else if (event.kind === "output-lost") recorder?.outputLost(event.instance);
       else recorder?.add(event);
     });
     this.#traffic = new TrafficObserver(apps, this.#recorders, this.#etcd.client, journal.nowNs);

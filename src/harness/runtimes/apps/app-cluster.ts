@@ -126,12 +126,13 @@ function observed(
     }
     site.emit({ app: app.name, instance, kind: "output", bytes });
   };
+  const outputLost = (instance: string): void => site.emit({ app: app.name, instance, kind: "output-lost" });
   const restarts = ({ code }: ProcessExit): boolean =>
     app.restart === "on-failure" ? code !== 0 : app.restart === "always";
   return {
     ...role,
     described: role,
-    application: { dir: app.dir, output, restarts },
+    application: { dir: app.dir, output, outputLost, restarts },
     command(member) {
       const { name: instance } = member.instance;
       stateOf(instance).gateway.leases.clear();

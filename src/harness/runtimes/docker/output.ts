@@ -36,11 +36,16 @@ export class AttachedOutput implements ContainerOutput {
   ended: Promise<void> = Promise.resolve();
   readonly #container: EngineContainer;
   readonly #write: (lines: Buffer) => void;
+  readonly #onLost: (() => void) | undefined;
   #reading: Promise<void> = Promise.resolve();
 
-  /** The file at `path` is only created. Filling it is left to `write`. */
-  constructor(path: string, container: EngineContainer, write: (lines: Buffer) => void) {
+  /**
+   * The file at `path` is only created. Filling it is left to `write`. `onLost` is called if the stream breaks while
+   * the container runs.
+   */
+  constructor(path: string, container: EngineContainer, write: (lines: Buffer) => void, onLost?: () => void) {
     this.path = path;
+    this.#onLost = onLost;
     this.#container = container;
     this.#write = write;
     createLogFile(path);
@@ -48,7 +53,14 @@ export class AttachedOutput implements ContainerOutput {
 
   async attach(): Promise<void> {
     const stream = await this.#container.attach({ stream: true, stdout: true, stderr: true });
-    this.#reading = readLines(stream, this.#container.modem, this.#write);
+    this.#reading = this.#read(stream);
+  }
+
+  async #read(stream: NodeJS.ReadableStream): Promise<void> {
+    if ((await readLines(stream, this.#container.modem, this.#write)) === "ended") return;
+    // An engine may also reset the stream of a container that has exited. A lost engine is reported through its events.
+    const inspected = await this.#container.inspect().catch(() => null);
+    if (inspected?.State.Running === true) this.#onLost?.();
   }
 
   /** Only a container that has started is waited for. The stream of any other ends when it is removed. */
@@ -76,7 +88,7 @@ export async function readLines(
   modem: Dockerode["modem"],
   write: (lines: Buffer) => void,
   contentOf: (frame: Buffer, source: "stdout" | "stderr") => Buffer | null = (frame) => frame,
-): Promise<void> {
+): Promise<"ended" | "broken"> {
   const buffers = { stdout: new LineBuffer(write), stderr: new LineBuffer(write) };
   const sinkFor = (source: keyof typeof buffers): Writable =>
     new Writable({
@@ -87,10 +99,15 @@ export async function readLines(
       },
     });
   modem.demuxStream(stream, sinkFor("stdout"), sinkFor("stderr"));
-  // A lost engine is reported through its event stream.
-  await finished(stream, { writable: false }).catch(() => undefined);
-  buffers.stdout.end();
-  buffers.stderr.end();
+  try {
+    await finished(stream, { writable: false });
+    return "ended";
+  } catch {
+    return "broken";
+  } finally {
+    buffers.stdout.end();
+    buffers.stderr.end();
+  }
 }
 
 /** Holds back the unfinished line of one stream. */

@@ -103,3 +103,17 @@ test("an application's output is passed on in whole lines, up to a limit", async
     [1, LINE_MAX_BYTES + 1, 1],
   );
 });
+
+test("an attached stream that breaks has lost output only if the container still runs", async (t) => {
+  for (const isRunning of [true, false]) {
+    const stream = new Readable({ read: () => stream.destroy(new Error("connection reset")) });
+    const container = { modem, attach: async () => stream, inspect: async () => ({ State: { Running: isRunning } }) };
+    const onLost = t.mock.fn();
+    const path = join(temporaryDirectory(t), "a.log");
+    const output = new AttachedOutput(path, container as unknown as EngineContainer, assert.fail, onLost);
+    await output.attach();
+    output.follow();
+    await output.ended;
+    assert.equal(onLost.mock.callCount(), Number(isRunning));
+  }
+});
