@@ -20,6 +20,7 @@ const LAPSING_SHARE = 0.25;
 /** Longer than any value that a candidate writes. */
 const VALUE_MAX_BYTES = 64;
 const TICK_MS = 50;
+const LONG_WAIT_MS = 1000;
 export const RETRY_MS = 50;
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
@@ -89,7 +90,7 @@ export function showHead({ header }: WithHeader, kv: KeyValue | null | undefined
 }
 
 /** The read of a wait queue: the keys under "NAME/", ordered by create revision. */
-export function queueRange(name: string, more: Partial<RangeRequest>): RangeRequest {
+function queueRange(name: string, more: Partial<RangeRequest>): RangeRequest {
   const [key, rangeEnd] = [encoder.encode(`${name}/`), encoder.encode(`${name}0`)];
   return RangeRequest.create({ key, rangeEnd, sortOrder: SortOrder.ASCEND, sortTarget: SortTarget.CREATE, ...more });
 }
@@ -107,6 +108,8 @@ export abstract class Contenders {
   readonly #kept = new Map<bigint, { readonly stream: KeepAliveStream; dueNs: number }>();
   /** Pending calls without a deadline, since they block for as long as the wait queue takes. */
   protected readonly waiting: Set<ClientCall> = new Set();
+  /** The attempts that wait for their turn, oldest first. */
+  readonly #waiters = new Set<LockAttempt>();
   /** The interval between keepalives: a third of the TTL, as in etcd's own client. */
   readonly #keepEveryNs: number;
   #timer: Timer;
@@ -145,7 +148,7 @@ export abstract class Contenders {
       while (!ended.aborted)
         if (!(await this.#attempt(client % members.length, prng, pauses))) await pauses.wait(RETRY_MS);
     });
-    await Promise.all(clients);
+    await Promise.all([...clients, this.#examineLongWaits(pauses)]);
   }
 
   /** Closes the connections, streams and timer. May be called more than once. */
@@ -166,7 +169,9 @@ export abstract class Contenders {
     { show, whenEmpty, ...step }: LockRequest<Response>,
   ): Promise<Response | null> {
     const blocks = step.action === "lock" || step.action === "campaign";
+    if (blocks) this.#waiters.add(attempt);
     const { result, ...timing } = await this.#call(attempt.member, method, request, blocks ? this.waiting : null);
+    if (blocks) this.#waiters.delete(attempt);
     const record = (outcome: LockRecord["outcome"]): void =>
       this.record(attempt.member, { name: attempt.name, lease: leaseName(attempt.lease), ...step, ...timing, outcome });
     if (result === null) record({ kind: "failed", reason: "not connected" });
@@ -192,6 +197,14 @@ export abstract class Contenders {
     });
   }
 
+  /** Records whose turn it is in the attempt's wait queue. */
+  protected async readHead(attempt: LockAttempt): Promise<void> {
+    await this.send(attempt, KV.Range, queueRange(attempt.name, { limit: 1 }), {
+      action: "leader",
+      show: (response) => showHead(response, response.kvs[0]),
+    });
+  }
+
   protected record(member: number, record: Omit<LockRecord, "type" | "member">): void {
     this.#context.recorder.other({ type: "lock", ...record, member: this.#nameOf(member) });
   }
@@ -199,6 +212,18 @@ export abstract class Contenders {
   /** The ready connection to a member, or null if there is none. */
   protected connectionTo(member: number): Connection | null {
     return this.#links[member]?.connection ?? null;
+  }
+
+  /**
+   * Reads the queue in which the oldest waiter makes no progress. Otherwise only holders read a queue, and a store
+   * that elects none would leave no evidence that a turn was due.
+   */
+  async #examineLongWaits(pauses: Pauses): Promise<void> {
+    while (!pauses.over) {
+      const [oldest] = this.#waiters;
+      await pauses.wait(LONG_WAIT_MS);
+      if (oldest !== undefined && this.#waiters.has(oldest) && !pauses.over) await this.readHead(oldest);
+    }
   }
 
   /** Makes one attempt. Returns false if its turn did not come. */

@@ -1,7 +1,7 @@
 /** Clients that compete for locks through etcd's Lock service, and record every request. */
-import { KV, Lock } from "../../proto/gen/rpc.ts";
+import { Lock } from "../../proto/gen/rpc.ts";
 import { LockRequest, UnlockRequest } from "../../proto/gen/v3lockpb.ts";
-import { Contenders, type LockAttempt, type LockPlan, type LocksContext, queueRange, showHead } from "./contenders.ts";
+import { Contenders, type LockAttempt, type LockPlan, type LocksContext } from "./contenders.ts";
 
 const encoder = new TextEncoder();
 
@@ -18,10 +18,7 @@ export class Locks extends Contenders {
     await Promise.all([this.readWaitQueue(attempt, lock), held()]);
     await this.send(attempt, Lock.Unlock, UnlockRequest.create({ key: lock.key }), { action: "unlock" });
     // Lease expiry would soon hide an unlock that had no effect. This read shows it, and whose turn is next.
-    await this.send(attempt, KV.Range, queueRange(name, { limit: 1 }), {
-      action: "leader",
-      show: (response) => showHead(response, response.kvs[0]),
-    });
+    await this.readHead(attempt);
     return true;
   }
 }

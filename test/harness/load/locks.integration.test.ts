@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
-import { checkLocks } from "../../../src/harness/checks/lock.ts";
+import { checkLocks, headOf } from "../../../src/harness/checks/lock.ts";
 import { Recorder } from "../../../src/harness/history/recorder.ts";
 import { type LockPlan, lockName } from "../../../src/harness/load/contenders.ts";
 import { Keys } from "../../../src/harness/load/keys.ts";
@@ -123,7 +123,14 @@ test("clients acquire every lock, read its wait queue, and release it by the end
     const done = (action: string): number =>
       records().filter((record) => record.action === action && record.outcome.kind === "ok").length;
     assert.ok(done("lock") > 50);
-    assert.deepEqual(["line", "unlock", "leader"].map(done), Array(3).fill(done("lock")));
+    assert.deepEqual(["line", "unlock"].map(done), Array(2).fill(done("lock")));
+    for (const unlock of records().filter(({ action }) => action === "unlock")) {
+      const later = records().filter(({ lease, startNs }) => lease === unlock.lease && startNs >= unlock.endNs);
+      assert.deepEqual(
+        later.map(({ action, outcome }) => [action, outcome.kind]),
+        [["leader", "ok"]],
+      );
+    }
     assert.deepEqual(new Set(records().map(({ name }) => name)), new Set([lockName("k/", 0), lockName("k/", 1)]));
     assert.equal(checkLocks(records(), []).verdict, "valid");
   });
@@ -163,7 +170,23 @@ test("most waiting clients keep their lease alive, and all cancel when the phase
     phase.abort();
     await running;
     assert.ok(server.kept.size < 40);
-    assert.equal(records().length, 40);
-    for (const { action, outcome } of records()) assert.deepEqual([action, outcome.kind], ["lock", "unknown"]);
+    const calls = records().filter(({ action }) => action !== "leader");
+    assert.equal(calls.length, 40);
+    for (const { action, outcome } of calls) assert.deepEqual([action, outcome.kind], ["lock", "unknown"]);
+  });
+});
+
+test("a store that grants no lock still leaves a record of whose turn it was", async () => {
+  const server = new LockServer();
+  server.silent = true;
+  await server.withLocks({ clients: 1 }, async (locks, records) => {
+    const phase = new AbortController();
+    const running = locks.run(phase.signal);
+    await eventually(async () => records().length > 0, "a read of the wait queue");
+    phase.abort();
+    await running;
+    const waiter = records().find(({ action }) => action === "lock");
+    assert.ok(waiter !== undefined);
+    assert.equal(headOf(records()[0] as LockRecord)?.lease, waiter.lease);
   });
 });

@@ -132,7 +132,8 @@ function untestedText({ tests, needs }: NeededSituation): string {
 /** Why the holds do not tell the whole story. */
 export function holdDoubts(records: readonly AppRecord[], holds: readonly Hold[]): string[] {
   const dropped = new Set(records.flatMap((record) => (record.kind === "dropped" ? record.instance : [])));
-  if (dropped.size > 0) return [`output of ${[...dropped].join(", ")} exceeded the limits or could not be read, and was dropped`];
+  if (dropped.size > 0)
+    return [`output of ${[...dropped].join(", ")} exceeded the limits or could not be read, and was dropped`];
   const unseen = recordsOfKind(records, "not-probed").map(({ instance, reason }) => `${instance} ${reason}`);
   if (unseen.length > 0) return unseen;
   if (holds.length > 0) return [];

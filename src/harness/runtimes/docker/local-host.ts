@@ -110,7 +110,12 @@ class ContainerSlot extends MemberContainer implements Slot {
     const output =
       application === undefined
         ? new LogFile(path, container, engine.dockerode.modem)
-        : new AttachedOutput(path, container, (lines) => application.output(name, lines), () => application.outputLost(name));
+        : new AttachedOutput(
+            path,
+            container,
+            (lines) => application.output(name, lines),
+            () => application.outputLost(name),
+          );
     super(container, output);
     this.#instance = instance;
     this.#host = host;
