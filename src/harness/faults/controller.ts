@@ -4,10 +4,20 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { newLeaderAfterNs } from "../model/election-cause.ts";
 import type { RunEvent } from "../model/events.ts";
-import { LEASE_EXPIRED, NEEDS_SNAPSHOT, occurrencesOf, type Phase, type PlannedFault } from "../model/plan.ts";
+import {
+  LEASE_EXPIRED,
+  NEEDS_SNAPSHOT,
+  occurrencesOf,
+  type Phase,
+  type PlannedFault,
+  SNAPSHOT,
+} from "../model/plan.ts";
 import { type FaultResult, type Injected, Injection, type InjectionOptions } from "./injection.ts";
 import { leaveBehind } from "./members/behind.ts";
 import { Triggers } from "./triggers.ts";
+
+/** How long after the healing of a fault its member may take to reconnect and to be sent a snapshot. */
+const SNAPSHOT_WAIT_MS = 3000;
 
 /** Injects and heals a plan's faults on one cluster, and records each step as an event. */
 export class FaultController {
@@ -45,17 +55,27 @@ export class FaultController {
     );
     const phaseLong = await Promise.all(whole.map((fault) => this.begin(fault, signal)));
     const over = new AbortController();
+    const snapshotsOver = new AbortController();
     // Each fault of the phase waits on these.
-    setMaxListeners(0, signal, over.signal);
-    const scheduled = planned
-      .filter((fault) => !whole.includes(fault))
-      .map((fault) => this.#runAll(fault, phase, signal, over.signal));
+    setMaxListeners(0, signal, over.signal, snapshotsOver.signal);
+    const running = new Map<PlannedFault, Promise<FaultResult[]>>();
+    for (const fault of planned.filter((fault) => !whole.includes(fault))) {
+      const ended = fault.after === SNAPSHOT ? snapshotsOver : over;
+      running.set(
+        fault,
+        this.#runAll(fault, phase, signal, ended.signal).finally(() => running.delete(fault)),
+      );
+    }
+    const scheduled = [...running.values()];
     let healed: readonly FaultResult[] = [];
     try {
       await load();
     } finally {
       over.abort();
-      healed = await Promise.all(phaseLong.map((injection) => injection.end(over.signal)));
+      const healing = Promise.all(phaseLong.map((injection) => injection.end(over.signal)));
+      await waitForLateSnapshot(running, snapshotsOver.signal);
+      snapshotsOver.abort();
+      healed = await healing;
     }
     return [...healed, ...(await Promise.all(scheduled)).flat()];
   }
@@ -124,6 +144,21 @@ export class FaultController {
   begin(planned: PlannedFault, signal: AbortSignal): Promise<Injection> {
     return Injection.begin(planned, this.#options, signal);
   }
+}
+
+/**
+ * Leaving a member behind takes thousands of entries, so the fault that does it may outlast the load. The faults that
+ * are `running` to hit the snapshot then wait on, until shortly after it has healed.
+ */
+async function waitForLateSnapshot(
+  running: ReadonlyMap<PlannedFault, Promise<unknown>>,
+  ended: AbortSignal,
+): Promise<void> {
+  const waiting = [...running].flatMap(([{ after }, result]) => (after === SNAPSHOT ? [result] : []));
+  const causes = [...running].flatMap(([{ after }, result]) => (after === undefined ? [result] : []));
+  if (waiting.length === 0 || causes.length === 0) return;
+  await Promise.all(causes);
+  await Promise.race([Promise.all(waiting), sleep(SNAPSHOT_WAIT_MS, ended)]);
 }
 
 /** Resolves early, without an error, when the signal aborts. */

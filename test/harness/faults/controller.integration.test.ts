@@ -83,6 +83,22 @@ test("a phase-long fault is injected before the load and healed after it, even i
   assert.equal(await toxics(), false);
 });
 
+test("a fault waits for the snapshot of another that outlasts the load, and otherwise ends with the load", {
+  timeout,
+}, async (t) => {
+  const { controller, run, events } = await control(t);
+  const { signal } = new AbortController();
+  const waiting = { ...partition(0, 1, "waiting"), after: "snapshot" };
+  const running = run([{ ...partition(0, 3_600_000), until: "leader-change" }, waiting], signal);
+  await eventually(() => kinds(events).includes("fault-injected"));
+  controller.onEvent({ atNs: 1, kind: "snapshot-sent", member: "n2" });
+  await eventually(() => kinds(events).includes("fault-healed"));
+  for (const term of [1, 2]) controller.onEvent({ atNs: 2, kind: "leader", member: "n1", term });
+  assert.deepEqual((await running)[1]?.members, ["n2"]);
+  const [alone] = await run([waiting], signal);
+  assert.equal(alone?.unverified?.cause, "not-injected");
+});
+
 test("an abort heals at once and keeps later faults from starting", { timeout }, async (t) => {
   const { run, events, toxics } = await control(t);
   const abort = new AbortController();
