@@ -257,6 +257,13 @@ export const BUGS: readonly Bug[] = [
     plans: ["etcd-20426"],
   },
   {
+    id: "20716",
+    summary: "After many waiting Campaign or Lock calls were cancelled at once, a member serves no waiter any more.",
+    fixedIn: [],
+    symptoms: [{ check: "liveness" }],
+    plans: ["etcd-20716"],
+  },
+  {
     id: "21966",
     summary: "A member that is removed while running panics on a Status request.",
     fixedIn: [],

@@ -7,8 +7,9 @@ import { ROWS } from "../../../src/harness/conformance/catalogue.ts";
 import { affects, BUGS, findBug } from "../../../src/harness/model/known-issues.ts";
 
 test("every plan of an etcd bug is in the catalogue, and runs a release that it lists as affected", () => {
-  // The stale v2 reads of 741 are by design.
-  const files = readdirSync("workloads/bugs").filter((file) => file.startsWith("etcd-") && file !== "etcd-741.yaml");
+  // The stale v2 reads of 741 are by design, and the endless TTL is a deviation.
+  const others = ["etcd-741.yaml", "etcd-endless-ttl.yaml"];
+  const files = readdirSync("workloads/bugs").filter((file) => file.startsWith("etcd-") && !others.includes(file));
   assert.deepEqual(BUGS.flatMap(({ plans }) => plans.map((plan) => `${plan}.yaml`)).sort(), files.sort());
   for (const bug of BUGS)
     for (const plan of bug.plans) {

@@ -5,7 +5,7 @@ import type { Call, CallResult } from "../../model/calls.ts";
 import type { WatcherRecord } from "../../model/history.ts";
 import { EXPIRIES_PER_SECOND, isAlive, ttlOf } from "../lease.ts";
 import { headOf, isAcquire } from "../lock.ts";
-import { type Health, healthyParts, LEASE_EXPIRY, type Wait } from "./waits.ts";
+import { type Health, healthyParts, LEASE_EXPIRY, LOCK_HANDOVER, type Wait } from "./waits.ts";
 
 /** Go etcd drops a progress request that finds a watcher unsynced, so only repeated ones must be answered. */
 const PROGRESS_REQUESTS_MIN = 3;
@@ -289,7 +289,7 @@ function lateHandovers({ run: { locks = [] }, health, carried, report }: Search)
     if (startNs === undefined) continue;
     heads.delete(lease);
     const what = `lease ${lease} was first in the wait queue of ${name}, but ${member} did not answer its ${action} call`;
-    report({ duty: "lock handover", startNs, endNs, limitNs: health.graceNs, what });
+    report({ duty: LOCK_HANDOVER, startNs, endNs, limitNs: health.graceNs, what });
   }
   return [...heads].slice(-ENDED_MAX);
 }

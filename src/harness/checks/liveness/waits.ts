@@ -13,10 +13,11 @@ import { failure } from "./texts.ts";
 const KEPT_MAX = 1000;
 
 export const LEASE_EXPIRY = "lease expiry";
+export const LOCK_HANDOVER = "lock handover";
 
 /** A period in which something should have happened within `limitNs` of health. */
 export interface Wait extends Span {
-  readonly duty: typeof LEASE_EXPIRY | "progress requests" | "lock handover";
+  readonly duty: typeof LEASE_EXPIRY | "progress requests" | typeof LOCK_HANDOVER;
   readonly limitNs: number;
   /** What did not happen. */
   readonly what: string;

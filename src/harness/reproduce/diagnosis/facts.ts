@@ -1,5 +1,6 @@
 /** The input of a diagnosis: the few facts of a run's stored records that tell causes apart. */
 import { executedCalls } from "../../checks/index/calls.ts";
+import { isAcquire } from "../../checks/lock.ts";
 import { type CallRecord, type HistoryRecord, isCompacted, type OperationRecord } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -30,6 +31,8 @@ export class RequestFacts {
   readonly progressRequestedNs: Map<string, number> = new Map();
   /** The times of the events that lacked their prev_kv, before any event of their watch had one. */
   readonly earlyWithoutPrevKvNs: Set<number> = new Set();
+  /** By member: when each waiting Lock or Campaign call lost its connection or was cancelled. */
+  readonly abandonedWaitsNs: Map<string, number[]> = new Map();
   readonly #watchersWithPrevKv = new Set<number>();
 
   add(record: HistoryRecord): void {
@@ -37,6 +40,11 @@ export class RequestFacts {
     if (count + this.earlyWithoutPrevKvNs.size >= FACTS_MAX) return;
     if (record.type === "operation") this.#addOperation(record);
     if (record.type === "call") this.#addCall(record);
+    if (record.type === "lock" && isAcquire(record) && record.outcome.kind === "unknown") {
+      const timesNs = this.abandonedWaitsNs.get(record.member) ?? [];
+      if (timesNs.length < FACTS_MAX) timesNs.push(record.endNs);
+      this.abandonedWaitsNs.set(record.member, timesNs);
+    }
     if (record.type === "watcher") {
       const { what, watcher, member, atNs } = record;
       if (what === "opened") this.#watchersWithPrevKv.delete(watcher);

@@ -2,7 +2,7 @@
  * How a run shows that the trigger of a known bug occurred. Many bugs share a symptom, so a bug is never named without
  * this evidence. Two have no entry: 13766 needs only a kill, and 19710 is a bug of the proxy.
  */
-import { LEASE_EXPIRY } from "../../checks/liveness/waits.ts";
+import { LEASE_EXPIRY, LOCK_HANDOVER } from "../../checks/liveness/waits.ts";
 import { formatTimestamp } from "../../model/format.ts";
 import type { OperationRecord } from "../../model/history.ts";
 import { familyOf, followsDefragment } from "./causes.ts";
@@ -31,6 +31,9 @@ type Trigger = (onset: Onset, facts: RunFacts, all: readonly Onset[]) => Trigger
 /** etcd's request timeout, which limits how long a read waits. */
 const REQUEST_TIMEOUT_NS = 7e9;
 
+/** The number of control responses that a watch stream of etcd buffers. */
+const CONTROL_RESPONSES_MAX = 128;
+
 /** By the bug's id. */
 export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   11456: leaseEndedInQueue,
@@ -52,6 +55,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   20271: defragmentDuringSnapshot,
   20418: readIndexRetried,
   20426: snapshotAfterRestart,
+  20716: waitsCancelledAtOnce,
   21966: memberRemoved,
   22376: rewriteCompacted,
   "auth-snapshot": snapshotWithUsers,
@@ -250,6 +254,20 @@ function snapshotAfterRestart(onset: Onset, facts: RunFacts): TriggerEvidence | 
   if (restartsUntil(facts, onset.atNs).every(({ member }) => member === onset.member)) return undefined;
   const snapshots = logged(facts, "snapshot-applying", ownProcess(onset, facts));
   return shownBy(snapshots, "applied a snapshot, after a restart of its peers");
+}
+
+/** The end of the load cancels every waiter too, so only a burst during a fault counts. */
+function waitsCancelledAtOnce({ stuck }: Onset, { requests, events }: RunFacts): TriggerEvidence | undefined {
+  if (stuck !== LOCK_HANDOVER) return undefined;
+  const healedNs = events.findLast(({ kind }) => kind === "fault-healed")?.atNs ?? 0;
+  for (const [member, timesNs] of requests.abandonedWaitsNs) {
+    const atNs = timesNs.find((firstNs, i) => (timesNs[i + CONTROL_RESPONSES_MAX] ?? Infinity) - firstNs < 1e9);
+    if (atNs !== undefined && atNs <= healedNs)
+      return direct(
+        sentence({ member, atNs }, `lost more than ${CONTROL_RESPONSES_MAX} waiting calls within a second`),
+      );
+  }
+  return undefined;
 }
 
 /** The removed member may crash before it has logged its removal, so its peers' logs count too. */
