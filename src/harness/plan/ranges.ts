@@ -23,6 +23,10 @@ export interface FaultRanges<Settings = unknown> extends Ranges {
   until?(settings: Settings): readonly FaultCondition[];
   /** The trigger that the fault fires, for which other faults may then wait. Default: none. */
   readonly fires?: "leader-change" | "snapshot" | "member-added";
+  /** The fault ends the process of its `member`. */
+  readonly takesDown?: true;
+  /** When the fault needs its `member` to be running. No fault that `takesDown` that member is drawn for that time. */
+  readonly needsRunning?: "at-start" | "throughout";
   /** For a fault that acts at one lock site: the settings to add so that it tries these sites first. */
   sweep?(untried: readonly string[]): object;
   /** The fault is the only one of its plan. */

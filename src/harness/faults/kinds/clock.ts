@@ -42,6 +42,7 @@ export const CLOCK: FaultKind<Settings> = {
   description: "Changes a member's [clocks](#clocks-and-lock-sites), also across its restarts.",
   settings,
   ranges: {
+    needsRunning: "at-start",
     weight: 2,
     durationMs: [300, 5000],
     repeats: 3,

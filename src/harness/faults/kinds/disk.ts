@@ -66,9 +66,11 @@ export const DISK: FaultKind<DiskFault> = {
     "Makes a member's disk full, slow to fsync, or lossy (it drops unsynced writes when the member is killed).",
   settings,
   ranges: {
+    needsRunning: "at-start",
     weight: 2,
     durationMs: [1500, 9000],
-    repeats: 2,
+    // The members of a plan with a full disk run on a tmpfs, which a second injection could not slow down.
+    repeats: 1,
     settings(draw) {
       const [is, member] = [
         draw.pick(["slow", "slow", "slow", "lossy", "full"]),

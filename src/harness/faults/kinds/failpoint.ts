@@ -51,6 +51,8 @@ export const FAILPOINT: FaultKind<Settings> = {
   settings,
   clusterNeeds: ["etcd-server"],
   ranges: {
+    takesDown: true,
+    needsRunning: "throughout",
     weight: 8,
     durationMs: [1000, 3000],
     repeats: 2,

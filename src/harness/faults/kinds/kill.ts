@@ -25,7 +25,11 @@ export const KILL: FaultKind<TakeDownSettings> = {
     // One in three takes down the whole store instead.
     settings: (draw) => (draw.chance(1 / 3) ? { member: "all" } : drawInstance(draw)),
   },
-  ranges: { weight: 5, durationMs: [10, 3000] },
+  ranges: {
+    takesDown: true,
+    weight: 5,
+    durationMs: [10, 3000],
+  },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,
   inject: (settings, context) =>

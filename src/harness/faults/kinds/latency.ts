@@ -109,6 +109,7 @@ export const LATENCY: FaultKind<Latency> = {
     settings: (draw) => withSettings(drawInstance(draw), { delay: draw.duration(20, 600) }),
   },
   ranges: {
+    needsRunning: "at-start",
     weight: 5,
     // Verifying a delay takes several delayed responses.
     durationMs: [4000, 9000],

@@ -21,7 +21,12 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
   endsLeases: true,
   appRanges: { weight: 20, durationMs: PAST_A_LEASE, settings: (draw) => drawInstance(draw) },
   pauses: true,
-  ranges: { weight: 7, durationMs: [500, 6000], until: ({ member }) => conditionsWithout(member) },
+  ranges: {
+    needsRunning: "throughout",
+    weight: 7,
+    durationMs: [500, 6000],
+    until: ({ member }) => conditionsWithout(member),
+  },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,
   async inject({ member: choice }, context) {

@@ -11,7 +11,11 @@ export const POWER_LOSS: FaultKind<TakeDownSettings> = {
   description:
     "Kills a member, or all members, and discards everything that its file system had not synced. It restarts on the remaining data when the fault ends.",
   settings: takeDownSettings,
-  ranges: { weight: 1.5, durationMs: [10, 1000] },
+  ranges: {
+    takesDown: true,
+    weight: 1.5,
+    durationMs: [10, 1000],
+  },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   diskNeeds: () => ({ powerLoss: true }),
   refuse(_, { whyNoDiskFault }) {

@@ -10,7 +10,12 @@ export const ROLLING_RESTART: FaultKind<object> = {
     "Restarts all members one by one, spread evenly over the fault's duration. Each restart waits until the previous member serves again.",
   settings: z.strictObject({}),
   targetCommands: ["stop"],
-  ranges: { weight: 0.3, durationMs: [500, 5000], repeats: 1 },
+  ranges: {
+    takesDown: true,
+    weight: 0.3,
+    durationMs: [500, 5000],
+    repeats: 1,
+  },
   minMembers: () => 1,
   async inject(_, context) {
     const { cluster, prng, metric } = context;

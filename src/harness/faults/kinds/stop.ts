@@ -17,7 +17,12 @@ export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
   targetCommands: ["stop"],
   endsLeases: true,
   appRanges: { weight: 5, durationMs: ONCE, repeats: 2, settings: (draw) => drawInstance(draw) },
-  ranges: { weight: 0.5, durationMs: [10, 2000], repeats: 2 },
+  ranges: {
+    takesDown: true,
+    weight: 0.5,
+    durationMs: [10, 2000],
+    repeats: 2,
+  },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,
   async inject({ member: choice }, context) {

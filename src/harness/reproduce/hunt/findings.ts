@@ -8,6 +8,7 @@ import { dirname } from "node:path";
 import { z } from "zod";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { lockSite } from "../../faults/members/instrumented.ts";
 import { isSystemError } from "../../model/exit.ts";
 import type { Plan } from "../../model/plan.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
@@ -16,6 +17,7 @@ import { RunError } from "../../run/error.ts";
 import { redact } from "../../secrets/known.ts";
 import type { Diagnosis } from "../diagnosis/diagnosis.ts";
 import { type Anomaly, type Failure, failureKey } from "../trials/failure.ts";
+import { mergeSites, type SiteRecord, type SweepProgress, sweepProgress } from "./site-sweep.ts";
 
 /** A plan is run with at least this probability, since a frequent bug's ingredients may also cause a rare one. */
 const KEPT_MIN = 0.1;
@@ -37,6 +39,8 @@ export interface StoredFindings extends Counts {
   readonly causes?: readonly string[] | undefined;
   /** The keys of the failures that such a release recorded, without their causes. */
   readonly undiagnosed?: readonly string[] | undefined;
+  /** Absent until a fault has acted at a lock site. */
+  readonly lockSites?: SiteRecord | undefined;
 }
 
 const counts = { runs: z.int().nonnegative(), ingredients: z.record(z.string(), z.int().nonnegative()) };
@@ -46,6 +50,7 @@ const stored = z.object({
   failures: z.record(z.string(), z.object(counts)),
   causes: z.array(z.string()).optional(),
   undiagnosed: z.array(z.string()).optional(),
+  lockSites: z.record(lockSite, z.array(z.string())).optional(),
 });
 const NO_RUNS: Counts = { runs: 0, ingredients: {} };
 const NO_FINDINGS: StoredFindings = { format: 1, ...NO_RUNS, failures: {} };
@@ -81,12 +86,12 @@ export function writeFindings(file: string, findings: StoredFindings): void {
 }
 
 export class Findings {
-  readonly #registry: Pick<Registry, "workloads">;
+  readonly #registry: Pick<Registry, "faults" | "workloads">;
   readonly #earlier: StoredFindings;
   readonly #undiagnosed: readonly string[];
   #now: StoredFindings;
 
-  constructor(registry: Pick<Registry, "workloads">, earlier: StoredFindings = NO_FINDINGS) {
+  constructor(registry: Pick<Registry, "faults" | "workloads">, earlier: StoredFindings = NO_FINDINGS) {
     this.#registry = registry;
     this.#earlier = earlier;
     this.#now = earlier;
@@ -95,6 +100,18 @@ export class Findings {
 
   get stored(): StoredFindings {
     return this.#now;
+  }
+
+  get lockSites(): SiteRecord {
+    return this.#now.lockSites ?? {};
+  }
+
+  get sweeps(): readonly SweepProgress[] {
+    return sweepProgress(this.lockSites, this.#registry.faults);
+  }
+
+  addSites(sites: SiteRecord): void {
+    if (Object.keys(sites).length > 0) this.#now = { ...this.#now, lockSites: mergeSites(this.lockSites, sites) };
   }
 
   /** Whether no earlier hunt had this failure. */

@@ -1,4 +1,5 @@
 /** Groups the failed runs of a hunt by their causes, and decides which symptoms a known bug waives. */
+
 import { findBug } from "../../model/known-issues.ts";
 import { type Diagnosis, isSymptom, type Symptom } from "../diagnosis/diagnosis.ts";
 import { isListed } from "../diagnosis/match.ts";
@@ -6,10 +7,12 @@ import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { type Failure, failureKey, failureText } from "../trials/failure.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { Findings } from "./findings.ts";
+import type { SiteRecord } from "./site-sweep.ts";
 
 export interface DiagnosedRun extends TrialRecord {
   /** Absent if the run has no symptom, or its records could not be read. */
   readonly diagnoses?: readonly Diagnosis[];
+  readonly lockSites?: SiteRecord;
 }
 
 export interface GroupSymptom {

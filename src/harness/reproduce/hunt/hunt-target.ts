@@ -37,6 +37,7 @@ import type { DiagnosedRun } from "./groups.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
 import { KeptData } from "./kept-data.ts";
 import { randomPlan } from "./random-plan.ts";
+import { sitesOfRun, sweptFaults } from "./site-sweep.ts";
 import { statesOf } from "./states.ts";
 
 /** The name of a plan that was not redrawn is this prefix followed by the seed. */
@@ -155,7 +156,8 @@ export async function huntTarget(
       const ran = await run(drawn, `plan ${index + 1}`, (all) => {
         events = all;
       });
-      const record = await diagnosed(await controls.confirm(ran, failedBaseline));
+      const confirmed = await diagnosed(await controls.confirm(ran, failedBaseline));
+      const record = { ...confirmed, lockSites: sitesOfRun(drawn, events) };
       const { plan, folder, anomalies } = record;
       const fresh = [...statesOf(plan, events)].filter((state) => !states.has(state));
       for (const state of fresh) states.add(state);
@@ -213,13 +215,14 @@ async function runBaseline(
   return { baseline, traffic };
 }
 
-/** The seed's own plan, or another if that is likely to fail in a way that is known already. */
+/** The seed's own plan, or another if that is likely to fail in a known way. It is aimed at untried lock sites. */
 export function nextPlan(seed: number, ground: Ground, findings: Findings): Plan {
   const prng = namedPrng(seed, "redraw");
   let plan = randomPlan(seed, `${PLAN_NAME_PREFIX}${seed}`, ground);
   for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= findings.chanceOf(plan); redraws++)
     plan = randomPlan(seed, `redrawn-${seed}`, ground, prng.fork());
-  return plan;
+  const faults = sweptFaults(plan, findings.lockSites, ground.registry.faults, prng);
+  return faults === null ? plan : { ...plan, name: `swept-${seed}`, faults };
 }
 
 async function groundOn(request: HuntRequest, registry: Registry, context: SeriesContext): Promise<Ground> {

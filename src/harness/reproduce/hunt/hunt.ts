@@ -122,6 +122,7 @@ export class HuntTally {
       this.#idleness.set(check, (this.#idleness.get(check) ?? 0) + excess);
     }
     this.#findings.add(one.plan, found);
+    this.#findings.addSites(one.lockSites ?? {});
     const foundAfterMs = Math.round(elapsedMs);
     const kinds = found.map((failure) => this.#addKind(failure, one, foundAfterMs));
     const texts = [

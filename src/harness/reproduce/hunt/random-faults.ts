@@ -20,6 +20,7 @@ import { fewestMembers, NEEDS_TRIGGER } from "../../plan/faults.ts";
 import type { Draw } from "../../plan/ranges.ts";
 import { isRaftRole } from "../../plan/roles.ts";
 import { whyImpossible } from "../../run/launch/possible.ts";
+import { areInConflict, type Placement } from "./conflicts.ts";
 import { FAULT_PHASE, type Ground, QUIET_PHASE, type Written } from "./ground.ts";
 import type { Upgrade } from "./server-setup.ts";
 
@@ -127,13 +128,14 @@ class Schedule {
   readonly #draw: Draw;
   /** The triggers that the faults so far will fire. */
   readonly #triggers: string[] = [];
+  readonly #placements: Placement[] = [];
 
   constructor(options: ScheduleOptions) {
     this.#options = options;
     this.#draw = options.drawFor(options.plan);
   }
 
-  /** Adds injections of one kind, one after the other. Returns false if the kind does not apply. */
+  /** Adds injections of one kind, one after the other. Returns false if the kind does not apply, or has no room. */
   addSeries(kind: FaultKind): boolean {
     const [draw, { phaseMs, upgrade }] = [this.#draw, this.#options];
     const { durationMs: range = DURATION_MS, repeats = REPEATS, fires } = kind.ranges ?? {};
@@ -148,6 +150,7 @@ class Schedule {
       this.#addUntilExpiry(first);
       return true;
     }
+    const countBefore = this.faults.length;
     const isSame = draw.chance(0.3);
     let atMs = (upgrade?.mixedFromMs ?? 0) + draw.integer(200, 1500);
     for (let turn = 0; turn < repeats && atMs + (turn === 0 ? 0 : range[0]) < phaseMs; turn++) {
@@ -155,10 +158,19 @@ class Schedule {
       const until = this.#conditionOf(kind, settings);
       // A fault with a condition needs a generous duration, and the next one must not count on its end.
       const durationMs = Math.min(phaseMs - atMs, until === undefined ? draw.integer(...range) : phaseMs);
+      const { member } = settings as Written;
+      const ranges = kind.ranges ?? {};
+      const placement = { ranges, role: entry["role"], member, startMs: atMs, endMs: atMs + durationMs };
+      if (this.#placements.some((other) => areInConflict(placement, other, draw.members))) {
+        atMs += draw.integer(200, 2000);
+        continue;
+      }
+      this.#placements.push(placement);
+      if (until === NEEDS_SNAPSHOT) this.#triggers.push(SNAPSHOT);
       this.faults.push({ phase: FAULT_PHASE, at: `${atMs}ms`, duration: `${durationMs}ms`, until, ...entry });
       atMs += (until === undefined ? durationMs : phaseMs / 2) + draw.integer(200, 2000);
     }
-    return true;
+    return this.faults.length > countBefore;
   }
 
   /** Adds an injection that hits an election, a snapshot transfer or a new member, if another fault causes one. */
@@ -224,9 +236,7 @@ class Schedule {
     const allowsSnapshot = !this.#triggers.includes(SNAPSHOT) && !this.#draw.avoids("snapshot-repeats-events");
     const fresh = conditions.filter((one) => one !== NEEDS_SNAPSHOT || allowsSnapshot);
     if (fresh.length === 0 || !this.#draw.chance(0.4)) return undefined;
-    const until = this.#draw.pick(fresh);
-    if (until === NEEDS_SNAPSHOT) this.#triggers.push(SNAPSHOT);
-    return until;
+    return this.#draw.pick(fresh);
   }
 
   #drawFault(kind: FaultKind): Drawn | null {

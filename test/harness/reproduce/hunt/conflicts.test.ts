@@ -1,0 +1,28 @@
+/** Drawn faults overlap, unless one would prevent the other. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { areInConflict, type Placement } from "../../../../src/harness/reproduce/hunt/conflicts.ts";
+
+/** Reads "KIND MEMBER FROM TO", with times in seconds. */
+function placed(text: string): Placement {
+  const [kind, member, from, to] = text.split(" ");
+  const ranges = BUILT_IN.faults.find(({ name }) => name === kind)?.ranges ?? assert.fail(text);
+  return { ranges, role: undefined, member, startMs: Number(from) * 1000, endMs: Number(to) * 1000 };
+}
+
+for (const [first, second, members, expected] of [
+  ["pause leader 1 4", "kill all 2 3", 3, true],
+  ["pause follower 1 4", "kill follower 2 3", 3, true],
+  ["pause leader 1 4", "kill follower 2 3", 3, false],
+  ["pause leader 1 4", "kill all 4 5", 3, false],
+  ["kill leader 1 4", "pause leader 2 3", 3, false],
+  ["kill leader 1 4", "pause leader 2 3", 1, true],
+  ["kill leader 1 4", "disk all 2 6", 3, true],
+  ["disk all 1 6", "kill leader 2 3", 3, false],
+  ["partition leader 1 4", "pause leader 2 3", 3, false],
+] as const)
+  test(`${first} and ${second} on ${members} members are ${expected ? "" : "not "}in conflict`, () => {
+    assert.equal(areInConflict(placed(first), placed(second), members), expected);
+    assert.equal(areInConflict(placed(second), placed(first), members), expected);
+  });
