@@ -12,6 +12,7 @@ import { RunTally } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { Findings } from "./findings.ts";
 import { type CauseGroup, CauseGroups, type DiagnosedRun, KEPT_PER_GROUP } from "./groups.ts";
+import type { SweepProgress } from "./site-sweep.ts";
 
 interface HuntOptions {
   readonly plansMax: number;
@@ -65,6 +66,8 @@ export interface HuntResult {
    */
   readonly idle: readonly string[];
   readonly coverage: readonly Coverage[];
+  /** How far this hunt and the earlier ones have come through the lock sites. Absent if none is known. */
+  readonly sweeps?: readonly SweepProgress[];
   /** The evidence of all runs. */
   readonly runs: readonly SeriesRun[];
 }
@@ -96,7 +99,16 @@ export class HuntTally {
   get result(): HuntResult {
     const kinds = [...this.#kinds.values()].sort((a, b) => Number(b.isNew) - Number(a.isNew));
     const idle = [...this.#idleness].flatMap(([check, excess]) => (excess > 0 ? [check] : []));
-    return { ...this.#counts, groups: this.#groups.all, kinds, idle, coverage: this.#coverage, runs: this.#runs.runs };
+    const { sweeps } = this.#findings;
+    return {
+      ...this.#counts,
+      ...(sweeps.length > 0 && { sweeps }),
+      groups: this.#groups.all,
+      kinds,
+      idle,
+      coverage: this.#coverage,
+      runs: this.#runs.runs,
+    };
   }
 
   /** Whether the run has a cause or a doubt of which too few folders have been kept. */

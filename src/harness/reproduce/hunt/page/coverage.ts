@@ -1,4 +1,5 @@
 /** The sections of a hunt's page on what it exercised, and on what it never reached. */
+
 import { groupBy } from "../../../../base/group-by.ts";
 import { formatCount, plural } from "../../../model/format.ts";
 import { type Html, html } from "../../../report/document/html.ts";
@@ -6,6 +7,7 @@ import type { Block, ResultSection } from "../../../report/document/result.ts";
 import { dataTable } from "../../../report/document/table.ts";
 import type { Coverage, CoverageArea, Unreached } from "../../trials/coverage.ts";
 import type { TargetHuntResult } from "../hunt-target.ts";
+import type { SweepProgress } from "../site-sweep.ts";
 
 /** What verifies a kind of each area. */
 const VERIFIED: Readonly<Record<CoverageArea, string>> = {
@@ -32,7 +34,7 @@ export const COVERAGE_STYLE = `
 `;
 
 export function coverageSections(
-  { coverage, states }: TargetHuntResult,
+  { coverage, states, sweeps = [] }: TargetHuntResult,
   unreached: readonly Unreached[],
 ): readonly ResultSection[] {
   const exercised = [
@@ -42,7 +44,7 @@ export function coverageSections(
   ];
   return [
     { title: "Exercised", blocks: coverage.length === 0 ? ["No run has ended with a verdict."] : exercised },
-    { title: "Never reached", blocks: unreachedBlocks(unreached) },
+    { title: "Never reached", blocks: [...unreachedBlocks(unreached), ...sweeps.map(untriedSites)] },
   ];
 }
 
@@ -61,6 +63,11 @@ function stateList(states: readonly string[]): Html | null {
   if (states.length === 0) return null;
   return html`<details><summary>${plural(states.length, "state")} reached: whom the faults hit, and what they overlapped</summary>
 <ul class="states">${states.map((state) => html`<li>${state}</li>`)}</ul></details>`;
+}
+
+function untriedSites({ kind, tried, untried }: SweepProgress): Html {
+  return html`<details><summary>${kind} has yet to try ${formatCount(untried.length)} of ${plural(tried + untried.length, "known lock site")}</summary>
+<ul class="states">${untried.map((site) => html`<li>${site}</li>`)}</ul></details>`;
 }
 
 function unreachedBlocks(unreached: readonly Unreached[]): readonly Block[] {
