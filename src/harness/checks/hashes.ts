@@ -2,8 +2,8 @@
 
 import { Operations } from "../history/operations.ts";
 import { exemptMembers } from "../model/exempt.ts";
-import { plural } from "../model/format.ts";
-import { compactionOf, hashesDiverge } from "../model/hashes.ts";
+import { formatCount, plural } from "../model/format.ts";
+import { compactionOf, HASH_AUDIT_ENTRY, type HashAudit, hashesDiverge, readHashes } from "../model/hashes.ts";
 import { finalMembers } from "../model/membership.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { lacksWrites } from "../plan/checks.ts";
@@ -11,6 +11,12 @@ import { WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings, NO_QUORUM } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { rowsWhere } from "./rows.ts";
+
+/** A run with this many comparisons during the load cannot pass unless one of them was complete. */
+const AUDITS_MIN = 3;
+
+/** What the check has seen so far. `complete` counts among `audits`. */
+type Counts = Readonly<Record<"writes" | "readings" | "audits" | "complete", number>>;
 
 /**
  * Members that have applied the same log must hold the same data. Reads only detect divergence in the keys that they
@@ -28,26 +34,24 @@ export const HASHES: CheckKind = {
       : lacksWrites(plan),
   needsEvents: true,
   checksEpochs: true,
-  async observe(members) {
-    const revisions = Object.values(await members.revisions()).filter((revision) => revision !== null);
-    if (revisions.length === 0)
-      return { members: {}, text: "no member reported a revision at which to compare hashes" };
-    const revision = Math.min(...revisions);
-    const byMember = await members.hashes(revision);
-    const texts = Object.entries(byMember).map(([name, hash]) => `${name} ${hash ?? "no response"}`);
-    return { members: byMember, text: `hashes at revision ${revision}: ${texts.join("; ")}` };
+  async observe(cluster) {
+    const { members, text } = await readHashes(cluster);
+    return { members, text };
   },
-  check({ operations, events, header }, { epoch = WHOLE_HISTORY }) {
-    const earlier = (epoch.carried ?? { writes: 0, readings: 0 }) as Record<"writes" | "readings", number>;
+  check({ operations, events, header, custom = [] }, { epoch = WHOLE_HISTORY }) {
+    const earlier = (epoch.carried ?? { writes: 0, readings: 0, audits: 0, complete: 0 }) as Counts;
     const findings = new Findings();
     const all = Operations.of(operations);
     const writes = earlier.writes + rowsWhere(all.length, (row) => !all.isGet(row) && all.isOk(row)).length;
     const readings = events.filter((event) => event.kind === "observed").filter(({ check }) => check === HASHES.name);
-    epoch.carry({ writes, readings: readings.length });
+    const entries = custom.filter(({ name }) => name === HASH_AUDIT_ENTRY);
+    const audits = earlier.audits + entries.length;
+    const complete = earlier.complete + entries.filter(({ data }) => (data as HashAudit | null)?.isComplete).length;
+    epoch.carry({ writes, readings: readings.length, audits, complete } satisfies Counts);
     const last = readings.at(-1);
     if (last === undefined)
       return findings.result(HASHES, writes, "missing-data", "The run did not collect the members' hashes.");
-    // Includes hashes that a fault compared during the run: a divergence counts even if the members agree again later.
+    // Includes hashes that were compared during the run: a divergence counts even if the members agree again later.
     for (const { members, text, atNs } of readings.slice(earlier.readings))
       if (hashesDiverge(members)) findings.add(`members hold different data: ${text}`, [], atNs);
     if (findings.total > 0) return findings.result(HASHES, writes, "valid", "Members hold different data.");
@@ -68,7 +72,12 @@ export const HASHES: CheckKind = {
       );
     if (unresponsive.length > 0)
       return findings.result(HASHES, writes, "missing-data", `${unresponsive.join(", ")} did not report a hash.`);
+    const comparisons = `${plural(audits, "comparison")} during the load`;
+    if (audits >= AUDITS_MIN && complete === 0)
+      return findings.result(HASHES, writes, "missing-data", `None of ${comparisons} got comparable hashes.`);
+    const share = complete === audits ? "" : `the complete ${formatCount(complete)} of `;
+    const audited = audits === 0 ? "" : `, and in ${share}${comparisons}`;
     const scope = `${plural(members.length, "member")} after ${plural(writes, "acknowledged write")}`;
-    return findings.result(HASHES, writes, "valid", `Equal hashes on ${scope}.`);
+    return findings.result(HASHES, writes, "valid", `Equal hashes on ${scope}${audited}.`);
   },
 };

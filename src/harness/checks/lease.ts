@@ -127,7 +127,7 @@ export function checkLease(
     `${plural(expired, "lease")} expired, ${early === 0 ? "none" : formatCount(early)} of them early` +
     `${others === 0 ? "" : `; ${plural(others, "other violation")}`}` +
     `${forgotten === undefined ? "" : `; lease ${forgotten.lease} was alive, but too old to be checked`}.`;
-  const otherwise = forgotten !== undefined ? "checker-budget" : granted < planned ? "missing-data" : "valid";
+  const otherwise = forgotten !== undefined ? "history-released" : granted < planned ? "missing-data" : "valid";
   return { ...findings.result(LEASE, keepalives, otherwise, summary), ...tolerated.field() };
 }
 

@@ -130,7 +130,7 @@ export function checkLocks(
     isTooOld ? "a reported leader was too old to be checked" : "each to the first waiter",
   );
   return {
-    ...findings.result(LOCK, counts.line, isTooOld ? "checker-budget" : "valid", summary),
+    ...findings.result(LOCK, counts.line, isTooOld ? "history-released" : "valid", summary),
     ...tolerated.field(),
   };
 }

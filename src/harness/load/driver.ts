@@ -22,7 +22,7 @@ import { settingsOf } from "../plan/workloads.ts";
 import { type Calls, NO_LANE, type OutcomeCounts } from "./calls.ts";
 import { newCancellations } from "./cancel/canceller.ts";
 import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
-import { finalReadSource, finalReadsMaxMs, keysPerFinalRead } from "./final-reads.ts";
+import { finalReadSource, finalReadsMaxMs, keysPerFinalRead, keysPerPage } from "./final-reads.ts";
 import { readInitialRevision } from "./initial-revision.ts";
 import { Keys } from "./keys.ts";
 import { LoadError, type LoadMember, type WorkloadKind } from "./kind.ts";
@@ -32,6 +32,7 @@ import { runLanes } from "./loops.ts";
 import { Mix, type MixClient } from "./mix.ts";
 import { type PhaseRun, PhaseRunner } from "./phase-runner.ts";
 import { preloadKeys, preloadPace } from "./preload.ts";
+import { ReadBack } from "./read-back.ts";
 import { type ProbeResult, type ProbeSettings, probeRecovery } from "./recovery/probe.ts";
 import { Roster } from "./roster.ts";
 import { WHOLE } from "./schedule.ts";
@@ -374,6 +375,21 @@ export class LoadDriver {
       const lanes = plan.topology === undefined || perRead > 1 ? FINAL_LANES_PER_MEMBER : FINAL_LANES_BETWEEN_SITES;
       await runLanes(options, lanes * members.length, source, Number.POSITIVE_INFINITY);
       return 0;
+    });
+  }
+
+  /** Creates a reader of all keys, which uses connections of the mix and may run beside the phases. */
+  newReadBack(): ReadBack {
+    const { plan, profile } = this.#options;
+    return new ReadBack({
+      keys: this.#keys,
+      keysPerPage: () => (this.#hasLargeValues ? 1 : keysPerPage(plan.keys)),
+      profile,
+      workload: this.#workload,
+      recorder: this.recorder,
+      clients: () => this.#mix.lasting.filter((client) => client === this.#mix.clientOf(client.member)),
+      timeoutMs: Math.max(plan.clients.deadlineMs, FINAL_DEADLINE_NS / 1e6),
+      nowNs: this.#nowNs,
     });
   }
 

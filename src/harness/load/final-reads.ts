@@ -15,7 +15,12 @@ export function finalReadsMaxMs(keys: KeySpace, members: number): number {
 
 /** The number of keys in each final read: 1, except in a large preloaded data set. */
 export function keysPerFinalRead(keys: KeySpace): number {
-  return isBatched(keys) ? valuesIn(RANGE_BYTES, keys, RANGE_KEYS_MAX) : 1;
+  return isBatched(keys) ? keysPerPage(keys) : 1;
+}
+
+/** The number of keys in a range that reads them back. */
+export function keysPerPage(keys: KeySpace): number {
+  return valuesIn(RANGE_BYTES, keys, RANGE_KEYS_MAX);
 }
 
 /**

@@ -3,6 +3,33 @@
 /** Each member's HashKV result at one revision, as "HASH, COMPACTION"; null for a member that did not respond. */
 export type MemberHashes = Readonly<Record<string, string | null>>;
 
+/** The name of the custom entry for a comparison during the load that showed no divergence. */
+export const HASH_AUDIT_ENTRY = "faultline/hash-audit";
+
+export interface HashAudit {
+  /** Whether every responsive member returned a hash, and all had the same compact revision. */
+  readonly isComplete: boolean;
+}
+
+export interface HashedMembers {
+  revisions(): Promise<Readonly<Record<string, number | null>>>;
+  hashes(revision: number): Promise<MemberHashes>;
+}
+
+/** Asks for the hashes at the newest revision that all `responsive` members have, which also works under load. */
+export async function readHashes(
+  cluster: HashedMembers,
+): Promise<{ members: MemberHashes; text: string; responsive: readonly string[] }> {
+  const revisions = await cluster.revisions();
+  const responsive = Object.keys(revisions).filter((name) => revisions[name] !== null);
+  if (responsive.length === 0)
+    return { members: {}, text: "no member reported a revision at which to compare hashes", responsive };
+  const revision = Math.min(...responsive.map((name) => revisions[name] as number));
+  const members = await cluster.hashes(revision);
+  const texts = Object.entries(members).map(([name, hash]) => `${name} ${hash ?? "no response"}`);
+  return { members, text: `hashes at revision ${revision}: ${texts.join("; ")}`, responsive };
+}
+
 /**
  * The compaction part of a member's hash. Compaction does not change the revision, so members at the same revision may
  * briefly have different compact revisions, and then legitimately have different hashes.

@@ -87,7 +87,7 @@ test("lease: ended leases are forgotten, and one that is then seen alive prevent
   assertFlat(leaseRun(leases, 3000), 400);
   match(agreed(leaseRun(leases, 3000), resultOf, [700]).summary, /^3,000 leases granted, .* 3,000 leases expired/);
   const revived = leaseRun([...leases, leaseRecord("keepalive", 2000, 2000, 2, "5")], 3000);
-  equal(countsOf(inEpochs(revived, 700).verdict), "checker-budget");
+  equal(countsOf(inEpochs(revived, 700).verdict), "history-released");
 });
 
 function lockRecord(action: LockRecord["action"], lease: string, second: number, outcome = {}): LockRecord {
@@ -126,7 +126,10 @@ test("lock: old attempts are released, but a stale leader is still found, and a 
   const leader = { lease: "5", value: "v5", createRevision: 7, modRevision: 7 };
   const observed = lockRecord("observe", "", 800, { leader });
   equal(countsOf(inEpochs({ ...run, locks: [...locks, observed] }, 100).verdict), "invalid, stale leader 1");
-  equal(countsOf(inEpochs({ ...run, locks: [...locks, { ...observed, startNs: 0 }] }, 100).verdict), "checker-budget");
+  equal(
+    countsOf(inEpochs({ ...run, locks: [...locks, { ...observed, startNs: 0 }] }, 100).verdict),
+    "history-released",
+  );
 });
 
 function operation(second: number, request: OperationRecord["request"], response: object): OperationRecord {

@@ -32,7 +32,7 @@ export const WHOLE_HISTORY: Epoch = {
   carry() {},
 };
 
-/** @internal Whether this is the one epoch that judges what happened at `atNs`. */
+/** @internal Whether this is the one epoch that evaluates what happened at `atNs`. */
 export function settlesIn({ previousSettledNs, settledNs }: EpochTimes, atNs: number): boolean {
   return atNs >= previousSettledNs && atNs < settledNs;
 }

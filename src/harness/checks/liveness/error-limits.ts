@@ -49,8 +49,8 @@ export interface ShapeSum
   readonly worst: Pick<ErrorRate, "errors" | "reason">;
 }
 
-/** The error rates that have been judged so far. Only `excesses` includes windows, so no request counts twice. */
-export interface JudgedRates {
+/** The error rates that have been evaluated so far. Only `excesses` includes windows, so no request counts twice. */
+export interface EvaluatedRates {
   /** The worst first. */
   readonly excesses: readonly Excess[];
   readonly shapes: readonly ShapeSum[];
@@ -61,7 +61,7 @@ export interface JudgedRates {
   readonly delayed: readonly Span[];
 }
 
-const NONE_JUDGED: JudgedRates = {
+const NONE_EVALUATED: EvaluatedRates = {
   excesses: [],
   shapes: [],
   planned: { symptoms: [], count: 0 },
@@ -75,11 +75,11 @@ interface LimitContext extends Pick<ErrorContext, "disruptions" | "stalls" | "ep
 }
 
 /** Adds the windows and the gaps that settle in this epoch to those of the `earlier` ones. */
-export function judgeRates(
+export function evaluateRates(
   gaps: readonly Gap[],
   context: LimitContext,
-  earlier: JudgedRates = NONE_JUDGED,
-): JudgedRates {
+  earlier: EvaluatedRates = NONE_EVALUATED,
+): EvaluatedRates {
   const rates = gaps
     .filter((gap) => isClosed(gap, context.epoch.settledNs))
     .flatMap(gapRates)
@@ -103,8 +103,8 @@ export function judgeRates(
 /** Adds the gaps of these rates to those that were overloaded or delayed. */
 export function troubledSpans(
   rates: readonly ErrorRate[],
-  earlier: JudgedRates,
-): Pick<JudgedRates, "overloaded" | "delayed"> {
+  earlier: EvaluatedRates,
+): Pick<EvaluatedRates, "overloaded" | "delayed"> {
   const overloaded = rates.filter(
     ({ member, errors, overload, requests }) =>
       member === null && errors + overload >= Math.max(ERRORS_MIN, requests * ERROR_RATE_MAX),
@@ -153,7 +153,7 @@ function worstOf(excesses: readonly Excess[]): Excess[] {
 }
 
 /** A failure, or a doubt if stalls explain every excess; nothing if all rates were within their limits. */
-export function checkRates({ excesses: [worst, ...rest] }: JudgedRates, stalls: Stalls): Evidence[] {
+export function checkRates({ excesses: [worst, ...rest] }: EvaluatedRates, stalls: Stalls): Evidence[] {
   if (worst === undefined) return [];
   const others = rest.filter(({ isOfMember }) => !isOfMember || worst.isOfMember);
   const symptoms = [worst.text + worst.remark, ...others.map(({ text }) => text)];
@@ -190,7 +190,7 @@ function addSums(earlier: ShapeSum, later: ShapeSum): ShapeSum {
  * Prevents a pass if most of a shape's fault-free requests failed, even when the errors are too few to fail the run. A
  * hung store gets few requests from a closed loop, which sends the next one only after a timeout.
  */
-export function mostlyFailing({ shapes }: JudgedRates): Evidence[] {
+export function mostlyFailing({ shapes }: EvaluatedRates): Evidence[] {
   return shapes.flatMap((sum) => {
     const { workload, requests, suspect, suspectStarved, worst } = sum;
     if (suspect <= Math.max(requests / 2, workload === MIX ? 0 : STRAY_ERRORS_MAX)) return [];

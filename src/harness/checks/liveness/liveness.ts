@@ -21,8 +21,8 @@ import { type Disruptions, disruptionsOf } from "./disruptions.ts";
 import {
   checkRates,
   ERRORS_MIN,
-  type JudgedRates,
-  judgeRates,
+  type EvaluatedRates,
+  evaluateRates,
   mostlyFailing,
   type ShapeSum,
   troubledSpans,
@@ -33,7 +33,7 @@ import { type Duties, findWaits, type LivenessHistory } from "./overdue.ts";
 import { checkRecovery } from "./recovery.ts";
 import { Stalls } from "./stalls.ts";
 import { doubt, evidence, failure, oneLine, percent, tolerated } from "./texts.ts";
-import { judgeWaits, type Wait } from "./waits.ts";
+import { evaluateWaits, type Wait } from "./waits.ts";
 
 /** Number of election timeouts for which errors after a fault are not counted. The recovery probe follows. */
 export const RECOVERY_ELECTIONS = 10;
@@ -64,7 +64,7 @@ export interface LivenessOptions {
 /** What liveness carries from one epoch to the next. */
 interface LivenessState {
   readonly batches: readonly Batch[];
-  readonly rates: JudgedRates;
+  readonly rates: EvaluatedRates;
   readonly classes: readonly ClassTotal[];
   readonly drops: Drops;
   readonly duties: Duties;
@@ -155,12 +155,12 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
   };
   const gaps = countRequests(operations, account, carried?.batches ?? [], context);
   const open = gaps.filter((gap) => !isClosed(gap, epoch.settledNs));
-  const rates = judgeRates(gaps, context, carried?.rates);
+  const rates = evaluateRates(gaps, context, carried?.rates);
   const unhealthy = new SpanSet([...withoutDeadlines.spans.spans, ...elections]);
   const health = { unhealthy, clocks, graceNs: GRACE_NS + 2 * electionNs, epoch };
   const { waits, duties } = findWaits(run, health, carried?.duties);
   const excuses = { ...troubledSpans(open.flatMap(gapRates), rates), stalls };
-  const late = judgeWaits([...(carried?.waits ?? []), ...waits], health, excuses);
+  const late = evaluateWaits([...(carried?.waits ?? []), ...waits], health, excuses);
   const state: LivenessState = {
     batches: open.flatMap(({ batches }) => batches),
     rates,
@@ -185,7 +185,7 @@ function withProbe(inLoad: readonly Evidence[], inProbe: readonly Evidence[]): r
 }
 
 /** Counts the errors and delays that would fail the run if the plan did not provoke or allow them. */
-function plannedErrors({ planned, excesses }: JudgedRates, late: readonly string[]): Evidence[] {
+function plannedErrors({ planned, excesses }: EvaluatedRates, late: readonly string[]): Evidence[] {
   const delays = excesses.length === 0 ? late : [];
   return tolerated("planned-errors", [...planned.symptoms, ...delays], planned.count + delays.length);
 }

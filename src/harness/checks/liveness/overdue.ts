@@ -9,7 +9,7 @@ import { type Health, healthyParts, LEASE_EXPIRY, LOCK_HANDOVER, type Wait } fro
 
 /** Go etcd drops a progress request that finds a watcher unsynced, so only repeated ones must be answered. */
 const PROGRESS_REQUESTS_MIN = 3;
-/** A wait is judged after this many unanswered requests, and another begins. */
+/** A wait is evaluated after this many unanswered requests, and another begins. */
 const PROGRESS_REQUESTS_MAX = 10_000;
 /** How many leases, streams and waiters that seem to have ended are carried, in case that they show up again. */
 const ENDED_MAX = 1000;
@@ -17,7 +17,7 @@ const ENDED_MAX = 1000;
 export type LivenessHistory = Pick<RunHistory, "header" | "operations" | "events"> &
   Partial<Pick<RunHistory, "leases" | "locks" | "watchers" | "lists" | "calls" | "identities" | "custom">>;
 
-/** What the cluster may still owe its clients at the end of a segment. */
+/** What the cluster may still have to do at the end of a segment. */
 export interface Duties {
   readonly leases: readonly HeldLease[];
   readonly streams: readonly CarriedStream[];

@@ -5,7 +5,7 @@ import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { EpochTimes } from "../epochs/epoch.ts";
 import type { MemberClocks } from "../member-clocks.ts";
-import type { JudgedRates } from "./error-limits.ts";
+import type { EvaluatedRates } from "./error-limits.ts";
 import type { Stalls } from "./stalls.ts";
 import { failure } from "./texts.ts";
 
@@ -39,24 +39,24 @@ export function healthyParts({ unhealthy, clocks }: Health, span: Span, limitNs:
   return isLong(span) ? unhealthy.gapsIn(span).filter(isLong) : [];
 }
 
-interface JudgedWaits {
+interface EvaluatedWaits {
   /** A failure or a doubt if anything was overdue. */
   readonly evidence: readonly Evidence[];
   /** Describes what was overdue in an overloaded gap. */
   readonly whileOverloaded: readonly string[];
-  /** The waits to judge again in the next epoch, which knows more about the gap that is still open. */
+  /** The waits to evaluate again in the next epoch, which knows more about the gap that is still open. */
   readonly kept: readonly Wait[];
 }
 
 /**
- * Judges the settled waits. One that has gone on replaces its earlier entry in `found`. Deadlines start again after a
+ * Evaluates the settled waits. One that goes on replaces its earlier entry in `found`. Deadlines start again after a
  * gap with many errors, which have their own limit.
  */
-export function judgeWaits(
+export function evaluateWaits(
   found: readonly Wait[],
   health: Health,
-  excuses: Pick<JudgedRates, "overloaded" | "delayed"> & { readonly stalls: Stalls },
-): JudgedWaits {
+  excuses: Pick<EvaluatedRates, "overloaded" | "delayed"> & { readonly stalls: Stalls },
+): EvaluatedWaits {
   const { stalls } = excuses;
   const { settledNs } = health.epoch;
   const overloaded = new SpanSet(excuses.overloaded);
@@ -73,7 +73,7 @@ export function judgeWaits(
     return parts.find(isFailure) ?? parts[0];
   };
   const waits = [...new Map(found.map((wait) => [`${wait.startNs} ${wait.what}`, wait])).values()];
-  const judged = waits
+  const evaluated = waits
     .filter(({ endNs }) => endNs < settledNs)
     .map((wait) => {
       const part = overduePart(wait, withOverload);
@@ -81,15 +81,15 @@ export function judgeWaits(
       return { wait, part, dueNs: startNs + limitNs, fails: part !== undefined && isFailure(part) };
     })
     .sort((a, b) => Number(b.fails) - Number(a.fails) || Number(!a.part) - Number(!b.part) || a.dueNs - b.dueNs);
-  const symptoms = judged.flatMap(({ part }) => part ?? []).map(textOf);
-  const [first] = judged;
+  const symptoms = evaluated.flatMap(({ part }) => part ?? []).map(textOf);
+  const [first] = evaluated;
   return {
     evidence: first?.part ? [{ ...failure(symptoms, first.fails ? null : stalls.excuse), stuck: first.part.duty }] : [],
-    whileOverloaded: judged
+    whileOverloaded: evaluated
       .flatMap(({ wait }) => overduePart(wait, health) ?? [])
       .filter(({ startNs, endNs }) => overloaded.touches(startNs, endNs))
       .map(textOf),
-    kept: [...judged.slice(0, KEPT_MAX).map(({ wait }) => wait), ...waits.filter(({ endNs }) => endNs >= settledNs)],
+    kept: [...evaluated.slice(0, KEPT_MAX).map(({ wait }) => wait), ...waits.filter(({ endNs }) => endNs >= settledNs)],
   };
 }
 

@@ -27,9 +27,11 @@ import { formatCount, formatDuration, formatRate } from "../../model/format.ts";
 import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import type { Registry } from "../../registry.ts";
+import { epochsOf } from "../epochs/mode.ts";
 import type { Progress } from "../hooks.ts";
 import type { Journal } from "../journal.ts";
 import { AppObserver } from "./app-observer.ts";
+import { runAudits } from "./audits.ts";
 import type { DegradationContext } from "./degradation.ts";
 import { HostMeter, type HostReadings } from "./host-meter.ts";
 import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
@@ -38,6 +40,7 @@ import { ServerMeter, type ServerReadings } from "./server-meter.ts";
 import { lateWrites, settle } from "./settle.ts";
 
 const STATUS_INTERVAL_MS = 200;
+const EPOCHS_PER_AUDIT = 2;
 
 export interface LoadContext {
   readonly plan: Plan;
@@ -164,7 +167,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     context.opened?.(opened, live, () => ({ ...meter.readings(), ...host.readings(opened.workerStarvation) }));
     if (plan.keys.preload === true) await preload(context, opened, live);
     display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
-    const realTimeNs = await runPhases(context, opened, controller, observer, runs);
+    const realTimeNs = await runPhases(context, opened, controller, observer, live, runs);
     await driver.finish();
     const appRecords = await afterLoad(context, driver, observer, runs);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
@@ -200,12 +203,42 @@ async function preload(context: LoadContext, driver: LoadDriver, live: LiveMeter
   await context.preloaded?.();
 }
 
+/** Audits the cluster from now on if the run is checked in epochs. Returns the function that ends that. */
+function startAudits(
+  { plan, registry, cluster, journal, signal }: LoadContext,
+  driver: LoadDriver,
+  live: LiveMeter,
+): () => Promise<void> {
+  const epochs = epochsOf(plan, registry);
+  if (epochs === null) return async () => {};
+  const { record, nowNs } = journal;
+  const ended = new AbortController();
+  const options = {
+    everyMs: EPOCHS_PER_AUDIT * epochs.everyMs,
+    cluster: plan.checks.includes("hashes") ? cluster : null,
+    readBack: plan.checks.includes("linearizable") ? driver.newReadBack() : null,
+    isFaultActive: () => live.faults.size > 0,
+    record,
+    recordCustom: driver.recordCustom,
+    clock: nodeClock,
+    nowNs,
+  };
+  const audits = runAudits(options, AbortSignal.any([signal, ended.signal])).catch((error: Error) =>
+    record({ atNs: nowNs(), kind: "harness-broke", reason: `an audit failed: ${error.message}` }),
+  );
+  return async () => {
+    ended.abort();
+    await audits;
+  };
+}
+
 /** Runs the phases with their faults and adds them to `runs`. Resolves with the time at real-time priority, in ns. */
 async function runPhases(
   context: LoadContext,
   driver: LoadDriver,
   controller: FaultController | null,
   observer: AppObserver | undefined,
+  live: LiveMeter,
   runs: PhaseRun[],
 ): Promise<number> {
   if (hasFailedPreload(context.journal.events)) return 0;
@@ -214,6 +247,7 @@ async function runPhases(
   await observer?.start();
   // With workers, this thread does not send the operation mix.
   const priority = new GeneratorPriority(nodeClock, (plan.clients.workers ?? 1) === 1 ? hostScheduler() : null);
+  const endAudits = startAudits(context, driver, live);
   try {
     for (const group of phaseGroups(plan.phases)) {
       if (signal.aborted || driver.hasCrashed) break;
@@ -226,7 +260,7 @@ async function runPhases(
       else await controller.runPhase(phase, planned, signal, load);
     }
   } finally {
-    await priority.stop();
+    await Promise.all([priority.stop(), endAudits()]);
   }
   return priority.realTimeNs;
 }

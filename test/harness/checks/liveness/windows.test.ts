@@ -91,7 +91,7 @@ test("a window of three minutes may have 5 % of errors and no more, and each req
   match(livenessOf({ puts: between(895, 905, REFUSED) }), /^liveness: .*\(1,000 of 18,000, limit 5 %\)/);
 });
 
-test("a shape that is too rare for any window is judged over its gap", () => {
+test("a shape that is too rare for any window is evaluated over its gap", () => {
   const puts = (second: number) => second % 100 === 90 && { ...REFUSED, shape: "compaction", count: 1 };
   match(livenessOf({ puts }), /^liveness: .*compaction requests .*\(30 of 30,/);
 });

@@ -1,0 +1,74 @@
+/**
+ * Compares the members' hashes and reads the keys back at regular times of a long run. At its end, the load and the
+ * compactions would long have erased what a member lost or corrupted hours before.
+ */
+import type { Clock } from "../../../env/clock.ts";
+import { Pauses } from "../../load/pause.ts";
+import type { ReadBack } from "../../load/read-back.ts";
+import type { RunEvent } from "../../model/events.ts";
+import {
+  compactionOf,
+  HASH_AUDIT_ENTRY,
+  type HashAudit,
+  type HashedMembers,
+  hashesDiverge,
+  readHashes,
+} from "../../model/hashes.ts";
+import type { RecordCustom } from "../../model/history.ts";
+
+const POLL_MS = 250;
+/** A compaction that overtakes a comparison leaves hashes missing or incomparable, so it is tried this often. */
+const HASH_ATTEMPTS = 5;
+
+interface AuditOptions {
+  readonly everyMs: number;
+  /** Null if the plan does not check hashes. */
+  readonly cluster: HashedMembers | null;
+  /** Null if the plan does not check reads. */
+  readonly readBack: Pick<ReadBack, "round"> | null;
+  readonly isFaultActive: () => boolean;
+  readonly record: (event: RunEvent) => void;
+  readonly recordCustom: RecordCustom;
+  readonly clock: Clock;
+  readonly nowNs: () => number;
+}
+
+/** Audits the cluster until `ended` aborts, and resolves after the last request. A fault postpones an audit. */
+export async function runAudits(options: AuditOptions, ended: AbortSignal): Promise<void> {
+  const { everyMs, cluster, readBack, isFaultActive, clock } = options;
+  const pauses = new Pauses(clock, ended);
+  const mayAudit = (): boolean => !pauses.over && !isFaultActive();
+  let hasDiverged = false;
+  while (!pauses.over) {
+    await pauses.wait(everyMs);
+    while (!pauses.over && isFaultActive()) await pauses.wait(POLL_MS);
+    // The reads come first: a member serves them only once it has caught up after a fault.
+    await readBack?.round(mayAudit);
+    // Members that have diverged mostly stay so, and one event proves it.
+    if (cluster !== null && !hasDiverged) hasDiverged = await auditHashes(cluster, options, pauses, mayAudit);
+  }
+}
+
+/** Records whether the hashes could be compared, and resolves with whether they differ. */
+async function auditHashes(
+  cluster: HashedMembers,
+  { record, recordCustom, nowNs }: AuditOptions,
+  pauses: Pauses,
+  mayAudit: () => boolean,
+): Promise<boolean> {
+  for (let attempt = 1; mayAudit(); attempt++) {
+    const { members, text, responsive } = await readHashes(cluster);
+    if (hashesDiverge(members)) {
+      record({ atNs: nowNs(), kind: "observed", check: "hashes", members, text });
+      return true;
+    }
+    const hashes = responsive.flatMap((name) => members[name] ?? []);
+    const isComplete = hashes.length === responsive.length && new Set(hashes.map(compactionOf)).size === 1;
+    if (isComplete || attempt === HASH_ATTEMPTS) {
+      recordCustom(HASH_AUDIT_ENTRY, { isComplete } satisfies HashAudit);
+      break;
+    }
+    await pauses.wait(POLL_MS);
+  }
+  return false;
+}
