@@ -1,7 +1,6 @@
 /** Tells how far the store was compacted at each time: by the history's requests, and by what it does not record. */
 
 import { partitionPoint } from "../../../base/partition-point.ts";
-import { faultSpans } from "../../model/fault-spans.ts";
 import type { CompactionRecord } from "../../model/history.ts";
 import { declares } from "../../model/store-traits.ts";
 import type { Gaps } from "../gaps/gaps.ts";
@@ -61,7 +60,10 @@ export class Compactions {
     this.#byRevision = new Map(acknowledged.toReversed().map((one) => [one.revision, one]));
     const { header, events } = history.recorded;
     this.healed = unrecorded.faults.map((fault) => {
-      const atNs = faultSpans(events).findLast(({ name }) => name === fault)?.toNs ?? Number.POSITIVE_INFINITY;
+      const last = events.findLast(
+        (event) => (event.kind === "fault-healed" || event.kind === "fault-injected") && event.fault === fault,
+      );
+      const atNs = last?.kind === "fault-healed" ? last.atNs : Number.POSITIVE_INFINITY;
       return history.past?.healed.find((end) => end.atNs === atNs) ?? { atNs, revision: clock.revisionAfter(atNs) };
     });
     this.#unrecordedUntil = Math.max(

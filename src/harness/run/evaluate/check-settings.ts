@@ -28,11 +28,14 @@ interface Measured extends Pick<LivenessOptions, "starvation" | "cpuSaturation" 
 export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measured): CheckSettings {
   const { events, durationNs, starvation, cpuSaturation, account, dbBytes } = measured;
   const { windows, intervals } = new Periods(plan.phases, events, durationNs);
+  const compacting = compactingFaults(plan, registry);
+  // A repeating fault may compact again before its injection is recorded, and an epoch may end in between.
+  const compactsAgain = plan.faults.some(({ name, everyMs }) => everyMs !== undefined && compacting.includes(name));
   return {
     checks: plan.checks,
     leases: settingsOf(plan, LEASES)?.count ?? 0,
-    hasUnrecordedCompactions: "--auto-compaction-retention" in memberFlags(plan, registry),
-    compactingFaults: compactingFaults(plan, registry),
+    hasUnrecordedCompactions: compactsAgain || "--auto-compaction-retention" in memberFlags(plan, registry),
+    compactingFaults: compacting,
     isShared: sharesStore(plan),
     idlePhases: plan.phases.filter(isIdle).map(({ name }) => name),
     windows,

@@ -6,6 +6,7 @@ import { readTables } from "../../../../src/harness/run/evaluate/read-tables.ts"
 import { FAMILIES, type Family } from "../proof/cases.ts";
 import { recordsOf } from "../proof/compare.ts";
 import { mutateField } from "../proof/corrupt.ts";
+import { generate } from "../proof/generate.ts";
 import type { SmallHistory } from "../proof/records.ts";
 import { simulate } from "../simulated.ts";
 import { allRecords, type Case, historyOfRecords } from "./equivalence.ts";
@@ -16,6 +17,7 @@ export const TINY_MARGINS: Margins = { lateNs: 0, inFlightNs: 5e6, recentNs: 0 }
 export const GENERATED: Readonly<Record<string, (seed: number) => Case>> = {
   histories: (seed) => smallCase("histories", seed),
   mutations: (seed) => smallCase("mutations", seed),
+  calls: callsCase,
   watched: (seed) => simulatedCase(seed, 3),
   unwatched: (seed) => simulatedCase(seed, 0),
 };
@@ -23,6 +25,14 @@ export const GENERATED: Readonly<Record<string, (seed: number) => Case>> = {
 /** A few requests of every kind, with an epoch for almost each. */
 function smallCase(family: Family, seed: number): Case {
   return { history: recordsOf(FAMILIES[family](seed).history), epochs: 12, margins: TINY_MARGINS };
+}
+
+/** Enough transactions and leases to archive some. With an odd seed, one field of one response is changed. */
+function callsCase(seed: number): Case {
+  const prng = new Prng(seed);
+  const right = generate(prng, 50);
+  const changed = seed % 2 === 1 ? mutateField(prng, right)?.history : undefined;
+  return { history: recordsOf(changed ?? right), epochs: 10, margins: TINY_MARGINS, options: { steps: 20_000 } };
 }
 
 /** Enough operations and compactions to raise the floor. With an odd seed, one field of one response is changed. */

@@ -48,9 +48,9 @@ interface Envelope {
   readonly endNs: number;
 }
 
-/** A history of 2 to 10 requests, besides the lease grants, and up to two watches. */
-export function generate(prng: Prng): SmallHistory {
-  return new Generator(prng).run();
+/** A history of `length` requests (default: 2 to 10), besides the lease grants, and up to two watches. */
+export function generate(prng: Prng, length?: number): SmallHistory {
+  return new Generator(prng).run(length);
 }
 
 class Generator {
@@ -70,12 +70,12 @@ class Generator {
     this.#states = [this.#leases.reduce(grant, EMPTY_STORE)];
   }
 
-  run(): SmallHistory {
+  run(length?: number): SmallHistory {
     const prng = this.#prng;
     const outcome = { kind: "ok", ttlSeconds: TTL_SECONDS } as const;
     for (const lease of this.#leases)
       this.#records.push({ type: "lease", lease, action: "grant", member: "n1", startNs: 0, endNs: TICK_NS, outcome });
-    const requests = Math.min(10, 2 + prng.below(12));
+    const requests = length ?? Math.min(10, 2 + prng.below(12));
     const ticks = requests * prng.pick([1, 2, 4]);
     const timeouts = prng.pick([0, 15, 30, 30, 55]);
     const operationsOnly = chance(prng, 20);
