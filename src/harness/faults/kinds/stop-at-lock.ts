@@ -26,23 +26,21 @@ interface Settings {
   readonly visit: number;
 }
 
-const settings: z.ZodType<Settings> = z
-  .strictObject({
-    member: oneMember,
-    site: lockSite.describe("Default: a random site, preferably one that the member has rarely visited.").optional(),
-    prefer: lockSites
-      .describe("The sites to wait for before a random one will do.")
-      .optional()
-      .meta({ "x-random": false }),
-    visit: z
-      .int()
-      .min(1)
-      .max(1_000_000)
-      .default(1)
-      .describe("The visit of the site at which the fault acts.")
-      .meta({ examples: [1, 2, 5] }),
-  })
-  .refine(({ site, prefer }) => site === undefined || prefer === undefined, "give either site or prefer, not both");
+const settings: z.ZodType<Settings> = z.strictObject({
+  member: oneMember,
+  site: lockSite.describe("Default: a random site, preferably one that the member has rarely visited.").optional(),
+  prefer: lockSites
+    .describe("Without `site`: the sites to wait for before a random one will do.")
+    .optional()
+    .meta({ "x-random": false }),
+  visit: z
+    .int()
+    .min(1)
+    .max(1_000_000)
+    .default(1)
+    .describe("The visit of the site at which the fault acts.")
+    .meta({ examples: [1, 2, 5] }),
+});
 
 const SHARED: Omit<FaultKind<Settings>, "name" | "description" | "inject"> = {
   settings,
