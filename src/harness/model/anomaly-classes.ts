@@ -68,3 +68,21 @@ export const ANOMALY_CLASSES = [
 ] as const;
 
 export type AnomalyClass = (typeof ANOMALY_CLASSES)[number];
+
+/** The classes which show that a store's contents or revision are wrong, after which any response can be. */
+export const WRONG_STATE_CLASSES: readonly AnomalyClass[] = [
+  "diverged members",
+  "duplicate revision",
+  "duplicate write",
+  "failed write applied",
+  "future read",
+  "future revision",
+  "lost write",
+  "non-atomic transaction",
+  "phantom write",
+  "unexplained revision",
+  "wrong comparison",
+  "wrong event",
+  "wrong metadata",
+  "wrong value",
+];

@@ -4,7 +4,7 @@
  * Go etcd, and in no other store.
  */
 
-import type { AnomalyClass } from "./anomaly-classes.ts";
+import { type AnomalyClass, WRONG_STATE_CLASSES } from "./anomaly-classes.ts";
 
 /** What a target declares so that hunts draw it rarely or never: the `trigger` of a bug, or a limit of its design. */
 export type KnownIssue =
@@ -60,7 +60,7 @@ function classesOf(check: string, ...classes: readonly (AnomalyClass | null)[]):
 /** A member with wrong contents or a wrong revision shows in whichever response touches them first. */
 const WRONG_STATE: readonly ListedSymptom[] = [
   ...[...READ_CHECKS, "hashes"].map((check) => ({ check })),
-  ...classesOf("watch", "wrong event", "future revision", "wrong prev_kv", "wrong cancellation"),
+  ...classesOf("watch", ...WRONG_STATE_CLASSES, "wrong prev_kv", "wrong cancellation"),
   ...classesOf("watch", "missed event", "stalled watch"),
 ];
 
@@ -136,7 +136,7 @@ export const BUGS: readonly Bug[] = [
     id: "15247",
     summary: "A paused leader resumes, considers live leases expired, and revokes them.",
     fixedIn: [],
-    symptoms: ["lease", ...READ_CHECKS].flatMap((check) => classesOf(check, "premature expiry")),
+    symptoms: ["lease", "watch", ...READ_CHECKS].flatMap((check) => classesOf(check, "premature expiry")),
     consequences: [
       ...["watch", ...READ_CHECKS].flatMap((check) => classesOf(check, null)),
       ...classesOf("lock", "two lock holders", "two leaders"),

@@ -2,7 +2,7 @@
  * The rules that hold for any store and any bug: which symptoms follow from an earlier one, and what a cause is called.
  * A name has only what one bug repeats from run to run, so it leaves out the request that happened to notice it.
  */
-import type { AnomalyClass } from "../../model/anomaly-classes.ts";
+import { type AnomalyClass, WRONG_STATE_CLASSES } from "../../model/anomaly-classes.ts";
 import { duration } from "../../plan/duration.ts";
 import { failureText, type Violation } from "../trials/failure.ts";
 import type { RunFacts } from "./facts.ts";
@@ -19,23 +19,7 @@ type Family =
 
 /** The classes of anomaly that one defect causes interchangeably. Each other class is a family of its own. */
 const FAMILIES: Readonly<Record<Family, readonly AnomalyClass[]>> = {
-  /** The store's contents or revision are wrong, after which any response can be. */
-  "wrong state": [
-    "diverged members",
-    "duplicate revision",
-    "duplicate write",
-    "failed write applied",
-    "future read",
-    "future revision",
-    "lost write",
-    "non-atomic transaction",
-    "phantom write",
-    "unexplained revision",
-    "wrong comparison",
-    "wrong event",
-    "wrong metadata",
-    "wrong value",
-  ],
+  "wrong state": WRONG_STATE_CLASSES,
   "stale read": ["stale read", "missing key", "non-monotonic read"],
   "premature expiry": ["premature expiry"],
   "progress notification out of order": ["premature progress notification", "stale progress notification"],

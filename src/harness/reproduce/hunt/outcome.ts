@@ -81,9 +81,10 @@ function evidenceOfGroup(group: CauseGroup, plans: number, facts: HuntFacts): re
     summary,
     details: [
       ...reproductionOf(group, facts),
-      ...(match === null ? [] : [`evidence ${match.evidence}`, `plan     ${match.plans.join(", ")}`]),
       ...(text === "" ? [] : [`earliest ${text}`]),
       ...symptomLines(symptoms, group),
+      // Markdown shortens the details, but keeps the last.
+      ...(match === null ? [] : [`plan     ${match.plans.join(", ")}`, `evidence ${match.evidence}`]),
     ],
   });
   const summary = `${match === null ? cause : matchText(match)}: ${rateText(group, plans)}`;

@@ -173,6 +173,15 @@ test("an early expiry is not 15247 after a follower's pause, before the leader r
     assert.deepEqual(causesOf(parts, "3.7.5"), ["premature expiry"]);
 });
 
+test("a bug of the store is named even if a watch is the first to show it", () => {
+  assert.deepEqual(causesOf([REJECTED, found(3, "watch/failed write applied/Reliable"), LOST], "3.5.4"), [
+    "etcd 18667",
+  ]);
+  assert.deepEqual(causesOf([...pause(1), found(5, "watch/premature expiry/Reliable"), EXPIRED], "3.7.5"), [
+    "etcd 15247",
+  ]);
+});
+
 test("two bugs in one run stay apart, and two equally likely ones give no name", () => {
   const divergence = [REJECTED, found(3, "linearizable/lost write")];
   assert.deepEqual(causesOf([...divergence, COMPACTED, MISSED_AT_START], "3.5.4"), ["etcd 18667", "etcd 18089"]);
