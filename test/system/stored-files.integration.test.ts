@@ -195,7 +195,11 @@ test("a run folder cannot make report, pack or check leave it", async () => {
   const absent = Object.values(RUN_FILES).filter(
     (name) => name.includes(".json") && !fs.existsSync(join(folder, name)),
   );
-  assert.deepEqual(absent, [RUN_FILES.unfinished, RUN_FILES.redactions], "each other format needs a test below");
+  assert.deepEqual(
+    absent,
+    [RUN_FILES.unfinished, RUN_FILES.epochResults, RUN_FILES.redactions],
+    "each other format needs a test below",
+  );
   const fields = await tryEveryChange(folder, commands);
   assert.ok(fields > 100, `only ${fields} fields`);
 });
@@ -206,6 +210,17 @@ test("a killed run cannot make report, pack or check leave its folder", async ()
   // As on the command line, each reader gets only a run that has been given a verdict.
   const commands = Object.fromEntries(readers.map(([name, read]) => [name, () => concludeIfKilled(folder).then(read)]));
   const fields = await tryEveryChange(folder, commands, [RUN_FILES.unfinished]);
+  assert.ok(fields > 20, `only ${fields} fields`);
+});
+
+test("a run in epochs cannot make pack or check leave its folder", async () => {
+  const folder = join(fs.mkdtempSync(join(root, "reports-")), "run");
+  fs.cpSync("test/harness/run/epochs/stored-run", folder, { recursive: true });
+  // Only the results of deleted epochs are used.
+  for (const epoch of ["000002", "000003", "000004"]) fs.rmSync(join(folder, "epochs", epoch), { recursive: true });
+  const { check, pack } = readersOfRun(folder);
+  const paths = [RUN_FILES.epochResults, "epochs", "epochs/000001", "epochs/000001/epoch.json"];
+  const fields = await tryEveryChange(folder, { check, pack } as Commands, paths);
   assert.ok(fields > 20, `only ${fields} fields`);
 });
 

@@ -209,8 +209,8 @@ class Run {
       return;
     }
     const { everyMs, keepMegabytes } = epochs;
-    journal.note(`checking in epochs of ${everyMs / 1000} s; ${RUN_FILES.report} is refreshed during the run`);
-    this.#checker = new CheckerThread({ folder, header, keepMegabytes });
+    journal.note(`checking in epochs of ${everyMs / 1000} s`);
+    this.#checker = new CheckerThread({ folder, header, keepMegabytes, noPage: this.#options.noPage });
     this.#epochs = new LiveEpochs({
       folder,
       plan,

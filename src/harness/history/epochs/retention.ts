@@ -25,9 +25,9 @@ export class EpochRetention {
   }
 
   /**
-   * Adds the epoch that has just been checked, and returns the epochs to delete. `findingNs` is the time of its earliest
-   * finding, which may lie in an earlier epoch, or null. A finding keeps the epochs from there to here, and one more on
-   * each side.
+   * Adds the epoch that has just been checked, and returns the epochs to delete. `findingNs` is the time of its
+   * earliest finding, which may lie in an earlier epoch, or null. A finding keeps the epochs from there to here, and
+   * one more on each side.
    */
   add({ epoch, untilNs }: EpochSpan, bytes: number, findingNs: number | null): readonly number[] {
     this.#kept.push({ epoch, untilNs, bytes, finding: this.#lastFinding === epoch - 1 ? this.#lastFinding : null });

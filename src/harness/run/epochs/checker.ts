@@ -27,7 +27,7 @@ const MEBIBYTE = 2 ** 20;
 /** The limit on the carry as JSON. It must stay well below the 512 MiB that a string can hold. */
 const CARRY_MAX_MEBIBYTES = 256;
 const REFRESH_EVERY_NS = 60e9;
-/** A liveness failure has no single time. It is judged in windows of a few minutes. */
+/** A liveness failure has no single time. Errors are counted in windows of a few minutes. */
 const LIVENESS_REACH_NS = 300e9;
 const GOES_ON = { cause: "no-result", text: "the run has not ended" } as const;
 
@@ -35,6 +35,8 @@ export interface CheckerSetup {
   readonly folder: string;
   readonly header: HistoryHeader;
   readonly keepMegabytes: number;
+  /** Refreshes the metrics, but writes no report. Default: false. */
+  readonly noPage?: boolean | undefined;
 }
 
 export interface EpochJob extends EpochInput {
@@ -128,6 +130,7 @@ export class EpochChecker {
     writeEvents(folder, events);
     writeSamples(folder, samples);
     writeServer(folder, measurements.server);
+    if (this.#setup.noPage) return;
     addSecrets(secrets);
     const { writeInterimReport } = await import("../../report/run/write.ts");
     writeInterimReport(folder, verdict);

@@ -27,7 +27,7 @@ import type { CheckerThread } from "./thread.ts";
 const TICK_MS = 250;
 /** Unchecked epochs wait on disk, outside the budget. */
 const BACKLOG_MAX_MINUTES = 10;
-/** An epoch stores the stalls of this long before it, which covers what the checks have not yet judged. */
+/** An epoch stores the stalls of this long before it, which covers what the checks have not yet decided. */
 const STALL_REACH_NS = 15 * 60e9;
 const STOP_REASONS = { violation: "a check found a violation", threshold: "a threshold can no longer be met" } as const;
 

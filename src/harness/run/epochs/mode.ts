@@ -64,8 +64,7 @@ function whyStateGrows(plan: Plan, registry: Registry): string | null {
   );
   if (!writes && workloads.length === 0) return null;
   if (isExternal(plan.target)) return "an external cluster has other clients, whose compactions are not recorded";
-  if (traitsOf(plan.target).deviations.includes("own-compaction"))
-    return "the store decides by itself what it compacts";
+  if (traitsOf(plan.target).deviations.includes("own-compaction")) return "the store compacts on its own schedule";
   return workloads.some(({ compacts }) => compacts) ? null : "no workload compacts; add `compactions: { every: 1m }`";
 }
 

@@ -1,11 +1,16 @@
 /** The recorder gives the same records in epochs as whole, and frees them. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HistoryCursor } from "../../../../src/harness/history/cursor.ts";
+import { Lines } from "../../../../src/harness/history/lines.ts";
 import { IntColumn } from "../../../../src/harness/history/numbers.ts";
 import { Recorder } from "../../../../src/harness/history/recorder.ts";
 import { Merger } from "../../../../src/harness/history/relay/merger.ts";
 import { RelayedLog } from "../../../../src/harness/history/relay/relayed-log.ts";
+import { LiveMeter } from "../../../../src/harness/metrics/live.ts";
+import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
+import { lastWrites } from "../../../../src/harness/run/observe/written-keys.ts";
 
 const NAMES = { members: ["n1"], clients: [0], watchers: [0], phases: ["load"], keyText: String };
 
@@ -68,4 +73,24 @@ test("a column keeps its later rows when earlier ones are released, also beyond 
     column.release(row);
     assert.deepEqual([column.get(row - 5000), column.get(row), column.get(row + 5000)], [0, 1, 5001]);
   }
+});
+
+test("the progress line and the recovery probe read only the operations that are still held", () => {
+  const recorder = new Recorder(NAMES);
+  const { operations } = recorder;
+  const cursor = new HistoryCursor(recorder);
+  const put = OPERATION_CLASSES.indexOf("put");
+  for (let ns = 0; ns < 110_000; ns++)
+    recorder.completePut(recorder.begin(0, 0, put, Number(ns >= 10_000), ns, ns), ns, ns + 2);
+  cursor.endEpochAt(110_000);
+  for (const lines = new Lines(); cursor.appendTo(lines); ) lines.take();
+  recorder.release(cursor.nextEpoch());
+  const meter = new LiveMeter();
+  meter.update(operations, 0);
+  assert.deepEqual([meter.requests[0]?.outcomes.ok, meter.inFlight], [100_000, 0]);
+  assert.deepEqual(
+    lastWrites(operations, 5, () => true),
+    [{ key: "1", shape: "put", member: "n1" }],
+  );
+  assert.equal(recorder.begin(0, 0, put, 0, 110_000, 110_000), 110_000);
 });

@@ -1,6 +1,6 @@
 /** A run in epochs on a manual clock and a scripted store: what it announces, when it ends, and what it leaves. */
 import assert from "node:assert/strict";
-import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -15,7 +15,12 @@ import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { readEvidence } from "../../../../src/harness/report/run/evidence.ts";
 import { writeReport } from "../../../../src/harness/report/run/write.ts";
-import { EpochChecker, type EpochJob, type RunSoFar } from "../../../../src/harness/run/epochs/checker.ts";
+import {
+  type CheckerSetup,
+  EpochChecker,
+  type EpochJob,
+  type RunSoFar,
+} from "../../../../src/harness/run/epochs/checker.ts";
 import { LiveEpochs } from "../../../../src/harness/run/epochs/live.ts";
 import { checkPath } from "../../../../src/harness/run/evaluate/check-path.ts";
 import { concludeIfKilled } from "../../../../src/harness/run/evaluate/killed-run.ts";
@@ -62,7 +67,7 @@ class ScriptedRun {
   #checking: Promise<unknown> = Promise.resolve();
   #epochs = 0;
 
-  constructor(t: TestContext, more: object = {}, keepMegabytes = 1) {
+  constructor(t: TestContext, more: object = {}, setup: Partial<CheckerSetup> = {}) {
     const { journal } = this;
     const folder = temporaryDirectory(t);
     const plan = parsePlan(JSON.stringify({ ...PLAN, ...more }), "plan", () => 1, BUILT_IN);
@@ -70,7 +75,7 @@ class ScriptedRun {
     writePlan(folder, plan);
     Object.assign(journal, { nowNs: () => this.nowMs * 1e6 });
     journal.record({ atNs: 0, kind: "phase-started", phase: "steady" });
-    const checker = new EpochChecker({ folder, header: HEADER, keepMegabytes });
+    const checker = new EpochChecker({ folder, header: HEADER, keepMegabytes: 1, noPage: true, ...setup });
     this.check = (job) => {
       const checking = checker.check(structuredClone(job));
       this.#checking = checking;
@@ -141,7 +146,7 @@ class ScriptedRun {
 }
 
 test("a violation is announced once during the run, and check, report and pack find it again", async (t) => {
-  const run = new ScriptedRun(t);
+  const run = new ScriptedRun(t, {}, { noPage: false });
   await run.play("good", "good", "good", "stale", "good", "good", "good");
   const announced = run.lines.flatMap((line) => /FAIL in epoch (\d): Consistency violation/.exec(line)?.[1] ?? []);
   assert.deepEqual([announced.length, run.ending], [1, ""]);
@@ -166,7 +171,7 @@ test("a violation is announced once during the run, and check, report and pack f
 });
 
 test("epochs beyond the disk budget are deleted", async (t) => {
-  const run = new ScriptedRun(t, {}, 0);
+  const run = new ScriptedRun(t, {}, { keepMegabytes: 0 });
   await run.play("good", "good");
   await run.finish();
   assert.deepEqual(keptEpochs(run.folder), []);
@@ -241,4 +246,14 @@ test("a write error ends the run, and hides no finding", async (t) => {
   assert.match(run.ending, /^limit: cannot write/);
   assert.equal((await run.finish()).exitCode, 2);
   assert.equal((await check(run.folder)).exitCode, 2);
+});
+
+test("a stored run of history version 2 has its finding, from its records and from its results alone", async (t) => {
+  const folder = temporaryDirectory(t);
+  cpSync("test/harness/run/epochs/stored-run", folder, { recursive: true });
+  const findings = async () =>
+    (await check(folder)).checks.flatMap((result) => result.findings.map((finding) => [finding.class, finding.count]));
+  assert.deepEqual(await findings(), [["non-monotonic read", 40]]);
+  rmSync(join(folder, "epochs"), { recursive: true });
+  assert.deepEqual(await findings(), [["non-monotonic read", 40]]);
 });

@@ -1,0 +1,34 @@
+/** A real run in epochs, with load workers and the checking thread. */
+import assert from "node:assert/strict";
+import { readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { faultline, Workspace } from "../../support/faultline.ts";
+
+/** The duration is never reached: the first epochs have a stale read. */
+const PLAN = `
+name: epochs
+seed: 1
+target: mutant:stale-cache
+members: 1
+keys: { count: 2 }
+clients: { workers: 2, deadline: 10s }
+phases:
+  - { name: steady, open: { ratePerSecond: 20 }, duration: 1m, mix: { put: 1, get-serializable: 2 } }
+compactions: { every: 1s }
+epochs: { every: 1s }
+stopEarly: [violation]
+`;
+
+test("a run announces a violation and stops, and check prints the same verdict", async (t) => {
+  const workspace = new Workspace(PLAN);
+  t.after(() => rmSync(workspace.folder, { recursive: true, force: true }));
+  const run = await workspace.run().ended;
+  assert.equal(run.code, 2, run.stderr);
+  assert.match(run.stderr, /FAIL in epoch \d+: Consistency violation \(serializable\).*the run ends early/s);
+  const folder = readdirSync(workspace.reports).find((name) => name.endsWith("-epochs-1")) as string;
+  const checked = await faultline("check", join(workspace.reports, folder));
+  const results = (text: string) => text.split("\n").filter((line) => /^(VERDICT| {2})\s*(PASS|FAIL)/.test(line));
+  assert.equal(checked.code, 2, checked.stderr);
+  assert.deepEqual(results(checked.stdout), results(run.stdout));
+});
