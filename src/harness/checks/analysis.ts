@@ -113,7 +113,7 @@ export class Analysis {
     this.#comparison = comparison;
     this.#anomalies = anomalies.summarize(checks, isRefuted);
     const totalsOf = (check: ModelCheck): CheckTotals => ({
-      uses: added(earlier[check]?.uses, replay.exercised[check]),
+      uses: added(added(earlier[check]?.uses, replay.exercised[check]), violationCounts(this.#anomalies.get(check))),
       skipped: added(earlier[check]?.skipped, replay.unchecked[check]),
       unproven: added(earlier[check]?.unproven, this.#anomalies.get(check)?.unchecked),
     });
@@ -139,7 +139,9 @@ export class Analysis {
     const causes =
       own === undefined || own.explainedBy.size === 0 ? "" : ` (see the ${[...own.explainedBy].join(" and the ")})`;
     const rules = kind.rules?.filter((rule) => own?.rules.has(rule));
-    const summary = `${scope}: ${total > 0 ? `${plural(total, "anomaly", "anomalies")}${rules === undefined ? "" : ` against ${rules.join(", ")}`}${causes}` : (doubt?.text ?? success)}.`;
+    const soFar = this.uses(kind.name, "anomalies") + others.length;
+    const rulesSoFar = kind.rules?.filter((rule) => this.uses(kind.name, `violated ${rule}`) > 0);
+    const summary = `${scope}: ${total > 0 ? `${plural(soFar, "anomaly", "anomalies")}${rulesSoFar === undefined ? "" : ` against ${rulesSoFar.join(", ")}`}${causes}` : (doubt?.text ?? success)}.`;
     const result = findings.result(
       kind,
       Math.max(checked, total),
@@ -230,6 +232,14 @@ function countRequests(replay: Replay): void {
   replay.exercise("linearizable", "unknown writes", unknown.filter((writer) => history.isNew(writer)).length);
   for (const record of history.recorded.compactions ?? [])
     if (record.outcome.kind === "ok" && history.isNew(record)) replay.exercise("lists", "compactions");
+}
+
+/** What the summary of a later epoch needs to know of a check's anomalies. */
+function violationCounts(anomalies: CheckAnomalies | undefined): Map<string, number> {
+  const counts = new Map<string, number>();
+  if (anomalies !== undefined) counts.set("anomalies", anomalies.total);
+  for (const rule of anomalies?.rules ?? []) counts.set(`violated ${rule}`, 1);
+  return counts;
 }
 
 function added(

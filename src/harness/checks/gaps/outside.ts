@@ -51,7 +51,11 @@ export function keysOfOthers(history: IndexedHistory, observed: ObservedChanges)
     foreign.get(key)?.delete(value);
     foreign.get(key)?.delete(UNKNOWN);
   };
-  for (const name of history.past?.keys ?? []) put(store.key(name), UNKNOWN);
+  // Any key may have had a put that has been released, and a put with `ignoreValue` repeats a carried value.
+  for (const key of history.past === null ? [] : foreign.keys()) {
+    ours.add(key);
+    for (const { value } of key.changes) put(key, value);
+  }
   for (let row = 0; row < operations.length && foreign.size > 0; row++)
     if (!operations.isGet(row) && !operations.isDelete(row))
       put(history.keyOf(operations.key.get(row)), history.valueOf(operations.value.get(row)));

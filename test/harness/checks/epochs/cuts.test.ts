@@ -18,6 +18,7 @@ class Script {
   revision = 1;
   member = "n1";
   client = 0;
+  isExclusive = true;
   readonly #records: HistoryRecord[] = [];
   #nowNs = 0;
 
@@ -38,6 +39,13 @@ class Script {
 
   get(key: string, kv: ObservedKeyValue | null, revision = this.revision, serializable = false): void {
     this.#operation({ kind: "get", key, serializable }, { kind: "ok", response: { kind: "get", revision, kv } });
+  }
+
+  /** A put that keeps the value of x times out. */
+  touch(): void {
+    const request = { kind: "put", key: "x", value: "", ignoreValue: true } as const;
+    const outcome = { kind: "unknown", reason: "timeout" } as const;
+    this.#records.push({ type: "call", client: this.client, request, outcome, ...this.#step() });
   }
 
   /** Reads the key x at an old revision. */
@@ -91,6 +99,7 @@ class Script {
       initialRevision: 1,
       watchers: 0,
       watchEventsLost: 0,
+      exclusive: this.isExclusive,
     } as const;
     const history = historyOfRecords({ header, events: [] }, this.#records);
     const compared = compare({ history, epochs: this.#records.length, margins: TINY_MARGINS });
@@ -157,6 +166,25 @@ test("a read is stale against a released write, and is reported once", () => {
   script.pass();
   const findings = script.expect("invalid").results.flatMap((result) => result.findings);
   equal(findings.map((finding) => finding.class).join(), "stale read");
+});
+
+test("a summary counts the anomalies of all epochs", () => {
+  const script = started();
+  script.get("x", null);
+  script.pass();
+  script.get("x", null);
+  match(script.expect("invalid").lastResults[0]!.summary, /: 2 anomalies/);
+});
+
+test("a carried value is not taken for another client's", () => {
+  const script = started();
+  script.isExclusive = false;
+  script.pass();
+  script.touch();
+  script.get("x", stateOfX("a", ++script.revision, 2));
+  script.expect("valid");
+  script.get("x", null);
+  script.expect("invalid");
 });
 
 test("a serializable read may not go back behind its own client's released response", () => {

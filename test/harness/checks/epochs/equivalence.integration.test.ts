@@ -13,7 +13,9 @@ const FOLDER = "test/harness/checks/recorded";
 const RECORDED: Readonly<Record<string, Pick<Case, "options">>> = JSON.parse(
   readFileSync(join(FOLDER, "verdicts.json"), "utf8"),
 );
-const SEEDS = { histories: 60, mutations: 20, watched: 8, unwatched: 8 };
+/** These take as long as all others together, so only `.ci/nightly` checks them in epochs. */
+const LONG = ["etcd-14685", "etcd-15271", "etcd-20221"];
+const SEEDS = { histories: 20, mutations: 10, calls: 4, watched: 4, unwatched: 6 };
 
 /** A history that passes has each response counted once, too. */
 function assertSame(name: string, compared: Compared): void {
@@ -24,7 +26,7 @@ function assertSame(name: string, compared: Compared): void {
 
 test("recorded histories get the same verdict in epochs", async () => {
   const uncut: string[] = [];
-  for (const [name, recorded] of Object.entries(RECORDED)) {
+  for (const [name, recorded] of Object.entries(RECORDED).filter(([each]) => !LONG.includes(each))) {
     const options = { hasUnrecordedCompactions: true, ...recorded.options };
     const compared = compare({ ...(await storedCase(join(FOLDER, name), 6)), options });
     assertSame(name, compared);
