@@ -18,7 +18,7 @@ export interface UnknownWrite {
 export interface Spending {
   /** The time by which its revision existed. */
   readonly byNs: number;
-  /** A change for which every log needs a write of unknown outcome. The value is absent if nobody saw it. */
+  /** A change for which every log needs a write of unknown outcome. The value is absent if no response showed it. */
   readonly shown: { readonly key: string; readonly kind: "put" | "delete"; readonly value?: Value } | null;
   /** Whether no response depended on the values that it put. */
   readonly isAnonymous: boolean;

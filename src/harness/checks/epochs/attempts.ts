@@ -81,7 +81,9 @@ function withoutGuesses(lease: PastLease): PastLease {
   return { ...lease, ends: lease.ends.filter(({ isGuess }) => !isGuess) };
 }
 
-/** Whether the comparison lets every check pass. A value that seems to be another client's may be an archived write's. */
+/**
+ * Whether the comparison lets every check pass. A value that seems to be another client's may be an archived write's.
+ */
 function isExplained({ replay, anomalies, isRefuted }: Comparison): boolean {
   const isHarmless = anomalies.ofWindow.every(
     ({ isProven, isOptional }) => !isRefuted && isProven === false && isOptional,

@@ -16,7 +16,7 @@ export class Cut {
   /** `floorMax` is the oldest revision that later records may need. */
   constructor({ replay, compactions }: Comparison, settlement: Settlement, completeNs: number, floorMax: number) {
     this.#replay = replay;
-    // The pace of a store's own compactions is judged from pairs of responses.
+    // The pace of a store's own compactions is checked on pairs of responses.
     this.beforeNs = completeNs - (compactions.hasOwn ? APART_NS : 0);
     const highest = this.#highest();
     // A lower floor may put the cut before an unsettled revision, and the records that then stay may read older ones.

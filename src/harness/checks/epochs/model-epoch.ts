@@ -1,4 +1,6 @@
-/** The reference model's part of an epoch: it checks a window, and cuts it. docs/internals/checker.md has the argument. */
+/**
+ * The reference model's part of an epoch: it checks a window, and cuts it. docs/internals/checker.md has the argument.
+ */
 import { Analysis, type AnalysisOptions, type Comparison, type Totals } from "../analysis.ts";
 import { withinTraits } from "../deviations.ts";
 import type { IndexedHistory } from "../index/history.ts";

@@ -9,7 +9,7 @@ export interface PackedRecords {
   readonly others: ObjectRecord[];
 }
 
-export type PackedOperation = OperationRecord | PlainOperation;
+type PackedOperation = OperationRecord | PlainOperation;
 
 /** A successful get or put. The model does not need its scheduled start. */
 type PlainOperation = [

@@ -1,4 +1,6 @@
-/** Follows the oldest revision that any member may still serve, which is that of the last compaction that all applied. */
+/**
+ * Follows the oldest revision that any member may still serve, which is that of the last compaction that all applied.
+ */
 import type { Replay } from "../replay/replay.ts";
 
 export interface Servable {

@@ -20,7 +20,9 @@ interface Shown extends RevisionSpan {
   readonly state: KeyChange | null;
 }
 
-/** A span in which the logs may differ in a key. `isCounted`: versions tell how many puts it has, and it has no delete. */
+/**
+ * A span in which the logs may differ in a key. `isCounted`: versions tell how many puts it has, and it has no delete.
+ */
 interface Doubt extends RevisionSpan {
   readonly isCounted: boolean;
 }

@@ -1,4 +1,6 @@
-/** Keeps account of the writes of unknown outcome across cuts: which are spent, which are archived, and which return. */
+/**
+ * Keeps account of the writes of unknown outcome across cuts: which are spent, which are archived, and which return.
+ */
 import { groupBy } from "../../../base/group-by.ts";
 import type { Call, KeyRange, PutCall } from "../../model/calls.ts";
 import { callOfRecord, type SimpleCall, simpleCalls } from "../index/calls.ts";
@@ -15,7 +17,9 @@ import {
 import type { ArchivedKeys, Settlement } from "./settlement.ts";
 import type { WindowHistory } from "./window.ts";
 
-/** How many like writes are recalled beyond the gaps that they may fill. They may explain an error after the log's end. */
+/**
+ * How many like writes are recalled beyond the gaps that they may fill. They may explain an error after the log's end.
+ */
 const SPARE_WRITES = 8;
 
 function callOf({ record }: UnknownWrite): Call {
@@ -182,7 +186,9 @@ function usefulIn({ history, gaps }: Replay): (write: UnknownWrite) => boolean {
   };
 }
 
-/** Frees each spent write that the log of `replay` uses, if another of `writes` can take its place in the released log. */
+/**
+ * Frees each spent write that the log of `replay` uses, if another of `writes` can take its place in the released log.
+ */
 export function tradePlaces(
   writes: readonly UnknownWrite[],
   used: ReadonlyMap<UnknownWrite, number>,

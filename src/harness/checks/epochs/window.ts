@@ -1,4 +1,6 @@
-/** Decides which records an epoch can check, and which it defers because a later segment may be needed to explain them. */
+/**
+ * Decides which records an epoch can check, and which it defers because a later segment may be needed to explain them.
+ */
 import { Operations } from "../../history/operations.ts";
 import { type ObjectRecord, recordLists } from "../../history/record-lists.ts";
 import type { RunHistory } from "../../history/run-history.ts";

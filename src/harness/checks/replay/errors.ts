@@ -142,7 +142,9 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
   return null;
 }
 
-/** A failed request's keys, whether the model gives its error at a revision, and the revisions that it may have seen. */
+/**
+ * A failed request's keys, whether the model gives its error at a revision, and the revisions that it may have seen.
+ */
 interface Failure {
   readonly keys: readonly Key[];
   readonly failsAt: (revision: number) => boolean;
