@@ -28,7 +28,7 @@ function print(text: string): void {
   console.log(`${((user + system) / 1e6).toFixed(1).padStart(6)} s of CPU  ${text}`);
 }
 
-const [folder, perSecond = "50"] = process.argv.slice(2);
+const [folder, perSecond = "10"] = process.argv.slice(2);
 assert.ok(folder !== undefined, "name a folder for the report");
 const week = new SimulatedSoak("168h");
 const { samples: example, verdict } = partitionedRun([]);

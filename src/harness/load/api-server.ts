@@ -24,9 +24,9 @@ import { leaseName } from "./values.ts";
 import type { Watcher } from "./watch.ts";
 
 /**
- * The TTL of the leases. Kubernetes' events live for an hour; these last a day, so that no key expires during a run.
+ * The TTL of the leases. Kubernetes' events live for an hour; these last a year, so no key expires during a run.
  */
-const LEASE_SECONDS = 24 * 3600;
+const LEASE_SECONDS = 365 * 24 * 3600;
 /** Added to the current revision to get one that no run reaches. */
 const FUTURE_REVISIONS = 1_000_000_000;
 /** The interval at which Kubernetes requests progress while it waits for its watch cache to catch up with a read. */

@@ -49,6 +49,7 @@ const FINAL_LANES_BETWEEN_SITES = 256;
 const FINAL_DEADLINE_NS = 5e9;
 const POLL_MS = 10;
 const OPEN_MS = 10_000;
+const OPEN_MS_PER_WATCHER = 5;
 
 const LARGE_IN_FLIGHT_MAX = 2;
 
@@ -77,7 +78,7 @@ export interface LoadOptions extends LimitOptions {
   readonly onEvent: (event: RunEvent) => void;
   /** Returns the current leader, or null if none is known. Default: always null. */
   readonly leader?: () => Promise<string | null>;
-  /** Timeout for connecting to all members and creating all watches. Default: 10 s. */
+  /** Timeout for connecting to all members and creating all watches. Default: see `openMsOf`. */
   readonly openMs?: number;
 }
 
@@ -132,7 +133,7 @@ export class LoadDriver {
   static async open(options: LoadOptions): Promise<LoadDriver> {
     const driver = new LoadDriver(options);
     try {
-      await driver.#connect(options.openMs ?? OPEN_MS);
+      await driver.#connect(openMsOf(options));
       if (options.plan.keys.preload !== true) await driver.#openWorkloads();
     } catch (error) {
       driver.close();
@@ -197,7 +198,7 @@ export class LoadDriver {
             count: workers,
             users: logins?.clients.map((login) => login.credentials()) ?? [],
             tls: isSecure ? (options.tls ?? null) : null,
-            connectMs: options.openMs ?? OPEN_MS,
+            connectMs: openMsOf(options),
             largePuts: values.largePuts,
             onCrash: (reason) => options.onEvent({ atNs: this.#nowNs(), kind: "harness-broke", reason }),
           });
@@ -268,7 +269,8 @@ export class LoadDriver {
    * backlog of events or idle lease reaches the first phase. Rejects as a workload's `open` does.
    */
   async preload(isShared: boolean): Promise<void> {
-    const { plan, members, profile, signal, onEvent, openMs = OPEN_MS } = this.#options;
+    const { plan, members, profile, signal, onEvent } = this.#options;
+    const openMs = openMsOf(this.#options);
     const startNs = this.#nowNs();
     let failure = await preloadKeys({
       ...this.#options,
@@ -586,4 +588,9 @@ export class LoadDriver {
   #pause(): Promise<void> {
     return new Promise((resolve) => this.#options.clock.after(POLL_MS, resolve));
   }
+}
+
+/** The time to connect and to create the watches, which grows with thousands of watchers. */
+function openMsOf({ openMs, plan, members }: LoadOptions): number {
+  return openMs ?? Math.max(OPEN_MS, OPEN_MS_PER_WATCHER * plan.clients.watchersPerMember * members.length);
 }

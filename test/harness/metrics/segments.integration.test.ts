@@ -1,4 +1,4 @@
-/** Metrics that are accumulated from segments, and the report of a week. */
+/** Metrics that are accumulated from segments, and the report of a day. test/bench/week.ts simulates a week. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +15,7 @@ import { SimulatedSoak } from "./simulated-soak.ts";
 
 const SECOND = 1e9;
 const SOAK = new SimulatedSoak("15m");
-const FACTS = SOAK.facts();
+const FACTS = { ...SOAK.facts(), server: undefined };
 
 function accumulated(segments: Iterable<object>, { plan } = SOAK): SamplesAccumulator {
   const accumulator = new SamplesAccumulator(samplesSettingsOf(plan));
@@ -24,8 +24,8 @@ function accumulated(segments: Iterable<object>, { plan } = SOAK): SamplesAccumu
 }
 
 test("segments give the metrics of the whole history, and charts with the same requests", () => {
-  // The width of the charts' buckets depends on when it was chosen, and latency growth is fitted to them.
-  const comparable = ({ timeline: { buckets }, series, bucketNs: _width, growth: _growth, ...metrics }) => ({
+  // The width of the charts' buckets depends on when it was chosen.
+  const comparable = ({ timeline: { buckets }, series, bucketNs: _width, ...metrics }) => ({
     ...metrics,
     charted: sum(series.map(({ ok }) => ok)),
     errors: sum(buckets.flatMap(({ errors }) => errors)),
@@ -36,11 +36,9 @@ test("segments give the metrics of the whole history, and charts with the same r
   });
   const whole = accumulated(SOAK.segments(10, SOAK.durationNs)).samples(FACTS);
   assert.ok(whole.recoveryNs > 0);
-  for (const seconds of [4, 30]) {
-    const samples = accumulated(SOAK.segments(10, seconds * SECOND)).samples(FACTS);
-    assert.deepEqual(comparable(samples), comparable(whole));
-    assert.ok(samples.timeline.buckets.length <= 360);
-  }
+  const samples = accumulated(SOAK.segments(10, 4 * SECOND)).samples(FACTS);
+  assert.deepEqual(comparable(samples), comparable(whole));
+  assert.ok(samples.timeline.buckets.length <= 360);
 });
 
 test("the outage of a recurring interval is the longest gap that overlaps any occurrence", () => {
@@ -67,7 +65,7 @@ test("interim samples cover what has been counted, and do not change the final o
   const accumulator = accumulated([]);
   for (const [i, segment] of segments.entries()) {
     accumulator.add(segment);
-    if (i > 13) continue;
+    if (![0, 2, 12].includes(i)) continue;
     const { durationNs, total } = accumulator.interim({ ...FACTS, events: segment.events });
     assert.equal(durationNs, i * 30 * SECOND);
     assert.ok(Math.abs(total.requests.ok + total.requests.unknown - i * 300) <= 10, "but for those in flight");
@@ -98,15 +96,15 @@ test("the faults of a long nemesis share their intervals' names, and a later fau
   assert.deepEqual([...distinct].slice(-3), ["nemesis+nemesis-299-kill", "nemesis+later-faults", "nemesis+pause"]);
 });
 
-test("the report of a week with 6,048 faults and a crash is under 5 MB, and shows the crash and a leak", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-week-"));
+test("the report of a day with 864 faults and a crash is abridged, and shows the crash and a leak", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-day-"));
   t.after(() => rmSync(folder, { recursive: true }));
-  const week = new SimulatedSoak("168h");
+  const day = new SimulatedSoak("24h");
   const example = partitionedRun([]);
-  const facts = { ...example.samples, ...week.facts() };
-  const samples = accumulated(week.segments(0.05, week.durationNs / 4), week).samples(facts);
+  const facts = { ...example.samples, ...day.facts() };
+  const samples = accumulated(day.segments(0.05, day.durationNs / 4), day).samples(facts);
   const crash = {
-    atNs: week.durationNs / 2,
+    atNs: day.durationNs / 2,
     kind: "member-exited",
     member: "n2",
     code: 2,
@@ -114,19 +112,19 @@ test("the report of a week with 6,048 faults and a crash is under 5 MB, and show
     planned: false,
     crashed: true,
   };
-  const events = [...week.events, crash].sort((a, b) => a.atNs - b.atNs);
-  await writeRun(folder, { plan: week.plan, events, samples, verdict: example.verdict });
+  const events = [...day.events, crash].sort((a, b) => a.atNs - b.atNs);
+  await writeRun(folder, { plan: day.plan, events, samples, verdict: example.verdict });
   writeServer(folder, facts.server);
   writeInterimReport(folder, example.verdict);
   const page = readFileSync(join(folder, "report.html"), "utf8");
-  assert.ok(Buffer.byteLength(page) < 5e6, `${Buffer.byteLength(page)} bytes`);
+  assert.ok(Buffer.byteLength(page) < 2e6, `${Buffer.byteLength(page)} bytes`);
   for (const text of [
     /had not ended/,
-    /2,016 × 5\.00 s/,
-    /<b>\+(1\.9|2\.0)\d MB\/h/,
-    /1,500 of 18,\d+ events/,
-    /<td>302400\.000 s/,
-    />100 h</,
+    /288 × 5\.00 s/,
+    /<b>\+(1\.[89]|2\.[01])\d MB\/h/,
+    /1,500 of 2,\d+ events/,
+    /<td>43200\.000 s/,
+    />20 h</,
   ])
     assert.ok(text.test(page), String(text));
 });

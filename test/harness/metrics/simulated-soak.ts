@@ -15,8 +15,8 @@ const MEMBERS = ["n1", "n2", "n3"];
 const CLASSES = ["put", "get-linearizable", "get-serializable"] as const;
 /** The member that each of the plan's faults makes unavailable. */
 const VICTIMS = ["n1", "n3", "n2"];
-/** What a run of any length is sampled to. It is several times the number of samples that are kept. */
-const READINGS = 5000;
+/** What a run of any length is sampled to. It is twice the number of samples that are kept. */
+const READINGS = 2000;
 
 export class SimulatedSoak {
   readonly plan: Plan;

@@ -9,7 +9,7 @@ import { type LeasePlan, Leases } from "../leases.ts";
 
 const LEASES_MAX = 100_000;
 const KEEPALIVE_MIN_MS = 10;
-/** The most keepalives that a plan may send. Each adds one record to the history. */
+/** The most keepalives that a plan without epochs may send. Each adds one record to the history. */
 const KEEPALIVES_MAX = 500_000;
 /** The most lease replacements that a plan may make. Each adds five records to the history. */
 const REPLACEMENTS_MAX = 100_000;
@@ -76,16 +76,19 @@ export const LEASES: WorkloadKind<LeasePlan> = {
   },
   requires: ["etcd-api"],
   recordsAllWrites: true,
-  validate({ count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY }, { members, phases }) {
+  validate(
+    { count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY },
+    { members, phases, epochs },
+  ) {
     const durationMs = phases.reduce((sum, phase) => sum + phase.durationMs, 0);
     const keepalives = count * (through === "every" ? members : 1) * (durationMs / keepAliveEveryMs);
     const replacements = count * (durationMs / replaceEveryMs);
-    const tooMany = `${Math.ceil(keepalives)} keepalives in one run exceed the limit of ${KEEPALIVES_MAX}; use fewer leases or a longer keepAliveEvery`;
+    const tooMany = `${Math.ceil(keepalives)} keepalives in one run exceed the limit of ${KEEPALIVES_MAX}; use fewer leases or a longer keepAliveEvery, or add \`epochs: {}\``;
     return [
       ...(through === "followers" && members === 1
         ? [{ path: ["leases", "via"], message: "a single member has no followers" }]
         : []),
-      ...(keepalives > KEEPALIVES_MAX ? [{ path: ["leases", "count"], message: tooMany }] : []),
+      ...(keepalives > KEEPALIVES_MAX && epochs === undefined ? [{ path: ["leases", "count"], message: tooMany }] : []),
       ...(replacements > REPLACEMENTS_MAX
         ? [
             {
