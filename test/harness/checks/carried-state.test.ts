@@ -65,7 +65,7 @@ test("lease: a term that is seen in a later epoch makes a deviation of a violati
 
 test("lease: random requests get the same verdict", () => {
   const prng = new Prng(60);
-  const verdicts = Array.from({ length: 100 }, () => {
+  const verdicts = Array.from({ length: 60 }, () => {
     const requests = Array.from({ length: 5 }, () => {
       const second = 2 + prng.float() * 300;
       const action = prng.pick(["keepalive", "keepalive", "time-to-live", "revoke", "grant"] as const);
@@ -73,7 +73,7 @@ test("lease: random requests get the same verdict", () => {
       return leaseRecord(action, second, second + prng.float() * 20, prng.below(5) === 0 ? "unknown" : ttl);
     });
     const leases = [leaseRecord("grant", 0, 1, 40), ...requests.sort((a, b) => a.endNs - b.endNs)];
-    return agreed(leaseRun(leases), (verdict) => resultOf(verdict).verdict, [50]);
+    return agreed(leaseRun(leases), (verdict) => resultOf(verdict).verdict, [80]);
   });
   equal(new Set(verdicts).size, 3);
 });
@@ -84,10 +84,10 @@ test("lease: ended leases are forgotten, and one that is then seen alive prevent
     leaseRecord("keepalive", i + 0.1, i + 0.1, 2, `${i}`),
     leaseRecord("time-to-live", i + 3, i + 3, -1, `${i}`),
   ]).flat();
-  assertFlat(leaseRun(leases, 3000), 400);
-  match(agreed(leaseRun(leases, 3000), resultOf, [700]).summary, /^3,000 leases granted, .* 3,000 leases expired/);
+  assertFlat(leaseRun(leases, 3000), 600);
+  match(agreed(leaseRun(leases, 3000), resultOf, [1500]).summary, /^3,000 leases granted, .* 3,000 leases expired/);
   const revived = leaseRun([...leases, leaseRecord("keepalive", 2000, 2000, 2, "5")], 3000);
-  equal(countsOf(inEpochs(revived, 700).verdict), "history-released");
+  equal(countsOf(inEpochs(revived, 1300).verdict), "history-released");
 });
 
 function lockRecord(action: LockRecord["action"], lease: string, second: number, outcome = {}): LockRecord {

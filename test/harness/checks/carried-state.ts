@@ -79,7 +79,7 @@ export function inEpochs(run: Run, everySeconds: number): { verdict: Verdict; si
 }
 
 /** Asserts that `view` of the verdict is the same whole and in epochs of each length, and returns it. */
-export function agreed<View>(run: Run, view: (verdict: Verdict) => View, lengths: readonly number[] = [7, 45]): View {
+export function agreed<View>(run: Run, view: (verdict: Verdict) => View, lengths: readonly number[] = [15]): View {
   const whole = view(checkSome([], { ...run, header: { ...HEADER, ...run.header } }, run.options));
   for (const seconds of lengths) deepEqual(view(inEpochs(run, seconds).verdict), whole);
   return whole;

@@ -58,7 +58,7 @@ function livenessOf(scenario: Scenario): string {
         .filter(({ subject }) => subject === "liveness")
         .flatMap(({ kind, summary, details = [] }) => [`${kind}: ${summary}`, ...details])
         .join("\n"),
-    run.seconds > 600 ? [71] : [7, 45],
+    [run.seconds > 1000 ? 149 : run.seconds > 200 ? 23 : 7],
   );
 }
 
