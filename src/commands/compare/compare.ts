@@ -41,7 +41,7 @@ const OPTIONS = {
   ),
   budget: option(
     "<time>",
-    "total time limit: 15m allows 20 pairs of runs, 30m allows 40 (default: 15m)",
+    "time for the verdict: 15m allows 20 pairs of runs, 30m allows 40 (default: 15m)",
     timeBetween(BUDGET_MIN_MS, BUDGET_MAX_MS, BUDGET_RANGE),
   ),
   limit: repeatable("<limit>", "how much worse B may be: 'put.steady.p99 +10%'; repeatable"),

@@ -18,7 +18,7 @@ import { resultOf, Series } from "../../run/series/series.ts";
 import { type BenchResult, stopComparingIfInterrupted, uncheckedMetrics } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "./conclude.ts";
-import { diagnose, diagnoseWithin } from "./diagnose.ts";
+import { diagnose, diagnoseAfter } from "./diagnose.ts";
 import { runDuet } from "./duet.ts";
 import { capacityMetric } from "./limits.ts";
 import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
@@ -149,7 +149,7 @@ class ComparisonRunner {
     const { a, b } = this.#options;
     const series = this.#series;
     const load = { ...this.#pairPlan(comparison.ratePerSecond), seed: this.#nextSeed() };
-    const diagnosis = await diagnoseWithin(series, series.runningMs / series.runs, (status) =>
+    const diagnosis = await diagnoseAfter(series, (status) =>
       diagnose({ folder: this.#folder, builds: { a, b }, load, first: "a", status }, this.#options),
     );
     return { ...comparison, diagnosis, tookMs: Math.round(series.elapsedMs) };

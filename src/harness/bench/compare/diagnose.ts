@@ -8,8 +8,6 @@ import { type Duet, runDuet } from "./duet.ts";
 import type { NamedTarget } from "./options.ts";
 import { type FindOptions, findBuild, reasonsIn } from "./qualify.ts";
 
-/** The time that starting and stopping the profilers adds to a pair. */
-const PROFILER_MS = 3000;
 const SIDES = ["a", "b"] as const;
 
 interface ProfiledPair extends Omit<Duet, "builds"> {
@@ -17,18 +15,16 @@ interface ProfiledPair extends Omit<Duet, "builds"> {
 }
 
 /**
- * Calls `execute` if a pair of `pairMs` fits into the rest of the budget. Never rejects: the verdict has been reached,
- * so whatever goes wrong now is only a note.
+ * Calls `execute` even if the budget is spent, because a small regression takes all of it to prove. Never rejects: the
+ * verdict has been reached, so whatever goes wrong now is only a note.
  */
-export async function diagnoseWithin(
+export async function diagnoseAfter(
   series: Series,
-  pairMs: number,
   execute: (status: Duet["status"]) => Promise<Diagnosis>,
 ): Promise<Diagnosis> {
   const skipped = (reason: string): Diagnosis => ({ server: null, notes: [`No pair was profiled: ${reason}`] });
   const interrupted = skipped("the command was interrupted");
   if (series.isInterrupted) return interrupted;
-  if (series.leftMs < pairMs + PROFILER_MS) return skipped("too little of the budget was left; raise --budget");
   const end = await series.run("profiling one more pair", ({ status }) => execute(status));
   if (end.error === null) return end.result;
   return series.isInterrupted ? interrupted : skipped(end.error.text);

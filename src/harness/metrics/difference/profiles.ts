@@ -1,4 +1,5 @@
 /** The difference between the CPU profiles of two builds, in CPU time per request: by function, and by call stack. */
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { Frame, Stack } from "../../history/profiles/profile.ts";
 import { matchFunctions, type ProfiledFunction } from "./functions.ts";
 
@@ -74,9 +75,7 @@ class CostTree {
     this.#variance += stack.samples * stack.sampleNs ** 2;
     const next = path[depth];
     if (next === undefined) return;
-    const child = this.children.get(next) ?? new CostTree(next);
-    this.children.set(next, child);
-    child.add(side, stack, path, depth + 1);
+    getOrAdd(this.children, next, () => new CostTree(next)).add(side, stack, path, depth + 1);
   }
 
   childrenByGrowth(): readonly CostTree[] {
@@ -101,10 +100,7 @@ export function profileDifference(stacks: Readonly<Record<"a" | "b", readonly We
         .map((frame) => matches.get(frame) as ProfiledFunction)
         .filter((call, i, all) => call !== all[i - 1]);
       topDown.add(side, stack, calls.toReversed().slice(0, FLAME_LIMITS.depth));
-      for (const call of new Set(calls)) {
-        if (!totals.has(call)) totals.set(call, new CostTree(call));
-        totals.get(call)?.add(side, stack, []);
-      }
+      for (const call of new Set(calls)) getOrAdd(totals, call, () => new CostTree(call)).add(side, stack, []);
       const ownCalls = calls.filter(({ isRuntime }) => !isRuntime);
       // The runtime's own work goes to its entry point, because its inner functions change with each release.
       bottomUp.add(side, stack, ownCalls.length > 0 ? ownCalls.slice(0, 2) : calls.slice(-1));

@@ -23,7 +23,7 @@ interface BisectOptions extends LoadedPlan, SeriesContext {
   readonly good: LaunchedTarget;
   readonly bad: LaunchedTarget;
   readonly question: FailureQuestion | RegressionQuestion;
-  /** No run or build starts after this time. */
+  /** The search starts no run or build after this time. */
   readonly budgetMs: number;
   readonly reportsDir: string;
   /** The folder of the bisection to continue. */

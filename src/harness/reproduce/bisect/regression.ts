@@ -2,7 +2,7 @@
 import { Prng } from "../../../base/prng.ts";
 import { type BenchResult, uncheckedMetrics } from "../../bench/compare/bench.ts";
 import type { Limit } from "../../bench/compare/comparison.ts";
-import { diagnose, diagnoseWithin } from "../../bench/compare/diagnose.ts";
+import { diagnose, diagnoseAfter } from "../../bench/compare/diagnose.ts";
 import { type Duet, runDuet } from "../../bench/compare/duet.ts";
 import { capacityMetric } from "../../bench/compare/limits.ts";
 import { capacityPlan, fixedRate, MEASURED_MS, measuredMs, pairPlan } from "../../bench/compare/load.ts";
@@ -80,7 +80,7 @@ export class RegressionSymptom implements Symptom {
     const sizes = `This change accounts for ${changeText(step)} of the ${changeText(whole)} between the ends.`;
     const advice =
       step / whole < SOLE_CAUSE_SHARE ? " Other changes may contribute: bisect each side of this one." : "";
-    const diagnosis = await diagnoseWithin(series, series.runningMs / Math.max(1, series.runs), async (status) =>
+    const diagnosis = await diagnoseAfter(series, async (status) =>
       diagnose({ ...(await this.#duetOf(good, bad)), status }, this.#options),
     );
     return { text: `${sizes}${advice} Below, A is its good side and B its bad side.`, diagnosis };
