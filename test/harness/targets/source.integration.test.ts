@@ -61,6 +61,7 @@ test("a working tree is built with its uncommitted changes, and nothing in the r
   const { repository, commit, write, find, printedBy } = setUp(t, { ...GO_FILES, "server/gone.go": "echo gone\n" });
   repository.write({ "server/staged.go": "echo staged\n" });
   repository.git("add", "server/staged.go");
+  repository.git("update-index", "--assume-unchanged", "server/main.go");
   repository.git("update-index", "--split-index");
   repository.write({
     "server/main.go": "echo edited\n",

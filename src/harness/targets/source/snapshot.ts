@@ -58,6 +58,8 @@ export async function withSnapshot<Result>(
       if (!existsSync(original)) throw new TargetError(`${repository.root} has no working tree: add #REVISION`);
       // git trusts a file's recorded size and time only if the index is newer than the file.
       cpSync(original, index, { preserveTimestamps: true });
+      // Otherwise `add` would overlook the edits of a file that is marked as assume-unchanged.
+      await git("update-index", "-q", "--unmerged", "--really-refresh");
       await git("add", "--update");
       await git("add", "--", project.untracked);
       tree = await git("write-tree");
