@@ -79,7 +79,8 @@ export function crashSignature(log: string): string | null {
 
 /** The innermost functions of the store's own code in the stack trace of the crash that `crashSignature` names. */
 export function crashFrames(log: string): readonly string[] {
-  const frames = panickingFrames(lastCrashIn(log)?.stack ?? []);
+  // A module's major version is not the name of its package: "raft/v3.stepFollower".
+  const frames = panickingFrames(lastCrashIn(log)?.stack ?? []).map((line) => line.replace(/\/v\d+\./, "."));
   const names = frames.flatMap((line) => (OWN_GO_CODE.test(line) ? GO_FRAME : OWN_NODE_FRAME).exec(line)?.[1] ?? []);
   return [...new Set(names)].slice(0, FRAMES_MAX);
 }

@@ -83,8 +83,11 @@ export function evaluateWaits(
     .sort((a, b) => Number(b.fails) - Number(a.fails) || Number(!a.part) - Number(!b.part) || a.dueNs - b.dueNs);
   const symptoms = evaluated.flatMap(({ part }) => part ?? []).map(textOf);
   const [first] = evaluated;
+  // Every failed duty is named, or a known bug that explains one would waive the others too.
+  const duties = evaluated.filter(({ part, fails }) => part && fails === first?.fails).map(({ wait }) => wait.duty);
+  const stuck = [...new Set(duties)].sort().join(" and ");
   return {
-    evidence: first?.part ? [{ ...failure(symptoms, first.fails ? null : stalls.excuse), stuck: first.part.duty }] : [],
+    evidence: first?.part ? [{ ...failure(symptoms, first.fails ? null : stalls.excuse), stuck }] : [],
     whileOverloaded: evaluated
       .flatMap(({ wait }) => overduePart(wait, health) ?? [])
       .filter(({ startNs, endNs }) => overloaded.touches(startNs, endNs))

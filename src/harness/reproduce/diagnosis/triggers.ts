@@ -275,9 +275,10 @@ function memberRemoved({ atNs }: Onset, facts: RunFacts): TriggerEvidence | unde
   return shownBy(logged(facts, "member-removed", { untilNs: atNs + MOMENT_NS }), "applied the removal of a member");
 }
 
-function rewriteCompacted(onset: Onset, facts: RunFacts): TriggerEvidence | undefined {
+function rewriteCompacted(onset: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {
   const { rewrites, putRevisions, deleteRevisions } = facts.requests;
-  const compacted = new Set(logged(facts, "compacted").map(({ revision = 0 }) => revision));
+  const compactions = logged(facts, "compacted", { untilNs: onset.atNs + MOMENT_NS });
+  const compacted = new Set(compactions.map(({ revision = 0 }) => revision));
   const hasUnknownWriter = [...compacted].some((at) => !putRevisions.has(at) && !deleteRevisions.has(at));
   const lost = rewrites.filter(
     ({ startNs, outcome }) =>
@@ -302,7 +303,10 @@ function rewriteCompacted(onset: Onset, facts: RunFacts): TriggerEvidence | unde
     restartsUntil(facts, onset.atNs).at(-1)?.endNs ?? 0,
     logged(facts, "snapshot-applying", { untilNs: onset.atNs }).at(-1)?.atNs ?? 0,
   );
-  const dropped = lost.findLast(({ startNs }) => startNs < rebuiltNs);
+  // A lost key explains a stale read or a missed event of another key only if the members' states went wrong.
+  const keys = onset.counterexample?.steps.flatMap(({ entries }) => entries.map(({ key }) => key)) ?? [];
+  const isConcerned = (key: string): boolean => keys.length === 0 || keys.includes(key) || hasWrongState(all);
+  const dropped = lost.findLast(({ startNs, request }) => startNs < rebuiltNs && isConcerned(request.key));
   return dropped && circumstantial(text(dropped));
 }
 

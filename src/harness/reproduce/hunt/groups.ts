@@ -31,7 +31,7 @@ export interface CauseGroup extends Omit<Diagnosis, "symptoms"> {
   readonly symptoms: readonly GroupSymptom[];
   /** The number of runs. A run with several causes is in the group of each. */
   readonly count: number;
-  /** The first run, or the one that was shrunk. */
+  /** The run that was shrunk, or else the first with a symptom that is not waived, or else the first. */
   readonly first: DiagnosedRun;
   /** Whether none of the earlier hunts that this one continues had the cause. */
   readonly isNew: boolean;
@@ -58,7 +58,7 @@ export class CauseGroups {
 
   /** Unknown causes, then known bugs, then waived ones. Within each, the new ones come first. */
   get all(): readonly CauseGroup[] {
-    const rank = ({ match, isWaived }: CauseGroup): number => Number(match?.isAffected === true) + Number(isWaived);
+    const rank = (group: CauseGroup): number => Number(!isUnknown(group)) + Number(group.isWaived);
     return [...this.#byCause.values()].sort((a, b) => rank(a) - rank(b) || Number(b.isNew) - Number(a.isNew));
   }
 
@@ -81,12 +81,15 @@ export class CauseGroups {
         count: 0,
         first: run,
         isNew: this.#findings.isNewCause(diagnosis),
+        isWaived: false,
         foundAfterMs,
         shrunk: null,
       };
       const symptoms = this.#withSymptoms(earlier.symptoms, diagnosis, run);
       const isWaived = symptoms.every((symptom) => symptom.isWaived);
-      const group = { ...earlier, symptoms, count: earlier.count + 1, isWaived };
+      // The command of a finding that fails the hunt must not repeat a run in which everything was waived.
+      const example = earlier.isWaived && !isWaived ? { ...diagnosis, first: run } : {};
+      const group = { ...earlier, ...example, symptoms, count: earlier.count + 1, isWaived };
       this.#byCause.set(group.cause, group);
       this.#findings.addCause(group.cause);
       return group;
@@ -119,6 +122,11 @@ export class CauseGroups {
     }
     return [...byKey.values()];
   }
+}
+
+/** A known bug explains only the symptoms that it lists. */
+export function isUnknown({ match, symptoms }: CauseGroup): boolean {
+  return match?.isAffected !== true || symptoms.some(({ isListed }) => !isListed);
 }
 
 /** Without a diagnosis, each symptom is its own cause. */

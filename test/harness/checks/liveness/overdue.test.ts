@@ -138,6 +138,13 @@ test("repeated progress requests on a caught-up stream must be answered", () => 
   assert.equal(kindOf({ ...watching(opened, ...requests((second) => Math.max(5, second))), operations }), "pass");
 });
 
+test("a failure names each duty that was overdue", () => {
+  const leases = aliveAt(10);
+  const unanswered = watching(watcher("opened", 0, 5), ...requests());
+  assert.equal(evidenceOf({ leases })?.stuck, "lease expiry");
+  assert.equal(evidenceOf({ leases, ...unanswered })?.stuck, "lease expiry and progress requests");
+});
+
 test("a stream need not answer while one of its watches starts in the future or was cancelled as compacted", () => {
   assert.equal(kindOf(watching(watcher("opened", 0, 6), ...requests())), "pass");
   const second = { watcher: 1, stream: 7 };

@@ -86,7 +86,7 @@ go.etcd.io/raft/v3.stepFollower(0x1)
 go.etcd.io/raft/v3.(*raft).Step(0x1)
 `;
   assert.deepEqual(causesOf([crash(1, "oops"), { frames: { oops: crashFrames(log) } }, { outage: OUTAGE }]), [
-    "crash (oops) in v3.(*raftLog).commitTo < v3.stepFollower",
+    "crash (oops) in raft.(*raftLog).commitTo < raft.stepFollower",
   ]);
   assert.deepEqual(crashFrames("etcd-ts: oops\n    at f (node:fs:1:1)\n    at Wal.sync (/a/b.js:1:1)"), ["Wal.sync"]);
   const probe = event(9, "recovery-probed", { shapes: ["put", "range"], failures: [{ shape: "range" }] });
@@ -186,6 +186,15 @@ test("two bugs in one run stay apart, and two equally likely ones give no name",
   const divergence = [REJECTED, found(3, "linearizable/lost write")];
   assert.deepEqual(causesOf([...divergence, COMPACTED, MISSED_AT_START], "3.5.4"), ["etcd 18667", "etcd 18089"]);
   assert.doesNotMatch(causesOf([LOST, ...restart(3), DEFRAGMENT, { plan: { members: 1 } }], "3.5.4").join(), /etcd/);
+});
+
+test("a stale read is not 22376 if it is of another key, or came before the compaction", () => {
+  const rewritten = [put(1, "rewrite", { kind: "ok", response: { revision: 9 } }), ...restart(3)];
+  const staleRead = (key: string) => found(6, "linearizable/stale read", step(2, { entries: [{ key }] }));
+  const compactedLater = logLine(8, "compact tree index", { revision: 9 });
+  assert.deepEqual(causesOf([...rewritten, COMPACTED, staleRead("k")], "3.7.5"), ["etcd 22376"]);
+  assert.deepEqual(causesOf([...rewritten, COMPACTED, staleRead("other")], "3.7.5"), ["stale read"]);
+  assert.deepEqual(causesOf([...rewritten, compactedLater, staleRead("k")], "3.7.5"), ["stale read"]);
 });
 
 test("a fixed release and a checkout only resemble a bug, and the former only on direct evidence", () => {

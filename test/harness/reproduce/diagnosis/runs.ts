@@ -16,7 +16,7 @@ const PLAN = parsePlan(EMPTY_PLAN, "p", () => 1, BUILT_IN);
 export type Part = Partial<Record<"finding" | "event" | "entry" | "record" | "outage" | "plan" | "frames", object>>;
 
 export function step(at: number, fields: object = {}): object {
-  return { member: "n1", startNs: at * 1e9, endNs: at * 1e9, outcome: "ok", revision: null, ...fields };
+  return { member: "n1", startNs: at * 1e9, endNs: at * 1e9, outcome: "ok", revision: null, entries: [], ...fields };
 }
 
 /** A wrong response of n1. `kind` is "check/class/rule", and the first of `others` is the step that it contradicts. */

@@ -52,6 +52,13 @@ test("waiver known-bug stops at a missing trigger, an unlisted symptom, a checko
   assert.equal(huntOf([KNOWN], { includeKnownBugs: true }).outcome.exitCode, 2);
 });
 
+test("a known bug with an unlisted symptom comes before other known bugs, with the run that had it", () => {
+  const removal = diagnosedRun([crash(6, "failed to find local ID"), logLine(5, "removed member")], "3.7.5");
+  const unlisted = { ...diagnosedRun([...PAUSED, found(7, "lock/holder out of turn")], "3.7.5"), folder: "unlisted" };
+  assert.equal(huntOf([removal, unlisted], { includeKnownBugs: true }).groups[0].cause, "etcd 15247");
+  assert.equal(huntOf([KNOWN, unlisted, KNOWN]).groups[0].first.folder, "unlisted");
+});
+
 test("an unknown crash is listed before a known violation", () => {
   const { outcome } = huntOf([KNOWN, diagnosedRun([crash(1, "oops")], "3.7.5")], { includeKnownBugs: true });
   assert.deepEqual(

@@ -17,7 +17,7 @@ import { type BugMatch, matchText } from "../../diagnosis/diagnosis.ts";
 import { rateText, type ShrunkPlan } from "../../shrink/shrink.ts";
 import { failureText } from "../../trials/failure.ts";
 import type { TrialRecord } from "../../trials/trial.ts";
-import type { CauseGroup } from "../groups.ts";
+import { type CauseGroup, isUnknown } from "../groups.ts";
 import type { HuntResult } from "../hunt.ts";
 
 /** The most findings that a section shows in full. */
@@ -51,19 +51,11 @@ export function findingSections(
       ? "Nothing was waived."
       : "These did not fail the hunt, but a bug can hide among them.";
   return [
-    {
-      blocks:
-        groups.length === 0 ? [] : [overview(redact([...unknown, ...known, ...waived].slice(0, ROWS_MAX)), plans)],
-    },
+    { blocks: groups.length === 0 ? [] : [overview(redact(groups.slice(0, ROWS_MAX)), plans)] },
     { title: "Unknown findings", blocks: unknown.length === 0 ? ["None."] : cards(unknown) },
     { title: "Known bugs", blocks: cards(known) },
     { title: "Waived", blocks: [caution, waiverTable(outcome), ...cards(waived)] },
   ];
-}
-
-/** A known bug explains only the symptoms that it lists. */
-export function isUnknown({ match, symptoms }: CauseGroup): boolean {
-  return match?.isAffected !== true || symptoms.some(({ isListed }) => !isListed);
 }
 
 function overview(groups: readonly CauseGroup[], plans: number): Html {

@@ -8,9 +8,10 @@ import { INCIDENT_STYLE } from "../../../report/run/incidents/style.ts";
 import { makeRunFolder } from "../../../run/folder.ts";
 import { saveResult } from "../../../run/series/save-result.ts";
 import { unreachedIn } from "../../trials/coverage.ts";
+import { isUnknown } from "../groups.ts";
 import type { TargetHuntResult } from "../hunt-target.ts";
 import { COVERAGE_STYLE, coverageSections } from "./coverage.ts";
-import { type FindingContext, findingSections, isUnknown } from "./findings.ts";
+import { type FindingContext, findingSections } from "./findings.ts";
 
 /** Rendering stalls the runs that share this process, so only a new finding refreshes the page sooner. */
 const REFRESH_MS = 60_000;
