@@ -13,7 +13,7 @@ export interface Tally extends Counts {
   readonly isUnbuildable: boolean;
 }
 
-/** A good build never shows a failure, but noise can make it look like a regression. */
+/** A good build hardly ever shows a failure, but noise often makes it look like a regression. */
 export type SymptomKind = "failure" | "regression";
 
 /** The first bad build is after `good` and at most `bad`, with the probability `confidence`. */
@@ -32,8 +32,14 @@ type Step =
   | { readonly kind: "located"; readonly bracket: Bracket }
   | { readonly kind: EndProblem };
 
+/**
+ * A stalled host or a rare second bug can make a good build fail. If this rate were 0, no number of clean runs could
+ * outweigh one such failure.
+ */
+const STRAY_FAILURE_RATE = 0.002;
+
 const MODELS: Readonly<Record<SymptomKind, RateModel>> = {
-  failure: { bad: [0.02, 0.05, 0.1, 0.15, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 0.98], good: [0] },
+  failure: { bad: [0.02, 0.05, 0.1, 0.15, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 0.98], good: [STRAY_FAILURE_RATE] },
   regression: { bad: [0.5, 0.6, 0.7, 0.8, 0.9, 0.95, 0.98], good: [0.02, 0.05, 0.1, 0.2, 0.3, 0.4, 0.5] },
 };
 

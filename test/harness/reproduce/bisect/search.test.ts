@@ -48,6 +48,15 @@ test("no commit is blamed if an end is not what the user said", async () => {
       assert.deepEqual((await simulate(scenario, 9, new Prng(seed))).result, { kind });
 });
 
+test("one stray failure of a good commit does not get it blamed", async () => {
+  for (let seed = 0; seed < 5; seed++) {
+    const record = emptyRecord();
+    record.builds[8] = { title: "", observations: [{ kind: "failed" }] };
+    const { result } = await simulate({ observe: atRate(0.5), runsMax: 300 }, 20, new Prng(seed), record);
+    assert.deepEqual([result.kind, idsOf(result)], ["found", [20]]);
+  }
+});
+
 test("skipped commits next to the change are candidates too, in either direction", async () => {
   for (const isFix of [false, true]) {
     const observe: Scenario["observe"] = (commit, change) =>
