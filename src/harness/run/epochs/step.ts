@@ -75,9 +75,10 @@ export function verdictOfEpochs(merged: Checked, run: EpochsSoFar): Verdict {
   return withMetrics(unfinished === null ? checked : withDoubt(checked, unfinished), measured);
 }
 
-/** Keeps a verdict on a part of a run from passing. */
+/** Keeps a verdict on a part of a run from passing. The doubt comes first, because it explains the others. */
 export function withDoubt(checked: Verdict, { cause, text }: Doubt): Verdict {
   const verdict = checked.verdict === "valid" ? "unknown" : checked.verdict;
-  const summary = `Inconclusive: ${text}`;
-  return amendVerdict({ ...checked, verdict }, [{ ...ABOUT_RUN, kind: "inconclusive", cause, summary }]);
+  const doubt = { ...ABOUT_RUN, kind: "inconclusive", cause, summary: `Inconclusive: ${text}` } as const;
+  const outcome = { ...checked.outcome, reasons: [doubt, ...checked.outcome.reasons] };
+  return amendVerdict({ ...checked, verdict, outcome }, []);
 }
