@@ -101,7 +101,9 @@ function evidenceOfGroup(group: CauseGroup, plans: number, facts: HuntFacts): re
 function symptomLines(symptoms: readonly GroupSymptom[], { cause, match }: CauseGroup): readonly string[] {
   const counted = ({ failure, count }: GroupSymptom): string => `${failureText(failure)} (${plural(count, "run")})`;
   const unlisted = symptoms.filter(({ isListed }) => match !== null && !isListed);
-  const others = symptoms.filter((symptom) => !unlisted.includes(symptom) && failureText(symptom.failure) !== cause);
+  const isInTitle = ({ failure }: GroupSymptom): boolean =>
+    symptoms.length === 1 && cause.startsWith(failureText(failure));
+  const others = symptoms.filter((symptom) => !unlisted.includes(symptom) && !isInTitle(symptom));
   const hidden = others.length - SYMPTOMS_SHOWN_MAX;
   return [
     ...unlisted.map((symptom) => `unlisted ${counted(symptom)}, first in ${symptom.first.folder}`),
