@@ -50,6 +50,8 @@ interface SiteRule {
   sleeps(): ReadonlyMap<string, number>;
   /** Lifts the restriction to the action's `sites`. */
   allowAllSites(): void;
+  /** Whether the member has reached the site at which it stops. */
+  hasFired(): boolean;
   /** The site at which the member was stopped, or null. A kill counts once the exit has been seen. */
   stoppedAt(): string | null;
   /** Ends the action. The other methods must not be called afterwards. */
@@ -144,6 +146,7 @@ export class ControlFile {
         return new Map(counts.filter(([, count]) => count > 0));
       },
       allowAllSites: () => this.#write(at + RULE.listedCount, words([0])),
+      hasFired: () => this.#stopSiteOf(index) !== null,
       stoppedAt: () => (kills ? (this.#armed.get(index) ?? null) : this.#stopSiteOf(index)),
       disarm: () => {
         // The index may belong to another rule by the time of a second call.

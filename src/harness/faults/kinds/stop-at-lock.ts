@@ -13,7 +13,8 @@ import { chooseInstrumented, lockSite, lockSites, recordedSites, whyNotInstrumen
 import { KILL } from "./kill.ts";
 import { PAUSE } from "./pause.ts";
 
-const POLL_INTERVAL_MS = 10;
+const POLLING = { clock: nodeClock, intervalMs: 10 } as const;
+const EXIT_TIMEOUT_MS = 10_000;
 /** The share of the fault's duration after which any site will do. A pause needs the rest to outlast an election. */
 const SELECTIVE_SHARE: Readonly<Record<SiteStop, number>> = { process: 0.7, goroutine: 0.5 };
 /** The share of that time in which only the preferred sites will do. */
@@ -106,15 +107,18 @@ async function stopAtLock(stop: SiteStop, fault: Settings, context: FaultContext
     const selection = randomSelection(fault, progress, seed);
     rule.select(selection ?? { seed, chance: 1 });
     if (selection !== null) rule.allowAllSites();
-    return rule.stoppedAt() !== null;
+    return rule.hasFired();
   };
   return {
     members,
     description: stop === "process" ? `${who} is killed at ${where}` : `a goroutine of ${who} is paused at ${where}`,
     async sustain(ended) {
-      await pollUntil(selectUntilStopped, { clock: nodeClock, intervalMs: POLL_INTERVAL_MS, signal: ended });
-      const reached = rule.stoppedAt();
-      if (reached === null) throw new Error(`${who} did not reach ${where}`);
+      await pollUntil(selectUntilStopped, { ...POLLING, signal: ended });
+      rule.select({ seed, chance: 0 });
+      if (!rule.hasFired()) throw new Error(`${who} did not reach ${where}`);
+      // An exit that is seen after the fault has ended would pass for a kill from outside.
+      const reached = await pollUntil(rule.stoppedAt, { ...POLLING, timeoutMs: EXIT_TIMEOUT_MS });
+      if (reached === null) throw new Error(`${who} did not exit at ${where}`);
       recordSites([reached]);
       if (stop === "process") undo(await keepDown(cluster, members));
     },

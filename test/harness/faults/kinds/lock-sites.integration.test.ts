@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { CERTAIN, CONTROL, CONTROL_VARIABLE, RULE, SITE, siteHash } from "../../../../src/base/control-file.ts";
 import { MemberInstruments } from "../../../../src/harness/cluster/instruments.ts";
 import { DELAY_LOCKS } from "../../../../src/harness/faults/kinds/delay-locks.ts";
@@ -57,6 +58,16 @@ test("kill-at-lock explains one exit, names its site, and restarts the member", 
   assert.deepEqual(fault.sites, [SITES[0]]);
   await fault.heal();
   assert.notEqual(cluster.members[0]?.pid, null);
+});
+
+test("kill-at-lock waits for an exit that is under way when it ends", async (t) => {
+  const { cluster, file, act } = await setup(t);
+  const fault = begin({ kind: "kill-at-lock", member: "n1", visit: 1 }, cluster);
+  const effect = await fault.effect;
+  act(RULE.stoppedAt, 1);
+  await Promise.all([effect.sustain?.(AbortSignal.abort()), setImmediate().then(() => file.acceptKill())]);
+  assert.deepEqual(fault.sites, [SITES[0]]);
+  await fault.heal();
 });
 
 test("pause-at-lock names its site, explains no exit, and releases the goroutine when it heals", async (t) => {
