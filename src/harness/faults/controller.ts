@@ -6,6 +6,7 @@ import { newLeaderAfterNs } from "../model/election-cause.ts";
 import type { RunEvent } from "../model/events.ts";
 import {
   LEASE_EXPIRED,
+  MEMBERSHIP_TRIGGERS,
   NEEDS_SNAPSHOT,
   occurrencesOf,
   type Phase,
@@ -18,6 +19,19 @@ import { Triggers } from "./triggers.ts";
 
 /** How long after the healing of a fault its member may take to reconnect and to be sent a snapshot. */
 const SNAPSHOT_WAIT_MS = 3000;
+/** The triggers whose causes take as long as the store needs, and so may outlast the load. */
+const LATE_TRIGGERS: readonly unknown[] = [SNAPSHOT, ...MEMBERSHIP_TRIGGERS];
+/** The longest duration of a fault that is triggered after the load. Its cause may be waiting for the same member. */
+const LATE_DURATION_MS = 3000;
+
+interface PhaseSignals {
+  /** Aborts when the run is interrupted. */
+  readonly signal: AbortSignal;
+  /** Aborts when the load has ended. */
+  readonly over: AbortSignal;
+  /** Aborts when none of `LATE_TRIGGERS` can fire any more. */
+  readonly triggersOver: AbortSignal;
+}
 
 /** Injects and heals a plan's faults on one cluster, and records each step as an event. */
 export class FaultController {
@@ -55,16 +69,14 @@ export class FaultController {
     );
     const phaseLong = await Promise.all(whole.map((fault) => this.begin(fault, signal)));
     const over = new AbortController();
-    const snapshotsOver = new AbortController();
+    const triggersOver = new AbortController();
+    const signals = { signal, over: over.signal, triggersOver: triggersOver.signal };
     // Each fault of the phase waits on these.
-    setMaxListeners(0, signal, over.signal, snapshotsOver.signal);
+    setMaxListeners(0, ...Object.values(signals));
     const running = new Map<PlannedFault, Promise<FaultResult[]>>();
     for (const fault of planned.filter((fault) => !whole.includes(fault))) {
-      const ended = fault.after === SNAPSHOT ? snapshotsOver : over;
-      running.set(
-        fault,
-        this.#runAll(fault, phase, signal, ended.signal).finally(() => running.delete(fault)),
-      );
+      const results = this.#runAll(fault, phase, signals).finally(() => running.delete(fault));
+      running.set(fault, results);
     }
     const scheduled = [...running.values()];
     let healed: readonly FaultResult[] = [];
@@ -73,39 +85,43 @@ export class FaultController {
     } finally {
       over.abort();
       const healing = Promise.all(phaseLong.map((injection) => injection.end(over.signal)));
-      await waitForLateSnapshot(running, snapshotsOver.signal);
-      snapshotsOver.abort();
+      await waitForLateTriggers(running, healing, triggersOver.signal);
+      triggersOver.abort();
       healed = await healing;
     }
     return [...healed, ...(await Promise.all(scheduled)).flat()];
   }
 
   /** Runs each occurrence of a fault. One that is due before the previous one has healed is left out. */
-  async #runAll(planned: PlannedFault, phase: Phase, signal: AbortSignal, over: AbortSignal): Promise<FaultResult[]> {
+  async #runAll(planned: PlannedFault, phase: Phase, signals: PhaseSignals): Promise<FaultResult[]> {
     const { nowNs } = this.#options;
     const { atMs, everyMs = 0 } = planned;
     const firstMs = nowNs() / 1e6 + atMs;
-    const results = [await this.#runOne(planned, signal, over)];
-    const ended = AbortSignal.any([signal, over]);
+    const results = [await this.#runOne(planned, signals)];
+    const ended = AbortSignal.any([signals.signal, signals.over]);
     for (let repetition = 1; repetition < occurrencesOf(planned, phase.durationMs); repetition++) {
       const waitMs = firstMs + repetition * everyMs - nowNs() / 1e6;
       if (waitMs < 0) continue;
       await sleep(waitMs, ended);
       if (ended.aborted || results.at(-1)?.healed === false) break;
-      results.push(await this.#runOne({ ...planned, atMs: 0, repetition }, signal, over));
+      results.push(await this.#runOne({ ...planned, atMs: 0, repetition }, signals));
     }
     return results;
   }
 
-  async #runOne(planned: PlannedFault & Injected, signal: AbortSignal, over: AbortSignal): Promise<FaultResult> {
-    const { name, after, atMs, durationMs } = planned;
-    // A trigger can fire at any time, so a triggered fault ends with the load at the latest.
-    const until = after === undefined ? signal : AbortSignal.any([signal, over]);
-    const triggerMember = after === undefined ? undefined : await this.#triggers.next(after, until);
-    await sleep(atMs, until);
-    if (until.aborted) return this.#missed(name, after, signal);
+  async #runOne(planned: PlannedFault & Injected, { signal, over, triggersOver }: PhaseSignals): Promise<FaultResult> {
+    const { name, after, atMs } = planned;
+    const lastChance = LATE_TRIGGERS.includes(after) ? triggersOver : over;
+    const missed = after === undefined ? signal : AbortSignal.any([signal, lastChance]);
+    const triggerMember = after === undefined ? undefined : await this.#triggers.next(after, missed);
+    await sleep(atMs, missed);
+    if (missed.aborted) return this.#missed(name, after, signal);
+    // A trigger can fire at any time, so a triggered fault ends with the load, or is short if that has ended.
+    const isLate = after !== undefined && over.aborted;
+    const until = after === undefined || isLate ? signal : AbortSignal.any([signal, over]);
+    const durationMs = isLate ? Math.min(planned.durationMs, LATE_DURATION_MS) : planned.durationMs;
     const sinceNs = this.#options.nowNs();
-    const injection = await Injection.begin({ ...planned, triggerMember }, this.#options, signal);
+    const injection = await Injection.begin({ ...planned, durationMs, triggerMember }, this.#options, signal);
     if (planned.until === undefined) await sleep(durationMs, until);
     else if (planned.until === NEEDS_SNAPSHOT) await injection.lastUntil(leaveBehind);
     else if (planned.until === LEASE_EXPIRED)
@@ -147,18 +163,19 @@ export class FaultController {
 }
 
 /**
- * Leaving a member behind takes thousands of entries, so the fault that does it may outlast the load. The faults that
- * are `running` to hit the snapshot then wait on, until shortly after it has healed.
+ * If one of the `running` faults has a late trigger, waits for those that could still cause it, including the
+ * phase-long ones that are `healing`.
  */
-async function waitForLateSnapshot(
+async function waitForLateTriggers(
   running: ReadonlyMap<PlannedFault, Promise<unknown>>,
+  healing: Promise<unknown>,
   ended: AbortSignal,
 ): Promise<void> {
-  const waiting = [...running].flatMap(([{ after }, result]) => (after === SNAPSHOT ? [result] : []));
+  const waiting = [...running].flatMap(([{ after }, result]) => (LATE_TRIGGERS.includes(after) ? [result] : []));
   const causes = [...running].flatMap(([{ after }, result]) => (after === undefined ? [result] : []));
-  if (waiting.length === 0 || causes.length === 0) return;
-  await Promise.all(causes);
-  await Promise.race([Promise.all(waiting), sleep(SNAPSHOT_WAIT_MS, ended)]);
+  if (waiting.length === 0) return;
+  await Promise.all([healing, ...causes]);
+  if (causes.length > 0) await Promise.race([Promise.all(waiting), sleep(SNAPSHOT_WAIT_MS, ended)]);
 }
 
 /** Resolves early, without an error, when the signal aborts. */

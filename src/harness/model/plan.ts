@@ -347,8 +347,9 @@ export const LEADER_CHANGE = "leader-change";
 export const SNAPSHOT = "snapshot";
 export const MEMBER_ADDED = "member-added";
 export const MEMBER_REMOVED = "member-removed";
+export const MEMBERSHIP_TRIGGERS: readonly string[] = [MEMBER_ADDED, "member-promoted", MEMBER_REMOVED];
 /** The events that are triggers under their own names, except in a plan that has a fault of that name. */
-export const EVENT_TRIGGERS: readonly string[] = ["election", MEMBER_ADDED, "member-promoted", MEMBER_REMOVED];
+export const EVENT_TRIGGERS: readonly string[] = ["election", ...MEMBERSHIP_TRIGGERS];
 export const FAULT_TRIGGERS: readonly string[] = [LEADER_CHANGE, SNAPSHOT, ...EVENT_TRIGGERS];
 /** Fault condition: the other members have appended more entries than they keep for the affected ones. */
 export const NEEDS_SNAPSHOT = "needs-snapshot";

@@ -83,20 +83,36 @@ test("a phase-long fault is injected before the load and healed after it, even i
   assert.equal(await toxics(), false);
 });
 
-test("a fault waits for the snapshot of another that outlasts the load, and otherwise ends with the load", {
+for (const [after, kind] of [["snapshot", "snapshot-sent"], ["member-added", "member-added"]])
+test(`${after} is awaited after the load only while another fault could cause it`, {
   timeout,
 }, async (t) => {
   const { controller, run, events } = await control(t);
   const { signal } = new AbortController();
-  const waiting = { ...partition(0, 1, "waiting"), after: "snapshot" };
+  const waiting = { ...partition(0, 1, "waiting"), after };
   const running = run([{ ...partition(0, 3_600_000), until: "leader-change" }, waiting], signal);
   await eventually(() => kinds(events).includes("fault-injected"));
-  controller.onEvent({ atNs: 1, kind: "snapshot-sent", member: "n2" });
+  controller.onEvent({ atNs: 1, kind, member: "n2" });
   await eventually(() => kinds(events).includes("fault-healed"));
   for (const term of [1, 2]) controller.onEvent({ atNs: 2, kind: "leader", member: "n1", term });
   assert.deepEqual((await running)[1]?.members, ["n2"]);
   const [alone] = await run([waiting], signal);
   assert.equal(alone?.unverified?.cause, "not-injected");
+});
+
+test("a fault that a snapshot triggers during the load ends with it, although another goes on", { timeout }, async (t) => {
+  const { controller, events } = await control(t);
+  const abort = new AbortController();
+  t.after(() => abort.abort());
+  const planned = [partition(0, 3_600_000), { ...partition(0, 3_600_000, "triggered"), after: "snapshot" }];
+  const has = (kind: string): boolean => events.some((event) => event.kind === kind && event.fault === "triggered");
+  const running = controller.runPhase(PHASE, planned, abort.signal, async () => {
+    controller.onEvent({ atNs: 1, kind: "snapshot-sent", member: "n2" });
+    await eventually(() => has("fault-injected"));
+  });
+  await eventually(() => has("fault-healed"));
+  abort.abort();
+  await running;
 });
 
 test("an abort heals at once and keeps later faults from starting", { timeout }, async (t) => {
