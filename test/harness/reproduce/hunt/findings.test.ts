@@ -8,6 +8,7 @@ import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { Findings, readFindings, writeFindings } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
+import { temporaryDirectory } from "../../cluster/support.ts";
 import { CRASH, UNORDERED } from "../failures.ts";
 
 /** Format 1, after one run with a violation. */
@@ -33,4 +34,16 @@ test("a missing file has no findings, a written one is continued, and any other 
   }
   assert.throws(() => readFindings(folder), { kind: "usage" });
   assert.throws(() => writeFindings(join(file, "below"), first.stored), { kind: "environment" });
+});
+
+/** Format 1 with lock sites. Never regenerate it. */
+const WITH_SITES =
+  '{"format":1,"runs":1,"ingredients":{},"failures":{},"lockSites":{"bbolt.(*Tx).close:361":["delay-locks","kill-at-lock"],"mvcc.(*treeIndex).Get:70":["delay-locks"]}}\n';
+
+test("a stored sweep goes on with its untried sites", (t) => {
+  const file = join(temporaryDirectory(t), "findings.json");
+  writeFileSync(file, WITH_SITES);
+  const { stored, sweeps } = new Findings(BUILT_IN, readFindings(file));
+  assert.deepEqual(stored, JSON.parse(WITH_SITES));
+  assert.deepEqual(sweeps[0], { kind: "kill-at-lock", tried: 1, untried: ["mvcc.(*treeIndex).Get:70"] });
 });
