@@ -4,7 +4,7 @@
  */
 import { LEASE_EXPIRY, LOCK_HANDOVER } from "../../checks/liveness/waits.ts";
 import { formatTimestamp } from "../../model/format.ts";
-import type { OperationRecord } from "../../model/history.ts";
+import { FINAL_PHASE, type OperationRecord } from "../../model/history.ts";
 import { familyOf, followsDefragment } from "./causes.ts";
 import type { BugMatch } from "./diagnosis.ts";
 import type { RunFacts } from "./facts.ts";
@@ -260,9 +260,12 @@ function snapshotAfterRestart(onset: Onset, facts: RunFacts): TriggerEvidence | 
 function waitsCancelledAtOnce({ stuck }: Onset, { requests, events }: RunFacts): TriggerEvidence | undefined {
   if (stuck !== LOCK_HANDOVER) return undefined;
   const healedNs = events.findLast(({ kind }) => kind === "fault-healed")?.atNs ?? 0;
+  // A phase-long fault heals only after the load.
+  const loadEnd = events.findLast((event) => event.kind === "phase-ended" && event.phase !== FINAL_PHASE);
+  const untilNs = Math.min(healedNs, loadEnd?.atNs ?? Infinity);
   for (const [member, timesNs] of requests.abandonedWaitsNs) {
     const atNs = timesNs.find((firstNs, i) => (timesNs[i + CONTROL_RESPONSES_MAX] ?? Infinity) - firstNs < 1e9);
-    if (atNs !== undefined && atNs <= healedNs)
+    if (atNs !== undefined && atNs < untilNs)
       return direct(
         sentence({ member, atNs }, `lost more than ${CONTROL_RESPONSES_MAX} waiting calls within a second`),
       );

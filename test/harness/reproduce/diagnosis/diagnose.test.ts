@@ -96,6 +96,13 @@ go.etcd.io/raft/v3.(*raft).Step(0x1)
   ]);
 });
 
+const NO_HANDOVER = [{ outage: { ...OUTAGE, stuck: "lock handover" } }, event(4, "fault-healed")];
+
+function abandonedWaits(length: number, from: number, interval = 0): Part[] {
+  const fields = { type: "lock", action: "campaign", outcome: { kind: "unknown" } };
+  return Array.from({ length }, (_, i) => ({ record: step(from + i * interval, fields) }));
+}
+
 /** For each bug: an affected release, a run with its symptom, and the trigger that the run lacks. */
 const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly Part[]]>> = {
   11456: [
@@ -137,6 +144,7 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
     [logLine(4, "waiting for ReadIndex response took too long, retrying")],
   ],
   20426: ["3.7.5", [crash(6, "consistent_index isn't equal to snapshot index"), SNAPSHOT], restart(1, "n2")],
+  20716: ["3.7.5", NO_HANDOVER, abandonedWaits(129, 3)],
   21966: ["3.7.5", [crash(6, "failed to find local ID in cluster")], [logLine(5, "removed member")]],
   22376: [
     "3.7.5",
@@ -162,6 +170,15 @@ for (const { id } of BUGS.filter((bug) => !["13766", "19710"].includes(bug.id)))
     assert.doesNotMatch(causesOf(symptoms, version).join(), /etcd/);
     assert.doesNotMatch(causesOf([...symptoms, ...trigger]).join(), /etcd/);
   });
+
+test("a stuck handover is not 20716 after few or gradual cancellations, or those at the end of the load", () => {
+  for (const parts of [
+    abandonedWaits(128, 3),
+    abandonedWaits(200, 1, 0.01),
+    [...abandonedWaits(200, 9), event(9, "phase-ended", { phase: "steady" }), event(10, "fault-healed")],
+  ])
+    assert.deepEqual(causesOf([...NO_HANDOVER, ...parts], "3.7.5"), ["liveness failure of lock handover"]);
+});
 
 test("an early expiry is not 15247 after a follower's pause, before the leader resumes, or long afterwards", () => {
   const late = found(15, "lease/premature expiry/Expiry");
