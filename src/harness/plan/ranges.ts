@@ -14,6 +14,8 @@ export interface Ranges {
   readonly weight?: number;
 }
 
+export type MemberPool = "voters" | "spares";
+
 export interface FaultRanges<Settings = unknown> extends Ranges {
   /** The range of one injection's duration, or "phase" for one injection that runs in the background. */
   readonly durationMs?: readonly [low: number, high: number] | "phase";
@@ -26,7 +28,11 @@ export interface FaultRanges<Settings = unknown> extends Ranges {
   /** The fault ends the process of its `member`. */
   readonly takesDown?: true;
   /** When the fault needs its `member` to be running. No fault that `takesDown` that member is drawn for that time. */
-  readonly needsRunning?: "at-start" | "throughout";
+  readonly needsRunning?: "at-start" | "at-start-and-end" | "throughout";
+  /** What the fault takes away for good. No fault that `countsOn` that is drawn to start after it. */
+  usesUp?(settings: Settings): readonly MemberPool[];
+  /** The members among which the fault has chosen before it acts on them. */
+  readonly countsOn?: MemberPool;
   /** For a fault that acts at one lock site: the settings to add so that it tries these sites first. */
   sweep?(untried: readonly string[]): object;
   /** The fault is the only one of its plan. */

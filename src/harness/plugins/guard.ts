@@ -78,7 +78,9 @@ export function guardFault(kind: FaultKind): FaultKind {
   ] as const;
   return {
     ...withHooks(kind, `fault ${kind.name}`, hooks),
-    ...(kind.ranges && { ranges: withHooks(kind.ranges, `fault ${kind.name}`, ["settings", "until", "sweep"]) }),
+    ...(kind.ranges && {
+      ranges: withHooks(kind.ranges, `fault ${kind.name}`, ["settings", "until", "sweep", "usesUp"]),
+    }),
     async inject(settings, context) {
       const undo = (step: () => Promise<void>): void => context.undo(() => settle("undo", step));
       const active = await settle("inject", () => kind.inject(settings, { ...context, undo }));

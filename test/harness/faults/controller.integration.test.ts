@@ -83,24 +83,29 @@ test("a phase-long fault is injected before the load and healed after it, even i
   assert.equal(await toxics(), false);
 });
 
-for (const [after, kind] of [["snapshot", "snapshot-sent"], ["member-added", "member-added"]])
-test(`${after} is awaited after the load only while another fault could cause it`, {
+for (const [after, kind] of [
+  ["snapshot", "snapshot-sent"],
+  ["member-added", "member-added"],
+])
+  test(`${after} is awaited after the load only while another fault could cause it`, {
+    timeout,
+  }, async (t) => {
+    const { controller, run, events } = await control(t);
+    const { signal } = new AbortController();
+    const waiting = { ...partition(0, 1, "waiting"), after };
+    const running = run([{ ...partition(0, 3_600_000), until: "leader-change" }, waiting], signal);
+    await eventually(() => kinds(events).includes("fault-injected"));
+    controller.onEvent({ atNs: 1, kind, member: "n2" });
+    await eventually(() => kinds(events).includes("fault-healed"));
+    for (const term of [1, 2]) controller.onEvent({ atNs: 2, kind: "leader", member: "n1", term });
+    assert.deepEqual((await running)[1]?.members, ["n2"]);
+    const [alone] = await run([waiting], signal);
+    assert.equal(alone?.unverified?.cause, "not-injected");
+  });
+
+test("a fault that a snapshot triggers during the load ends with it, although another goes on", {
   timeout,
 }, async (t) => {
-  const { controller, run, events } = await control(t);
-  const { signal } = new AbortController();
-  const waiting = { ...partition(0, 1, "waiting"), after };
-  const running = run([{ ...partition(0, 3_600_000), until: "leader-change" }, waiting], signal);
-  await eventually(() => kinds(events).includes("fault-injected"));
-  controller.onEvent({ atNs: 1, kind, member: "n2" });
-  await eventually(() => kinds(events).includes("fault-healed"));
-  for (const term of [1, 2]) controller.onEvent({ atNs: 2, kind: "leader", member: "n1", term });
-  assert.deepEqual((await running)[1]?.members, ["n2"]);
-  const [alone] = await run([waiting], signal);
-  assert.equal(alone?.unverified?.cause, "not-injected");
-});
-
-test("a fault that a snapshot triggers during the load ends with it, although another goes on", { timeout }, async (t) => {
   const { controller, events } = await control(t);
   const abort = new AbortController();
   t.after(() => abort.abort());

@@ -66,7 +66,7 @@ export const DISK: FaultKind<DiskFault> = {
     "Makes a member's disk full, slow to fsync, or lossy (it drops unsynced writes when the member is killed).",
   settings,
   ranges: {
-    needsRunning: "at-start",
+    needsRunning: "at-start-and-end",
     weight: 2,
     durationMs: [1500, 9000],
     // The members of a plan with a full disk run on a tmpfs, which a second injection could not slow down.

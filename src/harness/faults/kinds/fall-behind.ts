@@ -46,6 +46,8 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
   settings,
   clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
+    takesDown: true,
+    countsOn: "voters",
     repeats: 1,
     fires: "snapshot",
     settings: (draw) => ({ member: draw.pick(["leader", "follower"]), transfer: draw.duration(20, 1000) }),

@@ -34,6 +34,7 @@ export const GROW: FaultKind<Grow> = {
   settings,
   clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
+    countsOn: "spares",
     weight: 4,
     durationMs: [100, 2000],
     repeats: 1,

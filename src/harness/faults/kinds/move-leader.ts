@@ -17,7 +17,9 @@ export const MOVE_LEADER: FaultKind<RepeatSettings> = {
     return operator.repeating("handover", everyMs, `leadership is transferred every ${everyMs} ms`, async () => {
       const leader = await cluster.leader();
       if (leader === null) throw new Error("there is no leader");
-      const next = prng.pick(cluster.members.filter(({ name }) => name !== leader.member));
+      const candidates = cluster.members.filter(({ name, pid }) => name !== leader.member && pid !== null);
+      if (candidates.length === 0) throw new Error("no other member is running");
+      const next = prng.pick(candidates);
       const { header } = await operator.at(next.name).maintenance.status();
       await operator.at(leader.member).maintenance.moveLeader(header?.memberId ?? 0n);
       const now = await cluster.leader();

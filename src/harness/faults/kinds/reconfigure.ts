@@ -10,7 +10,7 @@ import { compareHashes } from "../members/hashes.ts";
 import { waitForLeader } from "../members/leaders.ts";
 import { Membership } from "../members/membership.ts";
 import { waitUntilServing } from "../members/rolling.ts";
-import { addsMember, afterStep, drawSteps, STEPS, type Step, whyNoStep } from "../members/steps.ts";
+import { addsMember, afterStep, drawSteps, removesVoter, STEPS, type Step, whyNoStep } from "../members/steps.ts";
 
 interface Reconfigure {
   readonly steps: readonly Step[];
@@ -45,6 +45,7 @@ export const RECONFIGURE: FaultKind<Reconfigure> = {
       stopFirst: draw.avoids("removed-member-panics") || draw.chance(0.3),
     }),
     fires: MEMBER_ADDED,
+    usesUp: ({ steps }) => (steps.some(removesVoter) ? ["spares", "voters"] : ["spares"]),
   },
   refuse: (_, builds) => whyNoMembershipChange(builds),
   addsMembers: ({ steps }) => steps.filter(addsMember).length,

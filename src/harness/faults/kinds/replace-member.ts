@@ -28,6 +28,8 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
   settings,
   clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
+    takesDown: true,
+    countsOn: "voters",
     repeats: 1,
     settings: (draw) => ({ member: draw.pick(["leader", "follower"]), learner: draw.chance(0.5) }),
   },

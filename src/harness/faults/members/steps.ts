@@ -19,6 +19,10 @@ export function addsMember(step: Step): boolean {
   return step === "add" || step === "add-learner";
 }
 
+export function removesVoter(step: Step): boolean {
+  return step === "remove-follower" || step === "remove-leader";
+}
+
 /** Returns why the cluster cannot take this step, or null if it can. */
 export function whyNoStep(step: Step, { voters, hasLearner }: Configuration): string | null {
   if (step === "promote" || step === "remove-learner") return hasLearner ? null : `${step} requires a learner`;

@@ -137,11 +137,17 @@ class Schedule {
 
   /** Adds injections of one kind, one after the other. Returns false if the kind does not apply, or has no room. */
   addSeries(kind: FaultKind): boolean {
+    if (!this.#addInjections(kind)) return false;
+    const fires = kind.ranges?.fires;
+    if (fires !== undefined && roleOf(this.#options.plan.target)?.hasLeader !== false) this.#triggers.push(fires);
+    return true;
+  }
+
+  #addInjections(kind: FaultKind): boolean {
     const [draw, { phaseMs, upgrade }] = [this.#draw, this.#options];
-    const { durationMs: range = DURATION_MS, repeats = REPEATS, fires } = kind.ranges ?? {};
+    const { durationMs: range = DURATION_MS, repeats = REPEATS } = kind.ranges ?? {};
     const first = this.#drawFault(kind);
     if (first === null) return false;
-    if (fires !== undefined && roleOf(this.#options.plan.target)?.hasLeader !== false) this.#triggers.push(fires);
     if (range === "phase") {
       this.faults.push({ ...first.entry, phase: FAULT_PHASE });
       return true;
@@ -160,7 +166,8 @@ class Schedule {
       const durationMs = Math.min(phaseMs - atMs, until === undefined ? draw.integer(...range) : phaseMs);
       const { member } = settings as Written;
       const ranges = kind.ranges ?? {};
-      const placement = { ranges, role: entry["role"], member, startMs: atMs, endMs: atMs + durationMs };
+      const usesUp = ranges.usesUp?.(settings) ?? [];
+      const placement = { ranges, usesUp, role: entry["role"], member, startMs: atMs, endMs: atMs + durationMs };
       if (this.#placements.some((other) => areInConflict(placement, other, draw.members))) {
         atMs += draw.integer(200, 2000);
         continue;
@@ -179,11 +186,13 @@ class Schedule {
     const kind = (wanted.ranges?.repeats ?? REPEATS) < REPEATS ? KILL : wanted;
     const draw = this.#draw;
     const { durationMs: range = DURATION_MS } = kind.ranges ?? {};
-    const drawn = this.#triggers.length === 0 ? null : this.#drawFault(kind);
+    // A second leadership transfer, for example, would only lose the race against the fault that triggered it.
+    const triggers = this.#triggers.filter((trigger) => trigger !== kind.ranges?.fires);
+    const drawn = triggers.length === 0 ? null : this.#drawFault(kind);
     if (drawn === null) return;
     const durationMs = Math.min(range === "phase" ? 1000 : draw.integer(...range), this.#options.phaseMs / 2);
     const times = {
-      after: draw.pick(this.#triggers),
+      after: draw.pick(triggers),
       at: `${draw.integer(1, 100) - 1}ms`,
       duration: `${durationMs}ms`,
     };

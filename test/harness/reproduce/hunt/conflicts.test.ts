@@ -4,11 +4,12 @@ import { test } from "node:test";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { areInConflict, type Placement } from "../../../../src/harness/reproduce/hunt/conflicts.ts";
 
-/** Reads "KIND MEMBER FROM TO", with times in seconds. */
+/** Reads "KIND MEMBER FROM TO [STEP...]", with times in seconds. */
 function placed(text: string): Placement {
-  const [kind, member, from, to] = text.split(" ");
+  const [kind, member, from, to, ...steps] = text.split(" ");
   const ranges = BUILT_IN.faults.find(({ name }) => name === kind)?.ranges ?? assert.fail(text);
-  return { ranges, role: undefined, member, startMs: Number(from) * 1000, endMs: Number(to) * 1000 };
+  const usesUp = ranges.usesUp?.({ steps }) ?? [];
+  return { ranges, usesUp, role: undefined, member, startMs: Number(from) * 1000, endMs: Number(to) * 1000 };
 }
 
 for (const [first, second, members, expected] of [
@@ -16,10 +17,20 @@ for (const [first, second, members, expected] of [
   ["pause follower 1 4", "kill follower 2 3", 3, true],
   ["pause leader 1 4", "kill follower 2 3", 3, false],
   ["pause leader 1 4", "kill all 4 5", 3, false],
-  ["kill leader 1 4", "pause leader 2 3", 3, false],
-  ["kill leader 1 4", "pause leader 2 3", 1, true],
+  ["kill leader 1 4", "pause leader 2 3", 3, true],
+  ["kill leader 1 4", "pause leader 3 4", 3, false],
+  ["kill leader 1 4", "pause leader 3 4", 1, true],
+  ["kill follower 1 4", "pause follower 2 3", 3, false],
   ["kill leader 1 4", "disk all 2 6", 3, true],
   ["disk all 1 6", "kill leader 2 3", 3, false],
+  ["disk all 1 6", "kill leader 5 7", 3, true],
+  ["kill all 1 4", "cut-clients leader 2 3", 3, true],
+  ["pause leader 1 4", "replace-member leader 2 3", 3, true],
+  ["reconfigure - 1 2 add", "grow - 3 4", 3, true],
+  ["grow - 1 4", "reconfigure - 2 3 add", 3, false],
+  ["reconfigure - 1 2 remove-leader add", "cut-link - 3 4", 3, true],
+  ["reconfigure - 1 4 add", "cut-link - 2 3", 3, false],
+  ["reconfigure - 1 4 remove-leader add", "kill leader 2 3", 3, false],
   ["partition leader 1 4", "pause leader 2 3", 3, false],
 ] as const)
   test(`${first} and ${second} on ${members} members are ${expected ? "" : "not "}in conflict`, () => {

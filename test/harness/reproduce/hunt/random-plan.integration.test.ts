@@ -58,6 +58,14 @@ test("a member that a fault leaves behind catches up under load, and background 
   assert.ok(plans.filter((plan) => hasFault(plan, "admin")).length > 20);
 });
 
+test("a fault waits only for a trigger that another kind in its plan fires", () => {
+  const faults = BUILT_IN.faults.filter(({ name }) => ["reconfigure", "grow", "move-leader", "kill"].includes(name));
+  const causes = { "member-added": "reconfigure", "leader-change": "move-leader" };
+  for (const plan of plansFor("ts", 80, { registry: { ...BUILT_IN, faults } }))
+    for (const { after, fault } of plan.faults.filter(({ after }) => after !== undefined))
+      assert.ok(hasFault(plan, causes[after]) && fault.kind !== causes[after], `${plan.name}: ${after}`);
+});
+
 test("each target accepts its plans, which can be repeated without consent", async () => {
   for (const target of [
     "etcd@3.5.0",
