@@ -4,7 +4,6 @@ import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { mergeEpochs } from "../../../src/harness/checks/epochs/merge.ts";
 import type { CheckKind } from "../../../src/harness/checks/kind.ts";
-import type { Checked } from "../../../src/harness/checks/run-checks.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import {
   FINAL_PHASE,
@@ -12,7 +11,7 @@ import {
   type LockRecord,
   type OperationRecord,
 } from "../../../src/harness/model/history.ts";
-import type { CheckResult, Verdict } from "../../../src/harness/model/verdict.ts";
+import type { Checked, CheckResult, Verdict } from "../../../src/harness/model/verdict.ts";
 import { agreed, assertFlat, inEpochs } from "./carried-state.ts";
 import { toleranceOf } from "./check-one.ts";
 import { leaseRecord } from "./simulated-leases.ts";
@@ -50,6 +49,18 @@ test("lease: each anomaly is found once, long after the record that it contradic
   equal(found(leaseRecord("grant", 240, 241, 200)), "invalid, duplicate grant 1");
   equal(found(leaseRecord("keepalive", 150, 151, 9), leaseRecord("keepalive", 300, 301, 9)), "invalid, wrong TTL 1");
   equal(found(leaseRecord("revoke", 60, 61, 0), leaseRecord("time-to-live", 300, 301, 5)), "invalid, revived lease 1");
+});
+
+test("lease: a grant of unknown outcome excuses only the responses that end after its start", () => {
+  const revived = [
+    leaseRecord("grant", 0, 1, 200),
+    leaseRecord("revoke", 2, 3, 0),
+    leaseRecord("keepalive", 9, 11, 200),
+  ];
+  const withGrantAt = (second: number) =>
+    agreed(leaseRun([...revived, leaseRecord("grant", second, second + 2, "unknown")]), countsOf);
+  equal(withGrantAt(10), "valid");
+  equal(withGrantAt(12), "invalid, revived lease 1");
 });
 
 test("lease: a term that is seen in a later epoch makes a deviation of a violation, which counts once per lease", () => {

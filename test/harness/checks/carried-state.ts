@@ -2,13 +2,15 @@
 import { deepEqual, ok } from "node:assert/strict";
 import { mergeEpochs } from "../../../src/harness/checks/epochs/merge.ts";
 import { type Carry, checkEpoch } from "../../../src/harness/checks/epochs/step.ts";
-import { type Checked, type RunChecksOptions, verdictOf } from "../../../src/harness/checks/run-checks.ts";
+import { type RunChecksOptions, verdictOf } from "../../../src/harness/checks/run-checks.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
-import type { Verdict } from "../../../src/harness/model/verdict.ts";
+import type { Checked, Verdict } from "../../../src/harness/model/verdict.ts";
 import { checkSome, type PartialHistory } from "./check-one.ts";
 
 const S = 1e9;
+/** An epoch before the last gets the stalls of this long before it. */
+const STALL_REACH_NS = 900 * S;
 const HEADER = {
   type: "history",
   version: 1,
@@ -24,8 +26,11 @@ interface Run extends PartialHistory {
   readonly options: Partial<RunChecksOptions>;
 }
 
-/** The verdict, and the size of the checks' own state after each epoch but the last. */
-export function inEpochs(run: Run, everySeconds: number): { verdict: Verdict; sizes: number[] } {
+/** The verdict, and the liveness evidence and the size of the checks' own state after each epoch but the last. */
+export function inEpochs(
+  run: Run,
+  everySeconds: number,
+): { verdict: Verdict; interim: Checked["liveness"]; sizes: number[] } {
   const header = { ...HEADER, ...run.header };
   const { events = [] } = run;
   const options = {
@@ -37,6 +42,7 @@ export function inEpochs(run: Run, everySeconds: number): { verdict: Verdict; si
     ...run.options,
   };
   const sizes: number[] = [];
+  const interim: Checked["liveness"][] = [];
   let carry: Carry | null = null;
   let merged: Checked | null = null;
   for (let fromNs = 0; fromNs < run.seconds * S; fromNs += everySeconds * S) {
@@ -63,19 +69,24 @@ export function inEpochs(run: Run, everySeconds: number): { verdict: Verdict; si
     const liveness = options.liveness && {
       ...options.liveness,
       account: options.liveness.account && ended(options.liveness.account),
-      starvation: options.liveness.starvation.filter(({ endNs }) => isKnown(endNs)),
+      starvation: options.liveness.starvation.filter(
+        ({ endNs }) => isLast || (endNs >= fromNs - STALL_REACH_NS && endNs < untilNs),
+      ),
       intervals: options.liveness.intervals
         .filter(({ startNs }) => isKnown(startNs))
         .map((interval) => ({ ...interval, endNs: Math.min(interval.endNs, untilNs) })),
     };
     const result = checkEpoch(carry, segment, { ...options, liveness });
     const state = JSON.stringify(result.carry.checks);
-    if (!isLast) sizes.push(state.length);
+    if (!isLast) {
+      sizes.push(state.length);
+      interim.push(result.liveness);
+    }
     carry = { ...result.carry, checks: JSON.parse(state) };
     merged = JSON.parse(JSON.stringify(mergeEpochs(merged, result)));
   }
   ok(merged !== null && sizes.length > 0, "the run has several epochs");
-  return { verdict: verdictOf(merged, { header, events }, options), sizes };
+  return { verdict: verdictOf(merged, { header, events }, options), interim: interim.flat(), sizes };
 }
 
 /** Asserts that `view` of the verdict is the same whole and in epochs of each length, and returns it. */

@@ -1,4 +1,5 @@
 /** A fault with `every`: its plan, its schedule, and what each occurrence excuses. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { disruptionsOf } from "../../../src/harness/checks/liveness/disruptions.ts";
@@ -7,6 +8,7 @@ import { newLeaderAfterNs } from "../../../src/harness/model/election-cause.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
 import { scaled } from "../../../src/harness/plan/scale.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
 
 function planWith(schedule: string, duration = "168h") {
   const text = `{ name: p, phases: [{ name: p, open: { ratePerSecond: 1 }, duration: ${duration}, mix: { put: 1 } }],
@@ -81,4 +83,18 @@ test("an occurrence gets no credit for the election of an earlier one", () => {
   ];
   assert.equal(newLeaderAfterNs("f", events), null);
   assert.equal(newLeaderAfterNs("f", [...events, { atNs: 63e9, kind: "leader", member: "n3" }]), 3e9);
+});
+
+test("a repeating fault excuses new compactions only from its turn until it has healed", () => {
+  const paused = planWith("at: 1m, duration: 5s, every: 5m", "10m");
+  const plan = { ...paused, faults: [{ ...paused.faults[0], fault: { kind: "compact" } }] };
+  const all = [
+    { atNs: 0, kind: "phase-started", phase: "p" },
+    ...[65e9, 365e9].map((atNs) => ({ atNs, kind: "fault-healed", fault: "f" })),
+  ];
+  const isExcusedAt = (durationNs: number) => {
+    const events = all.filter(({ atNs }) => atNs <= durationNs);
+    return checkSettingsOf(plan, BUILT_IN, { events, durationNs, starvation: [] }).hasUnrecordedCompactions;
+  };
+  assert.deepEqual([359e9, 360e9, 366e9, 700e9].map(isExcusedAt), [false, true, false, false]);
 });

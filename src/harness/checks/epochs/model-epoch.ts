@@ -29,6 +29,8 @@ import { MARGINS, type Margins, type Segment, Window, type WindowCarry } from ".
 export interface ModelCarry extends WindowCarry {
   /** The number of epochs so far. */
   readonly epochs: number;
+  /** `completeNs` of the window. */
+  readonly completeNs: number;
   readonly past: Past | null;
   readonly servable: Servable;
   /** The writes of unknown outcome that are not in the archive. */
@@ -51,6 +53,7 @@ export interface ModelEpochOptions {
 
 const FIRST_CARRY: ModelCarry = {
   epochs: 0,
+  completeNs: 0,
   horizon: 0,
   kept: noRecords(),
   deferred: noRecords(),
@@ -131,6 +134,7 @@ function cutWindow(
   const next = {
     ...carry,
     epochs: epoch + 1,
+    completeNs: window.completeNs,
     horizon: window.horizon,
     kept,
     deferred: window.deferred,

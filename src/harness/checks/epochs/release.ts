@@ -15,9 +15,6 @@ import { changingSteps, spendingAt } from "./unknown-writes.ts";
 import { cutWatches } from "./watches.ts";
 import type { Margins, Window } from "./window.ts";
 
-/** Beyond this many, unused writes of unknown outcome are archived whatever their age. */
-const RECENT_WRITES_MAX = 50_000;
-
 interface Remainder {
   readonly past: Past;
   readonly kept: PackedRecords;
@@ -100,14 +97,18 @@ function stayingRequests(
 }
 
 /** Archives the writes that the cut spends, and the unused ones that ended before `oldNs`. */
-function cutWrites(cut: Cut, { attempt, settlement }: Inputs, oldNs: number): Pick<Remainder, "recent" | "oldWrites"> {
+function cutWrites(
+  cut: Cut,
+  { attempt, settlement, margins }: Inputs,
+  oldNs: number,
+): Pick<Remainder, "recent" | "oldWrites"> {
   const { used, unarchived, replay } = attempt;
   const recent: UnknownWrite[] = [];
   const oldWrites: UnknownWrite[] = [];
   const newestId = unarchived.reduce((highest, { id }) => Math.max(highest, id), 0);
   for (const write of new Set([...unarchived, ...used.keys()])) {
     const revision = used.get(write);
-    const isOld = write.record.endNs < oldNs || write.id <= newestId - RECENT_WRITES_MAX;
+    const isOld = write.record.endNs < oldNs || write.id <= newestId - margins.recentMax;
     if (write.spent !== undefined || (revision === undefined && isOld)) oldWrites.push(write);
     else if (revision === undefined || revision > cut.revision) recent.push(write);
     else oldWrites.push({ ...write, spent: spendingAt(replay, settlement, revision) });

@@ -6,6 +6,7 @@ import type { Checked } from "../../model/verdict.ts";
 import { analysisOptionsOf, checkRecords, type RunChecksOptions, usableEvents } from "../run-checks.ts";
 import type { ArchiveEntry } from "./archive.ts";
 import type { Epoch, EpochTimes } from "./epoch.ts";
+import { doubtedAsLate, hasLateResponse, hasLateRevision } from "./late.ts";
 import { type ModelCarry, ModelEpoch, type ModelEpochOptions } from "./model-epoch.ts";
 import type { Segment } from "./window.ts";
 
@@ -50,9 +51,10 @@ export function checkEpoch(
     archive,
     margins,
   });
+  const times = timesOf(carry, segment, options);
   const states = { ...carry?.checks };
   const epochOf = (check: string): Epoch => ({
-    ...timesOf(carry, segment, options),
+    ...times,
     carried: carry?.checks[check],
     carry(state) {
       states[check] = state;
@@ -60,8 +62,12 @@ export function checkEpoch(
   });
   const checked = checkRecords(segment, options, () => model.analysis, epochOf);
   const clockRates = custom.filter(({ name }) => name === CLOCK_RATE_ENTRY);
+  const isLate =
+    hasLateRevision(model.analysis.replay, carry?.model.completeNs ?? 0) ||
+    hasLateResponse(recorded, times.previousSettledNs);
   return {
     ...checked,
+    checks: isLate ? checked.checks.map(doubtedAsLate) : checked.checks,
     archived: model.archived,
     hasNewViolation: checked.checks.some(({ verdict }) => verdict === "invalid"),
     carry: { model: model.carry, checks: states, untilNs: segment.untilNs, identities, clockRates },

@@ -22,15 +22,17 @@ export interface Segment extends RunHistory {
 }
 
 export interface Margins {
-  /** A record that ended this long before the end of a segment is in no later one. */
+  /** A record that ended this long before the end of a segment is expected in no later one. */
   readonly lateNs: number;
   /** How long the log outlasts a compaction, for the reads and watches that were on their way. */
   readonly inFlightNs: number;
   /** How long a write of unknown outcome stays out of the archive. */
   readonly recentNs: number;
+  /** How many newer ones send it there sooner. */
+  readonly recentMax: number;
 }
 
-export const MARGINS: Margins = { lateNs: 1e9, inFlightNs: 10e9, recentNs: 120e9 };
+export const MARGINS: Margins = { lateNs: 1e9, inFlightNs: 10e9, recentNs: 120e9, recentMax: 50_000 };
 
 /** What the previous epoch leaves to a window. */
 export interface WindowCarry {

@@ -23,6 +23,8 @@ const STRAY_ERRORS_MAX = 2;
  * successes outweigh minutes of timeouts, so one window must lie entirely within any two minutes.
  */
 const OUTAGE_STEPS = 3;
+/** Above this length, a phase's error rate can hide minutes of errors, so the limit applies to its windows too. */
+const LONG_PHASE_MS = 30 * 60_000;
 
 /** An error rate above its limit. */
 interface Excess {
@@ -120,6 +122,9 @@ function* excessesIn(gap: Gap, { thresholds, cpuSaturation = [], stalls, epoch }
     for (const rate of rates) {
       const share = rate.errors / rate.requests;
       if (share < shareMin || !isOverLimit(rate, thresholds)) continue;
+      const limit = effectiveLimit(rate, thresholds);
+      // A threshold bounds the errors of a whole interval, and lets one window have them all.
+      if (isWindow && limit > ERROR_RATE_MAX) continue;
       const explained = hangsAlone(rate, rates, stalls) ? rate.halted : rate.starved;
       yield {
         subject: `${gap.startNs} ${shapeLabel(rate)} ${rate.member}`,
@@ -128,13 +133,14 @@ function* excessesIn(gap: Gap, { thresholds, cpuSaturation = [], stalls, epoch }
         isOfMember: rate.member !== null,
         isExcused: !isOverLimit(rate, thresholds, rate.errors - explained),
         share,
-        text: rateText(rate, effectiveLimit(rate, thresholds)),
+        text: rateText(rate, limit),
         remark: saturationText(rate, cpuSaturation),
       };
     }
   }
   if (isClosed(gap, epoch.settledNs)) yield* among(gapRates(gap), false);
   for (const rates of windowRates(gap, OUTAGE_STEPS, epoch)) yield* among(rates, true, WAIVER_LIMITS.hangingShare);
+  if (gap.interval.phase.durationMs <= LONG_PHASE_MS) return;
   for (const rates of windowRates(gap, WINDOW_STEPS, epoch)) yield* among(rates, true);
 }
 

@@ -69,6 +69,8 @@ interface LivenessState {
   readonly drops: Drops;
   readonly duties: Duties;
   readonly waits: readonly Wait[];
+  /** The stalls that may excuse those waits. An epoch before the last is given only the recent ones. */
+  readonly starvation: readonly Starvation[];
 }
 
 /**
@@ -143,7 +145,8 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
   const elections = clocks.terms.firstSeen
     .slice(1)
     .map(({ atNs }) => ({ startNs: atNs - ELECTION_REACH * electionNs, endNs: atNs + ELECTION_REACH * electionNs }));
-  const stalls = stallsOf(options);
+  const starvation = distinctStalls([...(carried?.starvation ?? []), ...options.starvation]);
+  const stalls = new Stalls(epoch.isLast ? options.starvation : starvation, recoveryNs);
   const context = {
     ...options,
     disruptions,
@@ -161,6 +164,7 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
   const { waits, duties } = findWaits(run, health, carried?.duties);
   const excuses = { ...troubledSpans(open.flatMap(gapRates), rates), stalls };
   const late = evaluateWaits([...(carried?.waits ?? []), ...waits], health, excuses);
+  const waiting = new SpanSet(late.kept);
   const state: LivenessState = {
     batches: open.flatMap(({ batches }) => batches),
     rates,
@@ -168,8 +172,14 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
     drops: countDrops(account, context, carried?.drops),
     duties,
     waits: late.kept,
+    starvation: starvation.filter(({ startNs, endNs }) => waiting.touches(startNs, endNs + recoveryNs)),
   };
   return { state, disruptions, stalls, late };
+}
+
+/** A stall that has gone on replaces its earlier entry. */
+function distinctStalls(all: readonly Starvation[]): Starvation[] {
+  return [...new Map(all.map((stall) => [`${stall.resource} ${stall.cause} ${stall.startNs}`, stall])).values()];
 }
 
 /** The measured stalls of a run's host, with the cluster's recovery time. */

@@ -49,7 +49,9 @@ export class Stalls {
     this.halts = withAftermath(starvation.filter(isHalt));
     this.#ofDisk = withAftermath(starvation.filter(({ resource }) => resource === "disk"));
     this.severe = withAftermath(starvation.filter((stall) => !isContention(stall)));
-    this.excuse = { waiver: "stalled-host", fact: `The host starved the run (${starvationText(starvation)})` };
+    // In a long run, the stalls behind an old excuse may no longer be among these.
+    const how = starvation.length === 0 ? "earlier" : `(${starvationText(starvation)})`;
+    this.excuse = { waiver: "stalled-host", fact: `The host starved the run ${how}` };
     this.#measured = new SpanSet(starvation);
   }
 

@@ -1,4 +1,5 @@
 /** Derives the options of the checks from a run's plan, its events and what was measured. */
+
 import type { LivenessOptions } from "../../checks/liveness/liveness.ts";
 import type { RunChecksOptions } from "../../checks/run-checks.ts";
 import { clockRatesOf } from "../../faults/kinds/clock.ts";
@@ -6,7 +7,7 @@ import { LEASES } from "../../load/kinds/leases.ts";
 import { Periods } from "../../metrics/periods.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { isIdle, type Plan } from "../../model/plan.ts";
+import { isIdle, occurrencesOf, type Plan, type PlannedFault } from "../../model/plan.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
 import { memberFlags } from "../launch/extra-targets.ts";
@@ -29,8 +30,9 @@ export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measur
   const { events, durationNs, starvation, cpuSaturation, account, dbBytes } = measured;
   const { windows, intervals } = new Periods(plan.phases, events, durationNs);
   const compacting = compactingFaults(plan, registry);
-  // A repeating fault may compact again before its injection is recorded, and an epoch may end in between.
-  const compactsAgain = plan.faults.some(({ name, everyMs }) => everyMs !== undefined && compacting.includes(name));
+  const compactsAgain = plan.faults.some(
+    (fault) => compacting.includes(fault.name) && mayBeRepeating(fault, plan, measured),
+  );
   return {
     checks: plan.checks,
     leases: settingsOf(plan, LEASES)?.count ?? 0,
@@ -68,6 +70,16 @@ export function livenessOptionsOf(
     starvation,
     account,
   };
+}
+
+/** Whether an occurrence of a repeating fault is due and has not healed. It acts before its injection is recorded. */
+function mayBeRepeating(fault: PlannedFault, { phases }: Plan, { events, durationNs }: Measured): boolean {
+  const phase = phases.find(({ name }) => name === fault.phase);
+  const started = events.find((event) => event.kind === "phase-started" && event.phase === fault.phase);
+  if (fault.everyMs === undefined || phase === undefined || started === undefined) return false;
+  const due = 1 + Math.floor(((durationNs - started.atNs) / 1e6 - fault.atMs) / fault.everyMs);
+  const heals = events.filter((event) => event.kind === "fault-healed" && event.fault === fault.name);
+  return heals.length < Math.min(due, occurrencesOf(fault, phase.durationMs));
 }
 
 /** The faults that compact the store, which the history does not show. */

@@ -12,7 +12,7 @@ import { simulate } from "../simulated.ts";
 import { allRecords, type Case, historyOfRecords } from "./equivalence.ts";
 
 /** Generated requests take at most 4 ms. A write of unknown outcome goes to the archive at once. */
-export const TINY_MARGINS: Margins = { lateNs: 0, inFlightNs: 5e6, recentNs: 0 };
+export const TINY_MARGINS: Margins = { lateNs: 0, inFlightNs: 5e6, recentNs: 0, recentMax: 50_000 };
 
 export const GENERATED: Readonly<Record<string, (seed: number) => Case>> = {
   histories: (seed) => smallCase("histories", seed),
@@ -68,5 +68,5 @@ function simulatedCase(seed: number, watchers: number): Case {
 /** The history of a run's folder. */
 export async function storedCase(folder: string, epochs: number): Promise<Case> {
   const history = await readTables(historyOf(folder), readEvents(folder));
-  return { history, epochs, margins: { lateNs: 0, inFlightNs: 500e6, recentNs: 0 } };
+  return { history, epochs, margins: { ...TINY_MARGINS, inFlightNs: 500e6 } };
 }

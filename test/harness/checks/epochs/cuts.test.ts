@@ -1,6 +1,8 @@
 /** Each thing that a cut must carry, in a history whose two halves are many epochs apart. */
+
 import { equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type {
   HistoryRecord,
   LeaseRecord,
@@ -19,6 +21,9 @@ class Script {
   member = "n1";
   client = 0;
   isExclusive = true;
+  margins = TINY_MARGINS;
+  readonly #events: RunEvent[] = [];
+  readonly #delayed = new Map<HistoryRecord, number>();
   readonly #records: HistoryRecord[] = [];
   #nowNs = 0;
 
@@ -81,6 +86,15 @@ class Script {
     });
   }
 
+  remove(member: string): void {
+    this.#events.push({ atNs: this.#nowNs, kind: "member-removed", member });
+  }
+
+  /** Keeps the last record out of the segments for this many steps. */
+  delay(steps: number): void {
+    this.#delayed.set(this.#records.at(-1)!, this.#nowNs + steps * STEP_NS);
+  }
+
   /** Lets several epochs pass with writes to another key. */
   pass({ compacts = true } = {}): void {
     for (let round = 0; round < 5; round++) {
@@ -101,8 +115,8 @@ class Script {
       watchEventsLost: 0,
       exclusive: this.isExclusive,
     } as const;
-    const history = historyOfRecords({ header, events: [] }, this.#records);
-    const compared = compare({ history, epochs: this.#records.length, margins: TINY_MARGINS });
+    const history = historyOfRecords({ header, events: this.#events }, this.#records);
+    const compared = compare({ history, epochs: this.#records.length, margins: this.margins, delayed: this.#delayed });
     equal(`${compared.whole} ${compared.inEpochs}`, `${whole} ${inEpochs}`, describe(compared));
     ok(compared.cuts > 0, "no cut was made");
     return compared;
@@ -219,6 +233,55 @@ test("the log stays for a member that has not applied the compactions", () => {
   }
 });
 
+test("a silent member holds the floor until it is removed", () => {
+  const script = started();
+  script.member = "n2";
+  script.get("x", FIRST);
+  script.member = "n1";
+  script.pass();
+  equal(script.expect("valid").floors, 0);
+  script.remove("n2");
+  script.pass();
+  ok(script.expect("valid").floors > 0);
+});
+
+test("a late record is compared like any other", () => {
+  for (const [kv, verdict] of [
+    [FIRST, "valid"],
+    [stateOfX("b", 2, 1), "invalid"],
+  ] as const) {
+    const script = started();
+    script.readAt(2, kv);
+    script.delay(10);
+    script.pass({ compacts: false });
+    script.expect(verdict);
+  }
+});
+
+test("a late record that makes a released read stale prevents a pass", () => {
+  for (const isShownAgain of [true, false]) {
+    const script = started();
+    const second = stateOfX("b", 3, 2);
+    script.timeOut("x", "b");
+    script.readAt(++script.revision, second);
+    script.delay(10);
+    script.get("x", FIRST, 2);
+    for (let read = 0; read < 5; read++)
+      if (isShownAgain) script.get("x", second);
+      else script.get("x", FIRST, 2, true);
+    script.expect("invalid", "released");
+  }
+});
+
+test("a lease's response that comes after its time was settled prevents a pass", () => {
+  const script = started();
+  script.lease("grant", 60);
+  script.delay(8000);
+  script.readAt(2, FIRST);
+  script.delay(7000);
+  script.expect("valid", "released");
+});
+
 test("a response about a released revision never passes", () => {
   const afterRelease = (respond: (script: Script) => void): Script => {
     const script = started();
@@ -265,6 +328,15 @@ test("an archived write may still take effect, but only once", () => {
   script.pass();
   script.get("x", stateOfX("b", ++script.revision, 3));
   script.expect("invalid");
+});
+
+test("a young write that newer ones push into the archive may still take effect", () => {
+  const script = started();
+  script.margins = { ...TINY_MARGINS, recentNs: 120e9, recentMax: 2 };
+  for (const value of ["b", "c", "d"]) script.timeOut("x", value);
+  script.pass();
+  script.get("x", stateOfX("b", ++script.revision, 2));
+  equal(script.expect("valid").archive.length, 1);
 });
 
 test("no cut passes a gap that an archived write may have filled", () => {

@@ -14,6 +14,8 @@ export interface Case {
   readonly history: RunRecords | RunHistory;
   readonly epochs: number;
   readonly margins: Margins;
+  /** The records that reach a segment late, each with the time at which it does. */
+  readonly delayed?: ReadonlyMap<HistoryRecord, number>;
   readonly options?: Partial<RunChecksOptions>;
 }
 
@@ -41,7 +43,7 @@ export const MODEL_OPTIONS: RunChecksOptions = {
   nowMs: () => 0,
 };
 
-export function compare({ history, epochs, margins, options }: Case): Compared {
+export function compare({ history, epochs, margins, delayed, options }: Case): Compared {
   const wholeResults = runChecks(history, { ...MODEL_OPTIONS, ...options }).checks;
   const archive: ArchiveEntry[] = [];
   const read = (wanted: number): ArchiveEntry[] => archive.filter(({ partition }) => partition === wanted);
@@ -50,7 +52,7 @@ export function compare({ history, epochs, margins, options }: Case): Compared {
   const results: CheckResult[] = [];
   let lastResults: readonly CheckResult[] = [];
   let carry: Carry | null = null;
-  for (const segment of segmentsOf(history, epochs)) {
+  for (const segment of segmentsOf(history, epochs, delayed)) {
     const result = checkEpoch(carry, segment, { ...MODEL_OPTIONS, ...options, margins, archive: { read } });
     carry = JSON.parse(JSON.stringify(result.carry));
     archive.push(...JSON.parse(JSON.stringify(result.archived)));
@@ -107,15 +109,16 @@ export function historyOfRecords(
 }
 
 /** Splits a history into about `count` segments of equal size. */
-function* segmentsOf(history: RunRecords | RunHistory, count: number): Iterable<Segment> {
+function* segmentsOf(history: RunRecords | RunHistory, count: number, delayed: Case["delayed"]): Iterable<Segment> {
+  const placedNs = (record: HistoryRecord): number => delayed?.get(record) ?? recordedNs(record);
   const records = allRecords(history);
-  const times = records.map(recordedNs).sort((a, b) => a - b);
+  const times = records.map(placedNs).sort((a, b) => a - b);
   const ends = Array.from({ length: count - 1 }, (_, at) => times[Math.floor(((at + 1) * times.length) / count)] ?? 0);
   const lastNs = (times.at(-1) ?? 0) + 1;
   let fromNs = Number.NEGATIVE_INFINITY;
   for (const untilNs of new Set([...ends, lastNs])) {
     const isLast = untilNs === lastNs;
-    const own = records.filter((record) => fromNs <= recordedNs(record) && recordedNs(record) < untilNs);
+    const own = records.filter((record) => fromNs <= placedNs(record) && placedNs(record) < untilNs);
     const events = history.events.filter(({ atNs }) => isLast || atNs < untilNs);
     yield { ...historyOfRecords({ header: history.header, events }, own), untilNs, isLast };
     fromNs = untilNs;

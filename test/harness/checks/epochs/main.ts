@@ -4,13 +4,14 @@
  *   npm run test:epochs -- [--seed FIRST] [--cases 10000] [--family NAME] [FOLDER...]
  *
  * Exits with 1 if one of the two passes and the other fails, if no cut was made, or if epochs leave more than one
- * history in fifty undecided.
+ * history in a thousand undecided.
  */
 import { parseArgs } from "node:util";
 import { GENERATED, storedCase } from "./cases.ts";
 import { type Case, compare, describe } from "./equivalence.ts";
 
-const UNDECIDED_SHARE_MAX = 0.02;
+/** Not zero, because a fresh seed may yield a response that only released records can decide. */
+const UNDECIDED_SHARE_MAX = 0.001;
 const SHOWN_MAX = 3;
 const STORED_EPOCHS = 40;
 
@@ -41,7 +42,7 @@ async function campaign<Id>(name: string, ids: readonly Id[], caseOf: (id: Id) =
   }
   const counts = Array.from(pairs, ([pair, count]) => `${count} ${pair}`).join(", ");
   console.log(`${name}: ${counts}; ${sums.cuts} cuts, ${sums.floors} rises of the floor`);
-  if (sums.cuts === 0 || sums.undecided > Math.ceil(UNDECIDED_SHARE_MAX * ids.length)) process.exitCode = 1;
+  if (sums.cuts === 0 || sums.undecided > UNDECIDED_SHARE_MAX * ids.length) process.exitCode = 1;
 }
 
 if (folders.length > 0) {

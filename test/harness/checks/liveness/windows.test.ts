@@ -1,5 +1,5 @@
 /** Liveness in long runs: errors do not average out, and epochs reach the verdict of the whole history. */
-import { equal, match } from "node:assert/strict";
+import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import type { LivenessOptions } from "../../../../src/harness/checks/liveness/liveness.ts";
 import { measuredIntervals } from "../../../../src/harness/metrics/intervals.ts";
@@ -7,7 +7,7 @@ import type { AccountEntry } from "../../../../src/harness/model/account.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { DEADLINE_REASON, type OperationRecord } from "../../../../src/harness/model/history.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
-import { agreed, assertFlat } from "../carried-state.ts";
+import { agreed, assertFlat, inEpochs } from "../carried-state.ts";
 import type { PartialHistory } from "../check-one.ts";
 import { leaseRecord } from "../simulated-leases.ts";
 
@@ -91,6 +91,21 @@ test("a window of three minutes may have 5 % of errors and no more, and each req
   match(livenessOf({ puts: between(895, 905, REFUSED) }), /^liveness: .*\(1,000 of 18,000, limit 5 %\)/);
 });
 
+test("a phase of up to half an hour may have its 5 % of errors in one burst", () => {
+  const puts = between(895, 905, REFUSED);
+  match(livenessOf({ seconds: 1800, puts }), /^pass: 1,000 errors/);
+  match(livenessOf({ seconds: 1801, puts }), /^liveness/);
+});
+
+test("a threshold that raises the limit allows its errors in one burst, but no more of them", () => {
+  const under = (limit: number): string => {
+    const thresholds = [{ text: "", figure: "put.soak.errors", comparison: "<", limit } as const];
+    return livenessOf({ puts: between(900, 1200, REFUSED), liveness: { thresholds } });
+  };
+  match(under(0.11), /^warning: 30,000 of .* allows that\npass: 30,000 errors/);
+  match(under(0.09), /^liveness: .*limit 9 %/);
+});
+
 test("a shape that is too rare for any window is evaluated over its gap", () => {
   const puts = (second: number) => second % 100 === 90 && { ...REFUSED, shape: "compaction", count: 1 };
   match(livenessOf({ puts }), /^liveness: .*compaction requests .*\(30 of 30,/);
@@ -170,6 +185,13 @@ test("a lease that does not expire is reported once, however many epochs see it"
     /^liveness: .* did not expire in .*\(0\.000 s to 200\.000 s.*$/,
   );
   match(livenessOf({ seconds: 300, leases: requests("keepalive") }), /^pass/);
+});
+
+test("a stall goes on excusing a wait in the epochs that are no longer given it", () => {
+  const leases = [leaseRecord("grant", 0, 0, 2), leaseRecord("time-to-live", 40, 40, 2)];
+  const starvation = [{ startNs: S, endNs: 39 * S, resource: "cpu", cause: "freeze" } as const];
+  const { interim } = inEpochs(runOf({ leases, liveness: { starvation } }), 300);
+  deepEqual(new Set(interim.map(({ cause }) => cause)), new Set(["host-stall"]));
 });
 
 test("unanswered progress requests and a late handover are found across epochs", () => {
