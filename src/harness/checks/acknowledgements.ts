@@ -31,7 +31,7 @@ export class Acknowledgements {
   readonly #columns: Columns;
   /** The writes that raised each key's highest acknowledged revision, so they ascend in both end time and revision. */
   readonly #writes = new Map<string, number[]>();
-  readonly #keyTexts = new Map<number, string>();
+  readonly #keyTexts: string[] = [];
 
   constructor(
     operations: Operations,
@@ -40,15 +40,18 @@ export class Acknowledgements {
   ) {
     this.#operations = operations;
     this.#earlier = earlier;
-    const endNs = { get: (row: number) => this.#carriedAt(row)?.[0] ?? operations.endNs.get(row) };
-    const revision = { get: (row: number) => this.#carriedAt(row)?.[1] ?? operations.revision.get(row) };
-    this.#columns = { endNs, revision };
+    const withCarried: Columns = {
+      endNs: { get: (row) => this.#carriedAt(row)?.[0] ?? operations.endNs.get(row) },
+      revision: { get: (row) => this.#carriedAt(row)?.[1] ?? operations.revision.get(row) },
+    };
+    this.#columns = earlier.responses.length === 0 ? operations : withCarried;
+    const { endNs, revision } = this.#columns;
     const rows = new Int32Array(earlier.responses.length + successful.length);
     rows.set(earlier.responses.map((_, i) => operations.length + i));
     rows.set(successful, earlier.responses.length);
     this.rises = risesOf(this.#columns, rows);
     const writes = rows.filter((row) => this.#writtenKey(row) !== null);
-    for (const write of sortedBy(writes, endNs.get)) {
+    for (const write of sortedBy(writes, (row) => endNs.get(row))) {
       const key = this.#writtenKey(write) as string;
       const before = this.#writes.get(key);
       if (before === undefined) this.#writes.set(key, [write]);
@@ -110,8 +113,8 @@ export class Acknowledgements {
 
   #keyOf(row: number): string {
     const code = this.#operations.key.get(row);
-    if (!this.#keyTexts.has(code)) this.#keyTexts.set(code, this.#operations.texts.keys.text(code));
-    return this.#keyTexts.get(code) as string;
+    this.#keyTexts[code] ??= this.#operations.texts.keys.text(code);
+    return this.#keyTexts[code] as string;
   }
 }
 
