@@ -50,7 +50,7 @@ export function recordLists(records: readonly ObjectRecord[]): RecordLists {
  */
 const ROW_BYTES = 100;
 const RECORD_BYTES = 400;
-const LISTED_KEY_BYTES = 300;
+export const LISTED_KEY_BYTES = 300;
 const PART_BYTES = 150;
 
 /** The estimated heap use of a record, in bytes. */

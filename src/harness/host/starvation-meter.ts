@@ -38,7 +38,7 @@ export class StarvationMeter {
   readonly #clock: Clock;
   readonly #nowNs: () => number;
   readonly #cpuNs: () => number;
-  readonly #found: Starvation[] = [];
+  #found: Starvation[] = [];
   readonly #stopped = new AbortController();
   #lastSyncsNs: readonly [number, number] = [0, 0];
   #timer: Timer | null = null;
@@ -65,7 +65,10 @@ export class StarvationMeter {
 
   /** The starved intervals so far, in time order. */
   get found(): readonly Starvation[] {
-    return unionOf(this.#found);
+    // A long run asks regularly, so a stall that lasts takes no more memory than a short one.
+    const union = unionOf(this.#found);
+    this.#found = [...union];
+    return union;
   }
 
   /** Resolves with the starved intervals in time order. May be called more than once. */

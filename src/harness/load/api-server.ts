@@ -23,10 +23,8 @@ import { outcomeOf, reasonOf } from "./outcomes.ts";
 import { leaseName } from "./values.ts";
 import type { Watcher } from "./watch.ts";
 
-/**
- * The TTL of the leases. Kubernetes' events live for an hour; these last a year, so no key expires during a run.
- */
-const LEASE_SECONDS = 365 * 24 * 3600;
+/** Leases outlast the planned phases by this much, so that no key expires during a preload or a long recovery. */
+const LEASE_MARGIN_SECONDS = 24 * 3600;
 /** Added to the current revision to get one that no run reaches. */
 const FUTURE_REVISIONS = 1_000_000_000;
 /** The interval at which Kubernetes requests progress while it waits for its watch cache to catch up with a read. */
@@ -60,6 +58,7 @@ interface ApiServerOptions {
   readonly clock: Clock;
   readonly nowNs: () => number;
   readonly deadlineMs: number;
+  readonly plannedMs: number;
   readonly keys: Keys;
   readonly kv: KvWorkload;
   readonly recorder: Recorder;
@@ -286,9 +285,9 @@ export class ApiServer {
    * Kubernetes, so only an acknowledged grant can be recorded; no other lease ever gets a key.
    */
   async #renewLease(connection: Connection): Promise<void> {
-    const { plan, kv, deadlineMs, recorder, member, nowNs } = this.#options;
+    const { plan, kv, deadlineMs, plannedMs, recorder, member, nowNs } = this.#options;
     if (kv.lease !== 0n && kv.leased < plan.keysPerLease) return;
-    const request = LeaseGrantRequest.create({ ttl: LEASE_SECONDS });
+    const request = LeaseGrantRequest.create({ ttl: Math.floor(plannedMs / 1000) + LEASE_MARGIN_SECONDS });
     const startNs = nowNs();
     const granted = await new Promise<LeaseGrantResponse | null>((resolve) => {
       connection.unary(Lease.LeaseGrant, request, { timeoutMs: deadlineMs }, (_, response) => resolve(response));

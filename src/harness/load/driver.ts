@@ -3,6 +3,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
+import { sum } from "../../base/sum.ts";
 import type { Login } from "../../client/login.ts";
 import type { Clock } from "../../env/clock.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
@@ -571,6 +572,7 @@ export class LoadDriver {
       nowNs: this.#nowNs,
       prng: this.#linkPrng.fork(),
       deadlineMs: plan.clients.deadlineMs,
+      plannedMs: sum(plan.phases.map(({ durationMs }) => durationMs)),
       keys: this.#keys,
       kv: this.#workload,
       canceller: this.#mix.canceller,

@@ -44,8 +44,8 @@ export interface WorkloadKind<Settings = unknown> extends WorkloadSpec<Settings>
   readonly recordsAllWrites?: true;
   /** @internal The workload compacts regularly and records that, which lets a run in epochs forget old revisions. */
   readonly compacts?: true;
-  /** @internal The least that the workload adds to the history in a second, if the store keeps up. */
-  recordsPerSecond?(settings: Settings): Partial<Amounts>;
+  /** @internal About what the workload adds to the history in a second, if the store keeps up. */
+  recordsPerSecond?(settings: Settings, keyCount: number): Partial<Amounts>;
   /** Called once, before the first phase. If it rejects, it must leave nothing open. */
   open(settings: Settings, context: WorkloadContext): Promise<Workload>;
 }
@@ -75,6 +75,8 @@ export interface WorkloadContext {
   readonly prng: Prng;
   /** The request timeout. A write that times out has an unknown outcome. */
   readonly deadlineMs: number;
+  /** @internal The planned length of all phases together. */
+  readonly plannedMs: number;
   /** Aborted when the run is interrupted. */
   readonly signal: AbortSignal;
   /** The credentials of an ordinary client, and of root. Absent if authentication is off. */

@@ -473,6 +473,19 @@ test("each watch that starts at the oldest revision receives all events from the
   );
 });
 
+test("the API servers' leases outlast the plan by a day", async () => {
+  const kubernetes = { apiServers: 1, pageKeys: 5, listEveryMs: 5, compactEveryMs: LONG_MS, keysPerLease: 10 };
+  const phases = [trickle, { ...closed, durationMs: 48 * 3_600_000 }];
+  await withDriver(
+    async ({ driver, server }) => {
+      server.grantLeases();
+      while (driver.recorder.leases.length === 0) await driver.runPhase(trickle);
+      assert.deepEqual(driver.recorder.leases[0].outcome, { kind: "ok", ttlSeconds: 72 * 3600 });
+    },
+    { plan: { ...plan, kubernetes, phases } },
+  );
+});
+
 test("watches require a leader beside API servers, and otherwise not", async () => {
   const kubernetes = { apiServers: 1, pageKeys: 5, listEveryMs: 5, compactEveryMs: LONG_MS, keysPerLease: 10 };
   for (const [changes, expected] of [

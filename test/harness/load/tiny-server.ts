@@ -9,6 +9,7 @@ import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import {
   CompactionResponse,
   DeleteRangeResponse,
+  LeaseGrantResponse,
   PutResponse,
   type RangeRequest,
   RangeResponse,
@@ -20,7 +21,7 @@ import {
   WatchResponse,
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Event, EventType, KeyValue } from "../../../src/proto/gen/mvccpb.ts";
-import { KV, Watch } from "../../../src/proto/gen/rpc.ts";
+import { KV, Lease, Watch } from "../../../src/proto/gen/rpc.ts";
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 
@@ -86,6 +87,11 @@ export class TinyServer {
       return CompactionResponse.create({ header: this.#header() });
     });
     this.#grpc.streaming(Watch.Watch, (stream) => this.#watch(stream));
+  }
+
+  /** Acknowledges grants from now on. The leases have no effect. */
+  grantLeases(): void {
+    this.#grpc.unary(Lease.LeaseGrant, ({ ttl }) => LeaseGrantResponse.create({ header: this.#header(), id: 1n, ttl }));
   }
 
   /** Adds a member: another address for the same store. */

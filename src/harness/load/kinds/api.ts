@@ -10,8 +10,8 @@ import type { WorkloadKind } from "../kind.ts";
 
 const CLIENTS_MAX = 100;
 const RATE_MAX = 10_000;
-/** What the recorder counts for the smallest successful call. */
-const CALL_MIN_BYTES = 700;
+/** What the recorder counts for an average call of the default mix. */
+const CALL_BYTES = 1600;
 /** Every response is recorded in full, so the key space is small. */
 const KEYS_MAX = 100;
 /** Bounds how long a lease that could not be revoked stays in an external cluster. */
@@ -53,7 +53,7 @@ export const API: WorkloadKind<ApiPlan> = {
   description:
     "Clients that send random requests from the whole KV, lease and watch API to a few keys of their own, and record every field of every response.",
   settings,
-  recordsPerSecond: ({ ratePerSecond }) => ({ callBytes: ratePerSecond * CALL_MIN_BYTES }),
+  recordsPerSecond: ({ ratePerSecond }) => ({ callBytes: ratePerSecond * CALL_BYTES }),
   ranges: {
     weight: 1.5,
     settings(draw) {

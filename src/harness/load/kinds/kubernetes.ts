@@ -1,5 +1,6 @@
 /** The workload `kubernetes`: settings, validation and setup of the simulated API servers. */
 import { z } from "zod";
+import { LISTED_KEY_BYTES } from "../../history/record-lists.ts";
 import { MEMBERS_MAX } from "../../model/plan.ts";
 import { hasOperation } from "../../plan/checks.ts";
 import { duration } from "../../plan/duration.ts";
@@ -30,6 +31,10 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   description:
     "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases.",
   settings,
+  // Each round lists the keys twice: in pages, and whole.
+  recordsPerSecond: ({ apiServers, listEveryMs }, keyCount) => ({
+    listBytes: apiServers * (1000 / listEveryMs) * 2 * keyCount * LISTED_KEY_BYTES,
+  }),
   ranges: {
     settings: (draw) => ({
       apiServers: draw.integer(1, 3),

@@ -11,7 +11,7 @@ const LEASES_MAX = 100_000;
 const KEEPALIVE_MIN_MS = 10;
 /** The most keepalives that a plan without epochs may send. Each adds one record to the history. */
 const KEEPALIVES_MAX = 500_000;
-/** The most lease replacements that a plan may make. Each adds five records to the history. */
+/** The most lease replacements that a plan may make. The workload remembers every lease, in epochs too. */
 const REPLACEMENTS_MAX = 100_000;
 
 const settings: z.ZodType<LeasePlan> = withKeyAliases(
@@ -62,7 +62,6 @@ export const LEASES: WorkloadKind<LeasePlan> = {
   name: "leases",
   description: "Leases that clients hold and keep alive while the phases run.",
   settings,
-  recordsPerSecond: ({ count, keepAliveEveryMs }) => ({ leaseRecords: (count * 1000) / keepAliveEveryMs }),
   ranges: {
     weight: 2.5,
     settings: (draw) => ({

@@ -9,6 +9,7 @@ import type { Span } from "../../metrics/intervals.ts";
 import type { EpochFacts, EpochSpan } from "../../model/epochs.ts";
 import type { EarlyEnd } from "../../model/events.ts";
 import { EXIT } from "../../model/exit.ts";
+import { formatCount } from "../../model/format.ts";
 import type { CustomRecord, HistoryHeader } from "../../model/history.ts";
 import { statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -29,6 +30,8 @@ const TICK_MS = 250;
 const BACKLOG_MAX_MINUTES = 10;
 /** An epoch stores the stalls of this long before it, which covers what the checks have not yet decided. */
 const STALL_REACH_NS = 15 * 60e9;
+/** Every stall is kept, since it may explain a finding, and the load's thread copies them all for each epoch. */
+const STALLS_MAX = 100_000;
 const STOP_REASONS = { violation: "a check found a violation", threshold: "a threshold can no longer be met" } as const;
 
 interface LiveEpochsOptions {
@@ -139,6 +142,8 @@ export class LiveEpochs {
   #complete(span: EpochSpan, measure: () => Measurements): void {
     const { folder, recorder } = this.#options;
     const measurements = measure();
+    if (measurements.starvation.length > STALLS_MAX)
+      this.#endEarly("limit", `the host stalled more than ${formatCount(STALLS_MAX)} times`);
     const facts = factsOf(span, measurements);
     completeEpoch(folder, facts, recorder.account.take());
     this.#backlog.push(facts);

@@ -9,19 +9,22 @@ import type { Registry } from "../../registry.ts";
 
 /** A closed loop of this length fills a history at 14,000 requests a second. */
 const LONG_CLOSED_LOOP_MS = 30 * 60_000;
+/** A shorter run whose workloads' settings would fill a history asks for more than their clients can send. */
+const LONG_WORKLOAD_SECONDS = 300;
 
 /** The epochs of the plan's run, or null if it keeps one whole history. */
 export function epochsOf(plan: Plan, registry: Registry): EpochPlan | null {
-  const isWanted = asksForEpochs(plan) || excessOf(plan, registry) !== null;
+  const isTooLong = excessOf(expectedAmounts(plan, registry)) !== null;
+  const isWanted = asksForEpochs(plan) || (isTooLong && whyStateGrows(plan, registry) === null);
   return isWanted && whyWhole(plan, registry) === null ? (plan.epochs ?? DEFAULT_EPOCHS) : null;
 }
 
 /** Why the plan is sure to end at a limit, in one line, or null if it may run to its end. */
 export function whyTooLong(plan: Plan, registry: Registry): string | null {
-  const { operations = 0 } = plannedAmounts(plan, registry);
+  const { operations, events } = scheduledAmounts(plan);
   if (operations > OPERATION_IDS_MAX)
     return `plan ${plan.name} sends about ${amountText("operations", operations)}, but a run has at most ${amountText("operations", OPERATION_IDS_MAX)}: lower its rate or its duration`;
-  const excess = excessOf(plan, registry);
+  const excess = excessOf(plan.checks.includes("watch") ? { operations, events } : { operations });
   // Whether the checker's state outgrows its own limit is not certain, so a plan that asks for epochs may try.
   const obstacle = whyWhole(plan, registry) ?? (asksForEpochs(plan) ? null : whyStateGrows(plan, registry));
   if (excess === null || obstacle === null) return null;
@@ -37,8 +40,14 @@ export function lengthWarnings(plan: Plan, registry: Registry): readonly string[
     const grows = whyStateGrows(plan, registry);
     return grows === null ? [] : [`memory will not stay flat, and the run ends if it reaches a limit: ${grows}`];
   }
+  if (epochsOf(plan, registry) !== null) return [];
+  const excess = excessOf(expectedAmounts(plan, registry));
+  if (excess !== null) {
+    const obstacle = whyWhole(plan, registry) ?? whyStateGrows(plan, registry);
+    return [`the run may end early: it ${excess}, and it cannot be checked in flat memory: ${obstacle}`];
+  }
   const closedMs = sumOver(plan.phases, ({ loop, durationMs }) => (loop.kind === "closed" ? durationMs : 0));
-  if (closedMs < LONG_CLOSED_LOOP_MS || epochsOf(plan, registry) !== null) return [];
+  if (closedMs < LONG_CLOSED_LOOP_MS) return [];
   const limit = amountText("operations", HISTORY_LIMITS.operations);
   return [`the run ends if its closed loops send more than ${limit}: add \`epochs: {}\` to check it as it goes`];
 }
@@ -68,9 +77,8 @@ function whyStateGrows(plan: Plan, registry: Registry): string | null {
   return workloads.some(({ compacts }) => compacts) ? null : "no workload compacts; add `compactions: { every: 1m }`";
 }
 
-/** The first limit of a whole history that the plan exceeds, as a predicate for a sentence about the plan. */
-function excessOf(plan: Plan, registry: Registry): string | null {
-  const planned = plannedAmounts(plan, registry);
+/** The first limit of a whole history that is exceeded, as a predicate for a sentence about the plan. */
+function excessOf(planned: Partial<Amounts>): string | null {
   const resource = RESOURCES.find((name) => (planned[name] ?? 0) > HISTORY_LIMITS[name]);
   if (resource === undefined) return null;
   const limit = amountText(resource, HISTORY_LIMITS[resource]);
@@ -78,8 +86,7 @@ function excessOf(plan: Plan, registry: Registry): string | null {
 }
 
 /** Leaves out what depends on the store's speed or state, such as closed loops and conditional writes. */
-function plannedAmounts(plan: Plan, registry: Registry): Partial<Amounts> {
-  const { phases, members, keys, clients } = plan;
+function scheduledAmounts({ phases, members, keys, clients }: Plan): Pick<Amounts, "operations" | "events"> {
   const puts = sumOver(phases, (phase) => {
     const weight = phase.mix.put ?? 0;
     return weight === 0 ? 0 : (requestsOf(phase) * weight) / sumOver(Object.values(phase.mix), Number);
@@ -89,14 +96,19 @@ function plannedAmounts(plan: Plan, registry: Registry): Partial<Amounts> {
     clients.watchedKeys == null
       ? Math.ceil(clients.watchersPerMember / 2)
       : clients.watchersPerMember * Math.min(1, clients.watchedKeys / keys.count);
-  const amounts: Partial<Record<keyof Amounts, number>> = {
-    operations: sumOver(phases, requestsOf),
-    events: puts * watchersPerKey * members,
-  };
-  const seconds = sumOver(phases, ({ durationMs }) => durationMs / 1000);
+  // A watch that starts in the future may never get an event.
+  const events = typeof clients.watchFrom === "number" ? 0 : puts * watchersPerKey * members;
+  return { operations: sumOver(phases, requestsOf), events };
+}
+
+/** Adds the workloads' records. Their clients wait for each response, so a slow store gets fewer. */
+function expectedAmounts(plan: Plan, registry: Registry): Partial<Amounts> {
+  const amounts: Partial<Record<keyof Amounts, number>> = scheduledAmounts(plan);
+  const seconds = sumOver(plan.phases, ({ durationMs }) => durationMs / 1000);
+  if (seconds < LONG_WORKLOAD_SECONDS) return amounts;
   for (const kind of registry.workloads) {
     const settings = settingsOf(plan, kind);
-    const rates = settings === null ? undefined : kind.recordsPerSecond?.(settings);
+    const rates = settings === null ? undefined : kind.recordsPerSecond?.(settings, plan.keys.count);
     for (const name of RESOURCES) amounts[name] = (amounts[name] ?? 0) + (rates?.[name] ?? 0) * seconds;
   }
   return amounts;

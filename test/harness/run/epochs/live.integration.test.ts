@@ -53,6 +53,7 @@ const withoutTimes = (verdict: Verdict): unknown =>
 class ScriptedRun {
   readonly folder: string;
   nowMs = 0;
+  stalls = 0;
   readonly lines: string[] = [];
   readonly journal = new Journal({ log: (line) => this.lines.push(line), status() {}, end() {} });
   readonly #recorder = new Recorder({
@@ -104,7 +105,7 @@ class ScriptedRun {
     unsent: 0,
     realTimeNs: 0,
     cpu: [],
-    starvation: [],
+    starvation: Array(this.stalls).fill({ startNs: 0, endNs: 1, resource: "cpu" }),
     cpuSaturation: [],
     disrupted: [],
   });
@@ -240,6 +241,18 @@ test("a checker that falls behind ends the run", async (t) => {
   run.nowMs = 611_000;
   await run.live.tick();
   assert.match(run.ending, /^limit: the checker fell more than 10 minutes behind/);
+  await run.kill();
+});
+
+test("a host that keeps stalling ends the run", async (t) => {
+  const run = new ScriptedRun(t);
+  run.check = () => new Promise(() => {});
+  run.stalls = 100_000;
+  await run.play("good");
+  assert.equal(run.ending, "");
+  run.stalls++;
+  await run.play("good");
+  assert.equal(run.ending, "limit: the host stalled more than 100,000 times");
   await run.kill();
 });
 

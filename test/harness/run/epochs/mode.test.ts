@@ -31,14 +31,34 @@ test("a plan has epochs only if it asks for them or does not fit one history", (
 
 test("a plan that is sure to end at a limit is refused", () => {
   assert.match(modeOf(open(5000), "8h").said, /^plan long records about 144,000,000 operations.*no workload compacts/);
-  assert.match(modeOf(open(1000), "1h", { clients: { watchersPerMember: 100 } }).said, /54,000,000 watch events/);
-  assert.match(modeOf(open(10), "8h", { api: {} }).said, /MiB of calls/);
+  assert.match(
+    modeOf(open(1000), "1h", { clients: { watchersPerMember: 100 } }).said,
+    /^plan.*54,000,000 watch events/,
+  );
   assert.match(modeOf(open(50_000), "24h", COMPACTING).said, /at most 2,000,000,000 operations/);
 });
 
 test("a plan that may end at a limit says so beforehand", () => {
   assert.match(modeOf(open(10), "1h", { epochs: {} }).said, /^memory will not stay flat/);
   assert.match(modeOf({ closed: { concurrency: 8 } }, "1h").said, /add `epochs: \{\}`/);
+});
+
+test("a plan that may fit one history is not refused", () => {
+  const whole = { epochs: null, said: "" };
+  assert.deepEqual(modeOf(open(10), "3m", { api: { ratePerSecond: 10_000 } }), whole);
+  assert.deepEqual(modeOf(open(1000), "1h", { clients: { watchersPerMember: 100, watchFrom: 1_000_000 } }), whole);
+  for (const more of [{ api: {} }, { clients: { watchersPerMember: 100 }, checks: ["linearizable"] }]) {
+    const { epochs, said } = modeOf(open(100), "8h", more);
+    assert.equal(epochs, null);
+    assert.match(said, /^the run may end early.*no workload compacts/);
+  }
+});
+
+test("API servers whose lists would fill a history get epochs", () => {
+  const kubernetes = { apiServers: 3, pageKeys: 50, listEvery: "250ms", compactEvery: "1s", keysPerLease: 500 };
+  const more = { kubernetes, keys: { count: 100 } };
+  assert.deepEqual(modeOf(open(10), "6m", more), { epochs: null, said: "" });
+  assert.deepEqual(modeOf(open(10), "8h", more), { epochs: DEFAULT_EPOCHS, said: "" });
 });
 
 test("a plugin's check gets the whole history, also in place of a built-in one", () => {
