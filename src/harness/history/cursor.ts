@@ -24,7 +24,7 @@ export interface Reservation {
 }
 
 /** A record that is placed in the history by its end. */
-export type OtherRecord = IdentityRecord | ListRecord | CompactionRecord | LockRecord | CustomRecord;
+export type OtherRecord = CallRecord | IdentityRecord | ListRecord | CompactionRecord | LockRecord | CustomRecord;
 
 /** The records of a run so far. */
 interface RecordedTables {

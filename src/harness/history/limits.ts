@@ -72,20 +72,20 @@ export interface LimitOptions {
 
 /** Counts what has been recorded since the run or its current epoch began. */
 export class Usage {
-  readonly #limits: Amounts;
+  readonly limits: Amounts;
   readonly #used = Object.fromEntries(RESOURCES.map((resource) => [resource, 0])) as Record<Resource, number>;
   #onLimit: LimitOptions["onLimit"];
 
   constructor({ limits, onLimit }: LimitOptions) {
-    this.#limits = { ...HISTORY_LIMITS, ...limits };
+    this.limits = { ...HISTORY_LIMITS, ...limits };
     this.#onLimit = onLimit;
   }
 
   /** Returns whether the total is still within its limit. */
   add(resource: Resource, amount = 1): boolean {
     this.#used[resource] += amount;
-    if (this.#used[resource] <= this.#limits[resource]) return true;
-    this.exceed(resource, this.#limits[resource]);
+    if (this.#used[resource] <= this.limits[resource]) return true;
+    this.exceed(resource, this.limits[resource]);
     return false;
   }
 
@@ -97,7 +97,7 @@ export class Usage {
 
   /** The largest share of any limit that is used. */
   get share(): number {
-    return Math.max(...RESOURCES.map((resource) => this.#used[resource] / this.#limits[resource]));
+    return Math.max(...RESOURCES.map((resource) => this.#used[resource] / this.limits[resource]));
   }
 
   reset(): void {

@@ -3,6 +3,7 @@
 import { assert } from "../../base/assert.ts";
 import { hex } from "../../base/ids.ts";
 import type {
+  CallRecord,
   CompactionRecord,
   Condition,
   HistoryRecord,
@@ -138,6 +139,26 @@ export class Recorder {
     this.#phases = names.phases.map((name) => texts.phases.code(name));
     this.#watcherMembers = names.watchers.map((member) => this.#members[member] as number);
     this.usage = new Usage(options);
+  }
+
+  /** @deprecated Kept for released plugins, like the next three. The run's signal aborts at a limit. */
+  get full(): boolean {
+    return this.usage.share > 1;
+  }
+
+  /** @deprecated */
+  get hasRoomForWorkloads(): boolean {
+    return !this.full;
+  }
+
+  /** @deprecated */
+  get operationsMax(): number {
+    return this.usage.limits.operations;
+  }
+
+  /** @deprecated */
+  get eventsLost(): number {
+    return 0;
   }
 
   /** The code of a key or value that the load generator did not produce. Use it at once: it may be released. */
@@ -345,17 +366,22 @@ export class Recorder {
     this.watchers.push({ type: "watcher", watcher, member, atNs, what, revision, reason, ...detail });
   }
 
-  /** Records a finished lease request. */
-  lease(record: LeaseRecord): void {
+  /** Records a finished lease request. Returns false beyond the limit, as `other` and `call` do. */
+  lease(record: LeaseRecord): boolean {
     this.leases.push(record);
-    this.usage.add("leaseRecords");
+    return this.usage.add("leaseRecords");
   }
 
   /** Records a finished list, compaction or lock request. */
-  other(record: ListRecord | CompactionRecord | LockRecord): void {
+  other(record: ListRecord | CompactionRecord | LockRecord): boolean {
     this.otherRecords.push(record);
-    if (record.type === "lock") this.usage.add("lockRecords");
-    else this.usage.add("listBytes", bytesOf(record));
+    return record.type === "lock" ? this.usage.add("lockRecords") : this.usage.add("listBytes", bytesOf(record));
+  }
+
+  /** Records a plugin's call that has just ended. For a write, use `reserve`. */
+  call(record: CallRecord): boolean {
+    this.otherRecords.push(record);
+    return this.usage.add("callBytes", bytesOf(record));
   }
 
   /**
