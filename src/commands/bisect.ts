@@ -8,7 +8,7 @@ import { readLaunchedTarget } from "../harness/plan/target.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
 import { bisect } from "../harness/reproduce/bisect/bisect.ts";
 import { saveBisection } from "../harness/reproduce/bisect/document.ts";
-import { type FailureQuestion, failureInRun } from "../harness/reproduce/bisect/failure.ts";
+import { type FailureQuestion, failureInRun, requireFollowable } from "../harness/reproduce/bisect/failure.ts";
 import type { RegressionQuestion } from "../harness/reproduce/bisect/regression.ts";
 import { recordedFailures } from "../harness/reproduce/trials/runner.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
@@ -58,7 +58,8 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     ...loaded,
     good,
     bad,
-    question: limit === undefined ? failureQuestion(options) : regressionQuestion(limit, loaded.plan, options),
+    question:
+      limit === undefined ? failureQuestion(loaded.plan, options) : regressionQuestion(limit, loaded.plan, options),
     budgetMs: options.budget,
     reportsDir: options.out,
     resume,
@@ -69,9 +70,11 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   );
 }
 
-function failureQuestion({ plan, check, duration }: Options): FailureQuestion {
+function failureQuestion({ checks }: Plan, { plan, check, duration }: Options): FailureQuestion {
   if (duration !== undefined) throw new CommandError("faultline: --duration needs --limit; change a plan with --set");
-  return { failure: recordedFailures(plan) === null ? null : failureInRun(plan, check), check };
+  if (recordedFailures(plan) !== null) return { failure: failureInRun(plan, check), check };
+  if (check !== undefined) requireFollowable(check, checks);
+  return { failure: null, check };
 }
 
 function regressionQuestion(text: string, plan: Plan, options: Options): RegressionQuestion {

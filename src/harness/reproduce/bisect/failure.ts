@@ -37,6 +37,14 @@ export function failureInRun(folder: string, check: string | undefined): Followe
   throw new RunError(`${folder} ${problem}`, "usage");
 }
 
+/** Throws `RunError` if `check` names no failure of a plan with these checks, so that every run would seem clean. */
+export function requireFollowable(check: string, checks: readonly string[]): void {
+  const causes = ["unavailable", "restart-timeout", "membership-timeout"] as const;
+  const names = [...checks, "crash", ...causes.map((cause) => failureName({ kind: "liveness", cause }))];
+  if (names.some((name) => `${name} `.startsWith(`${check} `) || check.startsWith(`${name} (`))) return;
+  throw new RunError(`--check ${check}: expected one of ${[...checks, "crash", "liveness"].join(", ")}`, "usage");
+}
+
 /** What a run says about `wanted`. It is clean only if nothing else that went wrong could have hidden that failure. */
 export function observationOf(trial: Trial, wanted: Followed | null): Observation {
   if (wanted !== null && shows(trial, wanted)) return { kind: "failed" };

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Evidence } from "../../../../src/harness/model/outcome.ts";
-import { type Followed, observationOf } from "../../../../src/harness/reproduce/bisect/failure.ts";
+import { type Followed, observationOf, requireFollowable } from "../../../../src/harness/reproduce/bisect/failure.ts";
 import type { Trial } from "../../../../src/harness/reproduce/trials/trial.ts";
 
 const STALE = { kind: "violation", check: "linearizable", class: "stale read" } as const;
@@ -12,6 +12,13 @@ const STUCK = { kind: "liveness", cause: "unavailable" } as const;
 const evidence = (kind: Evidence["kind"], type = "run", name = ""): readonly Evidence[] => [
   { kind, source: { type, name }, subject: "", summary: "" } as Evidence,
 ];
+
+test("--check must name a failure that the plan can have", () => {
+  for (const check of ["watch", "watch (Ordered)", "crash (no room)", "liveness", "a member did not come back"])
+    requireFollowable(check, ["watch"]);
+  for (const check of ["wat", "watches", "linearizable", ""])
+    assert.throws(() => requireFollowable(check, ["watch"]), /expected one of watch, crash, liveness$/);
+});
 
 test("only the same failure counts, and a run is clean only if nothing could have hidden it", () => {
   const ownViolation = evidence("violation", "check", "linearizable");
