@@ -24,6 +24,8 @@ export function summarizeSeries({ runs, total }: EvaluatedSeries): readonly Evid
     const count = runs
       .filter(({ evidence }) => evidence.map(evidenceKey).includes(evidenceKey(merged)))
       .reduce((sum, { times = 1 }) => sum + times, 0);
-    return { ...merged, summary: `In ${count} of ${plural(total, "run")}: ${merged.summary}` };
+    // The text is that of one run. The others may concern another fault or member.
+    const qualifier = count > 1 ? ", for example" : "";
+    return { ...merged, summary: `In ${count} of ${plural(total, "run")}${qualifier}: ${merged.summary}` };
   });
 }
