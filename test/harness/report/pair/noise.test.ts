@@ -97,7 +97,7 @@ function summaryOf(a: Shape, b: Shape, measure: string): string {
   const [x, y] = [simulated(rng, a), simulated(rng, b)];
   const [pair, both] = [[x.run, y.run] as const, [x.metric(measure), y.metric(measure)] as const];
   const cells = new Map([[measure, { both, difference: differenceOf(pair, ...both) }]]);
-  const table = changesTable([{ what: "put", where: "steady", cells }], isTooBusyToCompare(pair));
+  const table = changesTable([{ what: "put", where: "steady", unlike: null, cells }], isTooBusyToCompare(pair));
   return table?.markup.replace(/(<.*?>|\s)+/g, " ") ?? "";
 }
 
