@@ -54,7 +54,8 @@ export function outcomeOfHunt({ plans, passed, groups, kinds, idle, runs }: Hunt
   const series = evaluateSeries("generated-plans", runs);
   const grouped = new Set<FailureKind>(groups.flatMap(({ symptoms }) => symptoms.map(({ failure }) => failure.kind)));
   const others = summarizeSeries(series).filter(({ kind }) => !(isFailure(kind) && grouped.has(kind)));
-  const isCovered = series.isWithinLimit && (passed > 0 || grouped.size > 0);
+  // A waived bug ends or masks its run, so such runs alone are no evidence for a pass.
+  const isCovered = series.isWithinLimit && (passed > 0 || failures.some(({ kind }) => isFailure(kind)));
   const coverage: Evidence = {
     subject: SUBJECT,
     ...classified(isCovered ? "pass" : "inconclusive", "too-few-runs"),

@@ -17,6 +17,7 @@ const EXPIRED = found(6, "lease/premature expiry/Expiry");
 const PAUSED = [...pause(1), EXPIRED];
 const KNOWN = diagnosedRun(PAUSED, "3.7.5");
 const UNKNOWN = diagnosedRun([EXPIRED], "3.7.5");
+const PASSED = { ...KNOWN, status: "PASS", failures: [], anomalies: [], evidence: [], diagnoses: [] };
 
 function huntOf(runs: readonly DiagnosedRun[], { includeKnownBugs = false, findings = new Findings(BUILT_IN) } = {}) {
   const tally = new HuntTally(findings, () => undefined, includeKnownBugs);
@@ -27,10 +28,14 @@ function huntOf(runs: readonly DiagnosedRun[], { includeKnownBugs = false, findi
 }
 
 test("a frequent known bug is listed and waived by name, with its evidence", () => {
-  const { status, waived, notes } = huntOf([KNOWN, KNOWN]).outcome;
+  const { status, waived, notes } = huntOf([KNOWN, KNOWN, PASSED]).outcome;
   assert.deepEqual([status, waived], ["PASS", [{ by: "known-bug", count: 2 }]]);
-  assert.match(notes[0].summary, /^matches etcd 15247, not fixed in any release: in 2 of 2 runs/);
+  assert.match(notes[0].summary, /^matches etcd 15247, not fixed in any release: in 2 of 3 runs/);
   assert.ok(notes[0].details.includes("evidence the leader n1 was paused from 1.000 s to 4.000 s"));
+});
+
+test("a hunt whose runs all had a waived bug is inconclusive", () => {
+  assert.equal(huntOf([KNOWN, KNOWN]).outcome.status, "INCONCLUSIVE");
 });
 
 test("waiver known-bug stops at a missing trigger, an unlisted symptom, a checkout, a rare bug and the flag", () => {
