@@ -250,9 +250,13 @@ function readIndexRetried({ atNs }: Onset, facts: RunFacts, all: readonly Onset[
   );
 }
 
+/** The sender and the receiver of a snapshot make the same assertion. The sender fails it before it logs anything. */
 function snapshotAfterRestart(onset: Onset, facts: RunFacts): TriggerEvidence | undefined {
-  if (restartsUntil(facts, onset.atNs).every(({ member }) => member === onset.member)) return undefined;
+  const restarted = restartsUntil(facts, onset.atNs).map(({ member }) => member);
   const snapshots = logged(facts, "snapshot-applying", ownProcess(onset, facts));
+  if (snapshots.length === 0 && restarted.some((member) => member === onset.member))
+    return circumstantial(`${onset.member} had restarted and received no snapshot since, so it was sending one`);
+  if (restarted.every((member) => member === onset.member)) return undefined;
   return shownBy(snapshots, "applied a snapshot, after a restart of its peers");
 }
 
