@@ -25,6 +25,8 @@ const NAMES = {
   gcCycles: "go_gc_duration_seconds_count",
   gcPauseSeconds: "go_gc_duration_seconds_sum",
 } as const;
+/** How a store reports that it has never been compacted. `Exposition` skips negative values. */
+const NEVER_COMPACTED = `${NAMES.compactRevision} -1\n`;
 /** Asks for only these metrics. Servers without the filter ignore it, and send about 150 KB. */
 export const SCRAPE_PATH: string = `/metrics?${Object.values(NAMES)
   .map((name) => `name%5B%5D=${name}`)
@@ -38,6 +40,7 @@ export interface Scrape {
   readonly residentBytes: number | undefined;
   readonly openFiles: number | undefined;
   readonly watchers: number | undefined;
+  /** 0 before the first compaction. */
   readonly compactRevision: number | undefined;
   readonly role: RaftState | undefined;
   readonly dbBytes: number | undefined;
@@ -68,7 +71,7 @@ export function parseScrape(text: string): Scrape {
     residentBytes: values.get(NAMES.resident),
     openFiles: values.get(NAMES.openFiles),
     watchers: values.get(NAMES.watchers),
-    compactRevision: values.get(NAMES.compactRevision),
+    compactRevision: text.includes(NEVER_COMPACTED) ? 0 : values.get(NAMES.compactRevision),
     role: roleOf(values),
     dbBytes: values.get(NAMES.db),
     dbInUseBytes: values.get(NAMES.dbInUse),

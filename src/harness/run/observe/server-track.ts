@@ -93,7 +93,7 @@ export class ServerTrack {
   }
 
   #followCycle(atNs: number, { compactRevision, dbInUseBytes }: Scrape): void {
-    if (compactRevision === undefined || dbInUseBytes === undefined) return;
+    if (compactRevision === undefined || compactRevision === 0 || dbInUseBytes === undefined) return;
     if (this.#cycle !== null && compactRevision > this.#compactRevision) {
       this.#cycles.add({ ...this.#cycle, endNs: atNs });
       this.#cycle = null;
