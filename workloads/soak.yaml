@@ -9,6 +9,12 @@ compactions: { every: 15s }
 epochs: {}
 stopEarly: [violation]
 phases:
+  # A cold store serves a fraction of its later rate, so a high `--rate` would begin with seconds of timeouts.
+  - name: warm-up
+    closed: { concurrency: 30 }
+    duration: 10s
+    mix: { get-linearizable: 5, get-serializable: 2, put: 2, update: 1 }
+    measured: false
   - name: steady
     open: { ratePerSecond: 500, arrivals: poisson }
     duration: 8h

@@ -26,7 +26,7 @@ export class SimulatedSoak {
   constructor(duration: string) {
     const text = readFileSync("workloads/soak.yaml", "utf8").replace("duration: 8h", `duration: ${duration}`);
     this.plan = parsePlan(text, "soak", () => 1, BUILT_IN);
-    this.durationNs = this.plan.phases[0].durationMs * MS;
+    this.durationNs = this.plan.phases.at(-1).durationMs * MS;
     this.events = [...this.#happenings()].sort((a, b) => a.atNs - b.atNs);
   }
 
