@@ -378,3 +378,8 @@ export function memberNames(count: number): readonly MemberName[] {
 
 /** The name of a registered check. */
 export type CheckName = string;
+
+/** Whether the plan wants to be checked as it goes, which stopping early requires. */
+export function asksForEpochs({ epochs, stopEarly = [] }: Pick<Plan, "epochs" | "stopEarly">): boolean {
+  return epochs !== undefined || stopEarly.length > 0;
+}

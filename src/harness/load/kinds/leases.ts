@@ -1,6 +1,7 @@
 /** The workload `leases`: settings, validation and setup. */
 
 import { z } from "zod";
+import { asksForEpochs } from "../../model/plan.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import type { WorkloadKind } from "../kind.ts";
@@ -75,10 +76,8 @@ export const LEASES: WorkloadKind<LeasePlan> = {
   },
   requires: ["etcd-api"],
   recordsAllWrites: true,
-  validate(
-    { count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY },
-    { members, phases, epochs },
-  ) {
+  validate({ count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY }, plan) {
+    const { members, phases } = plan;
     const durationMs = phases.reduce((sum, phase) => sum + phase.durationMs, 0);
     const keepalives = count * (through === "every" ? members : 1) * (durationMs / keepAliveEveryMs);
     const replacements = count * (durationMs / replaceEveryMs);
@@ -87,7 +86,7 @@ export const LEASES: WorkloadKind<LeasePlan> = {
       ...(through === "followers" && members === 1
         ? [{ path: ["leases", "via"], message: "a single member has no followers" }]
         : []),
-      ...(keepalives > KEEPALIVES_MAX && epochs === undefined ? [{ path: ["leases", "count"], message: tooMany }] : []),
+      ...(keepalives > KEEPALIVES_MAX && !asksForEpochs(plan) ? [{ path: ["leases", "count"], message: tooMany }] : []),
       ...(replacements > REPLACEMENTS_MAX
         ? [
             {

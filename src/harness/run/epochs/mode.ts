@@ -2,7 +2,7 @@
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
 import { type Amounts, amountText, HISTORY_LIMITS, OPERATION_IDS_MAX, RESOURCES } from "../../history/limits.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
-import { DEFAULT_EPOCHS, type EpochPlan, isExternal, type Phase, type Plan } from "../../model/plan.ts";
+import { asksForEpochs, DEFAULT_EPOCHS, type EpochPlan, isExternal, type Phase, type Plan } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
@@ -50,10 +50,6 @@ export function lengthWarnings(plan: Plan, registry: Registry): readonly string[
   if (closedMs < LONG_CLOSED_LOOP_MS) return [];
   const limit = amountText("operations", HISTORY_LIMITS.operations);
   return [`the run ends if its closed loops send more than ${limit}: add \`epochs: {}\` to check it as it goes`];
-}
-
-function asksForEpochs({ epochs, stopEarly = [] }: Plan): boolean {
-  return epochs !== undefined || stopEarly.length > 0;
 }
 
 /** Epochs are checked on a thread that loads no plugin. */

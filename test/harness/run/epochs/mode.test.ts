@@ -29,6 +29,13 @@ test("a plan has epochs only if it asks for them or does not fit one history", (
     assert.deepEqual(modeOf(open(10), "1m", { ...COMPACTING, ...asked }), { epochs: DEFAULT_EPOCHS, said: "" });
 });
 
+test("either way of asking for epochs lifts the limit on keepalives", () => {
+  const more = { ...COMPACTING, leases: { count: 100, ttl: "5s", keepAliveEvery: "1s" } };
+  assert.throws(() => modeOf(open(10), "8h", more), /keepalives in one run exceed/);
+  for (const asked of [{ epochs: {} }, { stopEarly: ["violation"] }])
+    assert.deepEqual(modeOf(open(10), "8h", { ...more, ...asked }), { epochs: DEFAULT_EPOCHS, said: "" });
+});
+
 test("a plan that is sure to end at a limit is refused", () => {
   assert.match(modeOf(open(5000), "8h").said, /^plan long records about 144,000,000 operations.*no workload compacts/);
   assert.match(
