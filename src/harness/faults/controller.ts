@@ -84,26 +84,31 @@ export class FaultController {
       await load();
     } finally {
       over.abort();
-      const healing = Promise.all(phaseLong.map((injection) => injection.end(over.signal)));
+      const healing = phaseLong.map((injection) => injection.end(over.signal));
       await waitForLateTriggers(running, healing, triggersOver.signal);
       triggersOver.abort();
-      healed = await healing;
+      healed = await Promise.all(healing);
     }
     return [...healed, ...(await Promise.all(scheduled)).flat()];
   }
 
   /** Runs each occurrence of a fault. One that is due before the previous one has healed is left out. */
   async #runAll(planned: PlannedFault, phase: Phase, signals: PhaseSignals): Promise<FaultResult[]> {
-    const { nowNs } = this.#options;
-    const { atMs, everyMs = 0 } = planned;
+    const { nowNs, record } = this.#options;
+    const { name, atMs, everyMs = 0 } = planned;
     const firstMs = nowNs() / 1e6 + atMs;
     const results = [await this.#runOne(planned, signals)];
     const ended = AbortSignal.any([signals.signal, signals.over]);
     for (let repetition = 1; repetition < occurrencesOf(planned, phase.durationMs); repetition++) {
+      if (results.at(-1)?.healed === false) break;
       const waitMs = firstMs + repetition * everyMs - nowNs() / 1e6;
-      if (waitMs < 0) continue;
+      if (waitMs < 0) {
+        const text = `${name}: occurrence ${repetition + 1} was left out, because an earlier one had not ended`;
+        record({ atNs: nowNs(), kind: "note", text });
+        continue;
+      }
       await sleep(waitMs, ended);
-      if (ended.aborted || results.at(-1)?.healed === false) break;
+      if (ended.aborted) break;
       results.push(await this.#runOne({ ...planned, atMs: 0, repetition }, signals));
     }
     return results;
@@ -168,14 +173,15 @@ export class FaultController {
  */
 async function waitForLateTriggers(
   running: ReadonlyMap<PlannedFault, Promise<unknown>>,
-  healing: Promise<unknown>,
+  healing: readonly Promise<unknown>[],
   ended: AbortSignal,
 ): Promise<void> {
   const waiting = [...running].flatMap(([{ after }, result]) => (LATE_TRIGGERS.includes(after) ? [result] : []));
-  const causes = [...running].flatMap(([{ after }, result]) => (after === undefined ? [result] : []));
-  if (waiting.length === 0) return;
-  await Promise.all([healing, ...causes]);
-  if (causes.length > 0) await Promise.race([Promise.all(waiting), sleep(SNAPSHOT_WAIT_MS, ended)]);
+  const scheduled = [...running].flatMap(([{ after }, result]) => (after === undefined ? [result] : []));
+  const causes = [...healing, ...scheduled];
+  if (waiting.length === 0 || causes.length === 0) return;
+  await Promise.all(causes);
+  await Promise.race([Promise.all(waiting), sleep(SNAPSHOT_WAIT_MS, ended)]);
 }
 
 /** Resolves early, without an error, when the signal aborts. */

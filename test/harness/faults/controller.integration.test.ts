@@ -103,6 +103,15 @@ for (const [after, kind] of [
     assert.equal(alone?.unverified?.cause, "not-injected");
   });
 
+test("the snapshot that follows a phase-long fault is awaited", { timeout }, async (t) => {
+  const { controller, run, events } = await control(t);
+  const waiting = { ...partition(0, 1, "waiting"), after: "snapshot" };
+  const running = run([partition(0, PHASE.durationMs), waiting], new AbortController().signal);
+  await eventually(() => kinds(events).includes("fault-measured"));
+  controller.onEvent({ atNs: 1, kind: "snapshot-sent", member: "n2" });
+  assert.deepEqual((await running)[1]?.members, ["n2"]);
+});
+
 test("a fault that a snapshot triggers during the load ends with it, although another goes on", {
   timeout,
 }, async (t) => {

@@ -17,7 +17,7 @@ function planWith(schedule: string, duration = "168h") {
 }
 
 /** A random number from each occurrence that is injected. The clock moves only by what `heal` returns, in ms. */
-async function drawsOf(heal: () => number): Promise<readonly number[]> {
+async function drawsOf(heal: () => number, record = (_event) => {}): Promise<readonly number[]> {
   const { phases, faults } = planWith("duration: 1ms, every: 2ms", "10ms");
   const draws: number[] = [];
   let nowNs = 0;
@@ -28,7 +28,7 @@ async function drawsOf(heal: () => number): Promise<readonly number[]> {
     });
     return { members: [], description: "" };
   };
-  const options = { kinds: [{ name: "pause", inject }], cluster: {}, seed: 1, nowNs: () => nowNs, record: () => {} };
+  const options = { kinds: [{ name: "pause", inject }], cluster: {}, seed: 1, nowNs: () => nowNs, record };
   // Timers fire in the order of their deadlines, so this many turns outlast the faults on a host of any speed.
   const load = async (): Promise<void> => {
     for (let turn = 0; turn < 30; turn++) await new Promise((resolve) => setTimeout(resolve, 3));
@@ -42,7 +42,13 @@ test("a fault repeats while it fits in its phase, with new random choices", asyn
 });
 
 test("a repetition is left out while the fault has not healed", async () => {
-  assert.equal((await drawsOf(() => 4)).length, 3);
+  const events = [];
+  const record = (event) => void events.push(event);
+  assert.equal((await drawsOf(() => 4, record)).length, 3);
+  assert.deepEqual(
+    events.flatMap(({ text }) => text ?? []),
+    [2, 4].map((turn) => `f: occurrence ${turn} was left out, because an earlier one had not ended`),
+  );
   assert.equal((await drawsOf(() => assert.fail("it cannot be healed"))).length, 1);
 });
 
@@ -85,16 +91,24 @@ test("an occurrence gets no credit for the election of an earlier one", () => {
   assert.equal(newLeaderAfterNs("f", [...events, { atNs: 63e9, kind: "leader", member: "n3" }]), 3e9);
 });
 
-test("a repeating fault excuses new compactions only from its turn until it has healed", () => {
-  const paused = planWith("at: 1m, duration: 5s, every: 5m", "10m");
+/** Whether a compacting fault with turns at 60 s, 360 s and 660 s excuses unrecorded compactions at each time. */
+function excusesAt(timesNs: readonly number[], healsNs: readonly number[]) {
+  const paused = planWith("at: 1m, duration: 5s, every: 5m", "15m");
   const plan = { ...paused, faults: [{ ...paused.faults[0], fault: { kind: "compact" } }] };
   const all = [
     { atNs: 0, kind: "phase-started", phase: "p" },
-    ...[65e9, 365e9].map((atNs) => ({ atNs, kind: "fault-healed", fault: "f" })),
+    ...healsNs.map((atNs) => ({ atNs, kind: "fault-healed", fault: "f" })),
   ];
-  const isExcusedAt = (durationNs: number) => {
+  return timesNs.map((durationNs) => {
     const events = all.filter(({ atNs }) => atNs <= durationNs);
     return checkSettingsOf(plan, BUILT_IN, { events, durationNs, starvation: [] }).hasUnrecordedCompactions;
-  };
-  assert.deepEqual([359e9, 360e9, 366e9, 700e9].map(isExcusedAt), [false, true, false, false]);
+  });
+}
+
+test("a repeating fault excuses new compactions only from its turn until it has healed", () => {
+  assert.deepEqual(excusesAt([359e9, 360e9, 366e9, 1000e9], [65e9, 365e9, 665e9]), [false, true, false, false]);
+});
+
+test("a turn that was left out excuses no compaction after the next heal", () => {
+  assert.deepEqual(excusesAt([369e9, 371e9, 660e9, 666e9], [370e9, 665e9]), [true, false, true, false]);
 });

@@ -78,8 +78,12 @@ function mayBeRepeating(fault: PlannedFault, { phases }: Plan, { events, duratio
   const started = events.find((event) => event.kind === "phase-started" && event.phase === fault.phase);
   if (fault.everyMs === undefined || phase === undefined || started === undefined) return false;
   const due = 1 + Math.floor(((durationNs - started.atNs) / 1e6 - fault.atMs) / fault.everyMs);
+  const turns = Math.min(due, occurrencesOf(fault, phase.durationMs));
   const heals = events.filter((event) => event.kind === "fault-healed" && event.fault === fault.name);
-  return heals.length < Math.min(due, occurrencesOf(fault, phase.durationMs));
+  if (heals.length >= turns) return false;
+  // A turn that was left out has no heal of its own.
+  const lastTurnNs = started.atNs + (fault.atMs + (turns - 1) * fault.everyMs) * 1e6;
+  return heals.every(({ atNs }) => atNs < lastTurnNs);
 }
 
 /** The faults that compact the store, which the history does not show. */
