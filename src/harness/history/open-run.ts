@@ -1,7 +1,7 @@
-/** Opens the history of a run folder for a report or a pack, whether it is whole or in epochs. */
+/** Opens the history of a run folder, whether it is whole or in epochs. */
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
 import { epochFolder, isInEpochs, keptEpochs, readEpochsHeader } from "./epochs/files.ts";
-import { openHistory } from "./reader.ts";
+import { HistoryError, openHistory } from "./reader.ts";
 import { historyOf, readVerdict } from "./run-files.ts";
 import { untilKilled } from "./unfinished.ts";
 
@@ -22,6 +22,19 @@ export async function openRunHistory(
   if (isInEpochs(folder)) return { header: await readEpochsHeader(folder), records: aroundFindings(folder, isWanted) };
   const { header, records } = await openHistory(historyOf(folder), undefined, isWanted);
   return { header, records: untilKilled(folder, records) };
+}
+
+/** Yields every record of a finished run. Rejects as `openHistory` does, and if an epoch has been deleted. */
+export async function* allRecordsOf(folder: string): AsyncGenerator<HistoryRecord> {
+  for (const part of isInEpochs(folder) ? allEpochFolders(folder) : [folder])
+    yield* (await openHistory(historyOf(part))).records;
+}
+
+function allEpochFolders(folder: string): readonly string[] {
+  const kept = keptEpochs(folder);
+  if (kept.find(({ isLast }) => isLast)?.epoch !== kept.length)
+    throw new HistoryError(`${folder}: some of its epochs were not kept`);
+  return kept.map(({ epoch }) => epochFolder(folder, epoch));
 }
 
 async function* aroundFindings(folder: string, isWanted?: LineFilter): AsyncGenerator<HistoryRecord> {

@@ -1,8 +1,8 @@
 /** Reads the facts for a diagnosis from a run's folder. */
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
-import { openHistory } from "../../history/reader.ts";
-import { historyOf, logOf, readEvents, readPlan, readSamples, readVerdict } from "../../history/run-files.ts";
+import { allRecordsOf } from "../../history/open-run.ts";
+import { logOf, readEvents, readPlan, readSamples, readVerdict } from "../../history/run-files.ts";
 import { readLogEnd } from "../../host/managed-process.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { crashFrames, crashSignature } from "../../targets/crash-signature.ts";
@@ -13,8 +13,7 @@ import { type LogEntry, logParser } from "./timeline.ts";
 export async function readFacts(folder: string): Promise<RunFacts> {
   const events = readEvents(folder).toSorted((a, b) => a.atNs - b.atNs);
   const requests = new RequestFacts();
-  const { records } = await openHistory(historyOf(folder));
-  for await (const record of records) requests.add(record);
+  for await (const record of allRecordsOf(folder)) requests.add(record);
   const log = await readLogs(folder, events);
   const frames = readFrames(folder, events);
   return { plan: readPlan(folder), verdict: readVerdict(folder), events, log, frames, requests };
