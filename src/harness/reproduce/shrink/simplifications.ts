@@ -89,6 +89,11 @@ function everySimplification(plan: Plan, { defaults, workloads }: PlanBasics): r
   return [
     ...Object.keys(plan).flatMap((key) => (KEPT_KEYS.includes(key) ? [] : resets(plan, key, defaults))),
     ...workloads.flatMap((name) => simplerMixes(plan, name)),
+    ...plan.faults.map(
+      (_, i): Simplify =>
+        (from) =>
+          withoutRepetition(from, i),
+    ),
     (from) => ({ ...from, phases: from.phases.map(({ slices: _, untilSteadyMs: __, ...phase }) => phase) }),
     ...plan.phases.flatMap((phase, i) =>
       simplerPhases(phase).map(
@@ -98,6 +103,11 @@ function everySimplification(plan: Plan, { defaults, workloads }: PlanBasics): r
       ),
     ),
   ];
+}
+
+function withoutRepetition(plan: Plan, index: number): Plan {
+  const { everyMs: _, ...once } = plan.faults[index] as PlannedFault;
+  return { ...plan, faults: plan.faults.with(index, once) };
 }
 
 /** Resets a key of the plan to its default. The settings in a section are reset one by one. */

@@ -1,6 +1,7 @@
 /** The shrinking search against a simulated store: a function that gives each plan's probability of failing. */
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { hasStep } from "../../../../src/harness/load/api/plan.ts";
 import { API } from "../../../../src/harness/load/kinds/api.ts";
@@ -76,6 +77,18 @@ test("the first candidate ends just after the failure, and one failure accepts i
   assert.deepEqual([loadMsOf(tried[0] as Plan), tried[0]?.faults.length, before.runs], [5000 + 19_500, 3, 0]);
   assert.notDeepEqual(tried[1], tried[0]);
   assert.ok(tried.every((one) => loadMsOf(one) < loadMsOf(plan)));
+});
+
+test("a soak loses its epochs, and each repetition that the failure does not need", async () => {
+  const soak = parsePlan(readFileSync("workloads/soak.yaml", "utf8"), "soak", () => 1, BUILT_IN);
+  const fails = (candidate: Plan): number =>
+    pauses(candidate) * Number(candidate.faults.some(({ fault, everyMs }) => fault.kind === "kill" && everyMs));
+  const { plan: small } = await shrunkOn(fails, { plan: soak, check: "linearizable" });
+  assert.deepEqual([small.epochs, small.stopEarly], [undefined, undefined]);
+  assert.deepEqual(
+    small.faults.map(({ everyMs }) => everyMs),
+    [300_000, undefined],
+  );
 });
 
 test("a cut that loses the failure is not kept", async () => {
