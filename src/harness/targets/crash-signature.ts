@@ -44,9 +44,11 @@ export class CrashReasons {
    * Call after every exit of a member. Returns null if it did not crash, or if its log is missing or names no cause.
    */
   ended(logFile: string, crashed: boolean): string | null {
-    const reason = crashed ? this.#signatureOf(readLogEnd(logFile, this.#fromByte.get(logFile))) : null;
-    this.#fromByte.set(logFile, statSync(logFile, { throwIfNoEntry: false })?.size ?? 0);
-    return reason;
+    const fromByte = this.#fromByte.get(logFile) ?? 0;
+    const size = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
+    this.#fromByte.set(logFile, size);
+    // The log of a long run may have been trimmed since the last exit.
+    return crashed ? this.#signatureOf(readLogEnd(logFile, size < fromByte ? 0 : fromByte)) : null;
   }
 }
 

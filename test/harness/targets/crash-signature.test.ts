@@ -117,6 +117,8 @@ test("a crash never gets the signature of an earlier process", (t) => {
   assert.equal(endsWith("panic: the second", true), "the second");
   assert.equal(endsWith("panic: just as it was killed", false), null);
   assert.equal(endsWith(info("going on"), true), null);
+  writeFileSync(file, "");
+  assert.equal(endsWith("panic: after trimming", true), "after trimming");
 });
 
 test("long messages and control characters become one short line", () => {

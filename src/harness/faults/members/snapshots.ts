@@ -1,5 +1,5 @@
 /** Detects snapshot transfers by tailing the members' logs, for faults with `after: snapshot`. */
-import { closeSync, openSync, readSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { allMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -53,6 +53,7 @@ function receiverIn(line: string, { nameOfId }: SnapshotWatchOptions["cluster"])
 class LogTail {
   readonly #file: number;
   readonly #chunk = Buffer.alloc(CHUNK_BYTES);
+  #position = 0;
   #partialLine = "";
 
   constructor(path: string) {
@@ -63,8 +64,11 @@ class LogTail {
   /** The lines that were completed since the last call. */
   newLines(): readonly string[] {
     const lines: string[] = [];
+    // The log of a long run shrinks when it is trimmed.
+    this.#position = Math.min(this.#position, fstatSync(this.#file).size);
     for (let read = CHUNK_BYTES; read === CHUNK_BYTES; ) {
-      read = readSync(this.#file, this.#chunk);
+      read = readSync(this.#file, this.#chunk, 0, CHUNK_BYTES, this.#position);
+      this.#position += read;
       const [first = "", ...others] = this.#chunk.toString("latin1", 0, read).split("\n");
       lines.push(this.#partialLine + first, ...others);
       this.#partialLine = lines.pop() ?? "";

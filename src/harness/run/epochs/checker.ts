@@ -9,6 +9,7 @@ import {
   epochBytes,
   writeCarry,
 } from "../../history/epochs/files.ts";
+import { LogTrimmer } from "../../history/epochs/log-trimmer.ts";
 import { EpochRetention } from "../../history/epochs/retention.ts";
 import { readPlan, writeEvents, writeSamples, writeServer } from "../../history/run-files.ts";
 import { SamplesAccumulator } from "../../metrics/samples.ts";
@@ -60,6 +61,7 @@ export class EpochChecker {
   readonly #accumulator: SamplesAccumulator;
   readonly #retention: EpochRetention;
   readonly #archive: ArchiveFiles;
+  readonly #logs: LogTrimmer;
   #carry: Carry | null = null;
   #merged: Checked | null = null;
   #storedEpochs = 0;
@@ -72,6 +74,7 @@ export class EpochChecker {
     this.#accumulator = new SamplesAccumulator(samplesSettingsOf(this.#plan));
     this.#archive = new ArchiveFiles(archiveFolder(setup.folder));
     this.#retention = new EpochRetention(setup.keepMegabytes * MEBIBYTE);
+    this.#logs = new LogTrimmer(setup.folder);
   }
 
   /** Rejects if the epoch cannot be read. A write error is an `obstacle`, so that it cannot hide a finding. */
@@ -93,6 +96,8 @@ export class EpochChecker {
     try {
       obstacle = this.#store(facts, result, findingNs);
       if (!facts.isLast) await this.#refresh(job, samples, verdict);
+      if (verdict.outcome.status === "FAIL") this.#logs.keepAll();
+      this.#logs.trim();
     } catch (error) {
       if (!isSystemError(error)) throw error;
       obstacle = `cannot write to ${folder}: ${error.message}`;

@@ -54,6 +54,23 @@ test("a snapshot transfer in a member's log is recorded, and fires the snapshot 
   );
 });
 
+test("a transfer is still noticed after its log has been trimmed", async (t) => {
+  const folder = temporaryDirectory(t);
+  const logFile = (member: string): string => join(folder, `${member}.log`);
+  const cluster = { members: [{ name: "n1" }, { name: "n2" }], spares: [], logFile };
+  const events: RunEvent[] = [];
+  const end = new AbortController();
+  t.after(() => end.abort());
+  writeFileSync(logFile("n1"), "it runs\n".repeat(100));
+  void watchSnapshots({ cluster, nowNs: () => 5, record: (event) => events.push(event), signal: end.signal });
+  writeFileSync(logFile("n1"), "it runs\n");
+  // The event of n2 shows that both logs have been polled.
+  appendFileSync(logFile("n2"), LINES[0]);
+  await eventually(() => events.length === 1);
+  appendFileSync(logFile("n1"), LINES[0]);
+  await eventually(() => events.length === 2);
+});
+
 test("--snapshot-catchup-entries is passed only to builds that support it", () => {
   const flags = { "--snapshot-count": 3, [CATCHUP_ENTRIES_FLAG]: 4 };
   const few = ["--snapshot-count=3", "--snapshot-catchup-entries=4"];

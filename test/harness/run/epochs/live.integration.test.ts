@@ -1,6 +1,15 @@
 /** A run in epochs on a manual clock and a scripted store: what it announces, when it ends, and what it leaves. */
 import assert from "node:assert/strict";
-import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -176,6 +185,17 @@ test("epochs beyond the disk budget are deleted", async (t) => {
   await run.play("good", "good");
   await run.finish();
   assert.deepEqual(keptEpochs(run.folder), []);
+});
+
+test("a large log is trimmed after an epoch", async (t) => {
+  const run = new ScriptedRun(t);
+  const log = join(run.folder, "logs", "n1.log");
+  mkdirSync(join(run.folder, "logs"));
+  writeFileSync(log, "");
+  truncateSync(log, 73 * 2 ** 20);
+  await run.play("good");
+  assert.equal(Math.floor(statSync(log).size / 2 ** 20), 40);
+  await run.finish();
 });
 
 test("stopEarly ends the run at a violation", async (t) => {
