@@ -15,8 +15,9 @@ export function displayName(file: string): string {
 /**
  * Streams a file's bytes, decompressing gzip (detected by content, not by name). Reads each byte once, so pipes work.
  * Throws system errors and zlib errors (codes starting with "Z_"). Leaving the loop early closes the file.
+ * Larger decompressed chunks cost less CPU, but more of what precedes a damaged part is lost.
  */
-export async function* readBytes(file: string): AsyncGenerator<Uint8Array> {
+export async function* readBytes(file: string, chunkBytes: number = 16 * 1024): AsyncGenerator<Uint8Array> {
   const source = file === STANDARD_INPUT ? process.stdin : createReadStream(file);
   const pieces = source[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>;
   try {
@@ -29,7 +30,7 @@ export async function* readBytes(file: string): AsyncGenerator<Uint8Array> {
     const all = prepend(head, pieces);
     if (head[0] !== 0x1f || head[1] !== 0x8b) return yield* all;
     // The callback can ignore errors: `pipeline` also delivers them to the reader of the last stream.
-    yield* pipeline(Readable.from(all), createGunzip(), () => undefined);
+    yield* pipeline(Readable.from(all), createGunzip({ chunkSize: chunkBytes }), () => undefined);
   } finally {
     source.destroy();
   }

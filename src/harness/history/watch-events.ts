@@ -143,12 +143,22 @@ export class WatchEvents {
     this.#flags.set(row, flags);
   }
 
-  add({ watcher, member, atNs, key, value, previous, ...event }: WatchEventRecord): void {
+  add(record: WatchEventRecord): void {
     const { keys, values, members } = this.texts;
-    const before = previous == null ? previous : { ...previous, value: values.code(previous.value) };
-    const coded = { ...event, key: keys.code(key), value: event.kind === "put" ? values.code(value) : 0 };
-    const delivered = before === undefined ? coded : { ...coded, previous: before };
-    this.write(watcher, members.code(member), atNs, delivered);
+    const { kind, previous } = record;
+    // Naming every field gives all events one shape, which is much faster than spreading the record.
+    this.write(record.watcher, members.code(record.member), record.atNs, {
+      kind,
+      previous: previous && { ...previous, value: values.code(previous.value) },
+      key: keys.code(record.key),
+      value: kind === "put" ? values.code(record.value) : 0,
+      revision: record.revision,
+      version: record.version,
+      createRevision: record.createRevision,
+      lease: record.lease,
+      response: record.response,
+      anew: record.anew,
+    } as DeliveredEvent);
   }
 
   /** The row as a history record. */

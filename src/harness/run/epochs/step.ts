@@ -1,5 +1,6 @@
 /** Checks one stored epoch. A live run and `faultline check` share this code, and so get the same results. */
 
+import { readBytes } from "../../../env/node/text-files.ts";
 import type { Archive } from "../../checks/epochs/archive.ts";
 import { type Carry, checkEpoch, type EpochResult } from "../../checks/epochs/step.ts";
 import { verdictOf } from "../../checks/run-checks.ts";
@@ -34,6 +35,9 @@ interface CheckedEpoch {
   readonly result: EpochResult;
 }
 
+/** Each decompressed chunk costs a round trip to the thread pool, and an epoch may have 100 MB. */
+const CHUNK_BYTES = 120 * 1024;
+
 const nowMs = (): number => performance.now();
 
 export function epochInputOf(plan: Plan, registry: Registry, facts: EpochFacts, all: readonly RunEvent[]): EpochInput {
@@ -51,7 +55,7 @@ export async function checkStoredEpoch(
   const { facts, events, settings } = input;
   const { epoch, untilNs, isLast } = facts;
   const file = historyOf(epochFolder(folder, epoch));
-  const tables = await readTables(file, events);
+  const tables = await readTables(file, events, undefined, readBytes(file, CHUNK_BYTES));
   if (tables.isTruncated) throw new HistoryError(`${file} is damaged: it breaks off, although its epoch was complete`);
   const segment = { ...tables, untilNs, isLast, entries: readEpochAccount(folder, epoch) };
   const liveness = { ...settings.liveness, account: segment.entries };
