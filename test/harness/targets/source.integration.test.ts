@@ -181,3 +181,26 @@ test("a source target that a file names needs consent, and loading the file does
   const suite = `name: s\nbudget: 1h\ntargets: ["${source}"]\nplans: [short]`;
   await assert.rejects(loadSuite("-", { registry: BUILT_IN }, suite), /names the source target .* add --trust$/);
 });
+
+test("index flags hide neither an edit nor a deletion", async (t) => {
+  for (const flags of [["--skip-worktree"], ["--assume-unchanged"], ["--skip-worktree", "--assume-unchanged"]]) {
+    const { repository, printedBy } = setUp(t, { ...GO_FILES, "server/gone.go": "echo gone\n" });
+    for (const flag of flags) repository.git("update-index", flag, "server/main.go", "server/gone.go");
+    repository.write({ "server/main.go": "echo other\n" });
+    rmSync(join(repository.root, "server/gone.go"));
+    const before = contentsOf(repository.root);
+    assert.deepEqual(await printedBy("etcd@git:DIR"), ["other"], flags.join());
+    assert.deepEqual(contentsOf(repository.root), before);
+  }
+});
+
+test("a file that a sparse checkout leaves out is built as committed, unless it has been written", async (t) => {
+  for (const index of ["--sparse-index", "--no-sparse-index"]) {
+    const files = { ...GO_FILES, "server/absent.go": "echo absent\n", "client/client.go": "" };
+    const { repository, find, printedBy } = setUp(t, files);
+    repository.git("sparse-checkout", "set", "--cone", index, "client");
+    assert.equal((await find("etcd@git:DIR")).identity.dirty, false);
+    repository.write({ "server/main.go": "echo edited\n" });
+    assert.deepEqual(await printedBy("etcd@git:DIR"), ["absent", "edited"]);
+  }
+});

@@ -75,6 +75,13 @@ export class Repository {
     return commit;
   }
 
+  /** Whether the working tree is a sparse checkout. */
+  async isSparse(): Promise<boolean> {
+    const values = await this.git(["config", "--bool", "--get-all", "core.sparseCheckout"]);
+    // The last value is that of `SETTINGS`.
+    return values.split("\n").at(-2) === "true";
+  }
+
   /** The absolute path of one of git's own files, such as "index". */
   async pathOf(name: string): Promise<string> {
     return resolve(this.root, await this.git(["rev-parse", "--git-path", name]));

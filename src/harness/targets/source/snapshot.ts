@@ -10,6 +10,9 @@ import { makeWorkFolder, SOURCE_BUILDS } from "../cache.ts";
 import { type ResolveContext, TargetError } from "../target.ts";
 import { Repository } from "./repository.ts";
 
+/** Keeps a command line well below the system's limit. */
+const PATHS_PER_COMMAND = 500;
+
 /** The part of a build's identity that its source decides. */
 export type SourceIdentity = Required<Pick<BuildIdentity, "commit" | "dirty" | "tree">>;
 
@@ -58,8 +61,7 @@ export async function withSnapshot<Result>(
       if (!existsSync(original)) throw new TargetError(`${repository.root} has no working tree: add #REVISION`);
       // git trusts a file's recorded size and time only if the index is newer than the file.
       cpSync(original, index, { preserveTimestamps: true });
-      // Otherwise `add` would overlook the edits of a file that is marked as assume-unchanged.
-      await git("update-index", "-q", "--unmerged", "--really-refresh");
+      await clearIndexFlags(repository, variables);
       await git("add", "--update");
       await git("add", "--", project.untracked);
       tree = await git("write-tree");
@@ -76,4 +78,24 @@ export async function withSnapshot<Result>(
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
+}
+
+/**
+ * Clears assume-unchanged and skip-worktree in the index that `variables` select, because `add` overlooks the changes
+ * of such files. A file that a sparse checkout leaves out keeps its flag, since it has not been deleted.
+ */
+async function clearIndexFlags(repository: Repository, variables: NodeJS.ProcessEnv): Promise<void> {
+  const isSparse = await repository.isSparse();
+  const entries = await repository.git(["ls-files", "-v", "-z"], variables);
+  const flagged = entries.split("\0").flatMap((entry) => {
+    // The tag is S for skip-worktree and otherwise H, in lower case for assume-unchanged.
+    const [, tag, path] = /^([hsS]) (.+)$/s.exec(entry) ?? [];
+    if (path === undefined) return [];
+    const isLeftOut = isSparse && tag !== "h" && !existsSync(join(repository.root, path));
+    return isLeftOut ? [] : [path];
+  });
+  for (let i = 0; i < flagged.length; i += PATHS_PER_COMMAND)
+    // git applies only one of these options per command.
+    for (const option of ["--no-assume-unchanged", "--no-skip-worktree"])
+      await repository.git(["update-index", option, "--", ...flagged.slice(i, i + PATHS_PER_COMMAND)], variables);
 }
