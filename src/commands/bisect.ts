@@ -5,6 +5,7 @@ import { comparedPhase, NO_COMPARED_PHASE } from "../harness/bench/compare/load.
 import { addQuotedSecrets } from "../harness/history/quoted-secrets.ts";
 import type { Plan } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
+import type { Registry } from "../harness/registry.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
 import { bisect } from "../harness/reproduce/bisect/bisect.ts";
 import { saveBisection } from "../harness/reproduce/bisect/document.ts";
@@ -59,7 +60,9 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     good,
     bad,
     question:
-      limit === undefined ? failureQuestion(loaded.plan, options) : regressionQuestion(limit, loaded.plan, options),
+      limit === undefined
+        ? failureQuestion(loaded.plan, options, plugins.registry)
+        : regressionQuestion(limit, loaded.plan, options),
     budgetMs: options.budget,
     reportsDir: options.out,
     resume,
@@ -70,10 +73,10 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   );
 }
 
-function failureQuestion({ checks }: Plan, { plan, check, duration }: Options): FailureQuestion {
+function failureQuestion({ checks }: Plan, { plan, check, duration }: Options, registry: Registry): FailureQuestion {
   if (duration !== undefined) throw new CommandError("faultline: --duration needs --limit; change a plan with --set");
   if (recordedFailures(plan) !== null) return { failure: failureInRun(plan, check), check };
-  if (check !== undefined) requireFollowable(check, checks);
+  if (check !== undefined) requireFollowable(check, checks, registry);
   return { failure: null, check };
 }
 

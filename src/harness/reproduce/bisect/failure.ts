@@ -6,6 +6,7 @@ import { readEvents, readVerdict } from "../../history/run-files.ts";
 import { plural } from "../../model/format.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import { withTarget } from "../../plan/overrides.ts";
+import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import type { Revision } from "../../targets/lineage.ts";
 import { type Anomaly, type Failure, failureName, failureText, includesFailure } from "../trials/failure.ts";
@@ -38,17 +39,26 @@ export function failureInRun(folder: string, check: string | undefined): Followe
 }
 
 /** Throws `RunError` if `check` names no failure of a plan with these checks, so that every run would seem clean. */
-export function requireFollowable(check: string, checks: readonly string[]): void {
+export function requireFollowable(check: string, checks: readonly string[], registry: Registry): void {
   const causes = ["unavailable", "restart-timeout", "membership-timeout"] as const;
   const names = [...checks, "crash", ...causes.map((cause) => failureName({ kind: "liveness", cause }))];
-  if (names.some((name) => `${name} `.startsWith(`${check} `) || check.startsWith(`${name} (`))) return;
-  throw new RunError(`--check ${check}: expected one of ${[...checks, "crash", "liveness"].join(", ")}`, "usage");
+  if (names.some((name) => `${name} `.startsWith(`${check} `)) || check.startsWith("crash (")) return;
+  const kind = registry.checks.find(({ name }) => checks.includes(name) && check.startsWith(`${name} (`));
+  const expected =
+    kind === undefined
+      ? [...checks, "crash", "liveness"]
+      : [kind.name, ...(kind.rules ?? []).map((rule) => failureName({ kind: "violation", check: kind.name, rule }))];
+  if (!expected.includes(check))
+    throw new RunError(`--check ${check}: expected one of ${expected.join(", ")}`, "usage");
 }
 
-/** What a run says about `wanted`. It is clean only if nothing else that went wrong could have hidden that failure. */
-export function observationOf(trial: Trial, wanted: Followed | null): Observation {
+/**
+ * What a run says about `wanted`, or while that is null, about any failure that `check` allows. It is clean only if
+ * nothing else that went wrong could have hidden that failure.
+ */
+export function observationOf(trial: Trial, wanted: Followed | null, check?: string): Observation {
   if (wanted !== null && shows(trial, wanted)) return { kind: "failed" };
-  const obstacle = trial.evidence.find((evidence) => couldHide(evidence, wanted));
+  const obstacle = trial.evidence.find((evidence) => couldHide(evidence, wanted, check));
   return obstacle === undefined ? { kind: "clean" } : { kind: "inconclusive", reason: obstacle.summary };
 }
 
@@ -58,9 +68,11 @@ function shows({ failures, anomalies }: Trial, wanted: Followed): boolean {
 }
 
 /** Checks and thresholds are evaluated independently of each other, so only the followed check's result matters. */
-function couldHide({ kind, source }: Evidence, wanted: Followed | null): boolean {
+function couldHide({ kind, source }: Evidence, wanted: Followed | null, check: string | undefined): boolean {
   if (statusOf(kind) === "PASS" || source?.type === "threshold") return false;
-  return source?.type !== "check" || (wanted?.kind === "violation" && wanted.check === source.name);
+  if (source?.type !== "check") return true;
+  if (wanted === null) return check === undefined || `${check} `.startsWith(`${source.name} `);
+  return wanted.kind === "violation" && wanted.check === source.name;
 }
 
 function followable({ failures, anomalies }: Trial): readonly Followed[] {
@@ -104,7 +116,7 @@ export class FailureSymptom implements Symptom {
     const trial = await this.#trials.run(withTarget(plan, target, registry));
     if (revision.id === bad.id) this.#wanted ??= firstFailure(trial, this.#check);
     // A good end that fails before the bad end ever has is no good end.
-    const observation = observationOf(trial, this.#wanted ?? firstFailure(trial, this.#check));
+    const observation = observationOf(trial, this.#wanted ?? firstFailure(trial, this.#check), this.#check);
     if (!existsSync(trial.folder)) return observation;
     // One run of each kind is enough to see what a build does.
     const isFirst = !observationsOf(record, revision.id).some(({ kind }) => kind === observation.kind);

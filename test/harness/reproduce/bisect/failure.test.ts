@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Evidence } from "../../../../src/harness/model/outcome.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type Followed, observationOf, requireFollowable } from "../../../../src/harness/reproduce/bisect/failure.ts";
 import type { Trial } from "../../../../src/harness/reproduce/trials/trial.ts";
 
@@ -15,9 +16,9 @@ const evidence = (kind: Evidence["kind"], type = "run", name = ""): readonly Evi
 
 test("--check must name a failure that the plan can have", () => {
   for (const check of ["watch", "watch (Ordered)", "crash (no room)", "liveness", "a member did not come back"])
-    requireFollowable(check, ["watch"]);
+    requireFollowable(check, ["watch"], BUILT_IN);
   for (const check of ["wat", "watches", "linearizable", ""])
-    assert.throws(() => requireFollowable(check, ["watch"]), /expected one of watch, crash, liveness$/);
+    assert.throws(() => requireFollowable(check, ["watch"], BUILT_IN), /expected one of watch, crash, liveness$/);
 });
 
 test("only the same failure counts, and a run is clean only if nothing could have hidden it", () => {
@@ -38,4 +39,18 @@ test("only the same failure counts, and a run is clean only if nothing could hav
     const trial: Trial = { status: "FAIL", failures: [], anomalies: [], evidence: [], ...parts };
     assert.equal(observationOf(trial, wanted).kind, kind, JSON.stringify(parts));
   }
+});
+
+test("--check must name a rule that its check has", () => {
+  const follow = (check: string) => () => requireFollowable(check, ["watch", "linearizable"], BUILT_IN);
+  assert.throws(follow("watch (Orderd)"), /expected one of watch, watch \(Filter\), watch \(Ordered\)/);
+  assert.throws(follow("linearizable (Ordered)"), /expected one of linearizable$/);
+  assert.throws(follow("lease (Expiry)"), /expected one of watch, linearizable, crash, liveness$/);
+});
+
+test("before the failure is known, any inconclusive check that --check allows could have hidden it", () => {
+  const trial: Trial = { failures: [], anomalies: [], evidence: evidence("inconclusive", "check", "watch") };
+  for (const check of [undefined, "watch", "watch (Ordered)"])
+    assert.equal(observationOf(trial, null, check).kind, "inconclusive");
+  for (const check of ["lease", "crash"]) assert.equal(observationOf(trial, null, check).kind, "clean");
 });
