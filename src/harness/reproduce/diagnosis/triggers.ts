@@ -254,10 +254,17 @@ function readIndexRetried({ atNs }: Onset, facts: RunFacts, all: readonly Onset[
 function snapshotAfterRestart(onset: Onset, facts: RunFacts): TriggerEvidence | undefined {
   const restarted = restartsUntil(facts, onset.atNs).map(({ member }) => member);
   const snapshots = logged(facts, "snapshot-applying", ownProcess(onset, facts));
-  if (snapshots.length === 0 && restarted.some((member) => member === onset.member))
-    return circumstantial(`${onset.member} had restarted and received no snapshot since, so it was sending one`);
+  if (snapshots.length === 0 && restarted.some((member) => member === onset.member) && wasLeading(onset, facts))
+    return circumstantial(`${onset.member} led after a restart and had received no snapshot, so it was sending one`);
   if (restarted.every((member) => member === onset.member)) return undefined;
   return shownBy(snapshots, "applied a snapshot, after a restart of its peers");
+}
+
+/** Whether the process that had the symptom was the leader then, or a moment before. */
+function wasLeading({ member, atNs }: Onset, facts: RunFacts): boolean {
+  const startNs = processStartNs(facts, member, atNs);
+  const leaders = leadersOf(facts).filter((leader) => startNs <= leader.atNs && leader.atNs <= atNs);
+  return leaders.some((leader, i) => leader.member === member && (leaders[i + 1]?.atNs ?? atNs) >= atNs - MOMENT_NS);
 }
 
 /** The end of the load cancels every waiter too, so only a burst during a fault counts. */

@@ -171,10 +171,13 @@ for (const { id } of BUGS.filter((bug) => !["13766", "19710"].includes(bug.id)))
     assert.doesNotMatch(causesOf([...symptoms, ...trigger]).join(), /etcd/);
   });
 
-test("20426 is named on the sender of a snapshot too, but only after its own restart", () => {
+test("20426 is named on the sender of a snapshot too, but only if it leads after its own restart", () => {
   const failed = crash(6, "consistent_index isn't equal to snapshot index");
-  assert.deepEqual(causesOf([...restart(1), failed], "3.7.5"), ["etcd 20426"]);
-  assert.doesNotMatch(causesOf([...restart(1, "n2"), failed], "3.7.5").join(), /etcd/);
+  const elected = event(2, "leader");
+  const deposed = event(3, "leader", { member: "n2" });
+  assert.deepEqual(causesOf([...restart(1), elected, failed], "3.7.5"), ["etcd 20426"]);
+  for (const parts of [restart(1, "n2"), restart(1), [...restart(1), elected, deposed]])
+    assert.doesNotMatch(causesOf([...parts, failed], "3.7.5").join(), /etcd/);
 });
 
 test("a stuck handover is not 20716 after few or gradual cancellations, or those at the end of the load", () => {
