@@ -346,8 +346,9 @@ export const LEADER_CHANGE = "leader-change";
 /** Fault trigger: a member starts sending a snapshot to a peer that is behind its compacted log. */
 export const SNAPSHOT = "snapshot";
 export const MEMBER_ADDED = "member-added";
+export const MEMBER_PROMOTED = "member-promoted";
 export const MEMBER_REMOVED = "member-removed";
-export const MEMBERSHIP_TRIGGERS: readonly string[] = [MEMBER_ADDED, "member-promoted", MEMBER_REMOVED];
+export const MEMBERSHIP_TRIGGERS: readonly string[] = [MEMBER_ADDED, MEMBER_PROMOTED, MEMBER_REMOVED];
 /** The events that are triggers under their own names, except in a plan that has a fault of that name. */
 export const EVENT_TRIGGERS: readonly string[] = ["election", ...MEMBERSHIP_TRIGGERS];
 export const FAULT_TRIGGERS: readonly string[] = [LEADER_CHANGE, SNAPSHOT, ...EVENT_TRIGGERS];

@@ -12,6 +12,7 @@ import {
   LEADER_CHANGE,
   LEASE_EXPIRED,
   MEMBER_REMOVED,
+  MEMBERSHIP_TRIGGERS,
   NEEDS_SNAPSHOT,
   OCCURRENCES_MAX,
   occurrencesOf,
@@ -75,6 +76,8 @@ export interface FaultSpec<Settings = unknown> {
   minMembers?(settings: Settings): number;
   /** Checks the settings against the rest of the plan. Error paths start at the fault's settings. */
   validate?(settings: Settings, plan: Plan): readonly ValidationError[];
+  /** @internal Those of `MEMBERSHIP_TRIGGERS` that the fault fires. Default: none. */
+  membershipTriggers?(settings: Settings): readonly string[];
   /** Other targets that the fault starts members with, as plans write them. They are found or built before the run. */
   programs?(settings: Settings): readonly string[];
 }
@@ -194,7 +197,7 @@ export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly V
     if (misplaced !== null) errors.push({ path: ["faults", i, misplaced.setting], message: misplaced.message });
     const unrepeatable = repetitionError(planned, plan);
     if (unrepeatable !== null) errors.push({ path: ["faults", i, "every"], message: unrepeatable });
-    const unknown = triggerError(planned, faults);
+    const unknown = triggerError(planned, faults, kinds);
     if (unknown !== null) errors.push({ path: ["faults", i, "after"], message: unknown });
     const kind = kinds.find((each) => each.name === fault.kind);
     const endless = planned.until === LEASE_EXPIRED ? leaseExpiryError(fault, plan, kinds) : null;
@@ -237,9 +240,21 @@ function leaseExpiryError({ kind, app }: Fault, { apps = [] }: Plan, kinds: read
   return null;
 }
 
-function triggerError({ name, phase, after }: PlannedFault, faults: readonly PlannedFault[]): string | null {
+function triggerError(
+  { name, phase, after }: PlannedFault,
+  faults: readonly PlannedFault[],
+  kinds: readonly FaultSpec[],
+): string | null {
   if (after === undefined || after === LEADER_CHANGE || after === SNAPSHOT) return null;
   const earlier = faults.find((fault) => fault.name === after);
+  if (earlier === undefined && MEMBERSHIP_TRIGGERS.includes(after)) {
+    const fired = faults
+      .filter((other) => other.phase === phase && other.after !== after)
+      .flatMap(({ fault }) => kinds.find((kind) => kind.name === fault.kind)?.membershipTriggers?.(fault) ?? []);
+    return fired.includes(after)
+      ? null
+      : `no \`reconfigure\` step in the phase ${phase} fires \`${after}\` before this fault`;
+  }
   if (earlier === undefined && EVENT_TRIGGERS.includes(after)) return null;
   const names = faults.map((each) => each.name);
   if (earlier === undefined)

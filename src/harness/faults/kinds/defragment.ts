@@ -5,6 +5,7 @@ import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
+import { votersOf } from "../members/learners.ts";
 import { Operator, type RepeatSettings } from "../members/operator.ts";
 
 interface Defragment extends RepeatSettings {
@@ -57,7 +58,7 @@ export const DEFRAGMENT: FaultKind<Defragment> = {
         ? `a member is defragmented every ${everyMs} ms, round-robin`
         : `all members are defragmented concurrently every ${everyMs} ms`;
     return operator.repeating("defragmentation", everyMs, description, async (member) => {
-      const members = together === undefined ? [member] : context.cluster.members.map(({ name }) => name);
+      const members = together === undefined ? [member] : votersOf(context.cluster).map(({ name }) => name);
       await allOf(members.map(defragment));
       await compareHashes(context);
     });

@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { whyNoMembershipChange } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../fault.ts";
-import { compareHashes } from "../members/hashes.ts";
+import { compareBeforeRemoval } from "../members/hashes.ts";
 import { Membership } from "../members/membership.ts";
 
 const BY = 2;
@@ -63,8 +63,7 @@ export const GROW: FaultKind<Grow> = {
           for (const spare of spares) if (!interrupted.aborted) await membership.addSpare(spare, learner);
         });
         if (!ended.aborted) await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
-        // Compare hashes now: the new members are gone by the run's final comparison.
-        await compareHashes(context);
+        await compareBeforeRemoval(members, context);
         await timed("shrunk again after", () => membership.removeSpares());
       },
     };

@@ -1,6 +1,7 @@
 /** The fault `move-leader`: repeated leadership transfers. */
 
 import type { FaultKind } from "../fault.ts";
+import { votersOf } from "../members/learners.ts";
 import { Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
 
 export const MOVE_LEADER: FaultKind<RepeatSettings> = {
@@ -17,7 +18,7 @@ export const MOVE_LEADER: FaultKind<RepeatSettings> = {
     return operator.repeating("handover", everyMs, `leadership is transferred every ${everyMs} ms`, async () => {
       const leader = await cluster.leader();
       if (leader === null) throw new Error("there is no leader");
-      const candidates = cluster.members.filter(({ name, pid }) => name !== leader.member && pid !== null);
+      const candidates = votersOf(cluster).filter(({ name, pid }) => name !== leader.member && pid !== null);
       if (candidates.length === 0) throw new Error("no other member is running");
       const next = prng.pick(candidates);
       const { header } = await operator.at(next.name).maintenance.status();

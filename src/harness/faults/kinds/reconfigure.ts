@@ -6,11 +6,20 @@ import { lastingMemberNames, whyNoMembershipChange } from "../../cluster/cluster
 import { MEMBER_ADDED, MEMBERS_MAX, type Plan } from "../../model/plan.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { compareHashes } from "../members/hashes.ts";
+import { compareBeforeRemoval } from "../members/hashes.ts";
 import { waitForLeader } from "../members/leaders.ts";
 import { Membership } from "../members/membership.ts";
 import { waitUntilServing } from "../members/rolling.ts";
-import { addsMember, afterStep, drawSteps, removesVoter, STEPS, type Step, whyNoStep } from "../members/steps.ts";
+import {
+  addsMember,
+  afterStep,
+  drawSteps,
+  removesVoter,
+  STEPS,
+  type Step,
+  triggerOf,
+  whyNoStep,
+} from "../members/steps.ts";
 
 interface Reconfigure {
   readonly steps: readonly Step[];
@@ -49,6 +58,7 @@ export const RECONFIGURE: FaultKind<Reconfigure> = {
   },
   refuse: (_, builds) => whyNoMembershipChange(builds),
   addsMembers: ({ steps }) => steps.filter(addsMember).length,
+  membershipTriggers: ({ steps }) => steps.map(triggerOf),
   validate,
   async inject({ steps, stopFirst }, context) {
     const sequence = new Sequence(context, stopFirst);
@@ -151,8 +161,7 @@ class Sequence {
   }
 
   async #remove(member: string): Promise<void> {
-    // The member is gone by the run's final comparison, and wrong data must not leave with it.
-    await compareHashes(this.#context);
+    await compareBeforeRemoval([member], this.#context);
     await this.#membership.retire(member, this.#stopFirst);
     if (member === this.#learner) this.#learner = null;
   }

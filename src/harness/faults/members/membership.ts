@@ -9,6 +9,7 @@ import { isMember, mayHaveQuorum, memberOf, type Reconfiguration, type SpareMemb
 import { type FaultContext, UnverifiedError } from "../fault.ts";
 import type { Release } from "../holds.ts";
 import { keepDown } from "./down.ts";
+import { setLearner } from "./learners.ts";
 import { lockMembership } from "./membership-lock.ts";
 import { Operator } from "./operator.ts";
 import { waitUntilServing } from "./rolling.ts";
@@ -209,6 +210,7 @@ export class Membership {
       if (found === undefined) throw new Error("the responding member does not list it yet");
       if (found.isLearner) await client.cluster.memberPromote(found.id);
     });
+    setLearner(this.#context.cluster, member, false);
   }
 
   async #add(member: string, joiner: Joiner, isLearner: boolean): Promise<void> {
@@ -232,6 +234,7 @@ export class Membership {
       return members;
     });
     if (members === null) return;
+    setLearner(this.#context.cluster, member, isLearner);
     const joins = members.flatMap((each) => each.peerUrls);
     if (!joiner.isStartedEarly) await this.#context.cluster.prepareToJoin(member, joins);
     joiner.newId = members.find((each) => hasPeerUrls(joiner, each))?.id ?? null;

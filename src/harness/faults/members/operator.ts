@@ -10,6 +10,7 @@ import { duration } from "../../plan/duration.ts";
 import type { FaultRanges } from "../../plan/ranges.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { waitForLeader } from "./leaders.ts";
+import { votersOf } from "./learners.ts";
 
 /** Timeout for one maintenance task, generous enough for a large store. */
 const TASK_TIMEOUT_MS = 120_000;
@@ -66,7 +67,7 @@ export class Operator {
   }
 
   /**
-   * Returns a fault that runs `work` every `everyMs`, at least once, on the running members in turn, and reports counts
+   * Returns a fault that runs `work` every `everyMs`, at least once, on the running voters in turn, and reports counts
    * named after `what`. Other faults may make some attempts fail; the fault is unproven only if all of them fail.
    */
   repeating(what: string, everyMs: number, description: string, work: (member: string) => Promise<void>): ActiveFault {
@@ -83,7 +84,7 @@ export class Operator {
     const { cluster, metric } = this.#context;
     let [done, failed, slowestMs, reason] = [0, 0, 0, ""];
     for (let turn = 0; turn === 0 || !ended.aborted; turn++) {
-      const running = cluster.members.filter(({ pid }) => pid !== null);
+      const running = votersOf(cluster).filter(({ pid }) => pid !== null);
       const { name } = running[turn % running.length] ?? {};
       const startMs = performance.now();
       try {

@@ -1,5 +1,5 @@
 /** The steps of a membership sequence, and which of them a cluster can take without risking its quorum. */
-import { MEMBERS_MAX } from "../../model/plan.ts";
+import { MEMBER_ADDED, MEMBER_PROMOTED, MEMBER_REMOVED, MEMBERS_MAX } from "../../model/plan.ts";
 import type { Draw } from "../../plan/ranges.ts";
 import { REMOVAL_VOTERS_MIN } from "./membership.ts";
 
@@ -21,6 +21,12 @@ export function addsMember(step: Step): boolean {
 
 export function removesVoter(step: Step): boolean {
   return step === "remove-follower" || step === "remove-leader";
+}
+
+/** The trigger that a step fires. */
+export function triggerOf(step: Step): string {
+  if (addsMember(step)) return MEMBER_ADDED;
+  return step === "promote" ? MEMBER_PROMOTED : MEMBER_REMOVED;
 }
 
 /** Returns why the cluster cannot take this step, or null if it can. */

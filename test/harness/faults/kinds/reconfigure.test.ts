@@ -74,3 +74,16 @@ test("`after` still waits for a fault whose name has since become a trigger", as
   triggers.onEvent({ atNs: 2, kind: "fault-healed", fault: "election" });
   assert.equal(await fired, "n1");
 });
+
+test("a membership trigger requires another fault's step that fires it", () => {
+  const kill = (trigger: string): string => `kill: { member: leader }, after: member-${trigger}`;
+  for (const trigger of ["added", "promoted", "removed"])
+    assert.equal(planWith(steps("add-learner, promote, remove-leader"), kill(trigger)).faults.length, 2);
+  for (const faults of [
+    ["grow: { by: 1 }", kill("added")],
+    [steps("add"), kill("promoted")],
+    [steps("add"), kill("removed")],
+    [`${steps("add")}, after: member-added`],
+  ])
+    assert.throws(() => planWith(...faults), /after: no `reconfigure` step in the phase p fires `member-/);
+});
