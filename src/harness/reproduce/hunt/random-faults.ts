@@ -20,7 +20,7 @@ import { fewestMembers, NEEDS_TRIGGER } from "../../plan/faults.ts";
 import type { Draw } from "../../plan/ranges.ts";
 import { isRaftRole } from "../../plan/roles.ts";
 import { whyImpossible } from "../../run/launch/possible.ts";
-import { areInConflict, type Placement } from "./conflicts.ts";
+import { areInConflict, type ExpectedTrigger, mayConflictAfter, type Placement } from "./conflicts.ts";
 import { FAULT_PHASE, type Ground, QUIET_PHASE, type Written } from "./ground.ts";
 import type { Upgrade } from "./server-setup.ts";
 
@@ -122,12 +122,23 @@ function weightedOrder(kinds: readonly FaultKind[], prng: Prng): readonly FaultK
     .map(({ kind }) => kind);
 }
 
+function placementOf(
+  { ranges = {} }: FaultKind,
+  { entry, settings }: Drawn,
+  atMs: number,
+  durationMs: number,
+): Placement {
+  const { member } = settings as Written;
+  const usesUp = ranges.usesUp?.(settings) ?? [];
+  return { ranges, usesUp, role: entry["role"], member, startMs: atMs, endMs: atMs + durationMs };
+}
+
 class Schedule {
   readonly faults: Written[] = [];
   readonly #options: ScheduleOptions;
   readonly #draw: Draw;
   /** The triggers that the faults so far will fire. */
-  readonly #triggers: string[] = [];
+  readonly #triggers: ExpectedTrigger[] = [];
   readonly #placements: Placement[] = [];
 
   constructor(options: ScheduleOptions) {
@@ -137,9 +148,11 @@ class Schedule {
 
   /** Adds injections of one kind, one after the other. Returns false if the kind does not apply, or has no room. */
   addSeries(kind: FaultKind): boolean {
+    const firstIndex = this.#placements.length;
     if (!this.#addInjections(kind)) return false;
     const fires = kind.ranges?.fires;
-    if (fires !== undefined && roleOf(this.#options.plan.target)?.hasLeader !== false) this.#triggers.push(fires);
+    if (fires !== undefined && roleOf(this.#options.plan.target)?.hasLeader !== false)
+      this.#triggers.push({ name: fires, cause: this.#placements[firstIndex] });
     return true;
   }
 
@@ -164,16 +177,13 @@ class Schedule {
       const until = this.#conditionOf(kind, settings);
       // A fault with a condition needs a generous duration, and the next one must not count on its end.
       const durationMs = Math.min(phaseMs - atMs, until === undefined ? draw.integer(...range) : phaseMs);
-      const { member } = settings as Written;
-      const ranges = kind.ranges ?? {};
-      const usesUp = ranges.usesUp?.(settings) ?? [];
-      const placement = { ranges, usesUp, role: entry["role"], member, startMs: atMs, endMs: atMs + durationMs };
+      const placement = placementOf(kind, { entry, settings }, atMs, durationMs);
       if (this.#placements.some((other) => areInConflict(placement, other, draw.members))) {
         atMs += draw.integer(200, 2000);
         continue;
       }
       this.#placements.push(placement);
-      if (until === NEEDS_SNAPSHOT) this.#triggers.push(SNAPSHOT);
+      if (until === NEEDS_SNAPSHOT) this.#triggers.push({ name: SNAPSHOT, cause: placement });
       this.faults.push({ phase: FAULT_PHASE, at: `${atMs}ms`, duration: `${durationMs}ms`, until, ...entry });
       atMs += (until === undefined ? durationMs : phaseMs / 2) + draw.integer(200, 2000);
     }
@@ -187,28 +197,29 @@ class Schedule {
     const draw = this.#draw;
     const { durationMs: range = DURATION_MS } = kind.ranges ?? {};
     // A second leadership transfer, for example, would only lose the race against the fault that triggered it.
-    const triggers = this.#triggers.filter((trigger) => trigger !== kind.ranges?.fires);
+    const triggers = this.#triggers.filter(({ name }) => name !== kind.ranges?.fires);
     const drawn = triggers.length === 0 ? null : this.#drawFault(kind);
     if (drawn === null) return;
     const durationMs = Math.min(range === "phase" ? 1000 : draw.integer(...range), this.#options.phaseMs / 2);
-    const times = {
-      after: draw.pick(triggers),
-      at: `${draw.integer(1, 100) - 1}ms`,
-      duration: `${durationMs}ms`,
-    };
-    const entry = draw.chance(AIMED_SHARE) ? this.#aimed(kind, drawn.entry) : drawn.entry;
-    this.faults.push({ ...entry, phase: FAULT_PHASE, ...times });
+    const after = draw.pick(triggers).name;
+    const atMs = draw.integer(1, 100) - 1;
+    const chosen = draw.chance(AIMED_SHARE) ? this.#aimed(kind, drawn) : drawn;
+    const placement = placementOf(kind, chosen, atMs, durationMs);
+    const firings = triggers.filter(({ name }) => name === after);
+    if (firings.some((trigger) => mayConflictAfter(trigger, placement, this.#placements, draw.members))) return;
+    this.faults.push({ ...chosen.entry, phase: FAULT_PHASE, after, at: `${atMs}ms`, duration: `${durationMs}ms` });
   }
 
   /** Selects the trigger's member in place of a role, if the kind's validation shows that it knows that choice. */
-  #aimed(kind: FaultKind, entry: Written): Written {
+  #aimed(kind: FaultKind, drawn: Drawn): Drawn {
+    const { entry } = drawn;
     const written = Object.entries(entry[kind.name] as object);
     const aimed = Object.fromEntries(written.map(([key, value]) => [key, isRaftRole(value) ? TRIGGER_MEMBER : value]));
     const { success, data } = kind.settings.safeParse(aimed);
     const errors = success ? (kind.validate?.(data, this.#options.plan) ?? []) : [];
     // Events concern only the role that serves the clients.
     const canAim = errors.length === 1 && errors[0]?.message === NEEDS_TRIGGER && entry["role"] === undefined;
-    return canAim ? { ...entry, [kind.name]: aimed } : entry;
+    return canAim ? { entry: { ...entry, [kind.name]: aimed }, settings: data } : drawn;
   }
 
   /** Restarts all members after the other faults have healed, so that they must recover from what those left. */
@@ -242,7 +253,8 @@ class Schedule {
     const { plan } = this.#options;
     const conditions = plan.members < 3 || isFileTarget(plan.target) ? [] : (kind.ranges?.until?.(settings) ?? []);
     // A leader does not compact its log for a while after it has sent a snapshot, so one such fault is enough.
-    const allowsSnapshot = !this.#triggers.includes(SNAPSHOT) && !this.#draw.avoids("snapshot-repeats-events");
+    const allowsSnapshot =
+      this.#triggers.every(({ name }) => name !== SNAPSHOT) && !this.#draw.avoids("snapshot-repeats-events");
     const fresh = conditions.filter((one) => one !== NEEDS_SNAPSHOT || allowsSnapshot);
     if (fresh.length === 0 || !this.#draw.chance(0.4)) return undefined;
     return this.#draw.pick(fresh);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { areInConflict, type Placement } from "../../../../src/harness/reproduce/hunt/conflicts.ts";
+import { areInConflict, mayConflictAfter, type Placement } from "../../../../src/harness/reproduce/hunt/conflicts.ts";
 
 /** Reads "KIND MEMBER FROM TO [STEP...]", with times in seconds. */
 function placed(text: string): Placement {
@@ -36,4 +36,16 @@ for (const [first, second, members, expected] of [
   test(`${first} and ${second} on ${members} members are ${expected ? "" : "not "}in conflict`, () => {
     assert.equal(areInConflict(placed(first), placed(second), members), expected);
     assert.equal(areInConflict(placed(second), placed(first), members), expected);
+  });
+
+for (const [triggered, name, texts, expected] of [
+  ["kill trigger 0 1", "member-added", ["reconfigure - 1 4 add", "pause follower 3 5"], true],
+  ["kill trigger 0 1", "member-added", ["reconfigure - 1 4 add", "pause leader 3 5"], false],
+  ["kill all 0 1", "member-added", ["reconfigure - 1 4 add", "pause leader 6 7"], false],
+  ["cut-link - 0 1", "member-added", ["reconfigure - 1 4 remove-leader add"], true],
+  ["kill trigger 0 1", "snapshot", ["pause follower 1 9"], false],
+] as const)
+  test(`${triggered} after the ${name} of ${texts.join(" with ")} is ${expected ? "" : "not "}in conflict`, () => {
+    const others = texts.map(placed);
+    assert.equal(mayConflictAfter({ name, cause: others[0] }, placed(triggered), others, 3), expected);
   });

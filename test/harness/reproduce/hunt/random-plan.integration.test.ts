@@ -66,6 +66,15 @@ test("a fault waits only for a trigger that another kind in its plan fires", () 
       assert.ok(hasFault(plan, causes[after]) && fault.kind !== causes[after], `${plan.name}: ${after}`);
 });
 
+test("a triggered fault does not count on voters that its cause removes", () => {
+  const faults = BUILT_IN.faults.filter(({ name }) => ["reconfigure", "cut-link"].includes(name));
+  const plans = plansFor("ts", 150, { registry: { ...BUILT_IN, faults } }).filter((plan) =>
+    plan.faults.some(({ after, fault }) => after === "member-added" && fault.kind === "cut-link"),
+  );
+  assert.ok(plans.length > 0);
+  for (const plan of plans) assert.doesNotMatch(JSON.stringify(plan.faults), /remove-(leader|follower)/);
+});
+
 test("each target accepts its plans, which can be repeated without consent", async () => {
   for (const target of [
     "etcd@3.5.0",
