@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import { shellLine } from "../base/shell-word.ts";
+import { plural } from "../harness/model/format.ts";
 import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import { formatTarget, readLaunchedTarget } from "../harness/plan/target.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
@@ -117,7 +118,7 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
 }
 
 export function huntResult(result: TargetHuntResult, outcome: Outcome, target: string, seed: number): ResultDocument {
-  const tally = `${result.plans} plans on ${target} from seed ${seed}, ${result.passed} of them passed, ${result.partial} more with some faults unverified, ${result.states.length} states reached`;
+  const tally = `${plural(result.plans, "plan")} on ${target} from seed ${seed}, ${result.passed} of them passed, ${result.partial} more with some faults unverified, ${plural(result.states.length, "state")} reached`;
   const headline = headlineOf(outcome, `Nothing found: ${tally}`);
   const sections = [{ blocks: [outcome.status === "PASS" ? null : tally] }];
   return { name: "hunt", outcome, headline, json: { seed, ...huntJson(result) }, sections };

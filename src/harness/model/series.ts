@@ -11,6 +11,8 @@ export interface SeriesRun {
   readonly evidence: readonly Evidence[];
   /** The number of runs. Default: 1. */
   readonly times?: number;
+  /** Whether a waived bug ended or masked the run, so that it cannot make up for an inconclusive one. Default: false. */
+  readonly isMasked?: boolean;
 }
 
 export interface EvaluatedSeries {
@@ -19,6 +21,8 @@ export interface EvaluatedSeries {
   readonly total: number;
   /** The number of runs with a doubt or an error, whether or not they also failed. */
   readonly inconclusive: number;
+  /** The number of the other runs that are masked. The limit is a share of the total without them. */
+  readonly masked: number;
   readonly isWithinLimit: boolean;
   /** Whether no doubt or error is left. Failures are never waived here, and do not affect it. */
   readonly isConclusive: boolean;
@@ -28,14 +32,15 @@ export interface EvaluatedSeries {
 export function evaluateSeries(waiver: SeriesWaiver, given: readonly SeriesRun[]): EvaluatedSeries {
   const total = countRuns(given);
   const inconclusive = countRuns(given.filter(isInconclusive));
+  const masked = countRuns(given.filter((run) => run.isMasked === true && !isInconclusive(run)));
   const limit = WAIVER_LIMITS.inconclusiveRuns[waiver];
-  const isWithinLimit = inconclusive <= ("oneIn" in limit ? total / limit.oneIn : limit.count);
+  const isWithinLimit = inconclusive <= ("oneIn" in limit ? (total - masked) / limit.oneIn : limit.count);
   const waived = (run: SeriesRun): SeriesRun => ({
     ...run,
     evidence: run.evidence.map((evidence) => waive(waiver, evidence, run.times)),
   });
   const runs = isWithinLimit ? given.map(waived) : given;
-  return { runs, total, inconclusive, isWithinLimit, isConclusive: !runs.some(isInconclusive) };
+  return { runs, total, inconclusive, masked, isWithinLimit, isConclusive: !runs.some(isInconclusive) };
 }
 
 function isInconclusive({ evidence }: SeriesRun): boolean {

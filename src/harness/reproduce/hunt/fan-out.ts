@@ -4,6 +4,7 @@ import { rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { plural } from "../../model/format.ts";
 import { isFileTarget } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
 import { readLaunchedTarget } from "../../plan/target.ts";
@@ -184,7 +185,7 @@ class MergedHunt {
     else if (folder !== "") rmSync(folder, { recursive: true, force: true });
     this.#data.trim({ ...run, folder });
     const { plans, groups } = this.#tally.result;
-    progress.status(`${plans} plans in all shards, ${groups.length} findings`);
+    progress.status(`${plural(plans, "plan")} in all shards, ${plural(groups.length, "finding")}`);
   }
 
   /** Each shard shrinks its own first run of a cause. The first that succeeds represents the group. */

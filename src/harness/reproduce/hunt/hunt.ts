@@ -126,7 +126,6 @@ export class HuntTally {
     if (one.status === "PASS") this.#counts.passed++;
     else if (found.length > 0) this.#counts.failed += Number(!found.every(isExpected));
     else if (one.unproven.length > 0 && isMostlyExercised(one)) this.#counts.partial++;
-    this.#runs.add(evidenceIn(one));
     for (const text of one.unproven) this.#log(`${name}: ${text}`);
     if (one.idle.length > 0) this.#log(`${name}: nothing to check for ${one.idle.join(", ")}`);
     for (const check of checks) {
@@ -137,10 +136,10 @@ export class HuntTally {
     this.#findings.addSites(one.lockSites ?? {});
     const foundAfterMs = Math.round(elapsedMs);
     const kinds = found.map((failure) => this.#addKind(failure, one, foundAfterMs));
+    const groups = this.#groups.add(one, foundAfterMs);
+    this.#runs.add(evidenceIn(one), groups.length > 0 && groups.every(({ isWaived }) => isWaived));
     const texts = [
-      ...this.#groups
-        .add(one, foundAfterMs)
-        .map((group) => group.cause + (group.isWaived ? " (waived)" : noteIfNew(group))),
+      ...groups.map((group) => group.cause + (group.isWaived ? " (waived)" : noteIfNew(group))),
       ...kinds.filter(({ failure }) => !isSymptom(failure)).map((kind) => failureText(kind.failure) + noteIfNew(kind)),
     ];
     if (texts.length > 0)

@@ -10,7 +10,7 @@ import {
   isFailure,
   type Outcome,
 } from "../../model/outcome.ts";
-import { evaluateSeries } from "../../model/series.ts";
+import { type EvaluatedSeries, evaluateSeries } from "../../model/series.ts";
 import { waive } from "../../model/waivers.ts";
 import { isSymptom, matchText, severestKind } from "../diagnosis/diagnosis.ts";
 import { failureName, failureText } from "../trials/failure.ts";
@@ -59,9 +59,7 @@ export function outcomeOfHunt({ plans, passed, groups, kinds, idle, runs }: Hunt
   const coverage: Evidence = {
     subject: SUBJECT,
     ...classified(isCovered ? "pass" : "inconclusive", "too-few-runs"),
-    summary: isCovered
-      ? `${passed} of ${plans} runs passed`
-      : `${series.isWithinLimit ? plans : series.inconclusive} of ${plans} runs were inconclusive`,
+    summary: isCovered ? `${passed} of ${plural(plans, "run")} passed` : whyNotCovered(series, plans),
     durationMs: facts.durationMs,
   };
   const outcome = decideOutcome(
@@ -71,6 +69,13 @@ export function outcomeOfHunt({ plans, passed, groups, kinds, idle, runs }: Hunt
   // The groups keep their order, so that an unknown crash is not listed below a known violation.
   const rank = (reason: Evidence): number => (failures.includes(reason) ? failures.indexOf(reason) : failures.length);
   return { ...outcome, reasons: outcome.reasons.toSorted((a, b) => rank(a) - rank(b)) };
+}
+
+function whyNotCovered({ isWithinLimit, inconclusive, masked }: EvaluatedSeries, plans: number): string {
+  const runs = plural(plans, "run");
+  if (isWithinLimit) return `None of ${runs} passed`;
+  const others = masked > 0 ? `, and ${masked} more had a waived bug` : "";
+  return `${inconclusive} of ${runs} ${inconclusive === 1 ? "was" : "were"} inconclusive${others}`;
 }
 
 /** A failure for the symptoms that count, and a note for those that are waived. */
@@ -114,7 +119,7 @@ function symptomLines(symptoms: readonly GroupSymptom[], { cause, match }: Cause
 }
 
 function rateText({ count, isNew }: FailureGroup | CauseGroup, plans: number): string {
-  return `in ${count} of ${plans} runs${isNew ? "" : " (found by an earlier hunt too)"}`;
+  return `in ${count} of ${plural(plans, "run")}${isNew ? "" : " (found by an earlier hunt too)"}`;
 }
 
 function reproductionOf(group: FailureGroup | CauseGroup, { detailsOf }: HuntFacts): readonly string[] {

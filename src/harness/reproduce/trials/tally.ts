@@ -11,10 +11,14 @@ export class RunTally {
     return [...this.#runs.values()];
   }
 
-  add(evidence: readonly Evidence[]): void {
-    const key = [...new Set(evidence.map(evidenceKey))].sort().join();
+  add(evidence: readonly Evidence[], isMasked = false): void {
+    const key = [isMasked, ...new Set(evidence.map(evidenceKey).sort())].join();
     const earlier = this.#runs.get(key) ?? { evidence: [], times: 0 };
-    this.#runs.set(key, { evidence: mergeEvidence([...earlier.evidence, ...evidence]), times: earlier.times + 1 });
+    this.#runs.set(key, {
+      evidence: mergeEvidence([...earlier.evidence, ...evidence]),
+      times: earlier.times + 1,
+      isMasked,
+    });
   }
 }
 

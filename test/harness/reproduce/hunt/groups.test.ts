@@ -35,7 +35,20 @@ test("a frequent known bug is listed and waived by name, with its evidence", () 
 });
 
 test("a hunt whose runs all had a waived bug is inconclusive", () => {
-  assert.equal(huntOf([KNOWN, KNOWN]).outcome.status, "INCONCLUSIVE");
+  const { status, reasons } = huntOf([KNOWN, KNOWN]).outcome;
+  assert.deepEqual([status, reasons[0].summary], ["INCONCLUSIVE", "None of 2 runs passed"]);
+});
+
+test("runs with a waived bug do not make up for inconclusive ones", () => {
+  const doubt = { subject: "run", kind: "inconclusive", cause: "host-stall", summary: "The host stalled" };
+  const stalled = { ...PASSED, status: "INCONCLUSIVE", evidence: [doubt] };
+  const outcomeWith = (count: number) =>
+    huntOf([PASSED, ...Array(count).fill(stalled), ...Array(10).fill(KNOWN)]).outcome;
+  assert.deepEqual(
+    [1, 2, 9].map((count) => outcomeWith(count).status),
+    ["PASS", "INCONCLUSIVE", "INCONCLUSIVE"],
+  );
+  assert.equal(outcomeWith(9).reasons[0].summary, "9 of 20 runs were inconclusive, and 10 more had a waived bug");
 });
 
 test("waiver known-bug stops at a missing trigger, an unlisted symptom, a checkout, a rare bug and the flag", () => {
