@@ -11,7 +11,7 @@ export interface SeriesRun {
   readonly evidence: readonly Evidence[];
   /** The number of runs. Default: 1. */
   readonly times?: number;
-  /** Whether a waived bug ended or masked the run, so that it cannot make up for an inconclusive one. Default: false. */
+  /** Whether a waived bug ended or masked the run, so it cannot make up for an inconclusive one. Default: false. */
   readonly isMasked?: boolean;
 }
 

@@ -29,7 +29,7 @@ export function areInConflict(a: Placement, b: Placement, members: number): bool
 /** A trigger that a drawn fault will fire. */
 export interface ExpectedTrigger {
   readonly name: string;
-  /** The injection during which it first fires. Undefined for a background fault, which fires it as the phase begins. */
+  /** The injection during which it first fires. Undefined for a background fault, which fires it at once. */
   readonly cause: Placement | undefined;
 }
 
