@@ -24,7 +24,7 @@ export interface ObservedPhase {
   readonly profiles: readonly MemberProfile[];
 }
 
-/** All but the two means are per successful request. A cost is null if the server does not report it. */
+/** All but the two means are per successful request. A cost is null if the server did not report it in time. */
 export type ServerCost =
   | "cpuNs"
   | "leaderCpuNs"
@@ -88,9 +88,11 @@ function workIn(phase: ObservedPhase, stacks: readonly WeightedStack[]): ServerW
   const leader = leadershipIn(events, [span], topology);
   const cpuNs = (chosen: readonly MemberSamples[]): number | null =>
     chosen.length === 0 ? null : sum(chosen.map((member) => cpuNsOf(member, span))) / requests;
+  // A total without one of the members would look like less work.
+  const areAllScraped = members.every((member) => scrapesIn(member, span).length > 0);
   const perRequest = (read: (sample: MetricsSample) => number | undefined, scale = 1): number | null => {
     const totals = members.flatMap((member) => scrapedTotal(member, span, read) ?? []);
-    return totals.length === 0 ? null : (scale * sum(totals)) / requests;
+    return areAllScraped && totals.length > 0 ? (scale * sum(totals)) / requests : null;
   };
   const meanNs = (name: "walFsync" | "backendCommit"): number | null => {
     const count = perRequest((sample) => sample[name]?.count) ?? 0;
@@ -142,16 +144,21 @@ function cpuNsOf({ process }: MemberSamples, span: Span): number {
   return totalIn(process, span, ({ cpuSeconds }) => cpuSeconds * 1e9);
 }
 
+/** Leaves out a sample that lies mostly outside the span, because it has the load of another phase. */
+function scrapesIn({ metrics }: MemberSamples, span: Span): readonly MetricsSample[] {
+  return metrics.filter((sample) => overlapNs(sample, span) > lengthOf([sample]) / 2);
+}
+
 /** Extrapolates to the whole time in which the member ran, so that a missed scrape does not look like less work. */
 function scrapedTotal(
-  { metrics, process }: MemberSamples,
+  member: MemberSamples,
   span: Span,
   read: (sample: MetricsSample) => number | undefined,
 ): number | null {
-  const samples = metrics.filter((sample) => read(sample) !== undefined);
+  const samples = scrapesIn(member, span).filter((sample) => read(sample) !== undefined);
   const scrapedNs = coveredNs(samples, span);
   if (scrapedNs === 0) return null;
-  return totalIn(samples, span, (sample) => read(sample) ?? 0) * (coveredNs(process, span) / scrapedNs);
+  return totalIn(samples, span, (sample) => read(sample) ?? 0) * (coveredNs(member.process, span) / scrapedNs);
 }
 
 /** A sample that lies partly in the span counts in proportion. */

@@ -48,3 +48,14 @@ test("a profiled run is unlike one that was not profiled", () => {
   const { profile, unlike } = serverDifference(BASELINE, { ...BASELINE, profiles: [] }) ?? assert.fail();
   assert.deepEqual([profile, unlike], [null, ["the profiler ran in 1 of A's members and in 0 of B's"]]);
 });
+
+test("counters are unknown if a member's only sample in the phase is the end of the phase before", () => {
+  const scraped = BASELINE.server.members[0] ?? assert.fail();
+  const warmUp = { startNs: 0, endNs: BASELINE.span.startNs + 1e7, walFsync: { count: 3, sumSeconds: 1, buckets: {} } };
+  const stalled = { ...scraped, member: "n2", metrics: [warmUp] };
+  for (const members of [[stalled], [scraped, stalled]]) {
+    const { b } = serverDifference(BASELINE, { ...BASELINE, server: { members } }) ?? assert.fail();
+    assert.deepEqual([b.costs.walSyncs, b.costs.walSyncMeanNs], [null, null]);
+    assert.notEqual(b.costs.cpuNs, null);
+  }
+});
