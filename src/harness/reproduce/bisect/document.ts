@@ -10,7 +10,7 @@ import type { Fact, ResultDocument, ResultSection } from "../../report/document/
 import { saveResult } from "../../run/series/save-result.ts";
 import type { Revision } from "../../targets/lineage.ts";
 import type { Bisection } from "./bisect.ts";
-import { isSkipped } from "./policy.ts";
+import { isSkipped, type Tally } from "./policy.ts";
 import { type Observation, observationsOf } from "./record.ts";
 import type { Location, SearchResult } from "./search.ts";
 import { resultText, tallyOf } from "./symptom.ts";
@@ -75,9 +75,12 @@ function headlineOf({ session, lineage, symptom, result }: Bisection): string {
     `the ${name} end (${title}: ${resultText(observationsOf(session.record, id), symptom) || "not run"})`;
   const good = endText("good", session.good);
   const bad = endText("bad", session.bad);
+  const tallyAt = ({ id }: Revision): Tally => tallyOf(observationsOf(session.record, id), symptom);
   switch (result.kind) {
     case "good-is-bad":
-      return `${good} is bad; choose another with --good`;
+      return tallyAt(session.bad).shown === 0 && tallyAt(session.bad).clean > 0
+        ? `${good} is bad, unlike ${bad}; try swapping --good and --bad`
+        : `${good} is bad; choose another with --good`;
     case "bad-is-good":
       return `the ${symptom.kind} does not reproduce on ${bad}`;
     case "good-untestable":
@@ -86,8 +89,13 @@ function headlineOf({ session, lineage, symptom, result }: Bisection): string {
       return `${bad} cannot be tested with this plan`;
     case "ends-undecided":
       return `stopped before the ${symptom.kind} was reproduced on ${bad}`;
-    default:
-      return `the first ${lineage.isFix ? "fixed" : "bad"} ${lineage.unit} is ${locationText(result)}`;
+    default: {
+      // For a regression, the good end runs in every pair, and has no runs of its own.
+      const isUntested =
+        symptom.kind === "failure" && result.kind === "unfinished" && tallyAt(session.good).clean === 0;
+      const caveat = isUntested ? ", and the good end has no clean run yet" : "";
+      return `the first ${lineage.isFix ? "fixed" : "bad"} ${lineage.unit} is ${locationText(result)}${caveat}`;
+    }
   }
 }
 

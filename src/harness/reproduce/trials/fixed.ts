@@ -120,7 +120,7 @@ async function runOld(options: FixedOptions): Promise<Reproduction> {
     const thrown = evidence.filter(({ cause }) => cause === "check-threw");
     if (thrown.length > 0) return { failure, rate, thrown };
     if (status === "INCONCLUSIVE") log(`run ${rate.runs} of the old build: ${evidence[0]?.summary}`);
-    log(`the old build: ${rate.failed} of ${rate.runs} runs failed (at most ${runsMax} runs)`);
+    log(`the old build: ${rate.failed} of ${plural(rate.runs, "run")} failed (at most ${plural(runsMax, "run")})`);
   }
   return { failure, rate, thrown: [] };
 }
@@ -141,9 +141,9 @@ async function conclude({ failure, rate, thrown }: Reproduction, options: FixedO
       "bug-undetected",
       `the old build fails too rarely: even ${CLEAN_RUNS_MAX} clean runs would not prove a fix`,
     );
-  options.log(
-    `${rate.failed} of ${rate.runs} runs of the old build failed (${failureName(failure)}): the new build needs ${needed} clean runs`,
-  );
+  const reproduced = `${rate.failed} of ${plural(rate.runs, "run")} of the old build failed (${failureName(failure)})`;
+  const basis = options.oldRate === null ? "at that rate" : "at the rate of --old-rate";
+  options.log(`${reproduced}: ${basis}, the new build needs ${plural(needed, "clean run")}`);
   return await runNew(failure, needed, options);
 }
 

@@ -5,20 +5,22 @@ import { test } from "node:test";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import type { Bisection } from "../../../../src/harness/reproduce/bisect/bisect.ts";
 import { saveBisection } from "../../../../src/harness/reproduce/bisect/document.ts";
+import { FailureSymptom } from "../../../../src/harness/reproduce/bisect/failure.ts";
 import type { Revision } from "../../../../src/harness/targets/lineage.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 
 const LINE = ["old", "<b>broken", "new"].map((title, index) => ({ id: `c${index}`, title }));
 const [GOOD, BROKEN, BAD] = LINE;
 
-function bisectionOf(folder: string, result: object): Bisection {
+function bisectionOf(folder: string, result: object, ends: object = {}): Bisection {
   const builds = { c1: { title: BROKEN?.title, observations: [{ kind: "unbuildable", reason: "a syntax error" }] } };
   const series = { context: { interruption: { by: null } } };
   const targetOf = ({ id }: Revision) => ({ kind: "ts", source: { kind: "git", repository: ".", revision: id } });
+  const { countShown, summarize } = FailureSymptom.prototype;
   return {
-    session: { folder, series, registry: BUILT_IN, record: { builds }, good: GOOD, bad: BAD },
+    session: { folder, series, registry: BUILT_IN, record: { builds: { ...builds, ...ends } }, good: GOOD, bad: BAD },
     lineage: { unit: "commit", line: LINE, isFix: false, targetOf },
-    symptom: { kind: "failure", name: "crash", countShown: () => 0 },
+    symptom: { kind: "failure", name: "crash", countShown, summarize },
     result,
   } as unknown as Bisection;
 }
@@ -38,5 +40,21 @@ test("only a single confirmed revision is a pass, and only an unfinished search 
     assert.match(document.headline, headline);
     assert.deepEqual([document.outcome.exitCode, document.terminal?.footer], [exitCode, footer]);
     assert.match(readFileSync(document.report as string, "utf8"), /Skipped &lt;b&gt;broken: a syntax error/);
+  }
+});
+
+test("the headline says if the ends look swapped, or if the good end is only assumed to be good", async (t) => {
+  const folder = temporaryDirectory(t);
+  const clean = { title: "", observations: [{ kind: "clean" }] };
+  const failed = { title: "", observations: [{ kind: "failed" }] };
+  const unfinished = { kind: "unfinished", good: GOOD, bad: BAD, confidence: 0.6, candidates: [BAD], merges: [] };
+  for (const [result, ends, headline] of [
+    [{ kind: "good-is-bad" }, { c0: failed, c2: clean }, /\(new: 0 of 1 run failed\); try swapping --good and --bad$/],
+    [{ kind: "good-is-bad" }, { c0: failed, c2: failed }, /choose another with --good$/],
+    [unfinished, { c2: failed }, /unfinished, and the good end has no clean run yet$/],
+    [unfinished, { c0: clean, c2: failed }, /unfinished$/],
+  ] as const) {
+    const document = await saveBisection(bisectionOf(folder, result, ends), () => "");
+    assert.match(document.headline, headline);
   }
 });
