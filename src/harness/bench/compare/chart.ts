@@ -1,7 +1,7 @@
 /** The chart of a metric with a limit, as a Vega-Lite specification. */
 import type { Chart } from "../../report/document/chart.ts";
 import type { LimitResult, Pair } from "./comparison.ts";
-import { intervalText, neededText, signed, valuesText } from "./text.ts";
+import { intervalText, neededText, proofText, signed, valuesText } from "./text.ts";
 
 const COLOUR = "var(--get-linearizable)";
 const [WIDTH, HEIGHT] = [860, 44];
@@ -22,10 +22,11 @@ export function limitChart(change: LimitResult, pairs: readonly Pair[]): Chart {
   ];
   const interval = low === null || high === null ? [] : [{ x: low, x2: high, text: intervalText(change) }];
   const [before, after] = valuesText(change);
+  const proof = change.large || (low ?? high) === null ? proofText(change) : `interval ${intervalText(change)}`;
   const needed = neededText(change);
   return {
     title: `${figure} ${signed(median)}`,
-    caption: `${before} to ${after}; interval ${intervalText(change)}, limit ${signed(limit.share)}; standard deviation between pairs ${(spread * 100).toFixed(1)} %${needed === "" ? "" : `; ${needed} would decide it`}`,
+    caption: `${before} to ${after}; ${proof}, limit ${signed(limit.share)}; standard deviation between pairs ${(spread * 100).toFixed(1)} %${needed === "" ? "" : `; ${needed} would decide it`}`,
     spec: {
       width: WIDTH,
       height: HEIGHT,

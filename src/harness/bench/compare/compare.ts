@@ -112,12 +112,14 @@ class ComparisonRunner {
 
   /** Runs pairs until the comparison is decided, a run fails or the budget is spent. */
   async #measure(builds: Readonly<Record<"a" | "b", ResolvedBuild>>, rate: number): Promise<void> {
-    const { plan, progress } = this.#options;
+    const { plan, phase, progress } = this.#options;
     const series = this.#series;
     const looks = this.#looks;
     const pairsMax = looks.at(-1) as number;
     const load = this.#pairPlan(rate);
-    progress.log(`up to ${pairsMax} pairs at ${rate} requests per second`);
+    const plannedRate = fixedRate(phase, []);
+    const reason = rate < plannedRate ? `; the plan's ${plannedRate} is too high for the slower build's capacity` : "";
+    progress.log(`up to ${pairsMax} pairs at ${rate} requests per second${reason}`);
     const pairMs = (): number =>
       series.runs === 0 ? expectedPairMs(preloadMs(plan.keys)) : series.runningMs / series.runs;
     // The first pair always runs. Any other starts if at least half of it fits into the budget.

@@ -21,7 +21,7 @@ import { redact } from "../../secrets/known.ts";
 import type { Calibration } from "./calibration.ts";
 import { limitChart } from "./chart.ts";
 import type { Build, Change, Comparison, Diagnosis, LimitResult } from "./comparison.ts";
-import { buildTexts, caveatNotes, intervalText, namesOf, signed, syncText, valuesText } from "./text.ts";
+import { buildTexts, caveatNotes, intervalText, namesOf, proofText, signed, syncText, valuesText } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
 
@@ -47,12 +47,12 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
   const [rate, took] = [formatRate(comparison.ratePerSecond), formatDuration(comparison.tookMs * 1e6)];
   const columns = [{ title: "metric", kind: "name" } as const, ...names, "change", "interval"];
   const table = (changes: readonly Change[]): readonly Block[] => [
-    { columns, rows: changes.map(changeCells) },
+    { columns, rows: changes.map((change) => changeCells(change, intervalText(change))) },
     ...caveatNotes(changes, pairs),
   ];
   const decisions = {
     columns: [...columns, "result"],
-    rows: judged.map((one) => [...changeCells(one), decisionText(one)]),
+    rows: judged.map((result) => [...changeCells(result, proofText(result)), decisionText(result)]),
   };
   const thresholdTable = {
     columns: [{ title: "threshold", kind: "name" } as const, "median of the runs", "result"],
@@ -131,10 +131,10 @@ function buildFacts(build: Build): Block {
   };
 }
 
-function changeCells(change: Change): readonly Text[] {
+function changeCells(change: Change, interval: string): readonly Text[] {
   const name = { text: change.figure, style: "code" } as const;
   if (change.pairs === 0) return [name, NO_VALUE, NO_VALUE, NO_VALUE, "too few samples"];
-  return [name, ...valuesText(change), signed(change.median), intervalText(change)];
+  return [name, ...valuesText(change), signed(change.median), interval];
 }
 
 function decisionText({ decision, limit }: LimitResult): Text {

@@ -85,7 +85,7 @@ export async function qualifyBuild(
     return { build: { ...build, promises }, evidence: probed };
   }
   const { safety } = fitted;
-  progress.log(`${name}: safety run (${safety.name}), to check consistency under a fault`);
+  progress.log(`${name}: safety run (${safety.name}), to check its consistency`);
   const command = (runFolder: string): string => options.runCommand(runFolder, text);
   const attempt = (number: number, attemptProgress: Progress): Promise<RunResult> =>
     runPlan({

@@ -29,12 +29,16 @@ export function intervalText({ low, high }: Pick<Change, "low" | "high">): strin
   return high === null ? `at least ${signed(low)}` : `${signed(low).slice(0, -2)} to ${signed(high)}`;
 }
 
+/** What a limit's decision rests on: the confidence interval, unless the regression is too large to need one. */
+export function proofText(change: LimitResult): string {
+  return change.large ? `over ${LARGE.factor} times worse in all ${change.pairs} pairs` : intervalText(change);
+}
+
 /** For example "request.steady.cpu +10.2 % (+8.1 to +12.4 %, limit +5 %)". */
 export function changeText(change: LimitResult): string {
-  const { figure, median, pairs, limit, large } = change;
+  const { figure, median, pairs, limit } = change;
   if (pairs === 0) return `${figure} was not measured, or has too few samples`;
-  const proof = large ? `over ${LARGE.factor} times worse in all ${pairs} pairs` : intervalText(change);
-  return `${figure} ${signed(median)} (${proof}, limit ${limit.share > 0 ? "+" : ""}${Number((limit.share * 100).toPrecision(3))} %)`;
+  return `${figure} ${signed(median)} (${proofText(change)}, limit ${limit.share > 0 ? "+" : ""}${Number((limit.share * 100).toPrecision(3))} %)`;
 }
 
 /** How many more pairs would decide the limit, in words. Empty if it is decided. */

@@ -107,6 +107,12 @@ test("a large regression ends a comparison after three pairs, unless it is a tai
   assert.equal(isDecided(findingsOf(pairsWith({ [P50]: 4 }, 3), [`${P50} +500%`]), false), false);
 });
 
+test("a limit that fails without an interval says why, in its row and in its chart", async () => {
+  const comparison = comparisonOf(findingsOf(pairsWith({ [P50]: 100 }, 3)));
+  assert.match(terminalText(comparisonDocument(comparison)), /over 3 times worse in all 3 pairs +FAIL$/m);
+  assert.match(await comparisonPage(comparison), /; over 3 times worse in all 3 pairs, limit/);
+});
+
 test("a build that saves CPU by rejecting requests fails; a baseline that rejects them proves nothing", () => {
   const withErrors = (side: "a" | "b", count = 10): ComparisonFindings =>
     findingsOf(
