@@ -1,6 +1,6 @@
 /** Opens the history of a run folder, whether it is whole or in epochs. */
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
-import { epochFolder, isInEpochs, keptEpochs, readEpochsHeader } from "./epochs/files.ts";
+import { epochFolder, isInEpochs, keptEpochs, readEpochsHeader, truncatedEpochError } from "./epochs/files.ts";
 import { HistoryError, openHistory } from "./reader.ts";
 import { historyOf, readVerdict } from "./run-files.ts";
 import { untilKilled } from "./unfinished.ts";
@@ -43,6 +43,12 @@ async function* aroundFindings(folder: string, isWanted?: LineFilter): AsyncGene
   const near = keptEpochs(folder).filter(({ fromNs, untilNs }) =>
     times.some((ns) => ns > fromNs - REACH_NS && ns < untilNs + REACH_NS),
   );
-  for (const { epoch } of near.slice(0, EPOCHS_READ_MAX))
-    yield* (await openHistory(historyOf(epochFolder(folder, epoch)), undefined, isWanted)).records;
+  for (const { epoch } of near.slice(0, EPOCHS_READ_MAX)) {
+    const file = historyOf(epochFolder(folder, epoch));
+    try {
+      yield* (await openHistory(file, undefined, isWanted)).records;
+    } catch (error) {
+      throw error instanceof HistoryError && error.truncated ? truncatedEpochError(file) : error;
+    }
+  }
 }

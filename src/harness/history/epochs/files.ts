@@ -16,9 +16,8 @@ import { z } from "zod";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { readBytes } from "../../../env/node/text-files.ts";
 import type { AccountEntry } from "../../model/account.ts";
-import type { EpochFacts } from "../../model/epochs.ts";
+import type { EpochFacts, StoredEpochResult } from "../../model/epochs.ts";
 import type { HistoryHeader } from "../../model/history.ts";
-import type { Checked } from "../../model/verdict.ts";
 import { type ConfinedPath, filesIn, findConfined, removeConfined, requireConfined } from "../confined-path.ts";
 import { parseStored } from "../formats/format.ts";
 import { ACCOUNT_ENTRY, EPOCH_FACTS } from "../formats/samples.ts";
@@ -104,7 +103,7 @@ export function readCarry(folder: string, epoch: number): object | undefined {
 }
 
 /** Appends the header or a result as a gzip member of its own, so that a kill can tear only the last one. */
-export function appendToEpochResults(folder: string, line: HistoryHeader | Checked): void {
+export function appendToEpochResults(folder: string, line: HistoryHeader | StoredEpochResult): void {
   appendFileSync(join(folder, RUN_FILES.epochResults), gzipSync(jsonLines([line])));
 }
 
@@ -115,11 +114,27 @@ export async function readEpochsHeader(folder: string): Promise<HistoryHeader> {
 }
 
 /** Yields the stored result of each epoch, from the first on. */
-export async function* readEpochResults(folder: string): AsyncGenerator<Checked> {
+export async function* readEpochResults(folder: string): AsyncGenerator<StoredEpochResult> {
   const path = requireConfined(folder, RUN_FILES.epochResults);
   let number = 0;
-  for await (const line of resultLines(folder, path))
-    if (++number > 1) yield parseStored(line, EPOCH_RESULT, `${path}:${number}`);
+  for await (const line of resultLines(folder, path)) {
+    const epoch = number++;
+    if (epoch === 0) continue;
+    const result = parseStored(line, EPOCH_RESULT, `${path}:${number}`);
+    if ((result.epoch ?? epoch) !== epoch) throw missingResultError(folder, epoch);
+    yield result;
+  }
+}
+
+export function missingResultError(folder: string, epoch: number): HistoryError {
+  return new HistoryError(`${join(folder, RUN_FILES.epochResults)} is damaged: it lacks the result of epoch ${epoch}`);
+}
+
+/** `file` is the history of a complete epoch, which no kill can have truncated. */
+export function truncatedEpochError(file: string): HistoryError {
+  return new HistoryError(
+    `${file} is damaged: it breaks off, although its epoch was complete; move the epoch's folder away to use its stored result`,
+  );
 }
 
 async function* resultLines(folder: string, path: ConfinedPath): AsyncGenerator<string> {

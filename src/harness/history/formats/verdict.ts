@@ -2,7 +2,7 @@
 
 import { z } from "zod";
 import { DOUBT_CAUSES } from "../../model/doubts.ts";
-import type { Checked } from "../../model/verdict.ts";
+import type { StoredEpochResult } from "../../model/epochs.ts";
 import { WAIVER_NAMES } from "../../model/waivers.ts";
 import type { StoredVerdict } from "../stored-causes.ts";
 import { type Format, format, number, numbers, text, texts } from "./format.ts";
@@ -91,8 +91,10 @@ const staleness = {
 const silentPhases = z.array(z.object({ phase: text, requests: number, answered: number, reason: text }));
 
 /** A line of epochs.jsonl.gz. */
-export const EPOCH_RESULT: Format<Checked> = format(
+export const EPOCH_RESULT: Format<StoredEpochResult> = format(
   z.object({
+    epoch: z.int().optional(),
+    isLast: z.boolean().optional(),
     checks: z.array(check),
     silentPhases,
     staleness: z.array(z.object({ window: WINDOW, ...staleness })),

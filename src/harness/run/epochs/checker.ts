@@ -112,7 +112,7 @@ export class EpochChecker {
     // Results are stored by position, so none may follow one that is missing. `check` computes the rest.
     if (this.#storedEpochs !== span.epoch - 1) return null;
     const carryBytes = span.isLast ? 0 : writeCarry(folder, span.epoch + 1, result.carry);
-    appendToEpochResults(folder, mergeEpochs(null, result));
+    appendToEpochResults(folder, { ...mergeEpochs(null, result), epoch: span.epoch, isLast: span.isLast });
     this.#storedEpochs++;
     for (const epoch of this.#retention.add(span, epochBytes(folder, span.epoch), findingNs))
       deleteEpoch(folder, epoch);

@@ -5,8 +5,7 @@ import type { Archive } from "../../checks/epochs/archive.ts";
 import { type Carry, checkEpoch, type EpochResult } from "../../checks/epochs/step.ts";
 import { verdictOf } from "../../checks/run-checks.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
-import { epochFolder, readEpochAccount } from "../../history/epochs/files.ts";
-import { HistoryError } from "../../history/reader.ts";
+import { epochFolder, readEpochAccount, truncatedEpochError } from "../../history/epochs/files.ts";
 import { historyOf } from "../../history/run-files.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import type { AccountEntry } from "../../model/account.ts";
@@ -56,7 +55,7 @@ export async function checkStoredEpoch(
   const { epoch, untilNs, isLast } = facts;
   const file = historyOf(epochFolder(folder, epoch));
   const tables = await readTables(file, events, undefined, readBytes(file, CHUNK_BYTES));
-  if (tables.isTruncated) throw new HistoryError(`${file} is damaged: it breaks off, although its epoch was complete`);
+  if (tables.isTruncated) throw truncatedEpochError(file);
   const segment = { ...tables, untilNs, isLast, entries: readEpochAccount(folder, epoch) };
   const liveness = { ...settings.liveness, account: segment.entries };
   return { segment, result: checkEpoch(carry, segment, { ...settings, liveness, archive, nowMs }) };

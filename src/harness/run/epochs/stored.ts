@@ -4,7 +4,13 @@ import { join } from "node:path";
 import { mergeEpochs } from "../../checks/epochs/merge.ts";
 import { verdictOf } from "../../checks/run-checks.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
-import { epochFolder, keptEpochs, readEpochResults, readEpochsHeader } from "../../history/epochs/files.ts";
+import {
+  epochFolder,
+  keptEpochs,
+  missingResultError,
+  readEpochResults,
+  readEpochsHeader,
+} from "../../history/epochs/files.ts";
 import { Operations } from "../../history/operations.ts";
 import { HistoryError } from "../../history/reader.ts";
 import {
@@ -19,7 +25,7 @@ import {
 } from "../../history/run-files.ts";
 import { readUnfinished } from "../../history/unfinished.ts";
 import { WatchEvents } from "../../history/watch-events.ts";
-import type { EpochFacts } from "../../model/epochs.ts";
+import type { EpochFacts, StoredEpochResult } from "../../model/epochs.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Checked, Verdict } from "../../model/verdict.ts";
@@ -45,6 +51,8 @@ const NOTHING_CHECKED: Checked = {
 interface Replayed {
   merged: Checked;
   epochs: number;
+  /** Whether the run is known to have gone on after these epochs. */
+  isPartial: boolean;
   /** The ranges of epochs whose stored results were used. */
   readonly stored: { readonly first: number; last: number }[];
 }
@@ -69,6 +77,8 @@ export async function checkRunInEpochs(
   const chain = new EpochChain(folder);
   const check = (facts: EpochFacts) => chain.check(epochInputOf(plan, registry, facts, events));
   const replayed = await replay(folder, repeats, check).finally(() => chain.close());
+  // A verdict on the first epochs must not replace the stored one, which may be all that is left of a violation.
+  if (killed === null && replayed.isPartial) throw missingResultError(folder, replayed.epochs + 1);
   const { durationNs } = samples;
   const settings = checkSettingsOf(plan, registry, { durationNs, events, starvation: starvationOf(samples) });
   const text = `${KILLED}, after ${plural(replayed.epochs, "complete epoch")}`;
@@ -106,15 +116,16 @@ async function replay(
   check: (facts: EpochFacts) => Promise<Checked | null>,
 ): Promise<Replayed> {
   const kept = new Map(keptEpochs(folder).map((facts) => [facts.epoch, facts]));
-  const replayed: Replayed = { merged: NOTHING_CHECKED, epochs: 0, stored: [] };
+  const replayed: Replayed = { merged: NOTHING_CHECKED, epochs: 0, isPartial: true, stored: [] };
   /** Null if the next epoch, or the state that it starts from, is gone. */
   const checkNext = async (): Promise<Checked | null> => {
     const facts = kept.get(replayed.epochs + 1);
     return facts === undefined ? null : await check(facts);
   };
-  const add = (result: Checked): void => {
+  const add = (result: StoredEpochResult): void => {
     replayed.merged = mergeEpochs(replayed.merged, result);
     replayed.epochs++;
+    replayed.isPartial = (kept.get(replayed.epochs) ?? result).isLast === false;
   };
   for await (const stored of readEpochResults(folder)) {
     const repeated = repeats ? await checkNext() : null;

@@ -104,6 +104,8 @@ async function importFolder(folder: string, format: HistoryFormat | undefined): 
   const binary = JEPSEN_BINARY_FILES.find((name) => existsSync(join(folder, name)));
   if (binary !== undefined && format === undefined)
     throw new HistoryError(`${folder} is a Jepsen run without history.edn, and its ${binary} is unsupported`);
+  if (format === undefined && existsSync(join(folder, RUN_FILES.epochs)))
+    throw new HistoryError(`${folder} is a run in epochs, but its ${RUN_FILES.epochResults} is missing`);
   if (format === undefined || format === "faultline")
     throw new HistoryError(
       `${folder} has no ${RUN_FILES.history}: expected the folder of a run whose load started, or of a Jepsen run with history.edn`,

@@ -5,7 +5,7 @@ import type { Interval } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { type Metric, measureOf, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence } from "../../model/outcome.ts";
-import type { Phase } from "../../model/plan.ts";
+import type { Plan } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { waive } from "../../model/waivers.ts";
@@ -59,7 +59,7 @@ export function thresholdEvidence(result: ThresholdResult): Evidence {
  */
 export function afterInterrupt(
   results: readonly ThresholdResult[],
-  phases: readonly Phase[],
+  { phases, faults }: Plan,
   intervals: readonly Interval[],
 ): readonly ThresholdResult[] {
   const incomplete = new Set<string>();
@@ -67,6 +67,10 @@ export function afterInterrupt(
     const own = intervals.filter(({ phase }) => phase.name === name);
     if (own.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0) >= durationMs * 1e6) continue;
     incomplete.add(WHOLE_RUN).add(own.at(-1)?.name ?? WHOLE_RUN);
+    // Once a repeating fault has begun, any interval may recur.
+    const repeating = faults.filter(({ everyMs }) => everyMs !== undefined);
+    const first = own.findIndex((interval) => repeating.some((fault) => interval.faults.includes(fault.name)));
+    if (first !== -1) for (const interval of own.slice(first)) incomplete.add(interval.name);
   }
   return results.map((result) => {
     const { where = "" } = splitMetricName(result.figure) ?? {};

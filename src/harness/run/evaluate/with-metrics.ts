@@ -31,7 +31,7 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
   // A crashed load worker cuts the phases short, as an interrupt does.
   const mayBeCutShort = wasCutShort(events) || events.some(({ kind }) => kind === "harness-broke");
   if (run.isUnfinished) results = beforeEnd(results, intervals, events, samples.durationNs);
-  else if (mayBeCutShort) results = afterInterrupt(results, plan.phases, intervals);
+  else if (mayBeCutShort) results = afterInterrupt(results, plan, intervals);
   const stability = { ...run, recoveryNs: RECOVERY_ELECTIONS * run.electionTimeoutMs * 1e6 };
   return gate(
     amendVerdict(checked, [...faultWarnings(events), ...missWarnings(plan, samples), ...stabilityWarnings(stability)]),

@@ -13,7 +13,7 @@ import {
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { gzipSync } from "node:zlib";
+import { gunzipSync, gzipSync } from "node:zlib";
 import { deleteEpoch, epochFolder, keptEpochs } from "../../../../src/harness/history/epochs/files.ts";
 import { Recorder } from "../../../../src/harness/history/recorder.ts";
 import { readVerdict, writeEvents, writePlan, writeSamples } from "../../../../src/harness/history/run-files.ts";
@@ -180,6 +180,36 @@ test("a violation is announced once during the run, and check, report and pack f
   assert.match(outcome.notes.map(({ summary }) => summary).join(), /Not checked again: 8 of 8 epochs \(1 to 8\)/);
 });
 
+test("check names a missing result, and keeps the stored verdict", async (t) => {
+  const run = new ScriptedRun(t);
+  await run.play("good", "good", "stale", "good", "good");
+  await run.finish();
+  await check(run.folder);
+  deleteEpoch(run.folder, 3);
+  const file = join(run.folder, "epochs.jsonl.gz");
+  const lines = gunzipSync(readFileSync(file)).toString().trim().split("\n");
+  for (const remaining of [lines.slice(0, 3), lines.toSpliced(3, 1)]) {
+    writeFileSync(file, gzipSync(`${remaining.join("\n")}\n`));
+    await assert.rejects(check(run.folder), /lacks the result of epoch 3$/);
+  }
+  rmSync(file);
+  await assert.rejects(check(run.folder), /its epochs.jsonl.gz is missing$/);
+  assert.equal(readVerdict(run.folder).exitCode, 2);
+});
+
+test("check and pack say how to get past a truncated epoch", async (t) => {
+  const run = new ScriptedRun(t);
+  await run.play("good", "good", "stale");
+  await run.finish();
+  await check(run.folder);
+  const file = join(epochFolder(run.folder, 3), "history.jsonl.gz");
+  writeFileSync(file, readFileSync(file).subarray(0, -30));
+  for (const read of [check, readEvidence]) await assert.rejects(read(run.folder), /move the epoch's folder away/);
+  deleteEpoch(run.folder, 3);
+  assert.equal((await check(run.folder)).exitCode, 2);
+  assert.match((await readEvidence(run.folder)).headline, /^Consistency violation/);
+});
+
 test("epochs beyond the disk budget are deleted", async (t) => {
   const run = new ScriptedRun(t, {}, { keepMegabytes: 0 });
   await run.play("good", "good");
@@ -219,6 +249,24 @@ test("stopEarly ends the run at a threshold that cannot recover, and not at one 
   const { exitCode, thresholds = [] } = await run.finish();
   assert.deepEqual([exitCode, ...thresholds.map(({ verdict }) => verdict)], [1, "missed", "inconclusive"]);
 });
+
+for (const [schedule, expected] of [
+  [{}, "missed"],
+  [{ every: "5m" }, "inconclusive"],
+] as const)
+  test(`after an interrupt, a rate during a healed fault with ${JSON.stringify(schedule)} is ${expected}`, async (t) => {
+    const run = new ScriptedRun(t, {
+      faults: [{ name: "f", pause: { member: "n1" }, phase: "steady", at: "10s", duration: "10s", ...schedule }],
+      thresholds: ["put.f.throughput > 100/s"],
+    });
+    await run.play("good");
+    run.journal.record({ atNs: 10e9, kind: "fault-injected", fault: "f", description: "paused", members: ["n1"] });
+    await run.play("good");
+    run.journal.record({ atNs: 20e9, kind: "fault-healed", fault: "f" });
+    await run.play("good");
+    run.journal.record({ atNs: 30e9, kind: "interrupted", signal: "SIGINT" });
+    assert.equal((await run.finish()).thresholds?.[0]?.verdict, expected);
+  });
 
 for (const [epochs, exitCode] of [
   [[], 3],
