@@ -46,7 +46,7 @@ export const CONVERGED: ModelCheckKind = {
     const members = remaining.filter((member) => !exempt.includes(member));
     const findings: Finding[] = [];
     const doubt = !epoch.isLast
-      ? "the run has not ended"
+      ? "the checked epochs do not include the end of the run"
       : checkMembers(events, members, exempt, history.isExclusive ? null : last, findings);
     const who =
       exempt.length === 0 ? "all members" : `all members except ${exempt.join(", ")}, which refused to start,`;

@@ -49,6 +49,10 @@ export const HASHES: CheckKind = {
     const complete = earlier.complete + entries.filter(({ data }) => (data as HashAudit | null)?.isComplete).length;
     epoch.carry({ writes, readings: readings.length, audits, complete } satisfies Counts);
     const last = readings.at(-1);
+    if (last === undefined && complete > 0) {
+      const summary = `Equal hashes in ${plural(complete, "comparison")} during the load, but the final one is missing.`;
+      return findings.result(HASHES, writes, "missing-data", summary);
+    }
     if (last === undefined)
       return findings.result(HASHES, writes, "missing-data", "The run did not collect the members' hashes.");
     // Includes hashes that were compared during the run: a divergence counts even if the members agree again later.

@@ -1,7 +1,7 @@
 /** Describes the records of a history as the steps of a counterexample or a timeline. */
 
 import type { Call, CallResult, KeyRange } from "../model/calls.ts";
-import { plural } from "../model/format.ts";
+import { formatCount, plural } from "../model/format.ts";
 import {
   type CustomRecord,
   DEADLINE_REASON,
@@ -166,7 +166,7 @@ function resultText(call: Call, result: CallResult, key: string | undefined): st
     const state = kv === undefined || name === undefined ? [] : [stateText(name, kv && stateOf(kv))];
     if (own?.kind === "range")
       return step.kind === "range" && step.rangeEnd
-        ? [...state, `${own.kvs.length} of ${plural(own.count, "key")}`]
+        ? [...state, `${formatCount(own.kvs.length)} of ${plural(own.count, "key")}`]
         : state;
     const previous = step.kind !== "range" && step.prevKv ? state.map((text) => `prev_kv ${text}`) : [];
     return own?.kind === "delete" ? [`${own.deleted} deleted`, ...previous] : previous;

@@ -11,7 +11,7 @@ const HOUR_NS = 3600e9;
 /** Heaps, caches and logs fill up in the first part of a life, which lasts at least `WARM_UP_MIN_NS`. */
 const WARM_UP_SHARE = 0.25;
 const WARM_UP_MIN_NS = 120e9;
-const LIFE_MIN_NS = 420e9;
+export const LIFE_MIN_NS = 420e9;
 /** A life that is shorter than this share of the longest may be all warm-up, and would drown the better evidence. */
 const LIFE_SHARE_MIN = 0.5;
 /** The share of a life's warm part that its readings must span. */

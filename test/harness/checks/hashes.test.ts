@@ -5,7 +5,7 @@ import { HASHES } from "../../../src/harness/checks/hashes.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import type { RunHistory } from "../../../src/harness/history/run-history.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
-import type { MemberHashes } from "../../../src/harness/model/hashes.ts";
+import { HASH_AUDIT_ENTRY, type MemberHashes } from "../../../src/harness/model/hashes.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import { HistoryBuilder } from "./builder.ts";
 
@@ -45,6 +45,13 @@ test("equal hashes pass, different ones fail and are listed, and missing or inco
   // A compaction has reached only one member, so the hashes are not comparable.
   assert.equal(await verdictOf({ n1: "a, compacted at 3", n2: "b, compacted at 4" }), "unknown");
   assert.equal(await verdictOf({ n1: "a", n2: "a" }, []), "unknown");
+});
+
+test("a run without final hashes is inconclusive, and counts the comparisons that it completed", () => {
+  const custom = [true, false, true].map((isComplete) => ({ name: HASH_AUDIT_ENTRY, data: { isComplete } }));
+  const tables = { operations: Operations.of(put), events: [], custom } as unknown as RunHistory;
+  const { verdict, summary } = HASHES.check(tables, OPTIONS) as CheckResult;
+  assert.match(`${verdict}: ${summary}`, /^unknown: Equal hashes in 2 comparisons/);
 });
 
 test("a divergence during the run is a violation even if the final hashes agree", async () => {

@@ -30,5 +30,7 @@ export function indicativeText(samples: Samples): string | null {
     ({ of, measures }) => `${of === null ? "overall" : OPERATIONS[of].label} ${measures.join(" and ")}`,
   );
   const which = names?.join(", ") ?? "all latencies";
-  return `indicative only (scheduling delay p99 ${formatDuration(samples.startLag.p99Ns)}): ${which}`;
+  const { p99Ns } = samples.startLag;
+  const amount = p99Ns === null ? "" : ` p99 ${formatDuration(p99Ns)}`;
+  return `indicative only (scheduling delay${amount}): ${which}`;
 }

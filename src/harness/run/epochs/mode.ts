@@ -1,6 +1,9 @@
 /** Decides before a run whether it keeps one whole history, is checked in epochs, or cannot be held at all. */
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
 import { type Amounts, amountText, HISTORY_LIMITS, OPERATION_IDS_MAX, RESOURCES } from "../../history/limits.ts";
+import { canShowGrowth, LIFE_MIN_NS } from "../../metrics/growth.ts";
+import { readThresholds } from "../../metrics/thresholds.ts";
+import { GROWTH_METRICS } from "../../model/growth.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import { asksForEpochs, DEFAULT_EPOCHS, type EpochPlan, isExternal, type Phase, type Plan } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
@@ -31,8 +34,20 @@ export function whyTooLong(plan: Plan, registry: Registry): string | null {
   return `plan ${plan.name} ${excess}, and it cannot be checked in flat memory: ${obstacle}`;
 }
 
-/** What the user should know beforehand about a plan that may end at a limit. */
+/** What the user should know beforehand about a plan that may end at a limit, or is too short for its thresholds. */
 export function lengthWarnings(plan: Plan, registry: Registry): readonly string[] {
+  return [...limitWarnings(plan, registry), ...growthWarnings(plan)];
+}
+
+function growthWarnings(plan: Plan): readonly string[] {
+  if (plan.phases.some((phase) => phase.measured && canShowGrowth(phase))) return [];
+  if (!readThresholds(plan).thresholds.some(({ figure }) => GROWTH_METRICS.has(figure))) return [];
+  return [
+    `the run cannot pass: a threshold on growth needs a phase with ${LIFE_MIN_NS / 60e9} minutes of constant load`,
+  ];
+}
+
+function limitWarnings(plan: Plan, registry: Registry): readonly string[] {
   if (asksForEpochs(plan)) {
     const whole = whyWhole(plan, registry);
     if (whole !== null)

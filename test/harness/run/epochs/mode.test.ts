@@ -50,6 +50,12 @@ test("a plan that may end at a limit says so beforehand", () => {
   assert.match(modeOf({ closed: { concurrency: 8 } }, "1h").said, /add `epochs: \{\}`/);
 });
 
+test("a plan that is too short for its threshold on growth says so beforehand", () => {
+  const more = { thresholds: ["member.run.memory-growth < 20MB/h"] };
+  assert.match(modeOf(open(10), "419s", more).said, /^the run cannot pass.* 7 minutes/);
+  assert.equal(modeOf(open(10), "7m", more).said, "");
+});
+
 test("a plan that may fit one history is not refused", () => {
   const whole = { epochs: null, said: "" };
   assert.deepEqual(modeOf(open(10), "3m", { api: { ratePerSecond: 10_000 } }), whole);
