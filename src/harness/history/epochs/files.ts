@@ -9,6 +9,7 @@
  *   epochs/archive/                  old writes of unknown outcome, and old leases; never pruned
  */
 
+import { createHash } from "node:crypto";
 import { appendFileSync, existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
@@ -32,7 +33,7 @@ const EPOCH_DIGITS = 6;
 
 /** The carry is the checker's own state. A release that changes its shape must raise this version. */
 const CARRY_VERSION = 1;
-const STORED_CARRY = z.object({ version: z.int(), carry: z.object({}) });
+const STORED_CARRY = z.object({ version: z.int(), sha256: z.string().optional(), carry: z.object({}) });
 
 export function isInEpochs(folder: string): boolean {
   return existsSync(join(folder, RUN_FILES.epochResults));
@@ -89,17 +90,28 @@ export function deleteEpoch(folder: string, epoch: number): void {
 
 /** Stores the state that `epoch` starts from, and returns its size as JSON, in characters. */
 export function writeCarry(folder: string, epoch: number, carry: object): number {
-  const json = JSON.stringify({ version: CARRY_VERSION, carry });
-  replaceFile(join(epochFolder(folder, epoch), CARRY_FILE), gzipSync(json, { level: 1 }));
+  const json = JSON.stringify(carry);
+  const stored = `{"version":${CARRY_VERSION},"sha256":"${sha256Of(json)}","carry":${json}}`;
+  replaceFile(join(epochFolder(folder, epoch), CARRY_FILE), gzipSync(stored, { level: 1 }));
   return json.length;
 }
 
-/** Undefined if there is none, or if it has another version. Only its outline is validated. */
+/**
+ * Undefined if there is none, or if it has another version. A checksum stands in for a schema, which would accept a
+ * wrong revision and so let it cause a wrong verdict.
+ */
 export function readCarry(folder: string, epoch: number): object | undefined {
   const path = epochFolder(folder, epoch);
   if (!existsSync(join(path, CARRY_FILE))) return undefined;
-  const { version, carry } = readJson(path, CARRY_FILE, STORED_CARRY);
-  return version === CARRY_VERSION ? carry : undefined;
+  const { version, sha256, carry } = readJson(path, CARRY_FILE, STORED_CARRY);
+  if (version !== CARRY_VERSION) return undefined;
+  if (sha256 !== undefined && sha256 !== sha256Of(JSON.stringify(carry)))
+    throw new HistoryError(`${join(path, CARRY_FILE)} is damaged: its content does not match its checksum`);
+  return carry;
+}
+
+function sha256Of(text: string): string {
+  return createHash("sha256").update(text).digest("hex");
 }
 
 /** Appends the header or a result as a gzip member of its own, so that a kill can tear only the last one. */

@@ -32,7 +32,7 @@ export class EpochChain {
     if (epoch !== this.#next && !this.#beginAt(epoch)) return null;
     const archive = { read: (partition: number) => this.#archived(partition) };
     const { result } = await checkStoredEpoch(this.#folder, this.#carry, archive, input).catch((error: Error) => {
-      // The stored state is validated only in outline, so damage to it shows when the checker uses it.
+      // Damage to the archive, or to a carry without a checksum, shows only when the checker uses it.
       if (this.#first === 1 || error instanceof RunFileError || "code" in error) throw error;
       const path = epochFolder(this.#folder, this.#first);
       throw new HistoryError(`${path}: its carry or the run's archive is damaged (${error.message})`);

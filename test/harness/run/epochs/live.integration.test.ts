@@ -171,7 +171,12 @@ test("a violation is announced once during the run, and check, report and pack f
   assert.equal((await check(epochFolder(run.folder, Number(announced[0])))).exitCode, 2);
   assert.equal((await check(epochFolder(run.folder, 2))).exitCode, 3);
   await assert.rejects(check(join(epochFolder(run.folder, 2), "history.jsonl.gz")), /only one epoch of a run/);
-  writeFileSync(join(epochFolder(run.folder, 2), "carry.json.gz"), gzipSync('{"version":1,"carry":{}}'));
+  const carryFile = join(epochFolder(run.folder, 2), "carry.json.gz");
+  const stored = JSON.parse(gunzipSync(readFileSync(carryFile)).toString());
+  stored.carry.model.horizon++;
+  writeFileSync(carryFile, gzipSync(JSON.stringify(stored)));
+  await assert.rejects(check(run.folder), /carry.json.gz is damaged: its content does not match its checksum$/);
+  writeFileSync(carryFile, gzipSync('{"version":1,"carry":{}}'));
   await assert.rejects(check(run.folder), /carry.* is damaged/);
 
   rmSync(join(run.folder, "epochs"), { recursive: true });
