@@ -73,7 +73,9 @@ export class Findings {
    * doubt. The caller fills in `tookMs`.
    */
   result(check: CheckLabels, checked: number, otherwise: "valid" | DoubtCause, summary: string): CheckResult {
-    const hasNothing = checked === 0 && this.#total === 0;
+    // These doubts are about a response. As "nothing to check", a later epoch would dispel them.
+    const isUndecided = otherwise === "history-released" || otherwise === "checker-budget";
+    const hasNothing = checked === 0 && this.#total === 0 && !isUndecided;
     const rules = (check.rules ?? []).filter((rule) => this.#kinds.some((kind) => kind.rule === rule));
     const findings = this.earliest();
     const unlisted = this.#kinds.filter(

@@ -245,3 +245,18 @@ test("a check that threw in one epoch stays inconclusive", () => {
   const options = { checks: ["own"], kinds: [{ name: "own", check } as CheckKind] };
   equal(agreed({ ...runOf("own", []), options }, countsOf), "check-threw");
 });
+
+test("a doubt about released records stays, even if its check had counted nothing by then", () => {
+  const elections = Array.from({ length: 300 }, (_, i) => [
+    { ...lockRecord("campaign", `${i}`, i, { revision: i + 2 }), value: `v${i}` },
+    lockRecord("resign", `${i}`, i + 0.2),
+  ]).flat();
+  const leader = { lease: "5", value: "never proclaimed", createRevision: 7, modRevision: 7 };
+  const locks = [
+    ...elections,
+    { ...lockRecord("observe", "", 450, { leader }), startNs: 0 },
+    lockRecord("lock", "a", 550),
+    lockRecord("line", "a", 551, { line: ["a"] }),
+  ];
+  equal(countsOf(inEpochs({ seconds: 600, locks, options: { checks: ["lock"] } }, 100).verdict), "history-released");
+});
