@@ -306,3 +306,18 @@ test("of several stale reads, the finding shows one whose value is wrong, and ke
   // A put that is still in flight does not contradict the read on its own.
   deepEqual(shown(overwritten(20)), [[2, 4 * MS, undefined, ["put k10 = b", "get k05"]]]);
 });
+
+for (const fate of ["failed", "unknown"] as const)
+  test(`if members disagree on a revision, a finding cites the ${fate} write only for its own key`, () => {
+    for (const keys of ["ab", "ba"]) {
+      const history = new HistoryBuilder();
+      history.put("a", "1", fate, { at: [0, 1] });
+      for (const [i, key] of [...keys].entries())
+        history.get(key, kv("1", 2, 1, 2), 2, { at: [10 + i, 20 + i], member: `n${i + 1}` });
+      const conflicts = findingsOf(history).map(({ counterexample }) => {
+        const { steps, conflict } = counterexample!;
+        return `${steps[conflict!.wrong]!.request} against ${steps[conflict!.against ?? -1]?.request ?? "nothing"}`;
+      });
+      deepEqual(conflicts.sort(), ["get a against put a = 1", "get b against nothing"]);
+    }
+  });

@@ -102,10 +102,10 @@ export class Classifier {
     };
   }
 
-  /** Explains a gap that no write fills. */
-  gap({ revision, count, why, candidate, changes }: Unexplained): Explanation {
+  /** Explains a gap that no write fills, for a response that shows a change of `key` there, if any does. */
+  gap({ revision, count, why, candidate, changes }: Unexplained, key: Key | undefined): Explanation {
     const { history, observed, clock } = this.#gaps;
-    const pin = observed.pins.get(revision)?.[0];
+    const pin = observed.pins.get(revision)?.find((fact) => fact.key === key);
     if (pin === undefined) {
       const span = count === 1 ? `revision ${revision}` : `revisions ${revision} to ${revision + count - 1}`;
       const reason = `no write that had started by then can have created ${span}`;

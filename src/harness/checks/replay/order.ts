@@ -83,7 +83,6 @@ export function checkMonotonicReads(replay: Replay): void {
   const { history } = replay;
   const { operations } = history;
   const { initialRevision } = history.recorded.header;
-  if (!replay.exercised.serializable.get("responses")) return;
   const sessionAt = ({ client, member }: { readonly client: number; readonly member: string }): number =>
     client * 0x10000 + operations.texts.members.code(member);
   const released = new Map(history.past?.clients.map((response) => [sessionAt(response), response]));
@@ -98,6 +97,7 @@ export function checkMonotonicReads(replay: Replay): void {
       : history.entry(i)?.record.type === "call" && history.outcome(i) === "ok",
   );
   const reads = responses.filter((i) => history.claim(i) === "witness");
+  if (reads.length === 0) return;
   const byEnd = sortedBy(responses, (i) => history.endNs(i));
   const newest = new Map<number, number>();
   const newSessions = new Set(Array.from(reads, sessionOf));
@@ -156,8 +156,9 @@ export function checkGaps(replay: Replay): void {
     // A watch's own check reports what it did not deliver.
     if (why === "undelivered" || pins.some(({ key }) => replay.sharedKeys.has(key))) continue;
     const witness = gaps.clock.witnessOf(revision);
-    const source =
-      pins[0]?.source ?? (witness < 0 ? (history.writes[history.writesThrough(revision)] as number) : witness);
+    // Members that disagree pin several keys, and the guess may be a write of only one of them.
+    const pin = pins.find(({ key }) => gap.changes.some((change) => change.key === key)) ?? pins[0];
+    const source = pin?.source ?? (witness < 0 ? (history.writes[history.writesThrough(revision)] as number) : witness);
     // The anomaly belongs to the strictest check whose responses claim that the revision exists.
     const check =
       (["linearizable", "lists", "serializable"] as const).find((one) => highest[one] >= revision) ?? "watch";
@@ -167,10 +168,9 @@ export function checkGaps(replay: Replay): void {
       rule,
       source,
       revision,
-      key: pins[0]?.key,
+      key: pin?.key,
       isProven,
-
-      explain: () => classifier.gap(gap),
+      explain: () => classifier.gap(gap, pin?.key),
     });
   }
 }

@@ -115,7 +115,7 @@ export class Replay {
       revision,
       isProven,
       signature,
-      explain: () => this.classifier.gap(gap),
+      explain: () => this.classifier.gap(gap, key),
     });
   }
 }

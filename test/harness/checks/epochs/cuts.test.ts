@@ -421,3 +421,13 @@ test("an archived lease stays dead", () => {
     script.expect("invalid");
   }
 });
+
+test("the last serializable read is compared with an earlier response that its epoch deferred", () => {
+  const script = new Script();
+  script.margins = { ...TINY_MARGINS, lateNs: 2.5 * STEP_NS };
+  script.put("x", "1");
+  script.pass({ compacts: false });
+  script.get("x", stateOfX("1", 2, 1), script.revision - 1, true);
+  script.pass({ compacts: false });
+  script.expect("invalid");
+});
