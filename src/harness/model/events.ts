@@ -167,3 +167,6 @@ export function wasCutShort(events: readonly RunEvent[]): boolean {
 export function isSliceEvent({ kind }: RunEvent): boolean {
   return kind === "slice-started" || kind === "slice-ended";
 }
+
+/** How the description of an injected fault says that its members lost their unsynced data. */
+export const LOST_POWER = "lost power";

@@ -288,6 +288,15 @@ export const BUGS: readonly Bug[] = [
     plans: ["etcd-auth-snapshot"],
   },
   {
+    id: "lost-snapshot",
+    summary: "A member that loses power just after it has applied a snapshot lacks those writes for good.",
+    since: ["3.5.0-beta.0"],
+    fixedIn: [],
+    symptoms: WRONG_STATE,
+    consequences: AFTER_WRONG_STATE,
+    plans: ["etcd-lost-snapshot"],
+  },
+  {
     id: "prev-kv",
     summary: "A new watch's first event lacks the prev_kv that the watch requested.",
     fixedIn: [],

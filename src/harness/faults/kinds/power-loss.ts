@@ -1,5 +1,6 @@
 /** The fault `power-loss`: kills members and discards what their file systems had not synced. */
 
+import { LOST_POWER } from "../../model/events.ts";
 import type { FaultKind } from "../fault.ts";
 import { validateMember } from "../members/choose.ts";
 import { whyNoData } from "../members/data.ts";
@@ -25,7 +26,7 @@ export const POWER_LOSS: FaultKind<TakeDownSettings> = {
   validate: validateMember,
   async inject(settings, context) {
     let noData: Error | null = null;
-    const fault = await takeDown(settings, "lost power", context, async (members) => {
+    const fault = await takeDown(settings, LOST_POWER, context, async (members) => {
       noData = await whyNoData(context.cluster, members);
       const bytes = await context.cluster.disks.cutPower(members);
       if (bytes !== null) context.metric({ name: "lost", value: bytes, unit: "bytes" });

@@ -1,5 +1,5 @@
 /** What the members did during a run, according to their logs and the run's events. */
-import type { RunEvent } from "../../model/events.ts";
+import { LOST_POWER, type RunEvent } from "../../model/events.ts";
 
 type Activity =
   | "compacted"
@@ -9,6 +9,7 @@ type Activity =
   | "snapshot-received"
   | "snapshot-applying"
   | "snapshot-applied"
+  | "store-loaded"
   | "read-index-retried"
   | "member-removed"
   | "learner-promoted"
@@ -23,6 +24,7 @@ const MESSAGES: Readonly<Record<Activity, RegExp>> = {
   "snapshot-received": /received and saved database snapshot/,
   "snapshot-applying": /applying snapshot/,
   "snapshot-applied": /finished applying incoming snapshot|"applied snapshot"/,
+  "store-loaded": /"kvstore restored".*"current-rev":(\d+)/,
   "read-index-retried": /waiting for ReadIndex response took too long/,
   "member-removed": /removed member/,
   "learner-promoted": /promote member/,
@@ -44,7 +46,7 @@ export interface LogEntry {
   readonly activity: Activity;
   readonly member: string;
   readonly atNs: number;
-  /** Only for a compaction. */
+  /** Only for a compaction or a loaded store. */
   readonly revision?: number;
 }
 
@@ -108,6 +110,14 @@ export function restartsUntil({ events }: Timeline, untilNs: number): readonly A
     lastSeenNs.set(member, atNs);
   }
   return restarts;
+}
+
+/** Whether a fault cut the power of `member` at some time from `fromNs` to `untilNs`. */
+export function lostPower({ events }: Timeline, member: string, fromNs: number, untilNs: number): boolean {
+  return events
+    .filter((event) => event.kind === "fault-injected")
+    .filter(({ atNs }) => fromNs <= atNs && atNs <= untilNs)
+    .some(({ members, description }) => members.includes(member) && description.includes(LOST_POWER));
 }
 
 /** When the process began that ran on `member` just before `atNs`. */

@@ -14,6 +14,7 @@ import {
   leaderPauseBefore,
   leadersOf,
   logged,
+  lostPower,
   MOMENT_NS,
   processStartNs,
   restartsUntil,
@@ -59,6 +60,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   21966: memberRemoved,
   22376: rewriteCompacted,
   "auth-snapshot": snapshotWithUsers,
+  "lost-snapshot": powerLossUndidSnapshot,
   "prev-kv": newWatchLackedPrevKv,
 };
 
@@ -328,6 +330,19 @@ function snapshotWithUsers(onset: Onset, facts: RunFacts): TriggerEvidence | und
   if ((facts.plan.clients.users ?? 0) === 0) return undefined;
   const recent = { member: onset.member, fromNs: onset.atNs - REQUEST_TIMEOUT_NS, untilNs: onset.atNs };
   return shownBy(logged(facts, "snapshot-applying", recent), "applied a snapshot with authentication on");
+}
+
+/** 20271 also brings the old database back, so a snapshot that overlapped a defragmentation does not count. */
+function powerLossUndidSnapshot({ atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  for (const { member, atNs: fromNs } of logged(facts, "snapshot-applying")) {
+    const [applied, reopened] = logged(facts, "store-loaded", { member, fromNs, untilNs: atNs });
+    if (applied?.revision === undefined || reopened?.revision === undefined) continue;
+    if (reopened.revision >= applied.revision || wasDefragmenting(facts, member, fromNs, applied.atNs)) continue;
+    if (!lostPower(facts, member, fromNs, reopened.atNs)) continue;
+    const restarted = sentence(reopened, `restarted at revision ${reopened.revision} after a power loss`);
+    return direct(`${restarted}, although it had applied a snapshot of revision ${applied.revision}`);
+  }
+  return undefined;
 }
 
 function newWatchLackedPrevKv({ wrong }: Onset, { requests }: RunFacts): TriggerEvidence | undefined {

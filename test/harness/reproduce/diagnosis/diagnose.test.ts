@@ -103,6 +103,17 @@ function abandonedWaits(length: number, from: number, interval = 0): Part[] {
   return Array.from({ length }, (_, i) => ({ record: step(from + i * interval, fields) }));
 }
 
+function storeLoaded(at: number, revision: number, member = "n1"): Part {
+  return logLine(at, "kvstore restored", { "current-rev": revision }, member);
+}
+
+function wentDown(at: number, how: string, member = "n1"): Part[] {
+  return [
+    event(at, "fault-injected", { members: [member], description: `follower ${member} ${how}` }),
+    event(at + 0.5, "member-started", { member }),
+  ];
+}
+
 /** For each bug: an affected release, a run with its symptom, and the trigger that the run lacks. */
 const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly Part[]]>> = {
   11456: [
@@ -156,6 +167,11 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
     [crash(6, "nil pointer dereference in bbolt.(*Tx).Bucket"), SNAPSHOT],
     [{ plan: { clients: { users: 1 } } }],
   ],
+  "lost-snapshot": [
+    "3.7.5",
+    [LOST, DIVERGED, SNAPSHOT, storeLoaded(2.1, 8), ...wentDown(3, "lost power")],
+    [storeLoaded(4, 5)],
+  ],
   "prev-kv": [
     "3.7.5",
     [found(6, "watch/wrong prev_kv/PrevKV")],
@@ -178,6 +194,17 @@ test("20426 is named on the sender of a snapshot too, but only if it leads after
   assert.deepEqual(causesOf([...restart(1), elected, failed], "3.7.5"), ["etcd 20426"]);
   for (const parts of [restart(1, "n2"), restart(1), [...restart(1), elected, deposed]])
     assert.doesNotMatch(causesOf([...parts, failed], "3.7.5").join(), /etcd/);
+});
+
+test("a wrong state is not lost-snapshot unless a power loss alone took that member back before it", () => {
+  for (const parts of [
+    [...wentDown(3, "lost power"), storeLoaded(4, 8)],
+    [...wentDown(3, "lost power"), storeLoaded(4, 5, "n2")],
+    [...wentDown(3, "lost power"), storeLoaded(4, 5), DEFRAGMENT],
+    [...wentDown(3, "killed"), ...wentDown(1, "lost power"), ...wentDown(3, "lost power", "n2"), storeLoaded(4, 5)],
+    [...wentDown(7, "lost power"), storeLoaded(8, 5)],
+  ])
+    assert.doesNotMatch(causesOf([LOST, SNAPSHOT, storeLoaded(2.1, 8), ...parts], "3.7.5").join(), /etcd/);
 });
 
 test("a stuck handover is not 20716 after few or gradual cancellations, or those at the end of the load", () => {
