@@ -1,8 +1,18 @@
 /** Tests that the generated sections of the docs are up to date. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { BUILT_IN } from "../../src/harness/registry.ts";
 import { pages } from "./reference.ts";
 
 test("the generated reference of faults, checks and workloads is current (to update it: npm run generate:docs)", () => {
   for (const { file, text, wanted } of pages()) assert.equal(text, wanted, file);
+});
+
+test("the reference says how each kind of fault is verified", () => {
+  const sections = readFileSync("docs/reference/faults.md", "utf8").split(/^## /m);
+  const verification = sections.find((section) => section.startsWith("Verification\n")) ?? "";
+  const firstCells = verification.match(/^\| `[^|]+/gm) ?? [];
+  const listed = firstCells.flatMap((cell) => cell.match(/[a-z-]+/g) ?? []);
+  assert.deepEqual(listed.sort(), BUILT_IN.faults.map(({ name }) => name).sort());
 });

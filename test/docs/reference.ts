@@ -1,9 +1,12 @@
 /**
- * Generates the reference of faults, workloads and checks from the plan's schema, and the tables of measures and of
- * the verdict policy. They sit between markers in docs/, and `npm run generate:docs` rewrites them.
+ * Generates the reference of faults, workloads and checks from the plan's schema, the lists of fault kinds from their
+ * declarations, and the tables of measures and of the verdict policy. They sit between markers in docs/, and
+ * `npm run generate:docs` rewrites them.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
+import type { FaultKind } from "../../src/harness/faults/fault.ts";
+import { NEMESIS } from "../../src/harness/faults/kinds/nemesis.ts";
 import { DOUBTS } from "../../src/harness/model/doubts.ts";
 import { ETCD_DEVIATIONS } from "../../src/harness/model/known-issues.ts";
 import { MEASURES, type Measure } from "../../src/harness/model/measures.ts";
@@ -35,6 +38,18 @@ const WAIVER_SCOPES: Readonly<Record<Waiver["scope"], string>> = {
   metrics: "For metrics",
 };
 
+type FaultFilter = (kind: FaultKind) => boolean;
+
+const FAULT_GROUPS: readonly (readonly [title: string, belongs: FaultFilter])[] = [
+  ["Can change how the members are started, for the whole run", affectsLaunch],
+  ["Can compact the store", ({ compacts }) => compacts !== undefined],
+  ["Need [hooks in the server](#clocks-and-lock-sites)", ({ usesInstruments }) => usesInstruments !== undefined],
+  ["Also work on a running cluster that a target file describes", ({ targetCommands }) => targetCommands !== undefined],
+  ["Affect a member or, with `app`, an [application](#applications)", (kind) => takesApp(kind) && !kind.needsApp],
+  ["Affect only an application", ({ needsApp }) => needsApp === true],
+  ["Accept `until: lease-expired`", ({ endsLeases }) => endsLeases === true],
+];
+
 /** The generators of each page, by the names in their markers. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
   "docs/guide/verdicts.md": {
@@ -52,7 +67,15 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
         Object.entries(MEASURES).map(measureRow),
       ),
   },
+  "docs/guide/extending.md": {
+    "launch-faults": () => faultList(affectsLaunch),
+  },
   "docs/reference/faults.md": {
+    "fault-groups": () =>
+      markdownTable(
+        ["faults that", "kinds"],
+        FAULT_GROUPS.map(([title, belongs]) => [title, faultList(belongs)]),
+      ),
     faults: () => sections(BUILT_IN.faults, plan.properties?.["faults"]?.items),
   },
   "docs/reference/plans.md": {
@@ -85,6 +108,29 @@ export function pages(): readonly { readonly file: string; readonly text: string
     }, text);
     return { file, text, wanted };
   });
+}
+
+/** The names of the built-in faults that pass the filter. A nemesis is left out: it has the traits of its choices. */
+function faultList(belongs: FaultFilter): string {
+  const kinds = BUILT_IN.faults.filter((kind) => kind.name !== NEMESIS && belongs(kind));
+  return kinds.map(({ name }) => `\`${name}\``).join(", ");
+}
+
+/** Whether the fault declares one of the needs that `launchCluster` must know before it starts the members. */
+function affectsLaunch({
+  memberFlags,
+  diskNeeds,
+  spares,
+  programs,
+  usesFailpoints,
+  usesInstruments,
+}: FaultKind): boolean {
+  return [memberFlags, diskNeeds, spares, programs, usesFailpoints, usesInstruments].some((need) => need !== undefined);
+}
+
+function takesApp({ name }: FaultKind): boolean {
+  const settings = nonNull(plan.properties?.["faults"]?.items?.properties?.[name]);
+  return settings.properties?.["app"] !== undefined;
 }
 
 function waiverTables(): string {

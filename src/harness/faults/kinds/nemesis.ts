@@ -15,11 +15,9 @@ import { byName, randomSettings } from "../random-settings.ts";
 
 export const NEMESIS = "nemesis";
 const TRIES = 100;
-const DEFAULT_WEIGHTS =
-  "By default all kinds are equally likely, except those that change how members are started (`quota`, `disk`, `power-loss`, `corrupt`, `fall-behind`, `grow`, `failpoint`, `clock`, `delay-locks`, `kill-at-lock`, `pause-at-lock`), `cut-link` and `packet-loss`: these are chosen only if they are listed.";
 
 interface Nemesis {
-  /** Relative weights by kind. Default: see `DEFAULT_WEIGHTS`. */
+  /** Relative weights by kind. Default: see `describeWeights`. */
   readonly kinds?: Readonly<Record<string, number>> | undefined;
   readonly eachMs: number;
   readonly restMs: number;
@@ -34,6 +32,7 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
   // seed.
   const among = (kinds: Nemesis["kinds"]): readonly FaultKind[] =>
     eligible.filter((kind) => kinds !== undefined || builtIn.includes(kind));
+  const defaults = among(undefined).filter((kind) => weightOf(kind, undefined) > 0);
   const settings: z.ZodType<Nemesis> = withKeyAliases(
     z.strictObject({
       kinds: z
@@ -42,7 +41,11 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
           (weights) => Object.values(weights).some((weight) => (weight ?? 0) > 0),
           "at least one weight must be above 0",
         )
-        .meta({ title: "weights by kind", examples: [{ kill: 2, partition: 1 }], description: DEFAULT_WEIGHTS })
+        .meta({
+          title: "weights by kind",
+          examples: [{ kill: 2, partition: 1 }],
+          description: describeWeights(eligible, defaults),
+        })
         .optional(),
       faultDuration: duration.prefault("1s").describe("How long each fault lasts."),
       quietPeriod: durationOrZero.prefault("1s").describe("Pause between one fault's healing and the next fault."),
@@ -97,6 +100,13 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
       };
     },
   };
+}
+
+/** The documentation of the setting `kinds`, for the plan's schema and the manual. */
+function describeWeights(eligible: readonly FaultKind[], defaults: readonly FaultKind[]): string {
+  const namesOf = (kinds: readonly FaultKind[]): string => kinds.map(({ name }) => `\`${name}\``).join(", ");
+  const optional = eligible.filter((kind) => !defaults.includes(kind));
+  return `How often each kind is chosen, relative to the others. By default these are equally likely: ${namesOf(defaults)}. These are chosen only if they are listed: ${namesOf(optional)}.`;
 }
 
 /** Returns a random fault that this cluster supports, or the reason why there is none. */
