@@ -131,17 +131,19 @@ export class Metrics {
 
   /** Registers per-peer network metrics, for the peers that exist at scrape time. */
   addPeers(read: () => ReadonlyMap<MemberId, PeerStats>): void {
-    for (const [key, label, name, help] of PEER_SERIES)
-      new Gauge({
+    for (const [key, label, name, help] of PEER_SERIES) {
+      const Metric = key === "snapshotsInFlight" ? Gauge : Counter;
+      new Metric({
         name,
         help,
         labelNames: [label],
         registers: [this.#registry],
-        collect() {
+        collect(this: Counter | Gauge) {
           this.reset();
-          for (const [peer, counts] of read()) this.set({ [label]: hex(peer) }, counts[key]);
+          for (const [peer, counts] of read()) this.inc({ [label]: hex(peer) }, counts[key]);
         },
       });
+    }
   }
 
   #process(own: ProcessStats): void {

@@ -45,6 +45,23 @@ async function seriesOf(server: ServerProcess): Promise<ReadonlySet<string>> {
   return new Set(text.split("\n").map((line) => /^\w+/.exec(line)?.[0] ?? ""));
 }
 
+async function typesOf(server: ServerProcess): Promise<ReadonlyMap<string, string>> {
+  const text = await (await fetch(`${server.clientUrl}/metrics`)).text();
+  return new Map([...text.matchAll(/^# TYPE (\w+) (\w+)$/gm)].map(([, name, type]) => [name, type]));
+}
+
+test("each metric has the type that it has in Go etcd", { skip: whyUnavailable("etcd") ?? false }, async (context) => {
+  const [ours] = await startThree(context, "etcd-ts", []);
+  const [theirs] = await startThree(context, "etcd", []);
+  const actual = await typesOf(ours);
+  const expected = [...(await typesOf(theirs))].filter(([name]) => actual.has(name));
+  assert.ok(expected.some(([name]) => name === "etcd_network_peer_sent_bytes_total"));
+  assert.deepEqual(
+    expected.map(([name]) => [name, actual.get(name)]),
+    expected,
+  );
+});
+
 for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
   const skip = whyUnavailable(kind) ?? false;
 
