@@ -3,8 +3,7 @@
  * dependencies that a member is started with, so none of this code is in the production server.
  */
 import { type LogIndex, NO_MEMBER } from "../base/ids.ts";
-import { withMethods } from "../base/with-methods.ts";
-import type { DiskFile } from "../env/disk.ts";
+import { unsyncedDisk } from "../env/unsynced-disk.ts";
 import { CORRECT_BACKEND } from "../etcd/backend/mutation-points.ts";
 import { CORRECT_MEMBER } from "../etcd/member/mutation-points.ts";
 import type { MemberOptions } from "../etcd/member/options.ts";
@@ -47,7 +46,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "skip-sync",
     description: "acknowledges WAL writes without syncing them",
-    disk: (disk) => ({ ...disk, open: async (name, { create }) => unsynced(await disk.open(name, { create })) }),
+    disk: (disk) => ({ ...disk, open: unsyncedDisk(disk).open }),
   },
   {
     name: "lose-last-record",
@@ -209,10 +208,6 @@ function delayOneWal(options: MemberOptions): MemberOptions {
   return withStorage(options, {
     append: (batch, done) => storage.append(batch, (error) => void clock.after(LATE_MS, () => done(error))),
   });
-}
-
-function unsynced(file: DiskFile): DiskFile {
-  return withMethods(file, { sync: async () => {} });
 }
 
 function withRange(requests: ClientRequests, range: ClientRequests["range"]): ClientRequests {

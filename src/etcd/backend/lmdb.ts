@@ -47,14 +47,12 @@ import {
 import { FileMap } from "./lmdb/file-map.ts";
 import { compactPathOf, directoryOf, isAbsentOrEmpty, lockPathOf, sync } from "./lmdb/files.ts";
 import { KEY_BUCKET_NUMBER, NO_BYTES, type RecordKey, recordKeyOf } from "./lmdb/layout.ts";
-import { changePageSize, openToWrite, putHead } from "./lmdb/migrate.ts";
+import { changePageSize, openToWrite, putHead, type WriteOptions } from "./lmdb/migrate.ts";
 import { type VerifiedFile, verifyFile, verifyTotals } from "./lmdb/verify.ts";
 import { differenceOf } from "./manifest.ts";
-import type { BackendMutationPoints } from "./mutation-points.ts";
 
-export interface LmdbOptions {
+export interface LmdbOptions extends WriteOptions {
   readonly knobs?: Knobs;
-  readonly mutationPoints?: BackendMutationPoints | undefined;
   /**
    * Reports corruption in the open store. Called once, before the error is thrown, so that no caller can swallow it.
    */
@@ -97,7 +95,7 @@ export async function openLmdbBackend(path: string, { visitKeys, ...options }: L
     await rm(left, { force: true });
   const file = found.pageBytes === pageBytes ? found : await changePageSize(path, found, pageBytes);
   if (file !== found) options.pageSizeChanged?.(found.pageBytes);
-  const database = await openToWrite(path, file, options.mutationPoints);
+  const database = await openToWrite(path, file, options);
   if (found.manifest === "outdated") options.migrated?.();
   return new LmdbBackend(database, path, file, options);
 }
@@ -112,7 +110,7 @@ export async function readLmdbFile<Found>(
 ): Promise<Found> {
   if ((await stat(path)).size === 0) throw new BackendError(`${path}: empty`);
   const file = await verifyFile(path);
-  const backend = new LmdbBackend(openDatabase(path, true), path, file, {});
+  const backend = new LmdbBackend(openDatabase(path, { readOnly: true }), path, file, {});
   try {
     return await read(backend);
   } finally {
@@ -359,7 +357,7 @@ class LmdbBackend implements Backend {
         const { totals, ...copy } = await this.#verifyCopy(path);
         const difference = differenceOf(totals, checksums);
         if (difference !== null) throw this.#damaged(difference);
-        opened = await openToWrite(path, { ...copy, checksums, manifest: "matching" }, this.#options.mutationPoints);
+        opened = await openToWrite(path, { ...copy, checksums, manifest: "matching" }, this.#options);
         compact = new FileMap(opened, path);
         await sync(path);
         this.#options.mutationPoints?.beforeRename?.();

@@ -6,6 +6,7 @@ import type { Disk, DiskFile } from "../../env/disk.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { DirectoryInUse, type DirectoryLock, lockDirectory } from "../../env/node/disk.ts";
 import type { Trace } from "../../env/trace.ts";
+import { unsyncedDisk } from "../../env/unsynced-disk.ts";
 import { BackendError } from "../backend/backend.ts";
 import { openLmdbBackend, verifyLmdbFile } from "../backend/lmdb.ts";
 import type { Config } from "../config/config.ts";
@@ -96,7 +97,8 @@ export async function openData(
   origins: Origins = configuredOrigins(config),
 ): Promise<MemberData> {
   const folder = join(config.dataDir, MEMBER_FOLDER);
-  const disk = timedDisk(wrap(await memberDisk(config)), (seconds) => events.synced(seconds));
+  const files = wrap(await memberDisk(config));
+  const disk = timedDisk(config.skipsSync ? unsyncedDisk(files) : files, (seconds) => events.synced(seconds));
   try {
     const log = await readIdentity(disk, LOG_FOLDER);
     const { identity, members, bootstrap, joins } = await origins.originOf(log);
@@ -114,6 +116,7 @@ export async function openData(
           openLmdbBackend(join(folder, name), {
             knobs,
             mutationPoints: backend,
+            skipsSync: config.skipsSync,
             visitKeys,
             damaged: (error) => events.failed(error),
             migrated: () => trace.info("added checksums to a store written by an earlier release", { file: name }),

@@ -26,6 +26,8 @@ export interface Config extends ClusterConfig {
   readonly dataDir: string;
   /** Separate directory for the WAL, or null to keep it in `dataDir`. */
   readonly walDir: string | null;
+  /** Acknowledge writes without syncing them (--unsafe-no-fsync). */
+  readonly skipsSync: boolean;
   /** Restart from the existing data as a single-member cluster, removing all other members. */
   readonly forceNewCluster: boolean;
   readonly listenPeerUrls: readonly Url[];
@@ -71,6 +73,8 @@ export interface Config extends ClusterConfig {
   readonly requestMaxBytes: number;
   readonly txnOperationsMax: number;
   readonly txnReadMaxBytes: number;
+  /** Maximum number of connections to `listenClientUrls`, and likewise to `listenHttpUrls`. */
+  readonly connectionsMax: number;
   /** Maximum number of concurrent streams per client connection. */
   readonly streamsMax: number;
   /** Null if clients are not rate-limited. */
@@ -114,6 +118,8 @@ const DEFAULT_COMPACT_HASH_CHECK_MS = 60_000;
 const ELECTION_MAX_MS = 50_000;
 const TICKS_PER_ELECTION_MIN = 5;
 const HOUR_MS = 3_600_000;
+const NO_SYNC_WARNING =
+  "--unsafe-no-fsync: acknowledged writes are not synced, so a crash of the host can lose them and corrupt the data";
 /** Subcommands of the etcd binary that etcd-ts does not implement. */
 const OTHER_PROGRAMS: ReadonlySet<string> = new Set(["gateway", "grpc-proxy"]);
 
@@ -155,7 +161,10 @@ export function orError(make: () => ConfigResult): ConfigResult {
 
 /** Builds the configuration from resolved flags. Throws `ConfigError`. */
 export function configOf(flags: FlagValues): ConfigResult {
-  return { kind: "config", config: buildConfig(new Values(flags)), warnings: [...new Set(flags.warnings)] };
+  const config = buildConfig(new Values(flags));
+  const warnings = new Set(flags.warnings);
+  if (config.skipsSync) warnings.add(NO_SYNC_WARNING);
+  return { kind: "config", config, warnings: [...warnings] };
 }
 
 function buildConfig(values: Values): Config {
@@ -178,6 +187,7 @@ function buildConfig(values: Values): Config {
     shutdownDelayMs: values.durationMs("shutdown-delay", "0"),
     dataDir,
     walDir: values.text("wal-dir", "") || null,
+    skipsSync: values.bool("unsafe-no-fsync", false),
     forceNewCluster: values.bool("force-new-cluster", false),
     listenPeerUrls,
     listenClientUrls: clientUrls,
@@ -214,6 +224,7 @@ function buildConfig(values: Values): Config {
     requestMaxBytes: values.positive("max-request-bytes", DEFAULTS.requestBytes),
     txnOperationsMax: values.positive("max-txn-ops", DEFAULTS.txnOperations),
     txnReadMaxBytes: values.positive("max-txn-read-bytes", DEFAULTS.txnReadBytes),
+    connectionsMax: values.positive("max-client-connections", DEFAULTS.connections),
     streamsMax: streamsMax(values),
     clientRateLimit: clientRateLimit(values),
     slowRequestMs: values.durationMs("warning-unary-request-duration", "300ms"),

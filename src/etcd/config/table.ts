@@ -30,6 +30,7 @@ export const DEFAULTS = {
   requestBytes: 1_572_864,
   txnOperations: 128,
   txnReadBytes: 134_217_728,
+  connections: 10_000,
   streams: 4_294_967_295,
 } as const;
 export const CONFIG_FILE_MAX_BYTES: number = 256 * 1024;
@@ -85,6 +86,10 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
     "BYTES",
     `maximum bytes read per transaction; not in etcd (default: ${DEFAULTS.txnReadBytes})`,
   ),
+  "max-client-connections": supported(
+    "N",
+    `maximum client connections; not in etcd (default: ${DEFAULTS.connections})`,
+  ),
   "max-concurrent-streams": supported("N", `maximum streams per client connection (default: ${DEFAULTS.streams})`),
   "client-rate-limit": supported("N", "requests per second for each user or address; not in etcd (default: no limit)"),
   "client-rate-limit-burst": supported("N", "requests that a client may send at once (default: --client-rate-limit)"),
@@ -97,7 +102,9 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "raft-read-timeout": ignored(PEERS),
   "raft-write-timeout": ignored(PEERS),
   "memory-mlock": ignoredIfOn("memory is never locked"),
-  "unsafe-no-fsync": ignoredIfOn("writes are always synced before they are acknowledged"),
+  "unsafe-no-fsync": switched(
+    supported("BOOL", "do not sync writes, so a power loss can destroy the data (default: false)"),
+  ),
   "watch-progress-notify-interval": supported(
     "DURATION",
     "interval of watch progress notifications, at least 100ms (default: 10m)",

@@ -68,14 +68,17 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   const options = { trace, clock: nodeClock, maxRequestBytes, maxBodyBytes, gunzip, survivesAssertions: true };
   const { callers, requests: auth } = makeAuth(config.auth, member, trace);
   const metrics = new Metrics({ member, quotaBytes, durations, process: ownProcess });
+  // The metrics listener keeps the default limit, so that a low one for clients does not lock out health probes.
+  const maxConnections = config.connectionsMax;
   const clients = new GrpcServer({
     ...options,
+    maxConnections,
     interceptors: makeInterceptors(config, { member, callers, metrics, trace }),
     maxConcurrentStreams: config.streamsMax,
     streamQueueBytes: member.knobs.streamQueueBytes,
     ...(config.minPingIntervalMs !== null && { minPingIntervalMs: config.minPingIntervalMs }),
   });
-  const http = config.listenHttpUrls.length === 0 ? clients : new GrpcServer(options);
+  const http = config.listenHttpUrls.length === 0 ? clients : new GrpcServer({ ...options, maxConnections });
   const monitoring = new GrpcServer({ ...options, maxBodyBytes: maxRequestBytes });
   const leases = new LeaseService(lessor, {
     clock: nodeClock,

@@ -90,7 +90,7 @@ function opened(context: TestContext): { readonly file: FileMap; readonly path: 
   const folder = mkdtempSync(join(tmpdir(), "faultline-cursor-"));
   const remove = removeOnExit(folder);
   const path = join(folder, "db");
-  const file = new FileMap(openDatabase(path, false), path, WINDOW_BYTES);
+  const file = new FileMap(openDatabase(path), path, WINDOW_BYTES);
   context.after(() => file.close().then(remove));
   return { file, path };
 }

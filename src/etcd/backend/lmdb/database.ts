@@ -79,11 +79,18 @@ const VALUES = {
  */
 export const PAGE_BYTES = 4096;
 
+interface DatabaseOptions {
+  readonly readOnly?: boolean;
+  /** The page size of a new file. */
+  readonly pageBytes?: number;
+  readonly skipsSync?: boolean;
+}
+
 /**
- * Opens a file in LMDB. It must be verified or absent, because LMDB crashes on a corrupt file. `pageBytes` applies only
- * to a new file. Throws `BackendError`.
+ * Opens a file in LMDB. It must be verified or absent, because LMDB crashes on a corrupt file. Throws `BackendError`.
  */
-export function openDatabase(path: string, readOnly: boolean, pageBytes: number = PAGE_BYTES): Database {
+export function openDatabase(path: string, options: DatabaseOptions = {}): Database {
+  const { readOnly = false, pageBytes = PAGE_BYTES, skipsSync = false } = options;
   try {
     return lmdb.open<Uint8Array, RecordKey>({
       path,
@@ -93,6 +100,7 @@ export function openDatabase(path: string, readOnly: boolean, pageBytes: number 
       encoder: VALUES,
       keyEncoder: KEYS,
       cache: false,
+      noSync: skipsSync,
       overlappingSync: false,
       separateFlushed: true,
     }) as Database;

@@ -18,6 +18,12 @@ import { BASE_KEY, MANIFEST_KEY } from "./layout.ts";
 import { readRecords } from "./pages.ts";
 import { type VerifiedFile, verifyTotals } from "./verify.ts";
 
+export interface WriteOptions {
+  readonly mutationPoints?: BackendMutationPoints | undefined;
+  /** Commits count as durable without a sync (--unsafe-no-fsync). */
+  readonly skipsSync?: boolean;
+}
+
 /**
  * Replaces a file with a verified copy that has pages of `pageBytes`, because LMDB cannot change the page size of a
  * file. A crash leaves one file or the other. Rejects with `BackendError` or the system's error, and then leaves the
@@ -26,7 +32,7 @@ import { type VerifiedFile, verifyTotals } from "./verify.ts";
 export async function changePageSize(path: string, file: VerifiedFile, pageBytes: number): Promise<VerifiedFile> {
   const copy = compactPathOf(path);
   try {
-    await copyRecords(path, file, openDatabase(copy, false, pageBytes));
+    await copyRecords(path, file, openDatabase(copy, { pageBytes }));
     // The copy's manifest is that of the verified records, so this also detects a record that was lost on the way.
     const { base, manifest } = await verifyTotals(copy);
     if (manifest !== "current" || base?.index !== file.base?.index) throw new BackendError(`${copy}: incomplete`);
@@ -67,9 +73,9 @@ async function copyRecords(path: string, { base, checksums }: VerifiedFile, targ
 export async function openToWrite(
   path: string,
   { base, checksums, manifest, pageBytes }: VerifiedFile,
-  mutationPoints: BackendMutationPoints = CORRECT_BACKEND,
+  { mutationPoints = CORRECT_BACKEND, skipsSync = false }: WriteOptions,
 ): Promise<Database> {
-  const database = openDatabase(path, false, pageBytes);
+  const database = openDatabase(path, { pageBytes, skipsSync });
   const stats = statsOf(database);
   const needsCommit = mutationPoints.needsFreeList(stats.freeLists) || (stats.freeLists > 0 && manifest !== "current");
   if (base === null || !needsCommit) return database;
