@@ -67,7 +67,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
         Object.entries(MEASURES).map(measureRow),
       ),
   },
-  "docs/guide/extending.md": {
+  "docs/reference/library.md": {
     "launch-faults": () => faultList(affectsLaunch),
   },
   "docs/reference/faults.md": {
