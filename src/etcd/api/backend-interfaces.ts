@@ -118,7 +118,7 @@ export interface WatchBackend {
   readonly streamCount: number;
   readonly watcherCount: number;
   /** Opens a watch stream. A response's fields and its encoded `pieces` each hold all of it. */
-  openStream(sink: { send(response: WatchResponse & Pieces): boolean }): WatchStreamBackend;
+  openStream(sink: { send(response: WatchResponse & Pieces): boolean; queuedBytes?(): number }): WatchStreamBackend;
 }
 
 export interface WatchStreamBackend {

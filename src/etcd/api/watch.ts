@@ -46,7 +46,10 @@ export class WatchApi {
         stream.abort(grpcErrorOf(error));
         return;
       }
-      watches = this.#member.watches.openStream({ send: (response) => stream.sendEncoded(response) });
+      watches = this.#member.watches.openStream({
+        send: (response) => stream.sendEncoded(response),
+        queuedBytes: () => stream.queuedBytes,
+      });
       const waiting = buffered;
       buffered = [];
       for (const request of waiting) this.#handle(stream, watches, request);

@@ -448,6 +448,7 @@ export class Member {
     this.#changes.expire(nowMs);
     this.#gate.expire(nowMs);
     this.#repropose();
+    this.watches.tick(this.#options.heartbeatMs);
     if (nowMs >= this.#nextProgressMs) {
       this.#nextProgressMs = nowMs + this.#watchProgressMs;
       this.watches.notifyProgress();

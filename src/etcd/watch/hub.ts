@@ -5,20 +5,23 @@
  *   hub.publish(changes, revision)  after each apply that made a revision, before the next apply
  *   hub.flush()                     sends the published revisions, batched into one response per watcher
  *   hub.work()                      one bounded slice of catch-up; returns true if more remains
+ *   hub.tick(elapsedMs)             once per heartbeat interval
  *   hub.notifyProgress()            once per progress interval
  *   hub.suspend(), hub.restored()   before and after a snapshot replaces the store
  *
  * A watcher is in one of four states:
  * - live (etcd's "synced"): it gets each revision as it is published.
- * - lagging ("unsynced"): it reads history, because it started in the past, was slow, or a snapshot skipped revisions.
- * - collecting: it waits for a large revision, which is read from history in slices. Then it is live or lagging.
- * - slow ("victim"): its stream is blocked. Once the stream drains, the watcher is lagging.
+ * - lagging ("unsynced"): it reads history, because it started in the past, had to wait, or a snapshot skipped
+ *   revisions.
+ * - collecting: it waits for a large revision, which is read from history in slices.
+ * - waiting ("victim"): its stream is blocked. Once the stream drains, the watcher is lagging.
  *
- * A watcher that is behind only because the hub sliced a large revision is shielded: no compaction cancels it, just as
- * none cancels a live one. History stays pinned until it is live again, or has become slow.
+ * A response that has been built is never discarded. If its stream is blocked, it is queued there, and its watcher
+ * waits. So nothing is read twice for one watcher, a stream's backlog is bounded by its watchers, and a slow client
+ * delays no other. A watcher that stops being live in these ways is shielded from compaction (`Shields`).
  *
- * So the hub queues no events, a slow client delays no other, and no event is lost. Lagging watchers that need the same
- * revisions read them together. A watcher gets all events of a revision in one response.
+ * Lagging watchers that need the same revisions read them together. A watcher gets all events of a revision in one
+ * response.
  */
 import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -31,7 +34,8 @@ import { History, type WatchedStore } from "./history.ts";
 import { LargeRevision } from "./large-revision.ts";
 import { LiveWatchers } from "./live.ts";
 import { RangeIndex } from "./range-index.ts";
-import { EncodedHeader, EventList, plainResponse, SharedChange } from "./responses.ts";
+import { EncodedHeader, EventList, type OutgoingResponse, plainResponse, SharedChange } from "./responses.ts";
+import { Shields } from "./shields.ts";
 import { type StreamOwner, type StreamWatcher, type WatchSink, WatchStream } from "./stream.ts";
 import { isCurrent, type WatcherState, wants } from "./watcher.ts";
 
@@ -51,8 +55,6 @@ function spanOf({ slice, scan }: Knobs): SpanLimit {
 
 /** Every Nth catch-up slice serves the watcher that has waited longest, instead of the one furthest behind. */
 const FAIR_EVERY = 4;
-/** A watcher that falls this many revisions behind loses its shield, so that it cannot hold up compaction for good. */
-const SHIELDED_LAG_MAX = 100_000;
 
 export class WatchHub {
   readonly #options: WatchHubOptions;
@@ -65,14 +67,13 @@ export class WatchHub {
   /** The lagging watchers, in order of how long they have waited. */
   readonly #queue = new Set<StreamWatcher>();
   /** The large revisions that are being delivered, in the order of their turns. A watcher waits for at most one. */
-  readonly #large: LargeRevision[] = [];
-  /** The collecting and lagging watchers that were live until a large revision, and have refused no event since. */
-  readonly #shielded = new Set<StreamWatcher>();
-  readonly #counts = { live: 0, lagging: 0, collecting: 0, slow: 0, gone: 0 };
+  readonly #large = new Map<Revision, LargeRevision>();
+  readonly #shields: Shields;
+  readonly #counts = { live: 0, lagging: 0, collecting: 0, waiting: 0, gone: 0 };
   /** The last published revision. Live watchers have everything up to it, except events that await `flush`. */
   #published: Revision;
-  /** The first revision that awaits `flush`, or null if there is none. */
-  #gatheredFrom: Revision | null = null;
+  /** Whether published revisions await `flush`. */
+  #hasGathered = false;
   #gatheredBytes = 0;
   #working = false;
   #suspended = false;
@@ -83,6 +84,7 @@ export class WatchHub {
     this.#knobs = options.knobs ?? KNOBS;
     this.#owner = this.#makeOwner();
     this.#history = new History(options.view, spanOf(this.#knobs));
+    this.#shields = new Shields(options.view, this.#history);
     this.#published = options.view.revision;
   }
 
@@ -96,7 +98,7 @@ export class WatchHub {
 
   /** Number of watchers that are not live. */
   get behindCount(): number {
-    return this.#counts.lagging + this.#counts.collecting + this.#counts.slow;
+    return this.#counts.lagging + this.#counts.collecting + this.#counts.waiting;
   }
 
   openStream(sink: WatchSink): WatchStream {
@@ -120,7 +122,7 @@ export class WatchHub {
     if (this.#gatheredBytes + bytes > this.#knobs.gatheredBytes) this.flush();
     this.#published = revision;
     if (this.#counts.live === 0) return;
-    this.#gatheredFrom ??= revision;
+    this.#hasGathered = true;
     this.#gatheredBytes += bytes;
     for (const event of events) this.#live.gather(new SharedChange(event.kv, () => event.previous));
   }
@@ -131,8 +133,7 @@ export class WatchHub {
     const watchers = this.#live.overlapping(keys, revision);
     if (watchers.length === 0) return;
     const wasIdle = !this.#hasWork();
-    if (this.#shielded.size === 0) this.#history.pin();
-    for (const watcher of watchers) this.#shielded.add(watcher);
+    for (const watcher of watchers) this.#shields.add(watcher);
     this.#collect(revision, watchers);
     if (wasIdle) this.#options.onWork();
   }
@@ -144,46 +145,38 @@ export class WatchHub {
       watcher.next = revision;
       this.#move(watcher, "collecting");
     }
-    const delivery = new LargeRevision({
-      revision,
-      reader: this.#history.view.readRevision(revision),
-      watchers,
-      slice: spanOf(this.#knobs),
-      fragmentBytes: this.#knobs.fragmentBytes,
-      header: () => new EncodedHeader(makeHeader(view.revision)),
-      finished: (watcher, isDelivered) => {
-        if (isDelivered) watcher.next = (revision + 1) as Revision;
-        else this.#shielded.delete(watcher);
-        // The next catch-up slice finds out whether a lagging watcher's stream is blocked.
-        this.#move(watcher, watcher.next > view.revision ? "live" : "lagging");
-      },
-    });
-    this.#large.push(delivery);
+    const delivery =
+      this.#large.get(revision) ??
+      new LargeRevision({
+        revision,
+        read: () => this.#history.view.readRevision(revision),
+        slice: spanOf(this.#knobs),
+        fragmentBytes: this.#knobs.fragmentBytes,
+        header: () => new EncodedHeader(makeHeader(view.revision)),
+        deliver: (watcher, responses) => this.#deliver(watcher, responses, (revision + 1) as Revision),
+      });
+    delivery.add(watchers);
+    this.#large.set(revision, delivery);
   }
 
   #hasWork(): boolean {
-    return this.#queue.size > 0 || this.#large.length > 0;
+    return this.#queue.size > 0 || this.#large.size > 0;
   }
 
   /** Sends the events published since the last flush. */
   flush(): void {
-    const from = this.#gatheredFrom;
-    if (from === null) return;
-    this.#gatheredFrom = null;
+    if (!this.#hasGathered) return;
+    this.#hasGathered = false;
     this.#gatheredBytes = 0;
     const groups = this.#live.take();
     if (groups.length === 0) return;
     const head = new EncodedHeader(this.#options.makeHeader(this.#published));
+    const next = (this.#published + 1) as Revision;
     for (const group of groups) {
       const list = group.pending as EventList;
       group.pending = null;
       // A send may close a stream, whose watchers are then removed from `group.watchers`, so this loop skips them.
-      for (const watcher of group.watchers) {
-        if (watcher.stream.blocked) {
-          if (watcher.next < from) watcher.next = from;
-          this.#move(watcher, "slow");
-        } else this.#send(watcher, head, list);
-      }
+      for (const watcher of group.watchers) this.#deliver(watcher, this.#responses(watcher, head, list), next);
     }
   }
 
@@ -192,29 +185,29 @@ export class WatchHub {
     if (this.#suspended) return false;
     this.flush();
     this.#working = true;
-    const delivery = this.#large.shift();
-    if (delivery?.step()) this.#large.push(delivery);
+    this.#stepLarge();
     const watcher = this.#pick();
     if (watcher !== null) this.#catchUp(watcher.next);
     this.#working = false;
     if (this.#queue.size === 0) this.#history.forget();
-    this.#advancePin();
+    this.#shields.releaseHistory();
     return this.#hasWork();
   }
 
-  /** Releases the compacted history that no shielded watcher needs any more. */
-  #advancePin(): void {
-    const { revision, compactedRevision } = this.#options.view;
-    if (this.#shielded.size === 0) this.#history.unpin();
-    if (this.#history.view.compactedRevision === compactedRevision) return;
-    for (const watcher of this.#shielded) {
-      // The previous values of the compacted revision's own events are compacted too.
-      if (watcher.next > compactedRevision) continue;
-      if (revision - watcher.next <= SHIELDED_LAG_MAX) return;
-      this.#shielded.delete(watcher);
-    }
-    if (this.#shielded.size === 0) this.#history.unpin();
-    else this.#history.pin();
+  /** Runs one slice of the large revision whose turn it is. */
+  #stepLarge(): void {
+    const [first] = this.#large;
+    if (first === undefined) return;
+    const [revision, delivery] = first;
+    this.#large.delete(revision);
+    if (delivery.step()) this.#large.set(revision, delivery);
+  }
+
+  /** Advances the hub's time. Pass the nominal interval, so that a pause of this process is not blamed on clients. */
+  tick(elapsedMs: number): void {
+    if (this.#suspended) return;
+    for (const stream of this.#streams) stream.tick(elapsedMs);
+    this.#shields.tick(elapsedMs);
   }
 
   /** Sends a progress notification to each watcher that requested them and has been idle since the last call. */
@@ -237,9 +230,10 @@ export class WatchHub {
   suspend(): void {
     this.flush();
     this.#suspended = true;
-    for (const delivery of this.#large.splice(0)) delivery.abandon();
-    this.#shielded.clear();
-    this.#history.unpin();
+    for (const delivery of this.#large.values())
+      for (const watcher of delivery.abandon()) this.#move(watcher, "lagging");
+    this.#large.clear();
+    this.#shields.clear();
   }
 
   /**
@@ -248,7 +242,7 @@ export class WatchHub {
    */
   restored(): void {
     const { view } = this.#options;
-    assert(this.#gatheredFrom === null, "published events are flushed before the store is replaced");
+    assert(!this.#hasGathered, "published events are flushed before the store is replaced");
     assert(view.revision >= this.#published, "a store is never replaced by an older one", {
       published: this.#published,
     });
@@ -268,19 +262,18 @@ export class WatchHub {
   }
 
   /**
-   * Picks the next watcher to catch up, after removing compacted and blocked ones from the queue. Usually that is the
-   * one furthest behind, so that scattered watchers converge, and sometimes the one that waited longest, to prevent
-   * starvation.
+   * Picks the next watcher to catch up, after removing blocked, up-to-date and compacted ones from the queue. Usually
+   * that is the one furthest behind, so that scattered watchers converge, and sometimes the one that waited longest, to
+   * prevent starvation.
    */
   #pick(): StreamWatcher | null {
-    const { compactedRevision } = this.#options.view;
+    const { revision, compactedRevision } = this.#options.view;
     let furthest: StreamWatcher | null = null;
     let first: StreamWatcher | null = null;
     for (const watcher of this.#queue) {
-      // A shielded watcher becomes slow only when it has events to send, like a live one.
-      const isExposed = !this.#shielded.has(watcher);
-      if (isExposed && watcher.stream.blocked) this.#move(watcher, "slow");
-      else if (isExposed && watcher.next < compactedRevision)
+      if (watcher.stream.blocked) this.#move(watcher, "waiting");
+      else if (watcher.next > revision) this.#move(watcher, "live");
+      else if (watcher.next < compactedRevision && !this.#shields.has(watcher))
         watcher.stream.cancelCompacted(watcher, compactedRevision);
       else {
         first ??= watcher;
@@ -298,8 +291,8 @@ export class WatchHub {
     const { deliveries, bytes } = this.#knobs.catchUp;
     const span = this.#history.read(from);
     if (span === null) {
-      const waiting = [...this.#queue].filter((watcher) => watcher.next === from);
-      this.#collect(from, waiting);
+      const watchers = [...this.#queue].filter((watcher) => watcher.next === from);
+      this.#collect(from, watchers);
       return;
     }
     const batch = new Batch();
@@ -320,34 +313,37 @@ export class WatchHub {
     for (const watcher of [...this.#queue]) {
       const list = take(watcher);
       if (watcher.state !== "lagging" || watcher.next < from || watcher.next >= next) continue;
-      if (list !== null) {
-        if (watcher.stream.blocked) {
-          this.#move(watcher, "slow");
-          continue;
-        }
-        this.#send(watcher, head, list);
-        if (watcher.state !== "lagging") continue;
-      }
-      watcher.next = next;
-      if (next > view.revision) this.#move(watcher, "live");
-      else {
-        this.#queue.delete(watcher);
-        this.#queue.add(watcher);
-      }
+      this.#deliver(watcher, list === null ? [] : this.#responses(watcher, head, list), next);
+      if (this.#queue.delete(watcher)) this.#queue.add(watcher);
     }
   }
 
-  #send(watcher: StreamWatcher, head: EncodedHeader, list: EventList): void {
-    watcher.quiet = false;
-    const { stream, id } = watcher;
-    if (!watcher.fragment) stream.send(list.response(head, id));
-    else for (const part of list.fragments(head, id, this.#knobs.fragmentBytes)) stream.send(part);
+  #responses({ id, fragment }: StreamWatcher, head: EncodedHeader, list: EventList): readonly OutgoingResponse[] {
+    return fragment ? list.fragments(head, id, this.#knobs.fragmentBytes) : [list.response(head, id)];
+  }
+
+  /** Sends a watcher the responses with all its events below the revision `next`, and decides its new state. */
+  #deliver(watcher: StreamWatcher, responses: readonly OutgoingResponse[], next: Revision): void {
+    const { stream } = watcher;
+    const mustWait = stream.blocked && responses.length > 0;
+    for (const response of responses) {
+      watcher.quiet = false;
+      stream.send(response);
+    }
+    // A sink may close its stream from inside `send`.
+    if (watcher.state === "gone") return;
+    watcher.next = next;
+    if (mustWait) {
+      if (watcher.state === "live") this.#shields.add(watcher);
+      this.#move(watcher, "waiting");
+    } else if (watcher.state !== "live") this.#move(watcher, next > this.#options.view.revision ? "live" : "lagging");
   }
 
   #move(watcher: StreamWatcher, to: WatcherState): void {
+    if (watcher.state === to) return;
     this.#leave(watcher);
     watcher.state = to;
-    if (to !== "collecting" && to !== "lagging") this.#shielded.delete(watcher);
+    if (to === "live" || to === "gone") this.#shields.remove(watcher);
     this.#enter(watcher);
   }
 
@@ -365,7 +361,7 @@ export class WatchHub {
     if (watcher.state !== "lagging") return;
     this.#lagging.add(watcher.range, watcher);
     this.#queue.add(watcher);
-    const wasIdle = this.#queue.size === 1 && this.#large.length === 0;
+    const wasIdle = this.#queue.size === 1 && this.#large.size === 0;
     if (wasIdle && !this.#working && !this.#suspended) this.#options.onWork();
   }
 
@@ -380,7 +376,7 @@ export class WatchHub {
       added: (watcher) => this.#enter(watcher),
       removed: (watcher) => this.#move(watcher, "gone"),
       unblocked: (watchers) => {
-        for (const watcher of watchers) if (watcher.state === "slow") this.#move(watcher, "lagging");
+        for (const watcher of watchers) if (watcher.state === "waiting") this.#move(watcher, "lagging");
       },
       closed: (stream) => {
         this.#streams.delete(stream);

@@ -2,28 +2,34 @@
  * Delivers a revision that is too large for one event loop turn. Its changes are read from history in slices, and
  * encoded once per group of watchers with the same filter. Each watcher still gets them in one response, or in
  * fragments if it allows them.
+ *
+ * Watchers that arrive during a pass over the revision share the next pass, instead of starting one each.
  */
 import type { Revision } from "../../base/ids.ts";
 import { keyName } from "../mvcc/key.ts";
 import type { ReadLimit, RevisionReader } from "../mvcc/view.ts";
 import { groupName } from "./live.ts";
 import { RangeIndex } from "./range-index.ts";
-import { type EncodedHeader, joined, piecedResponse, SharedChange } from "./responses.ts";
+import { type EncodedHeader, joined, type OutgoingResponse, piecedResponse, SharedChange } from "./responses.ts";
 import type { StreamWatcher } from "./stream.ts";
 import { type WatchFilter, wants } from "./watcher.ts";
 
 export interface DeliveryOptions {
   readonly revision: Revision;
-  /** The delivery closes it. */
-  readonly reader: RevisionReader;
-  /** The watchers, all in the state "collecting". One that leaves this state is skipped. */
-  readonly watchers: readonly StreamWatcher[];
+  /** Opens the revision for one pass. The delivery closes the reader. */
+  readonly read: () => RevisionReader;
   /** Limits one slice: the changes that it reads or the watchers that it sends to, and their bytes. */
   readonly slice: ReadLimit;
   readonly fragmentBytes: number;
   readonly header: () => EncodedHeader;
-  /** Called for each watcher that has the revision now, or that could not take it because its stream is blocked. */
-  readonly finished: (watcher: StreamWatcher, isDelivered: boolean) => void;
+  /** Called once for each watcher. It has no responses if no event passed its filter. */
+  readonly deliver: (watcher: StreamWatcher, responses: readonly OutgoingResponse[]) => void;
+}
+
+/** One reading of the revision. */
+interface Pass {
+  readonly reader: RevisionReader;
+  readonly watchers: StreamWatcher[];
 }
 
 /** The encoded events for one filter. */
@@ -63,10 +69,19 @@ class Group {
 
 export class LargeRevision {
   readonly #options: DeliveryOptions;
-  readonly #slices: Generator<void, void> = this.#deliver();
+  readonly #slices: Generator<void, void> = this.#run();
+  #current: Pass | null = null;
+  #next: Pass | null = null;
 
   constructor(options: DeliveryOptions) {
     this.#options = options;
+  }
+
+  /** Adds watchers in the state "collecting". One that leaves this state is skipped. */
+  add(watchers: readonly StreamWatcher[]): void {
+    // The reader is opened now, because it pins the revision against compaction.
+    this.#next ??= { reader: this.#options.read(), watchers: [] };
+    for (const watcher of watchers) this.#next.watchers.push(watcher);
   }
 
   /** Runs one slice. Returns true if more remain. */
@@ -74,20 +89,29 @@ export class LargeRevision {
     return this.#slices.next().done !== true;
   }
 
-  /** Gives up before the store is replaced. The watchers that still lack the revision finish without it. */
-  abandon(): void {
-    const { reader, watchers, finished } = this.#options;
-    // Only the rest of the list still belongs to this delivery: an earlier watcher may be collecting a later revision.
-    for (const watcher of watchers) if (this.#isWaiting(watcher)) finished(watcher, false);
-    reader.close();
+  /** Gives up before the store is replaced. Returns the watchers that still lack the revision. */
+  abandon(): readonly StreamWatcher[] {
+    const passes = [this.#current, this.#next].filter((pass) => pass !== null);
+    for (const { reader } of passes) reader.close();
+    return passes.flatMap(({ watchers }) => watchers.filter((watcher) => this.#isCollecting(watcher)));
   }
 
-  #isWaiting(watcher: StreamWatcher): boolean {
+  /** The state alone does not tell: a watcher that has this revision may be collecting a later one. */
+  #isCollecting(watcher: StreamWatcher): boolean {
     return watcher.state === "collecting" && watcher.next === this.#options.revision;
   }
 
-  *#deliver(): Generator<void, void> {
-    const { revision, reader, watchers, slice, fragmentBytes } = this.#options;
+  *#run(): Generator<void, void> {
+    while (this.#next !== null) {
+      this.#current = this.#next;
+      this.#next = null;
+      yield* this.#deliver(this.#current);
+    }
+  }
+
+  *#deliver(pass: Pass): Generator<void, void> {
+    const { reader, watchers } = pass;
+    const { revision, slice, fragmentBytes, deliver } = this.#options;
     const groups = new Map<string, Group>();
     const index = new RangeIndex<Group>();
     for (const watcher of watchers) {
@@ -100,7 +124,7 @@ export class LargeRevision {
       }
       group.watchers.push(watcher);
     }
-    yield* this.#collect(index);
+    yield* this.#collect(pass, index);
     reader.close();
     let [sent, bytes] = [0, 0];
     for (const group of groups.values()) {
@@ -109,16 +133,16 @@ export class LargeRevision {
           yield;
           [sent, bytes] = [0, 0];
         }
-        if (!this.#isWaiting(watcher)) continue;
-        this.#send(watcher, group);
+        if (!this.#isCollecting(watcher)) continue;
+        deliver(watcher, this.#responses(watcher, group));
         sent++;
         bytes += group.bytes;
       }
     }
   }
 
-  *#collect(index: RangeIndex<Group>): Generator<void, void> {
-    const { reader, watchers, slice } = this.#options;
+  *#collect({ reader, watchers }: Pass, index: RangeIndex<Group>): Generator<void, void> {
+    const { slice } = this.#options;
     const touched = new Set<Group>();
     let bytes = 0;
     const endSlice = (): void => {
@@ -126,7 +150,7 @@ export class LargeRevision {
       touched.clear();
       bytes = 0;
     };
-    while (watchers.some((watcher) => this.#isWaiting(watcher))) {
+    while (watchers.some((watcher) => this.#isCollecting(watcher))) {
       const changes = reader.next(slice);
       if (changes === null) return;
       for (const kv of changes) {
@@ -144,18 +168,10 @@ export class LargeRevision {
     }
   }
 
-  #send(watcher: StreamWatcher, { fragments }: Group): void {
-    const { header, finished } = this.#options;
-    const { stream, id } = watcher;
-    const isDelivered = fragments.length === 0 || !stream.blocked;
-    if (fragments.length > 0 && isDelivered) {
-      watcher.quiet = false;
-      const head = header();
-      const responses = watcher.fragment ? fragments : [fragments.flat()];
-      for (const [i, pieces] of responses.entries())
-        stream.send(piecedResponse(head, id, i < responses.length - 1, pieces));
-    }
-    // A sink may close its stream from inside `send`.
-    if (this.#isWaiting(watcher)) finished(watcher, isDelivered);
+  #responses({ id, fragment }: StreamWatcher, { fragments }: Group): readonly OutgoingResponse[] {
+    if (fragments.length === 0) return [];
+    const head = this.#options.header();
+    const responses = fragment ? fragments : [fragments.flat()];
+    return responses.map((pieces, i) => piecedResponse(head, id, i < responses.length - 1, pieces));
   }
 }

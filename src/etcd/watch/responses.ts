@@ -42,7 +42,7 @@ export function plainResponse(
   return { ...response, pieces: [encoded], length: encoded.length, done: null };
 }
 
-/** Builds a response from parts that each hold whole encoded events. `events` decodes them on every access. */
+/** Builds a response from parts that each hold whole encoded events. */
 export function piecedResponse(
   head: EncodedHeader,
   watchId: WatchId,
@@ -50,13 +50,25 @@ export function piecedResponse(
   parts: readonly Uint8Array[],
 ): OutgoingResponse {
   const pieces = [watchId.encoded, fragment ? joined([head.encoded, FRAGMENT]) : head.encoded, ...parts];
+  return encodedResponse({ header: head.header, watchId: watchId.value, fragment }, pieces);
+}
+
+/** Returns a response that keeps only its own bytes in memory. An `EventList` keeps all events of its batch. */
+export function selfContained(response: OutgoingResponse): OutgoingResponse {
+  if (!(response instanceof EventResponse)) return response;
+  const { header, watchId, fragment, pieces } = response;
+  return encodedResponse({ header, watchId, fragment }, pieces);
+}
+
+/** Builds a response from pieces that each hold whole fields. `events` decodes them on every access. */
+function encodedResponse(fields: Partial<WatchResponse>, pieces: readonly Uint8Array[]): OutgoingResponse {
   return {
-    ...WatchResponse.create({ header: head.header, watchId: watchId.value, fragment }),
+    ...WatchResponse.create(fields),
     pieces,
     length: pieces.reduce((sum, { length }) => sum + length, 0),
     done: null,
     get events() {
-      return parts.flatMap((part) => WatchResponse.decode(part).events);
+      return pieces.flatMap((piece) => WatchResponse.decode(piece).events);
     },
   };
 }

@@ -1,14 +1,13 @@
 /**
- * One client's watch stream: its watchers by id, and its backpressure state. A blocked stream takes no more events.
- * Its watchers become slow, and read the missed events from history once it has drained. Only the remaining fragments
- * of one response, and the responses to requests that follow them, wait here.
+ * One client's watch stream: its watchers by id, and its backpressure state. While the sink is full, responses wait
+ * here in order, and the sink pulls them as it drains. The hub builds no more for a watcher whose response waits.
  */
 import type { Revision } from "../../base/ids.ts";
 import { Queue } from "../../base/queue.ts";
 import type { ResponseHeader, WatchCreateRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { WATCH_CANCEL_REASONS } from "../errors.ts";
 import { isEmptyRange } from "../mvcc/key.ts";
-import { type EventList, type OutgoingResponse, plainResponse } from "./responses.ts";
+import { type EventList, type OutgoingResponse, plainResponse, selfContained } from "./responses.ts";
 import { isCurrent, makeWatcher, type Watcher, type WatchFilter, watchRange } from "./watcher.ts";
 
 /** The destination of a stream's responses, usually a gRPC stream. */
@@ -18,6 +17,8 @@ export interface WatchSink {
    * empty.
    */
   send(response: OutgoingResponse): boolean;
+  /** The size of the queue. It shows that a client is reading a large response, long before `drained` does. */
+  queuedBytes?(): number;
 }
 
 /** The hub's operations that a stream uses. */
@@ -57,6 +58,9 @@ export class WatchStream {
   #nextId = 0n;
   #blocked = false;
   #closed = false;
+  #stalledMs = 0;
+  /** The size of the sink's queue at the last tick. */
+  #queuedBytes = 0;
 
   constructor(owner: StreamOwner, sink: WatchSink) {
     this.#owner = owner;
@@ -72,6 +76,18 @@ export class WatchStream {
    */
   get blocked(): boolean {
     return this.#blocked;
+  }
+
+  /** How long the stream has been blocked without its client reading anything. */
+  get stalledMs(): number {
+    return this.#stalledMs;
+  }
+
+  tick(elapsedMs: number): void {
+    if (!this.#blocked) return;
+    const queuedBytes = this.#sink.queuedBytes?.() ?? 0;
+    this.#stalledMs = queuedBytes < this.#queuedBytes ? 0 : this.#stalledMs + elapsedMs;
+    this.#queuedBytes = queuedBytes;
   }
 
   create(request: WatchCreateRequest): void {
@@ -124,13 +140,14 @@ export class WatchStream {
   send(message: OutgoingResponse): void {
     // A sink may close the stream from inside `send`.
     if (this.#closed) return;
-    if (this.#blocked && (message.fragment || this.#unsent.length > 0)) this.#unsent.push(message);
+    if (this.#blocked) this.#unsent.push(selfContained(message));
     else if (!this.#sink.send(message)) this.#blocked = true;
   }
 
   /** Call this when the sink's queue has emptied. */
   drained(): void {
     if (this.#closed) return;
+    this.#stalledMs = 0;
     for (let next = this.#unsent.shift(); next !== undefined; next = this.#unsent.shift())
       if (!this.#sink.send(next)) return;
     this.#blocked = false;

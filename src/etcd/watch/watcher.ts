@@ -10,10 +10,10 @@ import { type EventList, WatchId } from "./responses.ts";
  * - live: has everything up to the current revision, or starts later, and gets each revision as it is published.
  * - lagging: reads history from `next` on.
  * - collecting: waits for the large revision `next`, which is being read in slices.
- * - slow: is behind, but its stream is blocked.
+ * - waiting: gets nothing more until its blocked stream has drained.
  * - gone: was cancelled.
  */
-export type WatcherState = "live" | "lagging" | "collecting" | "slow" | "gone";
+export type WatcherState = "live" | "lagging" | "collecting" | "waiting" | "gone";
 
 /** Selects the events that a watcher or a group of watchers receives. */
 export interface WatchFilter {

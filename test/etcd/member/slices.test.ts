@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { ETCD_ERRORS, isEtcdError } from "../../../src/etcd/errors.ts";
 import { KNOBS } from "../../../src/etcd/knobs.ts";
 import type { PendingResult } from "../../../src/etcd/service/kv.ts";
+import { SLOW_AFTER_MS } from "../../../src/etcd/watch/shields.ts";
 import {
   DeleteRangeRequest,
   PutRequest,
@@ -234,22 +235,23 @@ test("no compaction cancels a watcher that was up to date until a large revision
   assert.deepEqual([leader.member.watches.behindCount, leader.log.buffer.range("key", {}).length], [0, 2]);
 });
 
-test("a client that stops reading during a large revision does not hold up a compaction", async () => {
+test("a client that stops reading during a large revision holds up a compaction only until it is slow", async () => {
   const { cluster, leader } = await filled(1);
   const compactedAt: number[] = [];
   const stream = leader.member.watches.openStream({
-    send({ canceled, compactRevision }) {
+    send({ created, canceled, compactRevision }) {
       if (canceled) compactedAt.push(compactRevision);
-      return false;
+      return !created;
     },
   });
   stream.create(WatchCreateRequest.create(EVERYTHING));
   await beginDelete(cluster, leader);
-  track(leader.requests.put(PutRequest.create({ key: bytes("z") })));
-  track(leader.requests.compact({ revision: 4, physical: false }));
+  for (let i = 0; i < 2; i++) track(leader.requests.put(PutRequest.create({ key: bytes("z") })));
+  track(leader.requests.compact({ revision: 5, physical: false }));
   await cluster.settle();
+  await cluster.advance(SLOW_AFTER_MS);
   assert.equal(leader.log.buffer.range("key", {}).length, 1);
   stream.drained();
   await cluster.settle();
-  assert.deepEqual(compactedAt, [4]);
+  assert.deepEqual(compactedAt, [5]);
 });

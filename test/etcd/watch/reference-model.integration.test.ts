@@ -9,6 +9,7 @@ import { KNOBS } from "../../../src/etcd/knobs.ts";
 import type { StoredKeyValue, StoreEvent } from "../../../src/etcd/model.ts";
 import { contains, keyName } from "../../../src/etcd/mvcc/key.ts";
 import { WatchHub } from "../../../src/etcd/watch/hub.ts";
+import { COMPACTION_DELAY_MAX_MS, SLOW_AFTER_MS } from "../../../src/etcd/watch/shields.ts";
 import type { WatchStream } from "../../../src/etcd/watch/stream.ts";
 import { watchRange } from "../../../src/etcd/watch/watcher.ts";
 import { FilterType, WatchCreateRequest, WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
@@ -47,6 +48,7 @@ const step = fc.oneof(
   { weight: 3, arbitrary: fc.constant({ work: true }) },
   { weight: 2, arbitrary: fc.record({ progress: nat(STREAMS - 1) }) },
   { weight: 1, arbitrary: fc.constant({ notify: true }) },
+  { weight: 1, arbitrary: fc.record({ tickMs: fc.constantFrom(100, SLOW_AFTER_MS) }) },
   // `compact` is the number of revisions that the compaction keeps.
   { weight: 1, arbitrary: fc.record({ compact: nat(8) }) },
   { weight: 2, arbitrary: fc.record({ away: fc.constantFrom("gone", "held", "back") }) },
@@ -91,6 +93,7 @@ class World {
   readonly watchers: ModelWatcher[] = [];
   working = false;
   isAway = false;
+  #nowMs = 0;
   readonly #hasLargeRevisions: boolean;
 
   /** With `hasLargeRevisions`, the events of a revision with several changes are not held. */
@@ -103,9 +106,7 @@ class World {
     channel.stream = this.hub.openStream({
       send: (response) => {
         const received = WatchResponse.decode(Buffer.concat(response.pieces));
-        // The last fragment of a revision may exceed the stream's capacity.
-        const isRest = channel.received.at(-1)?.fragment === true && !received.fragment;
-        assert.ok(channel.capacity > 0 || isRest || received.events.length === 0, "no events for a full stream");
+        assert.ok(channel.capacity > 0, "nothing is sent to a full stream");
         channel.received.push(received);
         channel.capacity--;
         return channel.capacity > 0;
@@ -123,11 +124,17 @@ class World {
     else if ("work" in each) this.work();
     else if ("progress" in each) this.channels[each.progress]?.stream.progress();
     else if ("compact" in each) this.past.compact(each.compact);
+    else if ("tickMs" in each) this.#tick(each.tickMs);
     else if ("notify" in each) this.hub.notifyProgress();
     else if (each.away === "gone") this.isAway = true;
     else if (each.away === "held") this.#hold();
     else this.restore();
     this.#observe();
+  }
+
+  #tick(elapsedMs: number): void {
+    this.#nowMs += elapsedMs;
+    this.hub.tick(elapsedMs);
   }
 
   #commit(change: () => unknown, flush: boolean): void {
@@ -211,7 +218,7 @@ class World {
   #observe(): void {
     for (const channel of this.channels) {
       for (const one of this.#openOf(channel)) {
-        if (channel.stream.blocked) one.alwaysLive = false;
+        if (channel.stream.stalledMs >= SLOW_AFTER_MS || this.#nowMs >= COMPACTION_DELAY_MAX_MS) one.alwaysLive = false;
         const end = channel.received.find((each, i) => i >= one.since && each.watchId === one.id && each.canceled);
         if (end === undefined) continue;
         assert.ok(!one.alwaysLive, "an up-to-date watcher is never cancelled");

@@ -13,6 +13,7 @@ import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { V2Store } from "../../../src/etcd/v2/store.ts";
 import type { WatchedStore } from "../../../src/etcd/watch/history.ts";
 import { WatchHub } from "../../../src/etcd/watch/hub.ts";
+import { SLOW_AFTER_MS } from "../../../src/etcd/watch/shields.ts";
 import {
   CompactionRequest,
   InternalRaftRequest,
@@ -178,6 +179,7 @@ test("17529: a slow watch that compaction overtakes is cancelled, without skippi
     hub.publish(disk.store.commit(), disk.store.revision);
     hub.flush();
     hub.work();
+    hub.tick(SLOW_AFTER_MS);
     if (i % 4 === 3) setCapacity(3);
     if (i % 10 === 9) disk.compact(disk.store.revision - 5);
     while (disk.store.compactStep()) {}
