@@ -58,7 +58,9 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
         ["cause", "meaning", "what to do"],
         Object.entries(DOUBTS).map(([cause, { meaning, advice }]) => [`\`${cause}\``, meaning, advice]),
       ),
-    waivers: waiverTables,
+  },
+  "docs/reference/waivers.md": {
+    waivers: waiverSections,
   },
   "docs/guide/ci.md": {
     measures: () =>
@@ -133,11 +135,11 @@ function takesApp({ name }: FaultKind): boolean {
   return settings.properties?.["app"] !== undefined;
 }
 
-function waiverTables(): string {
+function waiverSections(): string {
   return Object.entries(WAIVER_SCOPES)
     .map(([scope, title]) => {
-      const rows = Object.entries(WAIVERS).filter(([, waiver]) => waiver.scope === scope);
-      return `### ${title}\n\n${markdownTable(["waiver", "covers", "result", "needs", "limit"], rows.map(waiverRow))}`;
+      const waivers = Object.entries(WAIVERS).filter(([, waiver]) => waiver.scope === scope);
+      return [`## ${title}`, ...waivers.map(waiverSection)].join("\n\n");
     })
     .join("\n\n");
 }
@@ -189,9 +191,16 @@ function measureRow([name, { subjects, byPlace, definition, only, aggregation, b
   ];
 }
 
-function waiverRow([name, { covers, becomes, needs, limit }]: [string, Waiver]): string[] {
+function waiverSection([name, { covers, becomes, needs, limit }]: [string, Waiver]): string {
   const result = becomes === "known" || becomes === "warning" ? becomes : `INCONCLUSIVE (\`${becomes}\`)`;
-  return [`\`${name}\``, covers.map((covered) => `\`${covered}\``).join(", "), result, needs, limit];
+  return [
+    `### ${name}`,
+    "",
+    `- **Condition:** ${needs}`,
+    `- **Covers:** ${covers.map((covered) => `\`${covered}\``).join(", ")}`,
+    `- **Result:** ${result}`,
+    `- **Limit:** ${limit}`,
+  ].join("\n");
 }
 
 /** A section for each kind. A setting that an earlier kind has too is a link to that kind. */
@@ -221,9 +230,10 @@ function nonNull(schema: Schema | undefined): Schema {
 }
 
 function valuesOf(schema: Schema): string {
-  const { type, title } = nonNull(schema);
+  const { type, title, items } = nonNull(schema);
   const words = wordsOf(schema);
   if (title !== undefined) return title;
+  if (items !== undefined && words.length === 0) return `a list of ${valuesOf(items)}`;
   if (words.length > 0)
     return words
       .map((word) => `\`${word}\``)
@@ -239,7 +249,8 @@ function wordsOf({ enum: words = [], anyOf = [], deprecated }: Schema): readonly
 
 function defaultOf({ default: value }: Schema, isRequired: boolean): string {
   if (isRequired) return "required";
-  if (typeof value === "object" && value !== null && !Array.isArray(value)) return "";
+  if (Array.isArray(value)) return `default: \`[${value.join(", ")}]\``;
+  if (typeof value === "object" && value !== null) return "";
   return value === undefined || value === null ? "" : `default: \`${value}\``;
 }
 

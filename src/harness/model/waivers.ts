@@ -13,7 +13,7 @@ import type { Evidence, FailureKind, WaiverName } from "./outcome.ts";
 type Waivable = FailureKind | Exclude<DoubtCause, "check-threw" | "harness-failed" | "unrecorded">;
 
 export interface Waiver {
-  /** Where it applies. The guide has a table for each scope. */
+  /** Where it applies. The reference has a section for each scope. */
   readonly scope: "run" | "known" | "series" | "conformance" | "metrics";
   /** The kinds of failure and the causes of doubt that it can lower. */
   readonly covers: readonly Waivable[];
@@ -69,14 +69,16 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "run",
     covers: ["violation"],
     becomes: "warning",
-    needs: "The target declares the deviation. Its rule is then not checked, so it counts once in every run.",
+    needs:
+      "The target declares the deviation. Its rule is then not checked, so the waiver is counted once in every run.",
     limit: "Every other rule still applies.",
   },
   "failed-store": {
     scope: "run",
     covers: ["violation"],
     becomes: "store-failed",
-    needs: "The store had a violation, a crash or a liveness failure in the same run.",
+    needs:
+      "An application broke its rules, but the store had a violation, a crash or a liveness failure in the same run, which may be the cause.",
     limit: "It applies only to the checks of an application.",
   },
   "step-down": {
@@ -84,23 +86,23 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["violation"],
     becomes: "warning",
     needs:
-      "An instance acted as the holder beside its successor, or with an outdated token, after a fault on it or the store, or after losing its lease or key. `leads.stepDown` needs no such reason.",
-    limit: `It must step down within ${STEP_DOWN_MS / 1000} s, within one TTL of a revocation, or within \`leads.stepDown\` if the plan sets that.`,
+      "An application's instance went on acting as the holder beside its successor, or with an outdated token, and may not have known: it had lost its lease or key, or a fault had affected it or the store. A plan that sets `leads.stepDown` allows this without such a reason.",
+    limit: `The instance must step down within ${STEP_DOWN_MS / 1000} s, within one TTL of a revocation, or within \`leads.stepDown\` if the plan sets that.`,
   },
   "stalled-host": {
     scope: "run",
     covers: ["liveness"],
     becomes: "host-stall",
     needs: "A stall of the host was measured, which neither the store's own work nor the plan caused.",
-    limit: `It lasts for the recovery time after a freeze or a stop, and otherwise for at most ${WAIVER_LIMITS.stallBacklogFactor} times the stall's length. Refusals still fail, and on a host that is only slow, so does a shape that fails ${WAIVER_LIMITS.hangingShare * 100} % of its requests while another is served.`,
+    limit: `After a freeze or a stop, the waiver lasts for the recovery time. After any other stall, it lasts for at most ${WAIVER_LIMITS.stallBacklogFactor} times the stall's length. Errors that no delay can cause still fail the run. On a host that is only slow, so does a shape of request that fails ${WAIVER_LIMITS.hangingShare * 100} % of its requests while another is served.`,
   },
   "planned-errors": {
     scope: "run",
     covers: ["liveness"],
     becomes: "warning",
-    needs: "The plan sets a quota, has a threshold on `errors`, or seeks the capacity of a store that still responds.",
+    needs: "The plan sets a quota, has a threshold on `errors`, or deliberately overloads a store that still responds.",
     limit:
-      "Other errors than those of a full or overloaded store still fail, beyond what the threshold allows. A store that is measured to be far below its quota is not full.",
+      "It covers the errors of a full or overloaded store, and other errors only as far as the threshold allows. A store that is measured to be far below its quota is not full.",
   },
   "damaged-member": {
     scope: "run",
@@ -115,7 +117,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     becomes: "host-stall",
     needs: "A stall of the host was measured, and the threshold is on `degradation` or `elections-without-fault`.",
     limit:
-      "Elections outside the stall and its recovery time still count, and so does degradation that outlasts them. A missing measurement needs a stall that took up the time before the first fault, or after the load.",
+      "Elections outside the stall and its recovery time still count, and so does degradation that outlasts them. If degradation could not be measured, the stall must have taken up one of the two periods that it compares: before the first fault, or after the load.",
   },
   "unsettled-cluster": {
     scope: "run",
@@ -147,7 +149,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     becomes: "warning",
     needs: "A member crashed, and so could be neither faulted nor checked.",
     limit:
-      "Every crash of the run must be listed under `known`. A fault that was unverified before the first crash still counts, and so do a load that had ended by then with nothing to check, and missing data if another member did not respond despite a quorum.",
+      "Every crash of the run must be listed under `known`. A doubt that the crash cannot explain still counts: a fault that was unverified before the first crash, a load that had ended by then with nothing to check, or data missing from another member although the cluster had a quorum.",
   },
 
   "unlucky-seeds": {
@@ -155,7 +157,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: TOO_LITTLE_PROVEN,
     becomes: "warning",
     needs:
-      "The same plan was conclusive with other seeds, under a suite's `search`, in `fixed`, or for a threshold of `compare`. These choose how often they run, whereas `--repeat` and `--vary` must deliver every run that was asked for.",
+      "The same plan was conclusive with other seeds. This applies to a suite's `search`, to `fixed`, and to the thresholds of `compare`. These choose how often they run, whereas `--repeat` and `--vary` must deliver every run that was asked for.",
     limit: `At most 1 run in ${WAIVER_LIMITS.inconclusiveRuns["unlucky-seeds"].oneIn} is inconclusive.`,
   },
   "generated-plans": {
@@ -171,14 +173,15 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["fault-unverified", "nothing-to-check"],
     becomes: "warning",
     needs: "The store served a hunt's random plan, whose faults overlap and whose load may not exercise every check.",
-    limit: `At most ${WAIVER_LIMITS.partialShare * 100} % of the run's faults are unverified, and no check is idle in more than that share of its runs.`,
+    limit: `At most ${WAIVER_LIMITS.partialShare * 100} % of the run's faults may be unverified. Each check may have had nothing to examine in at most that share of its runs.`,
   },
   "failed-control": {
     scope: "series",
     covers: ["violation"],
     becomes: "missing-data",
-    needs: "`verify` failed on a plan that `hunt` or `shrink` generated, and did not pass on that plan without faults.",
-    limit: "It covers only `verify`, and not if the original plan fails `verify` without faults too.",
+    needs:
+      "An application's `verify` command failed on a plan that `hunt` or `shrink` generated. It did not pass on that plan without faults either, so the plan may be to blame.",
+    limit: "It covers only `verify`. If the original plan also fails `verify` without faults, the failure counts.",
   },
   "ended-early": {
     scope: "series",
@@ -191,8 +194,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "series",
     covers: ["threshold"],
     becomes: "warning",
-    needs: `A suite ran the plan ${WAIVER_LIMITS.measurements} times. A search repeats the seed, which decides its faults.`,
-    limit: "Most of those runs did not miss the threshold.",
+    needs: `A run of a suite missed a threshold, so the suite ran the plan ${WAIVER_LIMITS.measurements} times in all. A search repeats the same seed, so that the faults are the same.`,
+    limit: "If most of those runs miss the threshold, the suite fails.",
   },
   "replaced-runs": {
     scope: "series",
@@ -205,7 +208,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "series",
     covers: [...TOO_LITTLE_PROVEN, ...OVERLOADED],
     becomes: "warning",
-    needs: "The run only served `bench capacity` or `compare` to find a rate, which takes overloading the store.",
+    needs:
+      "`bench capacity` or `compare` used the run only to find the store's highest rate, for which it has to overload the store.",
     limit: "The checks must pass at the capacity and just beyond it. In `compare`, some request must succeed.",
   },
   "retried-run": {
@@ -213,14 +217,15 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["host-stall", "generator-behind", "too-few-samples"],
     becomes: "warning",
     needs: "A run of a suite had a `host-stall` doubt, and the suite has run the plan again.",
-    limit: `At most ${WAIVER_LIMITS.retries} retries within the budget, and none after a failure or any other doubt. The last attempt counts in full.`,
+    limit: `A suite retries a run at most ${WAIVER_LIMITS.retries} times, within its budget, and never after a failure or any other doubt. The last attempt counts in full.`,
   },
 
   "exempt-row": {
     scope: "conformance",
     covers: ["violation", "threshold"],
     becomes: "known",
-    needs: "A row of `conformance` meets a bug of that etcd release, a declared deviation, or a later release's call.",
+    needs:
+      "A row of `conformance` fails because of a known bug of that etcd release or a declared deviation, or tests a call that only a later release has.",
     limit: "A wrong response must have the symptom of that bug or deviation.",
   },
   "outside-profile": {
@@ -236,7 +241,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["regression", "too-few-samples"],
     becomes: "warning",
     needs:
-      "A suite lacks `regressions: fail`, a default limit of `compare` is optional, or `--vary` only shows the metric.",
+      "The metric is not a gate: its suite lacks `regressions: fail`, it has one of the optional default limits of `compare`, or `--vary` only shows it.",
     limit:
       "Thresholds, `--limit` and regressions that `compare` proves still count. `--vary` must measure some metric.",
   },
@@ -245,8 +250,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["regression"],
     becomes: "not-comparable",
     needs:
-      "The host's probes slowed along with the metric, or the plan, the host or the measure changed while the regression was open.",
-    limit: "It is reported until the metric recovers or the regression is accepted.",
+      "The store may not be the cause of a suite's regression. Either the host was measured to slow down along with the metric, or the plan, the host or the measure changed before the regression was resolved.",
+    limit: "The regression is reported until the metric recovers or you accept it.",
   },
   "noisy-node": {
     scope: "metrics",
