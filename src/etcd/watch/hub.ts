@@ -367,9 +367,11 @@ export class WatchHub {
 
   #makeOwner(): StreamOwner {
     const { view, makeHeader } = this.#options;
+    // The store reaches a snapshot's revision before `restored`, when live watchers still lack its events.
+    const watchedRevision = (): Revision => (this.#suspended ? this.#published : view.revision);
     return {
       get revision() {
-        return view.revision;
+        return watchedRevision();
       },
       flush: () => this.flush(),
       header: makeHeader,

@@ -221,6 +221,19 @@ test("20221: a watch on a future revision gets no older events after a snapshot"
   assert.deepEqual(follower.drain(), ["created", "put a @12", "put a @13"]);
 });
 
+test("15220: a progress response does not overtake the events of a snapshot that is being loaded", () => {
+  const past = new Past();
+  const follower = open(past);
+  follower.stream.create(WatchCreateRequest.create({ key: bytes("a") }));
+  past.put("a");
+  past.commit();
+  follower.hub.suspend();
+  past.follow();
+  follower.stream.progress();
+  follower.hub.restored();
+  assert.deepEqual(follower.drain(), ["created", "progress 1", "put a @2"]);
+});
+
 test("15271: no watch goes back in time after a snapshot, including watches on idle keys", () => {
   const past = new Past();
   const follower = open(past);
