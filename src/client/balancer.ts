@@ -4,6 +4,9 @@
  * With health checks, a call that needs a leader goes only to an endpoint that has just proved healthy, by a call or a
  * probe, because a write that is sent to a frozen member cannot be taken back. Probes are sent on demand: none while
  * calls succeed, and none while the client is idle.
+ *
+ * An endpoint may stand for several members. So when all routes are faulty, the balancer searches for better ones to
+ * the same endpoints.
  */
 import { assert } from "../base/assert.ts";
 import type { Method } from "../base/codec.ts";
@@ -13,6 +16,7 @@ import { GrpcError, StatusCode } from "../grpc/status.ts";
 import type { Endpoint } from "./endpoints.ts";
 import { isFromLearner } from "./errors.ts";
 import { REQUIRE_LEADER, Route, type RouteOptions, TICK_MS } from "./route.ts";
+import { RouteSearch } from "./route-search.ts";
 import type { RouteUser } from "./route-users.ts";
 
 export interface BalancerOptions extends RouteOptions {
@@ -25,15 +29,17 @@ export interface BalancerOptions extends RouteOptions {
 const RECHECK_MS = 1000;
 /** How long an endpoint counts as healthy after it has proved so. */
 const TRUST_MS = 2000;
+/** A search goes on for this many ticks after the last call, so that the next call finds a healthy member. */
+const SEARCH_UNUSED_TICKS = 20;
 
 /** Picks endpoints in turn and skips the faulty ones. Owns their channels. */
 export class Balancer {
   readonly #options: BalancerOptions;
-  /** The routes to the configured endpoints. */
-  readonly #seeds: readonly Route[];
+  /** One route for each endpoint: first the configured ones, then the discovered ones. */
   #routes: readonly Route[];
-  /** Routes that `setDiscovered` has removed, until their calls have ended. */
+  /** Routes that were removed or replaced, until their calls have ended. */
   readonly #retired = new Set<Route>();
+  readonly #searches = new Map<Route, RouteSearch>();
   readonly #waiters = new Set<() => void>();
   #timer: Timer | null = null;
   #next: number;
@@ -42,8 +48,7 @@ export class Balancer {
   constructor(options: BalancerOptions) {
     assert(options.endpoints.length > 0, "a client has an endpoint");
     this.#options = options;
-    this.#seeds = options.endpoints.map((endpoint) => new Route(endpoint, options, this.#probed));
-    this.#routes = this.#seeds;
+    this.#routes = options.endpoints.map((endpoint) => new Route(endpoint, options, this.#probed));
     // Start at a random endpoint, so that clients with the same list do not all hit its first member.
     this.#next = options.prng.below(this.#routes.length);
   }
@@ -61,17 +66,18 @@ export class Balancer {
     return this.#options.login !== null;
   }
 
-  /** Whether the error is a learner's refusal, which has no effect, and another endpoint may be a voting member. */
+  /** Whether the error is a learner's refusal, which has no effect, and another attempt may reach a voting member. */
   canAvoid(error: GrpcError): boolean {
-    return isFromLearner(error) && this.#routes.some(({ isLearner }) => !isLearner);
+    if (!isFromLearner(error)) return false;
+    const mayBeReplaced = (route: Route): boolean =>
+      this.#options.healthChecks && (this.#searches.get(route)?.isPromising ?? true);
+    return this.#routes.some((route) => !route.isLearner || mayBeReplaced(route));
   }
 
   /** The route for a call that needs a leader, or null if the call should `wait` for one. */
   pickHealthy(nowMs: number): Route | null {
-    const routes = this.#routes;
-    if (routes.length === 1 || !this.#options.healthChecks || this.#closed) return this.pickAny(nowMs);
-    // Waiting is pointless if all are learners, so let the call fail with their error.
-    return this.#nextUsable(nowMs) ?? (routes.every(({ isLearner }) => isLearner) ? this.#nextWhere(() => true) : null);
+    if (!this.#options.healthChecks || this.#closed || this.#isWaitPointless()) return this.pickAny(nowMs);
+    return this.#nextUsable(nowMs);
   }
 
   /** The best route for a call that any member can serve: a healthy one, or else one that may respond. */
@@ -99,6 +105,7 @@ export class Balancer {
   use(route: Route, user: RouteUser): void {
     if (!this.#options.healthChecks) return;
     route.users.add(user);
+    route.unusedTicks = 0;
     this.#arm();
   }
 
@@ -143,7 +150,7 @@ export class Balancer {
 
   /** Uses `endpoints` in addition to the configured ones, in place of those of the previous call. */
   setDiscovered(endpoints: readonly Endpoint[]): void {
-    const routes = [...this.#seeds];
+    const routes = this.#routes.slice(0, this.#options.endpoints.length);
     for (const endpoint of endpoints) {
       const isSame = ({ endpoint: { address } }: Route): boolean =>
         address.host === endpoint.address.host && address.port === endpoint.address.port;
@@ -159,8 +166,18 @@ export class Balancer {
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
+    for (const search of this.#searches.values()) search.close();
     for (const route of [...this.#routes, ...this.#retired]) route.channel.close();
     this.#wake();
+  }
+
+  /**
+   * Whether calls are sent whatever the health of their route: a single member may just be slow, and if all members are
+   * learners, a call should fail with their error.
+   */
+  #isWaitPointless(): boolean {
+    if (this.#routes.length > 1 && !this.#routes.every(({ isLearner }) => isLearner)) return false;
+    return this.#searches.size === 0 || ![...this.#searches.values()].some(({ isPromising }) => isPromising);
   }
 
   #isUsable(route: Route, nowMs: number): boolean {
@@ -201,23 +218,64 @@ export class Balancer {
     if (this.#timer === null && !this.#closed) this.#timer = this.#options.clock.after(TICK_MS, this.#tick);
   }
 
-  /** Runs every `TICK_MS` while a call, stream or probe is in flight or waiting. */
+  /** Runs every `TICK_MS` while a call, stream, probe or search is in flight or waiting. */
   readonly #tick = (): void => {
     this.#timer = null;
-    for (const route of this.#retired) {
-      route.users.failOver();
-      if (route.isIdle && this.#retired.delete(route)) route.channel.close();
-    }
-    const routes = this.#routes;
     const nowMs = this.#options.clock.monotonicMs();
-    for (const route of routes) route.tick();
-    const isSearching = this.#waiters.size > 0 || routes.some(({ users, isFaulty }) => isFaulty && users.size > 0);
-    const isUrgent = isSearching && routes.length > 1 && !routes.some((route) => this.#isUsable(route, nowMs));
-    for (const route of routes) if (isSearching || route.users.size > 0) route.check(nowMs, isUrgent ? 0 : RECHECK_MS);
+    for (const route of this.#routes) {
+      route.tick();
+      if (route.users.size > 0 || this.#waiters.size > 0) route.unusedTicks = 0;
+    }
+    this.#search(nowMs);
+    for (const route of this.#retired) this.#drain(route, nowMs);
+    const routes = this.#routes;
+    const needsRoute = this.#waiters.size > 0 || routes.some(({ users, isFaulty }) => isFaulty && users.size > 0);
+    const isUrgent = needsRoute && routes.length > 1 && !routes.some((route) => this.#isUsable(route, nowMs));
+    for (const route of routes) {
+      if (needsRoute || route.unusedTicks === 0) route.check(nowMs, isUrgent ? 0 : RECHECK_MS);
+      route.unusedTicks++;
+    }
     this.#rebalance();
     const isBusy = routes.some(({ users, isProbing }) => isProbing || users.size > 0);
-    if (isBusy || this.#waiters.size > 0 || this.#retired.size > 0) this.#arm();
+    if (isBusy || this.#waiters.size > 0 || this.#retired.size > 0 || this.#searches.size > 0) this.#arm();
   };
+
+  /** Starts, advances and ends the searches, and replaces a route for which one has found a healthy member. */
+  #search(nowMs: number): void {
+    const routes = this.#routes;
+    const isNeeded =
+      routes.every(({ isFaulty }) => isFaulty) && routes.some(({ unusedTicks }) => unusedTicks < SEARCH_UNUSED_TICKS);
+    const stuck = isNeeded ? routes.filter(({ isStuck }) => isStuck) : [];
+    for (const [route, search] of this.#searches) {
+      if (stuck.includes(route)) continue;
+      this.#searches.delete(route);
+      search.close();
+    }
+    for (const route of stuck) {
+      const newRoute = (): Route => new Route(route.endpoint, this.#options, this.#probed);
+      const search = this.#searches.get(route) ?? new RouteSearch(route, newRoute, this.#options.prng);
+      this.#searches.set(route, search);
+      const found = search.tick(nowMs);
+      if (found === null) continue;
+      this.#searches.delete(route);
+      this.#routes = this.#routes.map((each) => (each === route ? found : each));
+      this.#retired.add(route);
+    }
+  }
+
+  /** Moves the reads and streams off a retired route, and closes it when its writes have ended too. */
+  #drain(route: Route, nowMs: number): void {
+    if (route.isFaulty) route.interruptLogin();
+    route.users.failOver();
+    route.tick();
+    if (route.isIdle) {
+      this.#retired.delete(route);
+      route.channel.close();
+    } else if (route.users.size > 0) {
+      // Only a probe ends a write without a timeout on a dead connection.
+      route.check(nowMs, RECHECK_MS);
+    }
+  }
 
   /** Leaves it to the next tick while a promising probe is in flight, or all waiters would go to the nearest member. */
   readonly #probed = (): void => {
@@ -232,7 +290,7 @@ export class Balancer {
       if (hasHealthy && this.#options.healthChecks) route.interruptLogin();
       route.users.failOver();
     }
-    if (hasHealthy || this.#routes.length === 1 || this.#routes.every(({ isLearner }) => isLearner)) this.#wake();
+    if (hasHealthy || this.#isWaitPointless()) this.#wake();
   }
 
   #wake(): void {

@@ -21,7 +21,7 @@ import type { QueueOptions } from "./wait-queue.ts";
 import { WatchClient } from "./watch.ts";
 
 export interface ClientOptions {
-  /** The members' client addresses, as `host:port` or URLs. At least one is required. */
+  /** The client addresses of members or of load balancers, as `host:port` or URLs. At least one is required. */
   readonly endpoints: readonly string[];
   /** The network for dialling http endpoints. */
   readonly network: StreamNetwork;
@@ -46,6 +46,11 @@ export interface ClientOptions {
    * after an error. Default: true, unless `pinned`.
    */
   readonly healthChecks?: boolean;
+  /**
+   * Request progress for the watches once a second, from members that are known to report it correctly, so that a quiet
+   * watch can resume after a compaction. Handlers are not called for it. Default: true, unless `pinned`.
+   */
+  readonly watchProgress?: boolean;
   /**
    * Also use the client URLs that the voting members advertise, and refresh them at this interval, in milliseconds.
    * Default: never, because those URLs bypass a proxy.
@@ -108,7 +113,8 @@ export class EtcdClient {
     this.#balancer = balancer;
     this.#caller = caller;
     this.kv = new KvClient(caller);
-    this.watch = new WatchClient({ balancer, clock, prng, login });
+    const requestsProgress = options.watchProgress ?? !pinned;
+    this.watch = new WatchClient({ balancer, clock, prng, login, requestsProgress });
     this.lease = new LeaseClient({ caller, balancer, clock, timeoutMs });
     this.cluster = new ClusterClient(caller);
     this.auth = new AuthClient(caller);

@@ -2,7 +2,7 @@
 import { parseUnixUrl } from "../base/unix-url.ts";
 import type { StreamAddress } from "../env/streams.ts";
 
-/** One member's client address. */
+/** The client address of a member, or of a load balancer in front of several. */
 export interface Endpoint {
   /** The endpoint as the user wrote it, for messages. */
   readonly text: string;

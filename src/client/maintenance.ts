@@ -20,7 +20,8 @@ import type { Caller, CallOptions } from "./retry.ts";
 
 /**
  * Status, hashes, alarms, defragmentation and backups. Most calls concern the one member that serves them, so use a
- * `pinned` client. Every method rejects with GrpcError, or with TypeError for an invalid argument.
+ * `pinned` client with that member's own address. Every method rejects with GrpcError, or with TypeError for an invalid
+ * argument.
  */
 export class MaintenanceClient {
   readonly #caller: Caller;

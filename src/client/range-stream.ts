@@ -1,11 +1,12 @@
 /** The RangeStream RPC of etcd 3.7, which sends one range in chunks. */
 import type { Timer } from "../env/clock.ts";
-import type { GrpcError } from "../grpc/status.ts";
+import { GrpcError, StatusCode } from "../grpc/status.ts";
 import type { RangeRequest, RangeResponse } from "../proto/gen/etcdserverpb.ts";
 import { KV } from "../proto/gen/rpc.ts";
 import { isRetriable } from "./errors.ts";
 import { type CallerOptions, ROUND_PAUSE_MS } from "./retry.ts";
 import type { Route } from "./route.ts";
+import type { RouteUser } from "./route-users.ts";
 
 /**
  * Passes each chunk to `take`. Like other reads it is retried until `timeoutMs`, but only before the first chunk.
@@ -24,7 +25,16 @@ export async function streamRange(
     const healthy = request.serializable ? null : await healthyRoute(options, deadlineMs);
     const nowMs = clock.monotonicMs();
     const route = healthy ?? balancer.pickAny(nowMs);
-    const error = await new Promise<GrpcError | null>((closed, reject) => {
+    const error = await new Promise<GrpcError | null>((resolve, reject) => {
+      const user: RouteUser = {
+        slot: -1,
+        failOver() {
+          if (hasBegun || !route.isFaulty || balancer.pickBetter(route, !request.serializable) === null) return;
+          resolve(new GrpcError(StatusCode.UNAVAILABLE, `${route.endpoint.text}: ${route.reason}`));
+          stream.cancel();
+        },
+      };
+      balancer.use(route, user);
       const limit = { timeoutMs: Math.max(1, Math.ceil(deadlineMs - nowMs)) };
       const stream = route.channel.stream(KV.RangeStream, limit, {
         message({ rangeResponse }) {
@@ -36,13 +46,16 @@ export async function streamRange(
             stream.cancel();
           }
         },
-        closed,
+        closed(failure) {
+          route.users.delete(user);
+          balancer.report(route, failure);
+          resolve(failure);
+        },
       });
       stream.send(request);
       stream.end();
     });
     if (error === null) return;
-    balancer.report(route, error);
     const isLate = clock.monotonicMs() + ROUND_PAUSE_MS >= deadlineMs;
     const mayRetry = isRetriable(error, "read") || balancer.canAvoid(error);
     if (hasBegun || isLate || pinned || balancer.closed || !mayRetry) throw error;
@@ -50,7 +63,7 @@ export async function streamRange(
   }
 }
 
-/** Waits for a healthy route, since a stream that is sent to a frozen member is not hedged. Null at the deadline. */
+/** Waits for a healthy route. Null at the deadline. */
 async function healthyRoute({ balancer, clock }: CallerOptions, deadlineMs: number): Promise<Route | null> {
   for (;;) {
     const nowMs = clock.monotonicMs();

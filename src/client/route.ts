@@ -1,5 +1,5 @@
 /**
- * One endpoint of a client: its channel, and what calls and probes have shown about its health.
+ * A channel to one endpoint, and what calls and probes have shown about the health of the member that it leads to.
  *
  * The probe is a linearizable MemberList that requires a leader. It succeeds only on a voting member that can reach a
  * quorum, needs no permission on any key, and is served by kine too. HTTP/2 pings would not show a partition between
@@ -9,9 +9,11 @@ import type { Prng } from "../base/prng.ts";
 import type { Clock } from "../env/clock.ts";
 import type { StreamNetwork } from "../env/streams.ts";
 import { GrpcChannel } from "../grpc/channel.ts";
+import type { ClientCall, UnaryDone } from "../grpc/connection.ts";
 import type { MessageLimits } from "../grpc/messages.ts";
 import { type GrpcError, StatusCode } from "../grpc/status.ts";
-import { Cluster, Health } from "../proto/gen/rpc.ts";
+import type { StatusResponse } from "../proto/gen/etcdserverpb.ts";
+import { Cluster, Health, Maintenance } from "../proto/gen/rpc.ts";
 import type { Endpoint, EndpointHealth } from "./endpoints.ts";
 import { isFromEtcd, isFromLearner } from "./errors.ts";
 import { InterceptedChannel } from "./intercepted-channel.ts";
@@ -55,11 +57,15 @@ export class Route {
   /** When `state` was last observed. */
   observedAtMs: number = Number.NEGATIVE_INFINITY;
   isProbing = false;
+  /** How many of the balancer's ticks have passed since a call or stream last used the route, or waited for one. */
+  unusedTicks: number = Number.POSITIVE_INFINITY;
   readonly #options: RouteOptions;
   readonly #raw: GrpcChannel;
   readonly #intercepted: Calls;
   readonly #probed: () => void;
   #silentTicks = 0;
+  /** How many ticks ago a byte last arrived during the current probe; infinite if none has. */
+  #ticksSinceByte = Number.POSITIVE_INFINITY;
 
   /** `probed` is called after a probe has ended. Throws EndpointError. */
   constructor(endpoint: Endpoint, options: RouteOptions, probed: () => void) {
@@ -91,6 +97,15 @@ export class Route {
   /** Whether the route has failed with an error, rather than by staying silent. */
   get hasFailed(): boolean {
     return this.isFaulty && this.reason !== NO_RESPONSE;
+  }
+
+  /**
+   * Whether an open connection ties the route to a faulty member. Bytes that still arrive show that the probe is only
+   * queued behind a large response, which another connection would have to fetch again.
+   */
+  get isStuck(): boolean {
+    const isCongested = this.state === "unreachable" && !this.hasFailed && this.#ticksSinceByte < OVERDUE_TICKS;
+    return this.isFaulty && !isCongested && this.#raw.connection?.state === "ready";
   }
 
   get isIdle(): boolean {
@@ -131,6 +146,7 @@ export class Route {
     if (this.isProbing || nowMs - this.observedAtMs < intervalMs) return;
     this.isProbing = true;
     this.#silentTicks = 0;
+    this.#ticksSinceByte = Number.POSITIVE_INFINITY;
     this.#raw.connection?.takeReceived();
     // A probe never logs in: a rejection of its token is a response like any other.
     const { login, clock } = this.#options;
@@ -141,18 +157,31 @@ export class Route {
       if (error !== null && login?.isStale(error.message)) login.forget(token);
       if (error === null || !isUnavailable(error)) this.confirm(clock.monotonicMs());
       else if (error.code !== StatusCode.DEADLINE_EXCEEDED) this.fail(error);
-      else if (this.#silentTicks >= DEAD_TICKS && !this.#raw.connection?.takeReceived()) this.#raw.connection?.close();
+      else if (this.#silentTicks >= DEAD_TICKS && !this.#hasReceived()) this.#raw.connection?.close();
       this.#probed();
     });
   }
 
+  /** Requests Status for the client's own use. Like a probe, it bypasses the interceptors and never logs in. */
+  status(done: UnaryDone<StatusResponse>): ClientCall {
+    const options = withToken({ timeoutMs: PROBE_TIMEOUT_MS }, this.#options.login?.token ?? null);
+    return this.#raw.unary(Maintenance.Status, {}, options, done);
+  }
+
   tick(): void {
-    if (!this.isProbing || ++this.#silentTicks !== OVERDUE_TICKS) return;
+    if (!this.isProbing) return;
+    this.#ticksSinceByte = this.#raw.connection?.takeReceived() ? 0 : this.#ticksSinceByte + 1;
+    if (++this.#silentTicks !== OVERDUE_TICKS) return;
     this.fail(null);
     // The health service responds without a quorum, which tells a member that waits for one from a frozen member.
     this.#raw.unary(Health.Check, { service: "" }, { timeoutMs: PROBE_TIMEOUT_MS }, (error) => {
       if (this.state === "unreachable" && (error === null || !isUnavailable(error))) this.state = "degraded";
     });
+  }
+
+  /** Whether any byte has arrived during the current probe. */
+  #hasReceived(): boolean {
+    return Number.isFinite(this.#ticksSinceByte) || this.#raw.connection?.takeReceived() === true;
   }
 }
 

@@ -12,6 +12,7 @@ import { isOverflow, isTransient, messageOf } from "./errors.ts";
 import type { Login } from "./login.ts";
 import { type Input, toMessage } from "./request.ts";
 import type { Route } from "./route.ts";
+import { WatchProgress } from "./watch-progress.ts";
 
 /** If `created`, `events` or `progress` throws, this watch ends with a WatchError whose `cause` is the exception. */
 export interface WatchHandler {
@@ -26,6 +27,11 @@ export interface WatchHandler {
   events(events: readonly Event[], response: WatchResponse): void;
   /** A progress notification: every matching event up to `revision` has been delivered. */
   progress?(revision: number, response: WatchResponse): void;
+  /**
+   * The watch will resume after `revision`. Unlike `progress`, this includes the client's own progress requests.
+   * @internal
+   */
+  advanced?(revision: number): void;
   /** The last callback, called exactly once. `error` is null after `cancel` or `close`. */
   closed(error: WatchError | null): void;
 }
@@ -58,6 +64,10 @@ interface Watcher {
   nextRevision: number;
   /** The watch's ID on the current stream; null until the server has confirmed it. */
   id: bigint | null;
+  /** The store's revision when the watch was created on the current stream. */
+  createdRevision: number;
+  /** How many progress requests preceded the create request on the current stream. */
+  earlierProgressRequests: number;
   /** The events received so far of a fragmented response. */
   fragments: Event[];
 }
@@ -94,6 +104,7 @@ export class WatchClient {
   readonly #clock: Clock;
   readonly #prng: Prng;
   readonly #login: Login | null;
+  readonly #requestsProgress: boolean;
   readonly #watchers = new Set<Watcher>();
   /** The watchers whose create request has not been sent on the current stream. */
   #unsent = new Set<Watcher>();
@@ -104,6 +115,7 @@ export class WatchClient {
   #proposesIds = true;
   #wantsProgress = false;
   #stream: ClientStream<WatchRequest> | null = null;
+  #progress: WatchProgress | null = null;
   #resumption: Timer | null = null;
   #idle: Timer | null = null;
   #failures = 0;
@@ -117,7 +129,9 @@ export class WatchClient {
     readonly clock: Clock;
     readonly prng: Prng;
     readonly login: Login | null;
+    readonly requestsProgress: boolean;
   }) {
+    this.#requestsProgress = options.requestsProgress;
     this.#login = options.login;
     this.#balancer = options.balancer;
     this.#clock = options.clock;
@@ -161,8 +175,17 @@ export class WatchClient {
       this.#clock.after(0, () => handler.closed(new WatchError("the client is closed")));
       return { cancel() {} };
     }
-    const [proposedId, nextRevision] = [this.#nextId++, request.startRevision];
-    const watcher: Watcher = { proposedId, request, handler, overlaps, nextRevision, id: null, fragments: [] };
+    const watcher: Watcher = {
+      proposedId: this.#nextId++,
+      request,
+      handler,
+      overlaps,
+      nextRevision: request.startRevision,
+      id: null,
+      createdRevision: 0,
+      earlierProgressRequests: 0,
+      fragments: [],
+    };
     this.#idle?.cancel();
     this.#watchers.add(watcher);
     this.#unsent.add(watcher);
@@ -187,29 +210,32 @@ export class WatchClient {
           // A stream keeps the token it was opened with, so a new login needs a new stream.
           this.#login.forget(token ?? this.#login.token);
           this.#resume();
-        } else this.#receive(response);
+        } else this.#receive(response, progress);
       },
       closed: (error) => {
         if (this.#stream === stream) this.#broken(route, error);
       },
     });
+    const progress = new WatchProgress(stream, route, this.#clock);
     this.#stream = stream;
+    this.#progress = progress;
     this.#flush();
   };
 
   /** Sends the create requests that may be sent, and after them a progress request if one is due. */
   #flush(): void {
-    if (this.#stream === null) return;
+    if (this.#progress === null) return;
     for (const watcher of this.#unsent) {
       if (!this.#proposesIds && this.#creating.size > 0) return;
       this.#unsent.delete(watcher);
       this.#creating.add(watcher);
+      watcher.earlierProgressRequests = this.#progress.requests;
       const { request, proposedId, nextRevision, overlaps } = watcher;
       const startRevision = overlaps && nextRevision > 1 ? nextRevision - 1 : nextRevision;
       const value = { ...request, startRevision, watchId: this.#proposesIds ? proposedId : 0n };
       this.#send({ kind: "createRequest", value });
     }
-    if (this.#wantsProgress) this.#send({ kind: "progressRequest", value: {} });
+    if (this.#wantsProgress) this.#progress.request();
     this.#wantsProgress = false;
   }
 
@@ -238,6 +264,8 @@ export class WatchClient {
     this.#idle?.cancel();
     const stream = this.#stream;
     this.#stream = null; // Clear the field first: `cancel` may call the handler synchronously.
+    this.#progress?.close();
+    this.#progress = null;
     stream?.cancel();
     this.#creating.clear();
     this.#live.clear();
@@ -277,20 +305,38 @@ export class WatchClient {
     this.#resumption = this.#clock.after(pauseMs * (0.5 + 0.5 * this.#prng.float()), this.#open);
   }
 
-  #receive(response: WatchResponse): void {
+  #receive(response: WatchResponse, progress: WatchProgress): void {
     this.#failures = 0;
     if (response.created) {
       this.#created(response);
       this.#flush();
     } else if (response.watchId === -1n) {
-      // A stream-wide progress notification says nothing about watches that the server has not confirmed yet.
-      for (const watcher of [...this.#live.values()]) this.#deliver(watcher, response);
+      this.#progressed(response, progress);
     } else {
       const watcher = this.#live.get(response.watchId);
       // The watch was cancelled locally, and the server has not seen the cancellation yet.
       if (watcher === undefined) return;
-      if (response.canceled) this.#end(watcher, refusal(response));
-      else this.#deliver(watcher, response);
+      if (!response.canceled) this.#deliver(watcher, response);
+      // Go etcd keeps a compacted watch until it is cancelled, and ignores the stream's progress requests meanwhile.
+      else if (this.#mayRequestProgress) this.#cancel(watcher, refusal(response));
+      else this.#end(watcher, refusal(response));
+    }
+  }
+
+  /** A server that does not accept the proposed IDs is not etcd itself, whatever version it reports or passes on. */
+  get #mayRequestProgress(): boolean {
+    return this.#requestsProgress && this.#proposesIds;
+  }
+
+  /** Handles a stream-wide progress response. It says nothing about watches that the server has not confirmed yet. */
+  #progressed(response: WatchResponse, progress: WatchProgress): void {
+    const recipient = progress.received(response.header);
+    if (recipient === null) return;
+    const revision = response.header?.revision ?? 0;
+    for (const watcher of [...this.#live.values()]) {
+      if (progress.hasRequested && !isCovered(watcher, revision, progress.responses)) continue;
+      if (recipient === "application") this.#deliver(watcher, response);
+      else advance(watcher, Math.min(revision, progress.revisionLimit));
     }
   }
 
@@ -306,7 +352,9 @@ export class WatchClient {
       this.#end(watcher, refusal(response));
     } else if (this.#watchers.has(watcher)) {
       watcher.id = watchId;
+      watcher.createdRevision = response.header?.revision ?? Number.POSITIVE_INFINITY;
       this.#live.set(watchId, watcher);
+      if (this.#mayRequestProgress) this.#progress?.start(response.header);
       this.#deliver(watcher, response);
     } else if (!this.#proposesIds) {
       this.#send({ kind: "cancelRequest", value: { watchId } });
@@ -336,10 +384,7 @@ function deliver(watcher: Watcher, response: WatchResponse): void {
     return;
   }
   if (response.events.length === 0) {
-    // Ignore a progress notification in the middle of a fragmented response, whose events must be delivered first.
-    if (watcher.fragments.length > 0) return;
-    watcher.nextRevision = Math.max(watcher.nextRevision, revision + 1);
-    watcher.handler.progress?.(revision, response);
+    if (advance(watcher, revision)) watcher.handler.progress?.(revision, response);
     return;
   }
   const all = watcher.fragments.length === 0 ? response.events : [...watcher.fragments, ...response.events];
@@ -352,6 +397,23 @@ function deliver(watcher: Watcher, response: WatchResponse): void {
   if (events.length === 0) return;
   watcher.nextRevision = Math.max(watcher.nextRevision, (events.at(-1)?.kv?.modRevision ?? 0) + 1);
   watcher.handler.events(events, response);
+}
+
+/** Makes the watch resume after `revision`. Returns false, and does not, in the middle of a fragmented response. */
+function advance(watcher: Watcher, revision: number): boolean {
+  if (watcher.fragments.length > 0) return false;
+  watcher.nextRevision = Math.max(watcher.nextRevision, revision + 1);
+  watcher.handler.advanced?.(revision);
+  return true;
+}
+
+/**
+ * Whether the stream's `nth` progress response holds for this watch. In Go etcd, a watch's confirmation can overtake
+ * the response to an earlier request, which then arrives while the watch is still replaying.
+ */
+function isCovered(watcher: Watcher, revision: number, nth: number): boolean {
+  const wasRequestedLater = nth > watcher.earlierProgressRequests || revision > watcher.createdRevision;
+  return wasRequestedLater || revision < watcher.nextRevision;
 }
 
 function refusal(response: WatchResponse): WatchError {

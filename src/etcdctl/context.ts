@@ -141,7 +141,8 @@ export class Context {
     this.#shared.set(access, shared);
     if (endpoints.some((url) => parseEndpoint(url).secure)) shared.secureNetwork ??= this.#secureNetwork(access);
     const { login: user, ...secure } = shared;
-    const settings = { timeoutMs, dialTimeoutMs, messageLimits, healthChecks };
+    // Like etcdctl, a watch requests progress only when the user does.
+    const settings = { timeoutMs, dialTimeoutMs, messageLimits, healthChecks, watchProgress: false };
     const client = new EtcdClient({ endpoints, network, ...secure, clock, prng, user, ...settings });
     this.#clients.push(client);
     return client;

@@ -12,6 +12,7 @@ import { restrictLearner } from "../../src/etcd/api/interceptors/learner.ts";
 import { requireLeader } from "../../src/etcd/api/interceptors/require-leader.ts";
 import { serveKv } from "../../src/etcd/api/kv.ts";
 import { LeaseApi } from "../../src/etcd/api/lease.ts";
+import { serveMaintenance } from "../../src/etcd/api/maintenance.ts";
 import { WatchApi } from "../../src/etcd/api/watch.ts";
 import { AuthInfo } from "../../src/etcd/service/auth-info.ts";
 import { LeaseService } from "../../src/etcd/service/lease.ts";
@@ -111,6 +112,7 @@ export class LogicalCluster extends LogicalTime {
     const server = new GrpcServer({ trace: SILENT, clock, interceptors });
     serveKv(server, requests, callers);
     serveCluster(server, member, requests, {} as MembershipBackend);
+    serveMaintenance(server, member, requests, callers, { quotaBytes: null, clock });
     serveHealth(server);
     new WatchApi(server, member, callers);
     new LeaseApi(server, new LeaseService(member, { clock, electionMs: ELECTION_MS, checkQuota: () => null }), callers);

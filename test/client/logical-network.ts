@@ -132,6 +132,8 @@ export class LogicalNetwork implements StreamNetwork {
   /** The clock for the client, which counts its timers. */
   readonly clock: Clock;
   timers = 0;
+  /** Chooses the server for a new connection to `host`, as a load balancer does. */
+  resolve = (host: string): string => host;
   readonly #time: Clock;
   readonly #servers: ReadonlyMap<string, Pick<GrpcServer, "accept">>;
   readonly #held = new Set<string>();
@@ -170,11 +172,17 @@ export class LogicalNetwork implements StreamNetwork {
     return this.#connections.filter(({ near }) => !near.isClosed).map(({ host }) => host);
   }
 
+  /** How many connections the client has opened. */
+  get dials(): number {
+    return this.#connections.length;
+  }
+
   listen(): never {
     assert.fail("a client does not listen");
   }
 
-  connect({ host }: StreamAddress): ByteStream {
+  connect(address: StreamAddress): ByteStream {
+    const host = this.resolve(address.host);
     const isHeld = (direction: Direction) => () => connection.isLost || this.#held.has(`${direction} ${host}`);
     const [near, far] = [new End(this.#time, isHeld("requests")), new End(this.#time, isHeld("responses"))];
     const connection = { host, near, isLost: false };

@@ -105,7 +105,7 @@ export class Replica {
         },
         events: (events) => this.#apply(events),
         // The watch resumes after this revision, so a restore to an earlier one must be noticed too.
-        progress: (revision) => {
+        advanced: (revision) => {
           this.#revision = Math.max(this.#revision, revision);
         },
         closed: (error) => {

@@ -29,9 +29,14 @@ import type { Accountant, OpenRequest } from "./accountant.ts";
 
 const ENDED_EARLY = new GrpcError(StatusCode.UNAVAILABLE, "the stream ended without a response");
 
-/** The option of an `EtcdClient` that has `accountant` account for its requests, and `canceller` cancel some. */
-export function accountedBy(accountant: Accountant, canceller?: Canceller): Pick<ClientOptions, "wrapChannel"> {
+/** The options of an `EtcdClient` that have `accountant` account for its requests, and `canceller` cancel some. */
+export function accountedBy(
+  accountant: Accountant,
+  canceller?: Canceller,
+): Pick<ClientOptions, "wrapChannel" | "watchProgress"> {
   return {
+    // The client's own progress requests would be counted as the workload's, and a member may ignore them.
+    watchProgress: false,
     wrapChannel: (channel, { address }) => new AccountedChannel(cancelling(channel, canceller), accountant, address),
   };
 }
