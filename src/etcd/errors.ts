@@ -41,10 +41,6 @@ export const ETCD_ERRORS = {
     code: 2,
     message: "etcdserver: request was applied, but its response exceeds --max-txn-read-bytes",
   },
-  appliedWithFullConnection: {
-    code: 2,
-    message: "etcdserver: request was applied, but its connection has too many unread responses",
-  },
 
   // Lease errors.
   leaseNotFound: { code: 5, message: "etcdserver: requested lease not found" },

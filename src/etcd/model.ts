@@ -400,8 +400,20 @@ export function heldEventsOf({ keys, bytes }: SliceLimits): { readonly changes: 
   return { changes: keys, bytes: 16 * bytes };
 }
 
-/** Schedules a large read, which builds its response in slices, and calls `throwIfCancelled` before each. */
-export type ReadQueue = <Result>(read: (throwIfCancelled: () => void) => Promise<Result>) => Promise<Result>;
+/**
+ * Decides whether a large read that has read `bytes` so far may run its next slice. Returns null if so, and otherwise a
+ * promise after which to ask again. Throws if the read was cancelled.
+ */
+export type SliceGate = (bytes: number) => Promise<void> | null;
+
+/** Schedules a large read, which builds its response in slices. */
+export type ReadQueue = <Result>(read: (gate: SliceGate) => Promise<Result>) => Promise<Result>;
+
+/** Counts the buffers that are kept for a client against the memory budget. The end of its call releases them all. */
+export interface BufferAccount {
+  hold(buffer: Uint8Array): void;
+  release(buffer: Uint8Array): void;
+}
 
 /** Approximate heap overhead of each key-value held for a response, charged on top of its key and value. */
 export const KV_OVERHEAD_BYTES = 512;

@@ -7,6 +7,8 @@ import { DeferredResponses, type DeferredResponsesOwner, type ResponseBudget } f
 import type { ErrorReporter } from "./error-reporter.ts";
 import type { RequestHead } from "./heads.ts";
 import type { Refusal } from "./interceptors.ts";
+import type { MemoryAccount } from "./memory-account.ts";
+import type { MemoryBudget } from "./memory-budget.ts";
 import { MESSAGE_MAX_BYTES } from "./messages.ts";
 import type { CallOwner, Route, ServerRpc } from "./server-call.ts";
 import { GrpcError, StatusCode } from "./status.ts";
@@ -17,6 +19,8 @@ const HANDED_OVER = new Uint8Array(0);
 const HALF_CLOSE = new Uint8Array(0);
 /** Approximate heap overhead of a message in a backlog. */
 const BACKLOG_ENTRY_BYTES = 128;
+/** While the memory budget is tight, a connection that has queued this share of it builds no further responses. */
+const TIGHT_CONNECTION_SHARE = 1 / 256;
 
 type UnaryRoute = Route & { kind: "unary" };
 type StreamRoute = Route & { kind: "stream" };
@@ -27,6 +31,7 @@ export interface CallRunnerOptions {
   readonly clock: Clock;
   readonly deadlines: Deadlines;
   readonly responseBudget: ResponseBudget;
+  readonly memory: MemoryBudget | null;
   readonly routes: ReadonlyMap<string, Route>;
   readonly maxRequestBytes: number;
   readonly maxConcurrentStreams: number;
@@ -52,6 +57,7 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   readonly commonName: string | null;
   protected readonly options: CallRunnerOptions;
   protected readonly deferred: DeferredResponses;
+  readonly #resumeDeferred = (): void => this.deferred.resume();
   #backlogBytes = 0;
 
   constructor(remote: string, commonName: string | null, options: CallRunnerOptions) {
@@ -61,7 +67,8 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
     this.deferred = new DeferredResponses(options.responseBudget, this);
   }
 
-  abstract get hasCapacity(): boolean;
+  /** Unsent response bytes over all calls. */
+  protected abstract get queuedBytes(): number;
   abstract resumeCredit(call: ServerRpc): void;
   /** Sends or queues one response. Returns false if the handler should wait for `drained`. */
   protected abstract transmit(call: ServerRpc, bytes: Uint8Array): boolean;
@@ -70,6 +77,29 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   protected abstract transmitStatus(call: ServerRpc): void;
   /** Tells the client that its stream was terminated because its send queue overflowed. */
   protected abstract overflowed(call: ServerRpc): void;
+  /** Returns a number that changes whenever the client reads the call's responses. */
+  protected abstract progressOf(call: ServerRpc): number;
+  /** Ends the call without a status, which could only follow its queued responses, and drops those. */
+  protected abstract evict(call: ServerRpc): void;
+
+  protected get hasCapacity(): boolean {
+    return this.queuedBytes <= this.options.connectionQueueBytes;
+  }
+
+  requestCapacity(): boolean {
+    if (!this.hasCapacity) return false;
+    const { memory } = this.options;
+    if (memory === null || !memory.isTight || this.queuedBytes <= memory.limitBytes * TIGHT_CONNECTION_SHARE)
+      return true;
+    memory.whenRoom(this.#resumeDeferred);
+    return false;
+  }
+
+  openAccount(call: ServerRpc): MemoryAccount | null {
+    const { memory } = this.options;
+    if (memory === null) return null;
+    return memory.open({ remote: this.remote, progress: () => this.progressOf(call), evict: () => this.evict(call) });
+  }
 
   protected start(call: ServerRpc, head: RequestHead): void {
     const route = this.options.routes.get(head.path);
@@ -189,7 +219,8 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
     }
     call.timedFromMs ??= this.options.clock.monotonicMs();
     response.then(
-      (result) => this.deferred.add(call, result),
+      (result) =>
+        typeof result === "function" ? this.deferred.add(call, result) : this.deferred.addBuilt(call, result),
       (error) => this.fail(call, error),
     );
   }

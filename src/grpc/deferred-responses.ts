@@ -13,10 +13,15 @@ export interface SlicedTask {
 }
 
 export interface DeferredResponsesOwner {
-  /** True while the connection's send queue is within its limit. */
-  readonly hasCapacity: boolean;
+  /** Returns whether another response may be built. If not, the owner calls `resume` when that may have changed. */
+  requestCapacity(): boolean;
   /** Builds, encodes and sends a response. `result` is the value of the handler's promise. */
   sendDeferred(call: ServerRpc, result: unknown): void;
+}
+
+interface Deferred {
+  readonly call: ServerRpc;
+  readonly result: unknown;
 }
 
 /**
@@ -27,7 +32,8 @@ export class DeferredResponses implements SlicedTask {
   readonly #budget: ResponseBudget;
   readonly #owner: DeferredResponsesOwner;
   /** Holds at most one entry per call that was still open when its promise settled. */
-  #waiting = new Queue<{ readonly call: ServerRpc; readonly result: unknown }>();
+  #waiting = new Queue<Deferred>();
+  #built = new Queue<Deferred>();
 
   constructor(budget: ResponseBudget, owner: DeferredResponsesOwner) {
     this.#budget = budget;
@@ -36,7 +42,7 @@ export class DeferredResponses implements SlicedTask {
 
   add(call: ServerRpc, result: unknown): void {
     if (call.finished) return;
-    if (this.#waiting.length === 0 && !this.#budget.spent && this.#owner.hasCapacity) {
+    if (this.#waiting.length === 0 && !this.#budget.spent && this.#owner.requestCapacity()) {
       this.#send(call, result);
       return;
     }
@@ -44,16 +50,29 @@ export class DeferredResponses implements SlicedTask {
     this.resume();
   }
 
+  /**
+   * Adds a response that is in memory already, such as a write's. It waits only for time: waiting for capacity would
+   * save nothing, and hide it from the memory budget.
+   */
+  addBuilt(call: ServerRpc, result: unknown): void {
+    if (call.finished) return;
+    if (this.#built.length === 0 && !this.#budget.spent) {
+      this.#send(call, result);
+      return;
+    }
+    this.#built.push({ call, result });
+    this.#budget.schedule(this);
+  }
+
   /** Schedules the waiting responses if the send queue has capacity again. */
   resume(): void {
-    if (this.#waiting.length > 0 && this.#owner.hasCapacity) this.#budget.schedule(this);
+    if (this.#canBuild()) this.#budget.schedule(this);
   }
 
   /** Sends one response. Returns true if more may be waiting. */
   runStep(): boolean {
     for (;;) {
-      if (!this.#owner.hasCapacity) return false;
-      const next = this.#waiting.shift();
+      const next = this.#built.shift() ?? (this.#canBuild() ? this.#waiting.shift() : undefined);
       if (next === undefined) return false;
       if (next.call.finished) continue;
       this.#send(next.call, next.result);
@@ -63,6 +82,11 @@ export class DeferredResponses implements SlicedTask {
 
   close(): void {
     this.#waiting = new Queue();
+    this.#built = new Queue();
+  }
+
+  #canBuild(): boolean {
+    return this.#waiting.length > 0 && this.#owner.requestCapacity();
   }
 
   #send(call: ServerRpc, result: unknown): void {

@@ -40,7 +40,9 @@ export interface BodySink {
   /** Returns false if too much is buffered: wait for `drained`. */
   write(bytes: Uint8Array): boolean;
   end(): void;
-  /** Logs an unexpected exception and aborts the response, so that the client does not treat it as complete. */
+  /** Ends the response at once, in such a way that the client does not treat it as complete. */
+  abort(): void;
+  /** Logs an unexpected exception and aborts the response. */
   fail(error: unknown): void;
 }
 
@@ -187,6 +189,10 @@ export class Http1Connection {
 
   #abort(error: unknown): void {
     this.#options.reporter.report("connection handler failed", error, { remote: this.#stream.remote });
+    this.#destroy();
+  }
+
+  #destroy(): void {
     this.#closed = true;
     this.#stream.destroy();
   }
@@ -274,6 +280,7 @@ export class Http1Connection {
         return isWritable;
       },
       end,
+      abort: () => this.#destroy(),
       fail: (error) => this.#abort(error),
     });
     if (!isOver) this.#source = source;

@@ -32,6 +32,8 @@ export abstract class Http2Stream extends Expiring {
   /** Bytes of the first queued buffer that were already sent. */
   sentBytes = 0;
   queuedBytes = 0;
+  /** Grows whenever queued data of this stream is sent. */
+  lastSend = 0;
   /** Called for each queued buffer once it has been copied to the output, so that it can be reused. */
   pieceDone: ((piece: Uint8Array) => void) | null = null;
   /** How the stream ends after its queue: not yet, with END_STREAM on the last DATA frame, or with trailers. */
@@ -45,4 +47,10 @@ export abstract class Http2Stream extends Expiring {
     this.sendWindow = sendWindow;
     this.receiveWindow = receiveWindow;
   }
+
+  /** Called when a buffer enters the queue. A server's calls count it against their memory budget. */
+  hold(_buffer: Uint8Array): void {}
+
+  /** Called when a queued buffer has been sent. */
+  release(_buffer: Uint8Array): void {}
 }

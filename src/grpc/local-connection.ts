@@ -26,6 +26,8 @@ export interface LocalCallOptions {
    * each state change of the call and after `wake`, within the shared `ResponseBudget`. Must not throw.
    */
   step(): boolean;
+  /** Called when the memory budget has closed the call, possibly in the middle of a response. */
+  evicted(): void;
 }
 
 export class LocalConnection extends CallRunner {
@@ -38,19 +40,28 @@ export class LocalConnection extends CallRunner {
   }
 
   /** Starts a call, which its caller must `close`. Throws UNAVAILABLE when the connection is at one of its limits. */
-  open({ path }: Method<unknown, unknown>, { metadata, timeoutMs, step }: LocalCallOptions): LocalCall {
+  open({ path }: Method<unknown, unknown>, options: LocalCallOptions): LocalCall {
+    const { metadata, timeoutMs } = options;
     if (!this.hasCapacity || this.#calls.size >= this.options.maxConcurrentStreams)
       throw new GrpcError(StatusCode.UNAVAILABLE, "too many calls or unread responses on this connection", false);
     const rpc = new ServerRpc(this, 0, 0, 0);
-    const call = new LocalCall(this, rpc, this.options.responseBudget, step);
+    const call = new LocalCall(this, rpc, this.options.responseBudget, options);
     this.#calls.set(rpc, call);
     rpc.head = { ...HEAD, path, metadata, timeoutMs };
     this.start(rpc, rpc.head);
     return call;
   }
 
-  get hasCapacity(): boolean {
-    return this.#queuedBytes <= this.options.connectionQueueBytes;
+  protected get queuedBytes(): number {
+    return this.#queuedBytes;
+  }
+
+  protected progressOf(rpc: ServerRpc): number {
+    return rpc.lastSend;
+  }
+
+  protected evict(rpc: ServerRpc): void {
+    this.#calls.get(rpc)?.evict();
   }
 
   resumeCredit(rpc: ServerRpc): void {
@@ -80,6 +91,7 @@ export class LocalConnection extends CallRunner {
   release(rpc: ServerRpc): void {
     if (!this.#calls.delete(rpc)) return;
     rpc.detached = true;
+    rpc.account?.close();
     // As over HTTP/2, a handler that has ended its call sees a cancellation only if responses were left unread.
     if (!rpc.finished || rpc.queuedBytes > 0) this.cancel(rpc);
     this.consumed(rpc, rpc.queuedBytes);
@@ -111,14 +123,14 @@ export class LocalCall implements SlicedTask {
   readonly #connection: LocalConnection;
   readonly #rpc: ServerRpc;
   readonly #budget: ResponseBudget;
-  readonly #step: () => boolean;
-  #responses = new Queue<Pieces>();
+  readonly #caller: LocalCallOptions;
+  readonly #responses = new Queue<Pieces>();
 
-  constructor(connection: LocalConnection, rpc: ServerRpc, budget: ResponseBudget, step: () => boolean) {
+  constructor(connection: LocalConnection, rpc: ServerRpc, budget: ResponseBudget, caller: LocalCallOptions) {
     this.#connection = connection;
     this.#rpc = rpc;
     this.#budget = budget;
-    this.#step = step;
+    this.#caller = caller;
   }
 
   /** False after the last request, while the handler has paused the stream, and while responses are backed up. */
@@ -159,13 +171,21 @@ export class LocalCall implements SlicedTask {
 
   consume(): void {
     const response = this.#responses.shift();
-    if (response !== undefined) this.#connection.consumed(this.#rpc, MESSAGE_PREFIX_BYTES + response.length);
+    if (response === undefined) return;
+    for (const piece of response.pieces) this.#rpc.release(piece);
+    this.#connection.consumed(this.#rpc, MESSAGE_PREFIX_BYTES + response.length);
   }
 
   /** Cancels the call if it still runs, and drops unread responses. */
   close(): void {
-    this.#responses = new Queue();
+    for (let unread = this.#responses.shift(); unread !== undefined; unread = this.#responses.shift())
+      for (const piece of unread.pieces) unread.done?.(piece);
     this.#connection.release(this.#rpc);
+  }
+
+  evict(): void {
+    this.close();
+    this.#caller.evicted();
   }
 
   /** Schedules `step` for a later event-loop turn. */
@@ -175,13 +195,15 @@ export class LocalCall implements SlicedTask {
 
   enqueue(response: Pieces): void {
     this.#responses.push(response);
+    for (const piece of response.pieces) this.#rpc.hold(piece);
     this.wake();
   }
 
   runStep(): boolean {
     if (this.#rpc.detached) return false;
     const startMs = this.#budget.nowMs();
-    const hasMore = this.#step();
+    const hasMore = this.#caller.step();
+    if (hasMore) this.#rpc.lastSend++;
     this.#budget.charge(startMs);
     return hasMore;
   }

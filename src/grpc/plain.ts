@@ -78,6 +78,10 @@ export class PlainCalls {
       this.respond(call, { status: 500, body: "internal error" });
       return;
     }
+    this.#abort(call);
+  }
+
+  #abort(call: ServerRpc): void {
     this.#http2.streams.reset(call, ErrorCode.INTERNAL_ERROR);
     call.owner.cancel(call);
   }
@@ -121,6 +125,7 @@ export class PlainCalls {
         call.blocked = call.queue !== null;
         return !call.blocked;
       },
+      abort: () => this.#abort(call),
       fail: (error) => this.#failed(call, error),
       end: () => {
         call.handler = null;

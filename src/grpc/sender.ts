@@ -36,6 +36,8 @@ export class Sender<S extends Http2Stream> {
   readonly #streamQueueBytes: number;
   /** Streams that have queued data and may have window left, in round-robin order. */
   readonly #ready = new Set<S>();
+  /** The number of frames sent from queues. */
+  #sends = 0;
   connectionWindow = 65_535;
   /** Total queued bytes of all streams. */
   queuedBytes = 0;
@@ -135,8 +137,18 @@ export class Sender<S extends Http2Stream> {
     }
   }
 
-  /** Discards the queue of a detached stream. */
+  /**
+   * Returns a number that changes while the peer reads this stream. A stream with window left only waits for its turn,
+   * so it makes progress as long as the connection does.
+   */
+  progressOf(stream: S): number {
+    return stream.sendWindow > 0 ? this.#sends : stream.lastSend;
+  }
+
+  /** Discards the queue of a detached stream, and frees its buffers without waiting for the garbage collector. */
   forget(stream: S): void {
+    for (let piece = stream.queue?.shift(); piece !== undefined; piece = stream.queue?.shift())
+      stream.pieceDone?.(piece);
     if (this.#ready.size > 0) this.#ready.delete(stream);
     this.queuedBytes -= stream.queuedBytes;
     stream.queuedBytes = 0;
@@ -167,6 +179,7 @@ export class Sender<S extends Http2Stream> {
       stream.sentBytes = 0;
     }
     stream.queue.push(bytes);
+    stream.hold(bytes);
     stream.queuedBytes += bytes.length;
     this.queuedBytes += bytes.length;
   }
@@ -218,6 +231,7 @@ export class Sender<S extends Http2Stream> {
     const last = size === stream.queuedBytes && stream.ending === "data";
     this.#output.dataHead(stream.id, size, last);
     this.#appendQueued(stream, queue, size);
+    stream.lastSend = ++this.#sends;
     this.connectionWindow -= size;
     stream.sendWindow -= size;
     stream.queuedBytes -= size;
@@ -241,6 +255,7 @@ export class Sender<S extends Http2Stream> {
       }
       queue.shift();
       stream.sentBytes = 0;
+      stream.release(piece);
       stream.pieceDone?.(piece);
     }
   }

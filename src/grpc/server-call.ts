@@ -4,6 +4,7 @@ import type { BodyBuffer } from "./body-buffer.ts";
 import type { RequestHead } from "./heads.ts";
 import { Http2Stream } from "./http2-stream.ts";
 import type { InterceptedCall, InterceptorChain } from "./interceptors.ts";
+import type { MemoryAccount } from "./memory-account.ts";
 import type { MessageReader, MessageSink } from "./messages.ts";
 import { GrpcError, StatusCode } from "./status.ts";
 
@@ -59,6 +60,9 @@ export interface ServerStream<Request, Response> extends ServerCall {
   /** Like `send`, for an already encoded response. Its buffers may be shared between streams. */
   sendEncoded(message: Pieces): boolean;
   readonly queuedBytes: number;
+  /** Counts a buffer that the handler will send later against the memory budget, until `release` or the call's end. */
+  hold(buffer: Uint8Array): void;
+  release(buffer: Uint8Array): void;
   /** Total bytes of the client's messages, including their prefixes. */
   readonly receivedBytes: number;
   /** Applies backpressure until `resume`. The client can still send up to one stream window. */
@@ -96,6 +100,8 @@ export interface CallOwner {
   sendPieces(call: ServerRpc, message: Pieces, response: unknown): boolean;
   finish(call: ServerRpc, error: GrpcError | null): void;
   received(call: ServerRpc, bytes: Uint8Array): void;
+  /** Returns null if the server has no memory budget. */
+  openAccount(call: ServerRpc): MemoryAccount | null;
   resumeCredit(call: ServerRpc): void;
   whenWritable(call: ServerRpc, action: () => void): void;
   abort(call: ServerRpc, error: GrpcError): void;
@@ -132,6 +138,8 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
   heldBytes = 0;
   /** Bytes that the handler has sent since `send` began to return false. */
   excessBytes = 0;
+  /** Null until something is queued, which most calls never need. */
+  account: MemoryAccount | null = null;
   /** The body of a plain HTTP request. */
   body: BodyBuffer | null = null;
   /** Callbacks registered with `whenCancelled`. */
@@ -192,6 +200,16 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
 
   sendEncoded(message: Pieces): boolean {
     return this.finished ? true : this.owner.sendPieces(this, message, null);
+  }
+
+  override hold(buffer: Uint8Array): void {
+    if (this.detached) return;
+    this.account ??= this.owner.openAccount(this);
+    this.account?.hold(buffer);
+  }
+
+  override release(buffer: Uint8Array): void {
+    this.account?.release(buffer);
   }
 
   whenWritable(action: () => void): void {

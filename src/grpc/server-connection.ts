@@ -237,8 +237,21 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     this.http2.streams.localEnd(call);
   }
 
-  get hasCapacity(): boolean {
-    return this.http2.sender.queuedBytes <= this.#options.connectionQueueBytes;
+  protected get queuedBytes(): number {
+    return this.http2.sender.queuedBytes;
+  }
+
+  protected progressOf(call: ServerRpc): number {
+    return this.http2.sender.progressOf(call);
+  }
+
+  /**
+   * Clients report this code as INTERNAL. They then resume a watch, and take the outcome of a write as unknown. The
+   * more fitting ENHANCE_YOUR_CALM becomes RESOURCE_EXHAUSTED, at which etcd's Go client gives up its watches.
+   */
+  protected evict(call: ServerRpc): void {
+    this.http2.streams.reset(call, ErrorCode.INTERNAL_ERROR);
+    this.cancel(call);
   }
 
   resumeCredit(call: ServerRpc): void {
@@ -265,6 +278,8 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     if (error !== null) this.#options.trace.debug("connection failed", { remote: this.remote, error: error.message });
     for (const call of this.http2.streams.values()) {
       call.detached = true;
+      call.account?.close();
+      this.http2.sender.forget(call);
       this.cancel(call);
     }
     this.http2.streams.clear();
@@ -272,6 +287,7 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
   }
 
   released(call: ServerRpc): void {
+    call.account?.close();
     this.#releaseHeld(call);
     if (this.#draining) queueMicrotask(() => this.#closeIfDrained());
   }

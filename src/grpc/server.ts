@@ -4,6 +4,7 @@ import type { Method } from "../base/codec.ts";
 import type { Clock } from "../env/clock.ts";
 import type { ByteStream, StreamHandler } from "../env/streams.ts";
 import type { Trace } from "../env/trace.ts";
+import { BudgetedStream } from "./budgeted-stream.ts";
 import { Deadlines, Expiring } from "./deadlines.ts";
 import { ResponseBudget } from "./deferred-responses.ts";
 import { ErrorReporter } from "./error-reporter.ts";
@@ -11,6 +12,7 @@ import { PREFACE } from "./frames.ts";
 import { Http1Connection, type Http1Handler } from "./http1.ts";
 import { type Interceptor, InterceptorChain } from "./interceptors.ts";
 import { LocalConnection } from "./local-connection.ts";
+import type { MemoryBudget } from "./memory-budget.ts";
 import type { Route, ServerStream, UnaryHandler } from "./server-call.ts";
 import { type Gunzip, ServerConnection, type ServerConnectionOptions } from "./server-connection.ts";
 
@@ -39,6 +41,8 @@ export interface GrpcServerOptions {
    * reset if its handler queues this much after `send` has returned false. Default: 64 MiB.
    */
   readonly connectionQueueBytes?: number;
+  /** Limits what is queued for all clients together. Servers may share one. Default: no limit. */
+  readonly memory?: MemoryBudget;
   /** Maximum number of connections. Further ones are closed immediately. Default: 10,000. */
   readonly maxConnections?: number;
   /** Minimum interval between a client's keepalive PINGs. Default: only the control-frame rate limit applies. */
@@ -65,6 +69,7 @@ const REFUSAL_WARNING_EVERY_MS = 60_000;
 
 /** Serves byte streams that the caller accepts. The first bytes of each stream select HTTP/2 or HTTP/1.1. */
 export class GrpcServer {
+  readonly memory: MemoryBudget | null;
   readonly #options: GrpcServerOptions;
   readonly #routes = new Map<string, Route>();
   readonly #accepted = new Set<AcceptedConnection>();
@@ -78,6 +83,7 @@ export class GrpcServer {
 
   constructor(options: GrpcServerOptions) {
     this.#options = options;
+    this.memory = options.memory ?? null;
     this.#reporter = new ErrorReporter(options.trace, options.survivesAssertions ?? false);
     this.#deadlines = new Deadlines(options.clock);
     this.#responseBudget = new ResponseBudget(options.clock);
@@ -132,10 +138,11 @@ export class GrpcServer {
       stream.destroy();
       return;
     }
-    const accepted = new AcceptedConnection(stream, this.#connectionOptions(), (closed) => this.#onClosed(closed));
+    const budgeted = this.memory === null ? stream : new BudgetedStream(stream, this.memory);
+    const accepted = new AcceptedConnection(budgeted, this.#connectionOptions(), (closed) => this.#onClosed(closed));
     this.#accepted.add(accepted);
     this.#deadlines.add(accepted, HANDSHAKE_TIMEOUT_MS);
-    stream.handle(accepted);
+    budgeted.handle(accepted);
   }
 
   #warnOfRefusal(remote: string, limit: number): void {
@@ -159,6 +166,7 @@ export class GrpcServer {
       clock: options.clock,
       deadlines: this.#deadlines,
       responseBudget: this.#responseBudget,
+      memory: this.memory,
       routes: this.#routes,
       http1: this.#http1,
       maxRequestBytes,

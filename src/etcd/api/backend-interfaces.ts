@@ -28,7 +28,7 @@ import type {
   WatchResponse,
 } from "../../proto/gen/etcdserverpb.ts";
 import { type EtcdError, isEtcdError } from "../errors.ts";
-import type { Caller, ClusterMember, MemberStatus, ReadQueue } from "../model.ts";
+import type { BufferAccount, Caller, ClusterMember, MemberStatus, ReadQueue } from "../model.ts";
 
 type Result<Response> = Response | EtcdError;
 /**
@@ -64,7 +64,12 @@ export interface RequestBackend {
   put(request: PutRequest, caller: Caller): PendingResult<PutResponse>;
   deleteRange(request: DeleteRangeRequest, caller: Caller): PendingResult<DeleteRangeResponse>;
   txn(request: TxnRequest, caller: Caller, queue?: ReadQueue): PendingResult<TxnResponse>;
-  rangeStream(request: RangeRequest, caller: Caller): Promise<Result<ChunkSource>>;
+  rangeStream(
+    request: RangeRequest,
+    caller: Caller,
+    queue?: ReadQueue,
+    account?: BufferAccount,
+  ): Promise<Result<ChunkSource>>;
   compact(request: CompactionRequest): Promise<Result<CompactionResponse>>;
   alarm(request: AlarmRequest): Promise<Result<AlarmResponse>>;
   hashKv(request: HashKVRequest): Promise<Result<HashKVResponse>>;
@@ -118,7 +123,11 @@ export interface WatchBackend {
   readonly streamCount: number;
   readonly watcherCount: number;
   /** Opens a watch stream. A response's fields and its encoded `pieces` each hold all of it. */
-  openStream(sink: { send(response: WatchResponse & Pieces): boolean; queuedBytes?(): number }): WatchStreamBackend;
+  openStream(sink: {
+    send(response: WatchResponse & Pieces): boolean;
+    queuedBytes?(): number;
+    readonly account?: BufferAccount;
+  }): WatchStreamBackend;
 }
 
 export interface WatchStreamBackend {
@@ -155,7 +164,7 @@ export function unwrapResult<Response extends object>(
 }
 
 /** Like `unwrap`, but also accepts a function that builds the result later. */
-export function unwrapDeferred<Response extends object>(
+function unwrapDeferred<Response extends object>(
   result: Result<Response> | (() => Result<Response>),
 ): Response | (() => Response) {
   return typeof result === "function" ? () => unwrap((result as () => Result<Response>)()) : unwrap(result);

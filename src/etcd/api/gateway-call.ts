@@ -10,7 +10,7 @@ import { JsonError } from "../../proto/json-scanner.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
 import { jsonParts } from "./json-parts.ts";
 
-export interface JsonCall extends Omit<LocalCallOptions, "step"> {
+export interface JsonCall extends Omit<LocalCallOptions, "step" | "evicted"> {
   readonly method: Method<unknown, unknown>;
   /** The request messages, parsed lazily. Iterating throws `JsonError`. */
   readonly requests: Iterator<unknown>;
@@ -20,6 +20,7 @@ export interface JsonCall extends Omit<LocalCallOptions, "step"> {
 }
 
 const REQUESTS_PER_STEP = 64;
+const EVICTED = new GrpcError(StatusCode.INTERNAL, "too much memory is queued for clients");
 const JSON_TYPE = { "content-type": "application/json" };
 const HEADERS = { ...JSON_TYPE, "grpc-metadata-content-type": "application/grpc" };
 /** HTTP status for each gRPC code. Unlisted codes map to 500 (grpc-gateway's runtime/errors.go). */
@@ -85,6 +86,7 @@ class GatewayCall {
   readonly #resolve: (response: Http1Response) => void;
   readonly #reject: (error: unknown) => void;
   #hasStatus = false;
+  #isEvicted = false;
   #sink: BodySink | null = null;
   /** True under backpressure: the client has not yet read the response data already written. */
   #isFull = false;
@@ -102,7 +104,12 @@ class GatewayCall {
     this.#isStream = method.requestStream || method.responseStream;
     this.#resolve = resolve;
     this.#reject = reject;
-    this.#call = connection.open(method, { metadata, timeoutMs, step: () => this.#step() });
+    this.#call = connection.open(method, {
+      metadata,
+      timeoutMs,
+      step: () => this.#step(),
+      evicted: () => this.#evicted(),
+    });
   }
 
   start(first: readonly Uint8Array[]): void {
@@ -126,6 +133,13 @@ class GatewayCall {
       else this.#sink.fail(error);
       return false;
     }
+  }
+
+  #evicted(): void {
+    this.#isEvicted = true;
+    this.#parts = null;
+    if (this.#hasStatus) this.#sink?.abort();
+    else this.#resolve(errorResponse(EVICTED));
   }
 
   #send(batch: readonly Uint8Array[]): void {
@@ -160,6 +174,7 @@ class GatewayCall {
 
   #begin(sink: BodySink): { drained(): void } {
     this.#sink = sink;
+    if (this.#isEvicted) sink.abort();
     this.#call.wake();
     return {
       drained: () => {

@@ -15,7 +15,6 @@ import {
   unwrapResult,
 } from "./backend-interfaces.ts";
 import { LargeReads } from "./large-reads.ts";
-import { bytesOfDeleteRange, bytesOfPut, bytesOfTxn, WriteResponses } from "./write-responses.ts";
 
 /** Adds support for pre-encoded responses. Encoding or concatenating a large one here would block the event loop. */
 function withPieces<Request, Response extends object>(method: Method<Request, Response>): Method<Request, Response> {
@@ -28,24 +27,19 @@ const RANGE_RESPONSE_TAG = 0x0a;
 
 /** Registers the KV methods. Serializable reads respond synchronously. */
 export function serveKv(server: GrpcServer, requests: RequestBackend, callers: Authorizer): void {
-  const reads = new LargeReads();
+  const reads = new LargeReads(server.memory);
   server.unary(withPieces(KV.Range), (request, call) =>
     unwrapResult(requests.range(request, callers.of(call), (read) => reads.run(call, read))),
   );
-  const writes = new WriteResponses();
-  server.unary(KV.Put, (request, call) => {
-    const result = requests.put(request, callers.of(call));
-    return request.prevKv ? writes.unwrap(result, call, bytesOfPut) : unwrapResult(result);
-  });
+  server.unary(KV.Put, (request, call) => unwrapResult(requests.put(request, callers.of(call))));
   server.unary(withPieces(KV.DeleteRange), (request, call) =>
-    writes.unwrap(requests.deleteRange(request, callers.of(call)), call, bytesOfDeleteRange),
+    unwrapResult(requests.deleteRange(request, callers.of(call))),
   );
-  server.unary(withPieces(KV.Txn), (request, call) => {
-    const result = requests.txn(request, callers.of(call), (read) => reads.run(call, read));
-    return writes.unwrap(result, call, bytesOfTxn);
-  });
+  server.unary(withPieces(KV.Txn), (request, call) =>
+    unwrapResult(requests.txn(request, callers.of(call), (read) => reads.run(call, read))),
+  );
   server.unary(KV.Compact, async (request) => unwrap(await requests.compact(request)));
-  server.streaming(KV.RangeStream, (stream) => streamRange(stream, requests, callers));
+  server.streaming(KV.RangeStream, (stream) => streamRange(stream, requests, callers, reads));
 }
 
 /** Serves RangeStream: reads one request, then sends chunks as fast as the client accepts them. */
@@ -53,6 +47,7 @@ function streamRange(
   stream: ServerStream<RangeRequest, RangeStreamResponse>,
   requests: RequestBackend,
   callers: Authorizer,
+  reads: LargeReads,
 ): void {
   let chunks: ChunkSource | null = null;
   const close = (): void => {
@@ -84,7 +79,9 @@ function streamRange(
     if (chunks !== null) stream.guard(chunks.turn().then(() => stream.whenWritable(sendNext)));
   };
   const begin = async (request: RangeRequest): Promise<void> => {
-    const found = (await callers.authorize(stream, null)) ?? (await requests.rangeStream(request, callers.of(stream)));
+    const found =
+      (await callers.authorize(stream, null)) ??
+      (await requests.rangeStream(request, callers.of(stream), (read) => reads.run(stream, read), stream));
     if (isEtcdError(found)) return stream.end(grpcErrorOf(found));
     chunks = found;
     if (stream.cancelled) close();

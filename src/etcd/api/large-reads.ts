@@ -1,9 +1,13 @@
 /**
  * Limits the memory of reads that are served in slices. Each holds its response while it is being built, so a
- * connection runs only a few at a time, and starts one only while its send queue has capacity.
+ * connection runs only a few at a time, and starts one only while its send queue has capacity. `UnfinishedReads`
+ * paces the running reads of all connections.
  */
+import type { MemoryBudget } from "../../grpc/memory-budget.ts";
 import type { ServerCall } from "../../grpc/server.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
+import type { SliceGate } from "../model.ts";
+import { UnfinishedReads } from "./unfinished-reads.ts";
 
 /** More than one, so that a very large read does not hold up all others on its connection. */
 const RUNNING_MAX = 4;
@@ -20,9 +24,14 @@ interface Connection {
 export class LargeReads {
   /** Only connections with a running read have an entry. */
   readonly #connections = new Map<object, Connection>();
+  readonly #unfinished: UnfinishedReads | null;
+
+  constructor(memory: MemoryBudget | null) {
+    this.#unfinished = memory === null ? null : new UnfinishedReads(memory);
+  }
 
   /** Runs `read` when it is its turn. Rejects with CANCELLED if the call ends before the read has. */
-  async run<Result>(call: Call, read: (throwIfCancelled: () => void) => Promise<Result>): Promise<Result> {
+  async run<Result>(call: Call, read: (gate: SliceGate) => Promise<Result>): Promise<Result> {
     const connection = this.#connections.get(call.connection) ?? { running: 0, waiting: new Set() };
     this.#connections.set(call.connection, connection);
     let hasPlace = false;
@@ -39,10 +48,13 @@ export class LargeReads {
         if (connection.running < RUNNING_MAX) start();
         else connection.waiting.add(start);
       });
-      return await read(() => {
+      call.whenCancelled(() => this.#unfinished?.remove(call));
+      return await read((bytes) => {
         if (call.cancelled) throw CANCELLED;
+        return this.#unfinished?.gate(call, bytes) ?? null;
       });
     } finally {
+      this.#unfinished?.remove(call);
       if (hasPlace) this.#leave(call.connection, connection);
       else connection.waiting.delete(start);
     }

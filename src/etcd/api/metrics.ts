@@ -2,6 +2,7 @@
 import { Counter, Gauge, Registry } from "prom-client";
 import { hex, type MemberId, NO_MEMBER } from "../../base/ids.ts";
 import type { Interceptor } from "../../grpc/interceptors.ts";
+import type { MemoryBudget } from "../../grpc/memory-budget.ts";
 import type { MemberBackend } from "./backend-interfaces.ts";
 import { type CallMetrics, callMetrics } from "./interceptors/call-metrics.ts";
 import type { LatencyHistograms } from "./latency-histograms.ts";
@@ -122,6 +123,21 @@ export class Metrics {
     this.#gauge("etcd_debugging_mvcc_keys_total", "Total number of keys.", () => read().keys);
     this.#counter("etcd_mvcc_put_total", "Total number of puts seen by this member.", () => read().puts);
     this.#counter("etcd_mvcc_delete_total", "Total number of deletes seen by this member.", () => read().deletes);
+  }
+
+  /** Registers the metrics of the memory budget, which etcd does not have. */
+  addClientQueues(memory: MemoryBudget): void {
+    this.#gauge("etcd_ts_client_queue_bytes", "Bytes queued for clients.", () => memory.heldBytes);
+    this.#gauge(
+      "etcd_ts_client_queue_limit_bytes",
+      "The budget for bytes queued for clients.",
+      () => memory.limitBytes,
+    );
+    this.#counter(
+      "etcd_ts_client_queue_evictions_total",
+      "Total number of streams and connections ended to stay within the budget.",
+      () => memory.evictions,
+    );
   }
 
   /** Registers the auth store's revision. */

@@ -49,6 +49,7 @@ export class WatchApi {
       watches = this.#member.watches.openStream({
         send: (response) => stream.sendEncoded(response),
         queuedBytes: () => stream.queuedBytes,
+        account: stream,
       });
       const waiting = buffered;
       buffered = [];

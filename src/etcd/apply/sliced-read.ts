@@ -71,15 +71,15 @@ export async function readInSlices<Result>(
   view: StoreView,
   limits: SliceLimits,
   begin: (meter: SliceMeter) => Slices<Result>,
-  pause: () => Promise<void>,
+  pause: (bytesRead: number) => Promise<void>,
 ): Promise<Result> {
   const meter = new SliceMeter(limits);
   for (;;) {
-    while (view.generation === null) await pause();
+    while (view.generation === null) await pause(0);
     const { generation } = view;
     const unpin = view.pin();
     try {
-      for (const slices = begin(meter); view.generation === generation; await pause()) {
+      for (const slices = begin(meter); view.generation === generation; await pause(meter.totalBytes)) {
         meter.reset();
         const slice = slices.next();
         if (slice.done === true) return slice.value;

@@ -10,6 +10,7 @@ export type Slices<Result> = Generator<void, Result, void>;
 export class SliceMeter {
   readonly limits: SliceLimits;
   #used = 0;
+  #totalBytes = 0;
 
   constructor(limits: SliceLimits) {
     this.limits = limits;
@@ -18,6 +19,11 @@ export class SliceMeter {
   /** The share of the slice that is used: 1 or more when it is full. */
   get used(): number {
     return this.#used;
+  }
+
+  /** The bytes of all slices so far. */
+  get totalBytes(): number {
+    return this.#totalBytes;
   }
 
   get isFull(): boolean {
@@ -33,6 +39,7 @@ export class SliceMeter {
 
   spend(keys: number, bytes: number, scannedKeys = 0): void {
     const { limits } = this;
+    this.#totalBytes += bytes;
     this.#used += keys / limits.keys + bytes / limits.bytes + scannedKeys / limits.scannedKeys;
   }
 

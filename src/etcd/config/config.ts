@@ -72,6 +72,8 @@ export interface Config extends ClusterConfig {
   readonly corruption: CorruptionConfig;
   readonly requestMaxBytes: number;
   readonly txnOperationsMax: number;
+  /** The budget for all that is queued for clients. Null derives it from the container's memory limit. */
+  readonly clientQueueMaxBytes: number | null;
   readonly txnReadMaxBytes: number;
   /** Maximum number of connections to `listenClientUrls`, and likewise to `listenHttpUrls`. */
   readonly connectionsMax: number;
@@ -223,6 +225,7 @@ function buildConfig(values: Values): Config {
     },
     requestMaxBytes: values.positive("max-request-bytes", DEFAULTS.requestBytes),
     txnOperationsMax: values.positive("max-txn-ops", DEFAULTS.txnOperations),
+    clientQueueMaxBytes: values.natural("max-client-queue-bytes", 0) || null,
     txnReadMaxBytes: values.positive("max-txn-read-bytes", DEFAULTS.txnReadBytes),
     connectionsMax: values.positive("max-client-connections", DEFAULTS.connections),
     streamsMax: streamsMax(values),

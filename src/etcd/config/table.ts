@@ -82,6 +82,10 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "backend-bbolt-freelist-type": ignored("the backend is LMDB, not bbolt"),
   "max-request-bytes": supported("BYTES", `maximum request size (default: ${DEFAULTS.requestBytes})`),
   "max-txn-ops": supported("N", `maximum operations per transaction (default: ${DEFAULTS.txnOperations})`),
+  "max-client-queue-bytes": supported(
+    "BYTES",
+    "memory for unread responses; not in etcd (default: 1/8 of container, or 512 MiB)",
+  ),
   "max-txn-read-bytes": supported(
     "BYTES",
     `maximum bytes read per transaction; not in etcd (default: ${DEFAULTS.txnReadBytes})`,

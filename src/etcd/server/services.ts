@@ -1,9 +1,11 @@
 /** Assembles a member's client-facing gRPC and HTTP services, and its background auto-compaction. */
+import { totalmem } from "node:os";
 import type { MemberId } from "../../base/ids.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { gunzip } from "../../env/node/gzip.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { Http1Handler } from "../../grpc/http1.ts";
+import { MemoryBudget } from "../../grpc/memory-budget.ts";
 import { GrpcServer } from "../../grpc/server.ts";
 import { withAccessControl } from "../api/access.ts";
 import { serveAuth } from "../api/auth.ts";
@@ -33,6 +35,7 @@ import { makeAuth } from "./auth.ts";
 import { makeInterceptors } from "./interceptors.ts";
 import { ownProcess } from "./process-stats.ts";
 import { CpuProfiler } from "./profiler.ts";
+import { defaultQueueBytes } from "./queue-budget.ts";
 
 /** Allowance for gRPC overhead on top of --max-request-bytes, as in etcd. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
@@ -63,9 +66,7 @@ export interface ServiceBackends {
 export function makeServices(config: Config, served: ServiceBackends, trace: Trace): Services {
   const { member, lessor, requests, transport, durations } = served;
   const { quotaBytes } = config;
-  const maxRequestBytes = config.requestMaxBytes + GRPC_OVERHEAD_BYTES;
-  const maxBodyBytes = config.hasGateway ? gatewayBodyMaxBytes(maxRequestBytes) : maxRequestBytes;
-  const options = { trace, clock: nodeClock, maxRequestBytes, maxBodyBytes, gunzip, survivesAssertions: true };
+  const options = serverOptions(config, trace);
   const { callers, requests: auth } = makeAuth(config.auth, member, trace);
   const metrics = new Metrics({ member, quotaBytes, durations, process: ownProcess });
   // The metrics listener keeps the default limit, so that a low one for clients does not lock out health probes.
@@ -79,7 +80,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
     ...(config.minPingIntervalMs !== null && { minPingIntervalMs: config.minPingIntervalMs }),
   });
   const http = config.listenHttpUrls.length === 0 ? clients : new GrpcServer({ ...options, maxConnections });
-  const monitoring = new GrpcServer({ ...options, maxBodyBytes: maxRequestBytes });
+  const monitoring = new GrpcServer({ ...options, maxBodyBytes: options.maxRequestBytes });
   const leases = new LeaseService(lessor, {
     clock: nodeClock,
     electionMs: config.electionMs,
@@ -89,6 +90,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   metrics.addKeys(() => member.store.counts);
   metrics.addAuth(() => member.users);
   metrics.addPeers(() => transport.counts);
+  metrics.addClientQueues(options.memory);
   serveKv(clients, requests, callers);
   const membership = membershipOf(config, member, transport);
   serveCluster(clients, member, requests, membership);
@@ -129,8 +131,18 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
       watchApi.close();
       leaseService.close();
       await Promise.all([...new Set([clients, http, monitoring])].map((server) => server.close(STOP_GRACE_MS)));
+      options.memory.close();
     },
   };
+}
+
+/** The options that all client-facing servers share, including the member's one memory budget. */
+function serverOptions(config: Config, trace: Trace) {
+  const maxRequestBytes = config.requestMaxBytes + GRPC_OVERHEAD_BYTES;
+  const maxBodyBytes = config.hasGateway ? gatewayBodyMaxBytes(maxRequestBytes) : maxRequestBytes;
+  const queueBytes = config.clientQueueMaxBytes ?? defaultQueueBytes(process.constrainedMemory(), totalmem());
+  const memory = new MemoryBudget(queueBytes, nodeClock, trace);
+  return { trace, clock: nodeClock, maxRequestBytes, maxBodyBytes, memory, gunzip, survivesAssertions: true };
 }
 
 /** Every member expires v2 keys when it leads. `before` adds the v2 API to an HTTP handler, if it is enabled. */

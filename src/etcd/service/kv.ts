@@ -33,7 +33,7 @@ import { serveRange } from "../apply/range.ts";
 import { type RangeChunks, RangeStream } from "../apply/range-stream.ts";
 import { readInSlices } from "../apply/sliced-read.ts";
 import { runAtOnce, SliceMeter, type Slices } from "../apply/slices.ts";
-import { SortedStreams } from "../apply/sorted-streams.ts";
+import { sortedChunks } from "../apply/sorted-streams.ts";
 import { isLargeTxn, isReadOnlyTxn, isSerializableTxn, serveReadOnlyTxn } from "../apply/txn.ts";
 import {
   nestingOf,
@@ -47,7 +47,7 @@ import type { Backup } from "../backup/save.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { DeferredRead, Member, Result } from "../member/member.ts";
 import type { Command } from "../member/proposals.ts";
-import { ANONYMOUS, type Caller, type ClusterMember, type ReadQueue } from "../model.ts";
+import { ANONYMOUS, type BufferAccount, type Caller, type ClusterMember, type ReadQueue } from "../model.ts";
 import type { RevisionHash } from "../mvcc/hash.ts";
 
 /**
@@ -71,7 +71,7 @@ export interface RequestLimits {
   readonly allDecode?: (nesting: number) => boolean;
 }
 
-const AT_ONCE: ReadQueue = (read) => read(() => undefined);
+const AT_ONCE: ReadQueue = (read) => read(() => null);
 
 export class KvService {
   readonly #member: Member;
@@ -79,7 +79,6 @@ export class KvService {
   readonly #limits: RequestLimits;
   /** Large reads waiting to read their next slice. */
   readonly #waiting: (() => void)[] = [];
-  readonly #sortedStreams = new SortedStreams(() => this.#turn());
 
   /** A null `quotaBytes` disables the quota. */
   constructor(member: Member, quotaBytes: number | null, limits: RequestLimits = {}) {
@@ -125,10 +124,18 @@ export class KvService {
     function* attempt(meter: SliceMeter): Slices<Result<Response>> {
       return authorize() ?? (yield* read(meter));
     }
-    return queue(async (throwIfCancelled) => {
-      const pause = (): Promise<void> => this.#turn().then(throwIfCancelled);
+    return queue(async (gate) => {
+      const pause = async (bytesRead: number): Promise<void> => {
+        // The gate is asked again after the turn, because other reads have taken memory in the meantime.
+        let wait = gate(bytesRead);
+        do {
+          if (wait !== null) await wait;
+          await this.#turn();
+          wait = gate(bytesRead);
+        } while (wait !== null);
+      };
       // One ReadIndex round may clear many large reads, so even the first slice waits for its turn.
-      await pause();
+      await pause(0);
       return readInSlices(member.store, member.knobs.slice, attempt, pause);
     });
   }
@@ -153,11 +160,18 @@ export class KvService {
     });
   }
 
-  async rangeStream(request: RangeRequest, caller: Caller = ANONYMOUS): Promise<Result<RangeChunks>> {
+  async rangeStream(
+    request: RangeRequest,
+    caller: Caller = ANONYMOUS,
+    queue: ReadQueue = AT_ONCE,
+    account?: BufferAccount,
+  ): Promise<Result<RangeChunks>> {
     const error = validateRangeStream(request);
     if (error !== null) return error;
-    if (request.sortTarget !== SortTarget.KEY && !request.countOnly)
-      return this.#sortedStreams.open(() => this.#largeRange(request, caller, AT_ONCE));
+    if (request.sortTarget !== SortTarget.KEY && !request.countOnly) {
+      const result = await this.#largeRange(request, caller, queue);
+      return isEtcdError(result) ? result : sortedChunks(result, () => this.#turn(), account);
+    }
     const member = this.#member;
     const { store, makeHeader, knobs } = member;
     const options = {
@@ -194,9 +208,8 @@ export class KvService {
     const serializable = isSerializableTxn(request);
     const authorize = (): EtcdError | null => authorizeTxn(member, caller, request);
     const read = (meter: SliceMeter) => serveReadOnlyTxn(store, request, makeHeader, readMaxBytes, meter);
-    // As a deferred read, the result is exempt from the limit on unread write responses.
     if (queue !== undefined && isLargeTxn(store, request, knobs.slice))
-      return this.#readInSlices(serializable, queue, authorize, read).then((result) => () => result);
+      return this.#readInSlices(serializable, queue, authorize, read);
     return member.read(serializable, () => {
       const meter = new SliceMeter(knobs.slice);
       return authorize() ?? runAtOnce(read(meter), meter);

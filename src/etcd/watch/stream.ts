@@ -6,6 +6,7 @@ import type { Revision } from "../../base/ids.ts";
 import { Queue } from "../../base/queue.ts";
 import type { ResponseHeader, WatchCreateRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { WATCH_CANCEL_REASONS } from "../errors.ts";
+import type { BufferAccount } from "../model.ts";
 import { isEmptyRange } from "../mvcc/key.ts";
 import { type EventList, type OutgoingResponse, plainResponse, selfContained } from "./responses.ts";
 import { isCurrent, makeWatcher, type Watcher, type WatchFilter, watchRange } from "./watcher.ts";
@@ -19,6 +20,8 @@ export interface WatchSink {
   send(response: OutgoingResponse): boolean;
   /** The size of the queue. It shows that a client is reading a large response, long before `drained` does. */
   queuedBytes?(): number;
+  /** Counts the responses that wait in the stream. */
+  readonly account?: BufferAccount;
 }
 
 /** The hub's operations that a stream uses. */
@@ -140,16 +143,20 @@ export class WatchStream {
   send(message: OutgoingResponse): void {
     // A sink may close the stream from inside `send`.
     if (this.#closed) return;
-    if (this.#blocked) this.#unsent.push(selfContained(message));
-    else if (!this.#sink.send(message)) this.#blocked = true;
+    if (this.#blocked) {
+      this.#unsent.push(selfContained(message));
+      for (const piece of message.pieces) this.#sink.account?.hold(piece);
+    } else if (!this.#sink.send(message)) this.#blocked = true;
   }
 
   /** Call this when the sink's queue has emptied. */
   drained(): void {
     if (this.#closed) return;
     this.#stalledMs = 0;
-    for (let next = this.#unsent.shift(); next !== undefined; next = this.#unsent.shift())
+    for (let next = this.#unsent.shift(); next !== undefined; next = this.#unsent.shift()) {
+      for (const piece of next.pieces) this.#sink.account?.release(piece);
       if (!this.#sink.send(next)) return;
+    }
     this.#blocked = false;
     this.#owner.unblocked(this.#watchers.values());
   }

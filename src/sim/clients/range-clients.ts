@@ -105,7 +105,7 @@ export class RangeClients {
       machine,
       text,
       isLinearizable: !serializable,
-      send: ({ kv }) => kv.txn(request, undefined, (read) => read(() => undefined)),
+      send: ({ kv }) => kv.txn(request, undefined, (read) => read(() => null)),
       check: ({ responses }, revision) => {
         this.#expectRange(text, ALL, revision, kvsIn(responses[0]));
         return this.#expectRange(text, ALL, revision, kvsIn(responses[1]));

@@ -5,8 +5,7 @@ import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import { serveKv } from "../../../src/etcd/api/kv.ts";
 import { EncodedRange } from "../../../src/etcd/apply/encoded-range.ts";
-import { SortedStreams } from "../../../src/etcd/apply/sorted-streams.ts";
-import { ETCD_ERRORS, isEtcdError } from "../../../src/etcd/errors.ts";
+import { sortedChunks } from "../../../src/etcd/apply/sorted-streams.ts";
 import { Flag, FrameType } from "../../../src/grpc/frames.ts";
 import { GrpcServer } from "../../../src/grpc/server.ts";
 import { KV } from "../../../src/proto/gen/rpc.ts";
@@ -75,19 +74,16 @@ test("when the client goes away, its streams are closed and nothing more is read
   assert.deepEqual(counts, { opened: STREAMS, made, closed: STREAMS });
 });
 
-test("sorted results are not built while more than 64 MiB of them are unread", async () => {
-  const streams = new SortedStreams(async () => {});
-  const mebibyte = new Uint8Array(1024 ** 2);
-  let built = 0;
-  const open = () =>
-    streams.open(async () => {
-      built++;
-      return new EncodedRange(null, false, 0, Array(32).fill(mebibyte));
-    });
-  const [first, , third, fourth] = await Promise.all([open(), open(), open(), open()]);
-  assert.deepEqual([built, isEtcdError(third), fourth], [3, false, ETCD_ERRORS.tooManyRequests]);
-  assert.ok(!isEtcdError(first));
-  first.close();
-  first.close();
-  assert.deepEqual([isEtcdError(await open()), await open()], [false, ETCD_ERRORS.tooManyRequests]);
+test("a sorted result counts against the memory budget until its chunks are taken", () => {
+  const held = new Set<Uint8Array>();
+  const pieces = Array.from({ length: 3 }, () => new Uint8Array(CHUNK_BYTES));
+  const chunks = sortedChunks(new EncodedRange(null, false, 0, pieces), async () => {}, {
+    hold: (buffer) => void held.add(buffer),
+    release: (buffer) => assert.ok(held.delete(buffer)),
+  });
+  assert.equal(held.size, 3);
+  chunks.next();
+  assert.equal(held.size, 2);
+  chunks.close();
+  assert.equal(held.size, 0);
 });

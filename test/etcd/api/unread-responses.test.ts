@@ -1,14 +1,15 @@
-/** Tests that large unread responses use no more memory than their connection's limits allow. */
+/** Tests that large unread responses use no more memory than their connection's limit and the budget allow. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Method } from "../../../src/base/codec.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import type { RequestBackend } from "../../../src/etcd/api/backend-interfaces.ts";
 import { serveElection } from "../../../src/etcd/api/election.ts";
+import { withGateway } from "../../../src/etcd/api/gateway.ts";
 import { serveKv } from "../../../src/etcd/api/kv.ts";
 import type { WaitQueueOptions } from "../../../src/etcd/api/wait-queue.ts";
-import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
 import type { LocalCall, LocalConnection } from "../../../src/grpc/local-connection.ts";
+import { MemoryBudget } from "../../../src/grpc/memory-budget.ts";
 import { GrpcServer } from "../../../src/grpc/server.ts";
 import {
   DeleteRangeResponse,
@@ -19,8 +20,9 @@ import {
 } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
 import { Election, KV } from "../../../src/proto/gen/rpc.ts";
-import { turn } from "../../grpc/direct.ts";
+import { DirectStream, turn } from "../../grpc/direct.ts";
 import { ALLOW_ALL } from "../../support/callers.ts";
+import { eventually } from "../../support/etcd-server.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 /**
@@ -46,6 +48,7 @@ async function stall(
       metadata: new Map(),
       timeoutMs: null,
       step: () => false,
+      evicted() {},
     });
     context.after(() => call.close());
     call.send(method === KV.Put ? PutRequest.encode(PutRequest.create({ prevKv: true })) : new Uint8Array(0));
@@ -56,13 +59,11 @@ async function stall(
   return calls;
 }
 
-function errorsOf(calls: readonly LocalCall[]): string[] {
-  return calls.flatMap(({ error }) => error?.message ?? []);
-}
-
 for (const method of [KV.Put, KV.DeleteRange, KV.Txn])
-  test(`${method.path}: 256 MiB of responses wait on a connection, until they are read or cancelled`, async (context) => {
-    const server = serverOf();
+  test(`${method.path}: responses on a full connection count against the memory budget`, async (context) => {
+    const clock = new ManualClock();
+    const memory = new MemoryBudget(8 * 1024 ** 2, clock, SILENT);
+    const server = new GrpcServer({ trace: SILENT, clock, memory, connectionQueueBytes: 1_000 });
     const requests = {
       put: async () => PutResponse.create({ prevKv: KV_OF_1_MIB }),
       deleteRange: async () => DeleteRangeResponse.create({ prevKvs: [KV_OF_1_MIB] }),
@@ -70,12 +71,10 @@ for (const method of [KV.Put, KV.DeleteRange, KV.Txn])
     };
     serveKv(server, requests as unknown as RequestBackend, ALLOW_ALL);
     const connection = server.connectLocally("client:1");
-    for (let round = 0; round < 2; round++) {
-      const calls = await stall(context, connection, method, 258);
-      assert.deepEqual(errorsOf(calls), Array(2).fill(ETCD_ERRORS.appliedWithFullConnection.message));
-      assert.deepEqual(errorsOf(await stall(context, server.connectLocally(`other:${round}`), method, 2)), []);
-      for (const call of calls) call.close();
-    }
+    const calls = await stall(context, connection, method, 12);
+    assert.deepEqual([calls.filter(({ response }) => response !== undefined).length, memory.evictions], [8, 4]);
+    for (const call of calls) call.close();
+    assert.equal(memory.heldBytes, 0);
   });
 
 for (const method of [Election.Leader, Election.Observe])
@@ -94,3 +93,24 @@ for (const method of [Election.Leader, Election.Observe])
     assert.equal(reads, 2);
     assert.notEqual(calls[1]?.response, undefined);
   });
+
+test("an evicted gateway response is cut off, so that its client cannot take it for complete", async () => {
+  const clock = new ManualClock();
+  const memory = new MemoryBudget(500_000, clock, SILENT);
+  const server = new GrpcServer({ trace: SILENT, clock, memory });
+  serveKv(server, { txn: async () => RANGE } as unknown as RequestBackend, ALLOW_ALL);
+  server.http1(
+    withGateway(
+      server,
+      () => assert.fail(),
+      () => false,
+    ),
+  );
+  const socket = new DirectStream();
+  socket.isStalled = true;
+  server.accept(socket);
+  socket.receive("POST /v3/kv/txn HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\n{}");
+  await eventually(() => socket.written().includes("responses"), "the body has begun");
+  clock.advance(2000);
+  assert.deepEqual([socket.isDestroyed, memory.evictions, memory.heldBytes], [true, 1, 0]);
+});

@@ -201,8 +201,9 @@ test("a large read stops at the first slice after its call is cancelled", async 
   const { cluster, leader } = await filled(1);
   let slices = 0;
   let ended: unknown = null;
-  const throwIfCancelled = (): void => {
+  const throwIfCancelled = (): null => {
     if (++slices === 3) throw new Error("cancelled");
+    return null;
   };
   const pending = leader.requests.range(RangeRequest.create(EVERYTHING), undefined, (read) => read(throwIfCancelled));
   void Promise.resolve(pending).then(

@@ -137,3 +137,21 @@ test("a closed stream delays no compaction", () => {
   world.hub.tick(1);
   assert.equal(world.finishesCompaction(), true);
 });
+
+test("a blocked stream keeps one response per watcher, and counts it against the memory budget", () => {
+  const world = new World();
+  let heldBytes = 0;
+  const stream = world.hub.openStream({
+    send: ({ created }) => !created,
+    account: { hold: ({ length }) => (heldBytes += length), release: ({ length }) => (heldBytes -= length) },
+  });
+  stream.create(WatchCreateRequest.create({ key: Buffer.from("a") }));
+  world.put(["a"]);
+  const responseBytes = heldBytes;
+  assert.ok(responseBytes > 0);
+  world.put(["a"]);
+  world.work();
+  assert.equal(heldBytes, responseBytes);
+  stream.drained();
+  assert.equal(heldBytes, 0);
+});

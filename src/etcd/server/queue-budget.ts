@@ -1,0 +1,14 @@
+/** The default of --max-client-queue-bytes. */
+
+const WITHOUT_CONTAINER_BYTES = 512 * 1024 ** 2;
+/** Full queues take up to three times the budget, with unfinished reads and garbage. The rest is for the store. */
+const CONTAINER_SHARE = 1 / 8;
+
+/**
+ * `containerBytes` is the result of `process.constrainedMemory`. Without a limit, that is undefined, 0 or a huge
+ * number, depending on the versions of Node and of cgroups.
+ */
+export function defaultQueueBytes(containerBytes: number | undefined, hostBytes: number): number {
+  const isLimited = containerBytes !== undefined && containerBytes > 0 && containerBytes <= hostBytes;
+  return isLimited ? Math.floor(containerBytes * CONTAINER_SHARE) : WITHOUT_CONTAINER_BYTES;
+}

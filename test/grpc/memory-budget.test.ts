@@ -1,0 +1,170 @@
+/** The memory budget in logical time: what it counts, whom it evicts, and how long producers wait for it. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SILENT } from "../../src/env/trace.ts";
+import { UnfinishedReads } from "../../src/etcd/api/unfinished-reads.ts";
+import { ErrorCode, Flag, FrameType, PREFACE } from "../../src/grpc/frames.ts";
+import { MemoryBudget } from "../../src/grpc/memory-budget.ts";
+import { GrpcServer } from "../../src/grpc/server.ts";
+import { ManualClock } from "../support/manual-clock.ts";
+import { blockOf, DirectStream, frameOf, turn } from "./direct.ts";
+import { ECHO } from "./echo.ts";
+import { message, REQUEST } from "./raw-peer.ts";
+
+const LIMIT_BYTES = 100_000;
+const ZERO_WINDOW = Buffer.from([0, 4, 0, 0, 0, 0]);
+
+function uint32(value: number): Buffer {
+  const bytes = Buffer.alloc(4);
+  bytes.writeUInt32BE(value);
+  return bytes;
+}
+
+class World {
+  readonly clock = new ManualClock();
+  readonly memory = new MemoryBudget(LIMIT_BYTES, this.clock, SILENT);
+  readonly server = new GrpcServer({ trace: SILENT, clock: this.clock, memory: this.memory });
+  readonly evicted: string[] = [];
+
+  /** Opens an account with one buffer, whose client reads a trickle while `isReading` returns true. */
+  hold(remote: string, buffer: Uint8Array, isReading = () => false) {
+    let progress = 0;
+    const account = this.memory.open({
+      remote,
+      progress: () => (isReading() ? ++progress : progress),
+      evict: () => void this.evicted.push(remote),
+    });
+    account.hold(buffer);
+    return account;
+  }
+
+  /** Makes calls on a new connection whose streams start with a window of zero. */
+  call(count = 1): DirectStream {
+    const stream = new DirectStream();
+    this.server.accept(stream);
+    stream.receive(PREFACE);
+    stream.receive(frameOf(FrameType.SETTINGS, Flag.NONE, 0, ZERO_WINDOW));
+    stream.receive(frameOf(FrameType.SETTINGS, Flag.ACK, 0));
+    for (let id = 1; id < 2 * count; id += 2) {
+      stream.receive(frameOf(FrameType.HEADERS, Flag.END_HEADERS, id, blockOf(REQUEST)));
+      stream.receive(frameOf(FrameType.DATA, Flag.END_STREAM, id, message("")));
+    }
+    return stream;
+  }
+}
+
+const wasReset = (stream: DirectStream): boolean =>
+  stream.written().includes(frameOf(FrameType.RST_STREAM, Flag.NONE, 1, uint32(ErrorCode.INTERNAL_ERROR)));
+
+test("200 stalled readers stay within the budget, the oldest are reset, and an even older reader is not", async () => {
+  const world = new World();
+  world.server.unary(ECHO, () => new Uint8Array(10_000));
+  const reader = world.call();
+  const stalled: DirectStream[] = [];
+  for (let i = 0; i < 200; i++) {
+    stalled.push(world.call());
+    reader.receive(frameOf(FrameType.WINDOW_UPDATE, Flag.NONE, 1, uint32(10)));
+    world.clock.advance(250);
+    await turn();
+    assert.ok(world.memory.heldBytes <= LIMIT_BYTES);
+  }
+  const { evictions } = world.memory;
+  assert.ok(evictions > 190 && evictions < 195, `${evictions} evictions`);
+  assert.deepEqual(
+    stalled.map(wasReset),
+    stalled.map((_, i) => i < evictions),
+  );
+  assert.equal(wasReset(reader), false);
+  for (const stream of [reader, ...stalled]) stream.close();
+  assert.equal(world.memory.heldBytes, 0);
+});
+
+test("a burst of reads waits for its client instead of being evicted", async () => {
+  const world = new World();
+  let built = 0;
+  world.server.unary(ECHO, async () => () => new Uint8Array(10_000).fill(++built));
+  const client = world.call(30);
+  await turn();
+  assert.equal(built, 5);
+  client.receive(frameOf(FrameType.WINDOW_UPDATE, Flag.NONE, 0, uint32(1_000_000)));
+  for (let id = 1; id < 60; id += 2) client.receive(frameOf(FrameType.WINDOW_UPDATE, Flag.NONE, id, uint32(20_000)));
+  await turn();
+  assert.deepEqual([built, world.memory.evictions, world.memory.heldBytes], [30, 0, 0]);
+});
+
+test("an HTTP/1.1 response counts while its socket holds it, and eviction closes the connection", () => {
+  const world = new World();
+  world.server.http1(() => ({ status: 200, body: new Uint8Array(60_000) }));
+  const streams = [new DirectStream(), new DirectStream()];
+  for (const stream of streams) {
+    stream.isStalled = true;
+    world.server.accept(stream);
+    stream.receive("GET / HTTP/1.1\r\nhost: a\r\n\r\n");
+    world.clock.advance(2000);
+  }
+  assert.deepEqual(
+    streams.map(({ isDestroyed }) => isDestroyed),
+    [true, false],
+  );
+  streams[1]?.drain();
+  assert.equal(world.memory.heldBytes, 0);
+});
+
+test("a shared buffer counts once, and nothing is evicted within the budget", () => {
+  const world = new World();
+  const event = new Uint8Array(90_000);
+  const accounts = Array.from({ length: 50 }, () => world.hold("watcher", event));
+  world.clock.advance(60_000);
+  for (const account of accounts) {
+    assert.equal(world.memory.heldBytes, event.length);
+    account.release(event);
+  }
+  world.clock.advance(250);
+  assert.deepEqual([world.memory.heldBytes, world.evicted, world.clock.hasTimers], [0, [], false]);
+});
+
+test("one response may exceed the budget while it is read, but not two, and a small one survives both", async () => {
+  const world = new World();
+  let isReading = true;
+  world.hold("keepalive", new Uint8Array(20), () => true);
+  world.hold("largest", new Uint8Array(3 * LIMIT_BYTES), () => isReading);
+  world.clock.advance(60_000);
+  world.hold("second", new Uint8Array(2 * LIMIT_BYTES), () => true);
+  await turn();
+  assert.deepEqual(world.evicted, ["second"]);
+  isReading = false;
+  world.clock.advance(1000);
+  assert.deepEqual(world.evicted, ["second", "largest"]);
+});
+
+for (const [client, waitMs, evicted] of [
+  ["stalled", 1000, ["stalled"]],
+  ["trickling", 10_000, []],
+] as const)
+  test(`a producer waits ${waitMs} ms for the memory of a ${client} client`, async () => {
+    const world = new World();
+    world.hold(client, new Uint8Array(60_000), () => client === "trickling");
+    let isAwake = false;
+    world.memory.whenRoom(() => (isAwake = true));
+    await turn();
+    world.clock.advance(waitMs - 1);
+    assert.equal(isAwake, false);
+    world.clock.advance(1);
+    assert.deepEqual([isAwake, world.evicted], [true, evicted]);
+  });
+
+test("large reads that do not fit together finish one by one, as their responses are read", async () => {
+  const world = new World();
+  const reads = new UnfinishedReads(world.memory);
+  const [first, second] = [{}, {}];
+  assert.equal(reads.gate(first, 30_000), null);
+  const firstFinished = reads.gate(second, 60_000) ?? assert.fail("the younger read waits");
+  assert.equal(reads.gate(first, 70_000), null);
+  reads.remove(first);
+  const response = world.hold("first", new Uint8Array(70_000));
+  await firstFinished;
+  const firstWasRead = reads.gate(second, 60_000) ?? assert.fail("the next read waits for room");
+  response.close();
+  await firstWasRead;
+  assert.equal(reads.gate(second, 10 * LIMIT_BYTES), null);
+});
