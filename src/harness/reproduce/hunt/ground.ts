@@ -39,7 +39,7 @@ export interface Ground extends GroundOptions, Pick<Registry, "faults" | "worklo
   /** The triggers that every plan leaves out, and those that most plans do. */
   readonly avoided: readonly KnownIssue[];
   readonly rare: readonly KnownIssue[];
-  /** One line for each kind that cannot be used, with the reason. */
+  /** One line for each kind or feature that is not used, with the reason. */
   readonly notes: readonly string[];
 }
 
@@ -77,8 +77,12 @@ export function groundOf(options: GroundOptions): Ground {
   const known = [...new Set(all.flatMap(({ knownIssues }) => knownIssues))];
   // Serving corrupted data is a limitation of the design, which no fix is expected for.
   const isBug = (issue: KnownIssue): boolean => issue !== "no-checksums";
-  // Only Go etcd's bugs can be recognized and waived. An application proves nothing on a store that has failed.
-  const drawsBugs = includeKnownBugs || (etcdBuildsOf(all).length === all.length && base?.apps === undefined);
+  // Bugs are waived only on releases of Go etcd. On a checkout, those that it inherits would fail most hunts.
+  const canWaive = etcdBuildsOf(all).filter(({ isRelease }) => isRelease).length === all.length;
+  // An application proves nothing on a store that has failed.
+  const drawsBugs = includeKnownBugs || (canWaive && base?.apps === undefined);
+  if (!drawsBugs && known.some(isBug))
+    notes.push("the triggers of this version's known bugs are left out; --include-known-bugs uses them");
   return {
     ...options,
     start:
