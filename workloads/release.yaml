@@ -1,6 +1,6 @@
 # The release gate: faultline suite release --target ts=DIR --against ts=LAST
 name: release
-description: Fault tests of a build, plus a rolling upgrade from the last release (--against) and a performance comparison with it.
+description: Fault tests, a short soak and a hunt on a build, plus a rolling upgrade from the last release (--against) and a performance comparison with it.
 budget: 45m
 targets: [ts]
 
@@ -14,8 +14,17 @@ plans:
   - locks
   - lease-churn
   - bugs/etcd-15247
+  # The plan's own limits allow for the noise of 20 minutes. In half the time, the same noise is twice the slope.
+  # Only memory gates, because it needs no /metrics. Steady growth of anything else is a warning.
+  - plan: soak
+    duration: 10m
+    optional: true
+    set: { thresholds: [member.run.memory-growth < 600MB/h] }
 compare:
   - { plan: steady, budget: 15m }
+# The soak and the hunt fit even if the comparison takes all of its time. They are optional for a smaller --budget.
+hunts:
+  - { budget: 8m, optional: true }
 # Uses the rest of the budget.
 search:
   - { plan: faults, name: faults again }

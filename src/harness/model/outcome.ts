@@ -52,6 +52,7 @@ export type WaiverName =
   | "ungated-metric"
   | "changed-conditions"
   | "retried-run"
+  | "optional-entry"
   | "noisy-node";
 
 /** The kind of a piece of evidence. A doubt must have a cause, and keeps it when it is waived. */

@@ -219,6 +219,13 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs: "A run of a suite had a `host-stall` doubt, and the suite has run the plan again.",
     limit: `A suite retries a run at most ${WAIVER_LIMITS.retries} times, within its budget, and never after a failure or any other doubt. The last attempt counts in full.`,
   },
+  "optional-entry": {
+    scope: "series",
+    covers: ["no-result"],
+    becomes: "warning",
+    needs: "An entry of a suite has `optional: true`, and did not fit into the budget.",
+    limit: "Once it has run, its result counts in full. Each target needs an entry that is not optional.",
+  },
 
   "exempt-row": {
     scope: "conformance",

@@ -32,6 +32,9 @@ interface SuiteRunFacts {
   readonly reportOf: (attempt: Attempt) => string | null;
 }
 
+/** Why a plan has no run in a suite run that ended normally. */
+export const OUT_OF_TIME = "it did not fit into the time budget";
+
 /** Entry outcomes ordered worst first, because the dashboard shows the first entry of each plan and target. */
 const WORST_OUTCOMES: readonly SuiteEntry["outcome"][] = ["failed", "known", "inconclusive", "passed"];
 const MAJORITY = Math.ceil(MEASUREMENTS_MAX / 2);
@@ -185,6 +188,9 @@ function fingerprintField({ part, entry, target }: Job): Pick<SuiteEntry, "finge
 
 function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }: SuiteRunFacts): SuiteEntry {
   const seed = seedOf(suiteSeed, job, shard);
+  const headline = `Not run: ${whyNotRun}`;
+  const doubt: Evidence = { ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary: headline };
+  const isWaived = job.entry.isOptional === true && whyNotRun === OUT_OF_TIME;
   return {
     plan: job.entry.name,
     target: job.target,
@@ -193,8 +199,9 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
     version: null,
     seed,
     outcome: "skipped",
-    exitCode: EXIT.inconclusive,
-    headline: `Not run: ${whyNotRun}`,
+    exitCode: isWaived ? EXIT.pass : EXIT.inconclusive,
+    headline,
+    ...(isWaived && { evidence: [waive("optional-entry", doubt)] }),
     command: shellLine(program, argumentsOf(job, suite, seed)),
     report: null,
     broken: [],

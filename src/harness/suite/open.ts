@@ -118,10 +118,22 @@ async function isAbandoned(journal: SuiteJournal, { progress, interruption }: Se
  * plugins, which may differ between machines; a plugin counts by its content.
  */
 export function digestOf({ entries, against, known, failsOnRegression, accepted, pluginHashes }: Suite): string {
-  const plans = entries.map(({ part, name, scale, targets, thresholds, limits, metrics, includeKnownBugs, plan }) => {
+  const plans = entries.map((entry) => {
+    const { part, name, scale, targets, thresholds, limits, metrics, includeKnownBugs, isOptional, plan } = entry;
     const target = isFileTarget(plan.target) ? { ...plan.target, source: "" } : plan.target;
     const hashed = { ...plan, target, plugins: plan.plugins?.map((file) => pluginHashes.get(file)) };
-    return { part, name, scale, targets, thresholds, limits, figures: metrics, includeKnownBugs, plan: hashed };
+    return {
+      part,
+      name,
+      scale,
+      targets,
+      thresholds,
+      limits,
+      figures: metrics,
+      includeKnownBugs,
+      isOptional,
+      plan: hashed,
+    };
   });
   const text = JSON.stringify([plans, against, known, failsOnRegression, accepted]);
   return createHash("sha256").update(text).digest("hex").slice(0, 16);

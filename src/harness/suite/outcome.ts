@@ -20,7 +20,7 @@ export type DecidedSuiteRun = SuiteRun & { readonly outcome: Outcome };
 
 /**
  * Decides a suite run's outcome. `expected` and `evidence` concern the suite run as a whole; each of its entries needs
- * a result as well.
+ * a result as well, unless it was optional and skipped.
  */
 export function decideSuiteRun(
   suiteRun: UndecidedSuiteRun,
@@ -29,8 +29,9 @@ export function decideSuiteRun(
 ): DecidedSuiteRun {
   const { runs } = suiteRun;
   const ofRuns = runs.flatMap((run) => evidenceOfEntry(run, runs));
+  const required = runs.filter(({ evidence = [] }) => !evidence.some(({ waived }) => waived?.by === "optional-entry"));
   const outcome = decideOutcome(
-    [...expected, ...runs.map(runSubject)],
+    [...expected, ...required.map(runSubject)],
     [...evidence, ...ofRuns, ...noiseWarning(runs)],
   );
   const counts = countsText(runs, outcome);
@@ -70,7 +71,7 @@ function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly
   return first === undefined ? [] : [{ ...first, durationMs: tookMs ?? 0 }, ...rest];
 }
 
-/** An entry's evidence. That of a skipped entry, or of one from an earlier release, follows from its exit code. */
+/** An entry's evidence. If it has none, as in earlier releases and most skipped entries, its exit code decides. */
 function recordedEvidence({ evidence, outcome, exitCode, headline }: SuiteEntry): readonly Evidence[] {
   if (evidence !== undefined || outcome === "passed") return evidence ?? [];
   const base = { ...ABOUT_RUN, summary: headline };

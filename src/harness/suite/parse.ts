@@ -184,7 +184,8 @@ async function planOf(
   const set = settingTexts(entry.set);
   const found = await find({ part, argument, scale, set, targets, against });
   const bugs = entry.includeKnownBugs === true ? { includeKnownBugs: true as const } : {};
+  const optional = entry.optional === true ? { isOptional: true as const } : {};
   return typeof found === "string"
     ? found
-    : { part, name, scale, set, targets, thresholds, limits, metrics, ...bugs, ...found };
+    : { part, name, scale, set, targets, thresholds, limits, metrics, ...bugs, ...optional, ...found };
 }

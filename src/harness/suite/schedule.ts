@@ -47,10 +47,10 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
   const last = all.find((job) => job.part === "after" && needsRun(job));
   const lastMs = last === undefined ? 0 : expectedMs(last.entry, attempts);
   const possible = all.filter(({ part, entry }) => part !== "after" && expectedMs(entry, attempts) <= leftMs - lastMs);
-  // Retries wait for the other plans, whose time they must not take. By then the host may have recovered, too.
-  const open = possible.filter(needsRun);
-  const required = open.find((job) => pendingRetry(job) === null) ?? open[0];
-  if (required !== undefined) return required;
+  const required = possible.filter(({ entry }) => !entry.isOptional);
+  // A search needs one run for a result, so optional entries must not take the time for that.
+  const next = firstOpen(required) ?? required.find(({ ended }) => ended.length === 0) ?? firstOpen(possible);
+  if (next !== undefined) return next;
   const searched = possible.filter(
     ({ part, ended }) => part === "search" && ended.filter(hasNoVerdict).length < WITHOUT_VERDICT_MAX,
   );
@@ -58,14 +58,20 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
   return searched.find(({ ended }) => ended.length === fewest) ?? (lastMs <= leftMs ? last : undefined) ?? null;
 }
 
-/** The suite run's progress, such as "7 of 18, 21 min left". */
-export function progressText(suite: Suite, attempts: readonly Attempt[], leftMs: number): string {
+/** Retries wait for the other plans, whose time they must not take. By then the host may have recovered, too. */
+function firstOpen(jobs: readonly Job[]): Job | undefined {
+  const open = jobs.filter(needsRun);
+  return open.find((job) => pendingRetry(job) === null) ?? open[0];
+}
+
+/** The suite run's progress when `job` starts, such as "7 of 18, 21 min left". */
+export function progressText(suite: Suite, job: Job, attempts: readonly Attempt[], leftMs: number): string {
   const planned = jobsOf(suite, attempts).filter(({ part }) => part !== "search");
   const open = planned.filter(needsRun);
   const needsMs = open.reduce((sum, { entry }) => sum + expectedMs(entry, attempts), 0);
   const fillsTime = suite.entries.some(({ part }) => part === "search");
   const left = `${Math.max(1, Math.round((fillsTime ? leftMs : Math.min(leftMs, needsMs)) / 60_000))} min left`;
-  if (fillsTime && open.every(({ part }) => part === "after"))
+  if (job.part === "search")
     return `search, run ${attempts.filter(({ part }) => part === "search").length + 1}, ${left}`;
   return `${planned.length - open.length + 1} of ${planned.length}, ${left}`;
 }

@@ -30,6 +30,7 @@ export interface EntrySettings {
   readonly metrics?: readonly string[] | undefined;
   /** The older spelling of `metrics`. */
   readonly figures?: readonly string[] | undefined;
+  readonly optional?: boolean | undefined;
   /** Only comparisons and hunts have `budget`, only comparisons `limits`, and only hunts `includeKnownBugs`. */
   readonly budget?: string;
   readonly limits?: readonly string[];
@@ -132,6 +133,10 @@ const entry = z
       .describe("Same as `--set`: a map from paths to values, such as `flags.election-timeout: 500`.")
       .optional(),
     targets: targets.describe("Overrides the suite's targets.").optional(),
+    optional: z
+      .boolean()
+      .describe("Runs after the other entries, and is skipped with a warning if it does not fit. Default: false.")
+      .optional(),
     thresholds,
     metrics: metrics.describe("Metrics of this plan that the history tracks, in addition to the suite's."),
     figures: aliasOf("metrics", metrics),
@@ -142,6 +147,7 @@ const compared = z.strictObject({
   name: entry.shape.name,
   set: entry.shape.set,
   targets: entry.shape.targets,
+  optional: entry.shape.optional,
   budget: z
     .string()
     .refine((text) => budgetError(text) === null, { error: ({ input }) => budgetError(String(input)) })
@@ -161,6 +167,7 @@ const hunted = z
       .optional(),
     set: entry.shape.set,
     targets: entry.shape.targets,
+    optional: entry.shape.optional,
     budget: z
       .string()
       .refine((text) => (duration.safeParse(text).data ?? 0) >= HUNT_MIN_MS, "must be a duration from 10s to 168h")

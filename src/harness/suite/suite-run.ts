@@ -15,7 +15,7 @@ import { resultOf, Series } from "../run/series/series.ts";
 import { historyEvidence, missedAgainstBaseline } from "./against-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { writeCarryOver } from "./carry-over.ts";
-import { historyEntries } from "./history-entries.ts";
+import { historyEntries, OUT_OF_TIME } from "./history-entries.ts";
 import { type ProbeTimes, probesOf } from "./host-probes.ts";
 import { addAttempt, addProbe, releaseOwnership } from "./journal.ts";
 import { withKnown } from "./known.ts";
@@ -191,7 +191,7 @@ export class SuiteRunner {
   }
 
   /** What has run so far. `whyEnded` explains the plans that have not, unless the suite was interrupted. */
-  result(whyEnded = "it did not fit into the time budget"): UndecidedSuiteRun & { readonly gate: HistoryGate } {
+  result(whyEnded: string = OUT_OF_TIME): UndecidedSuiteRun & { readonly gate: HistoryGate } {
     const { suite, shard, program, reportsDir, interruption, now } = this.#options;
     const whyNotRun = interruption.by === null ? whyEnded : "the suite was interrupted";
     const machine = this.#machine;
@@ -232,7 +232,7 @@ export class SuiteRunner {
     const { suite, shard, program, interruption, progress, run } = this.#options;
     const seed = seedOf(this.#opened.header.seed, job, shard);
     const args = argumentsOf(job, suite, seed);
-    const position = progressText(this.#share, this.#attempts, this.#series.leftMs);
+    const position = progressText(this.#share, job, this.#attempts, this.#series.leftMs);
     const request = { job, seed, args, command: shellLine(program, args), folder: this.#folder, interruption };
     const label = `${position}: ${job.entry.name} on ${job.target}`;
     if (pendingRetry(job) !== null)

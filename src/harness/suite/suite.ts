@@ -65,6 +65,8 @@ export interface SuitePlan {
   readonly limits: readonly string[];
   /** For a hunt: whether to use the features that trigger the target's known bugs. */
   readonly includeKnownBugs?: true;
+  /** Whether it runs only in the time that the other entries leave. If it runs, its result counts like any other. */
+  readonly isOptional?: true;
   /** The names of the metrics that the history tracks. */
   readonly metrics: readonly string[];
 }

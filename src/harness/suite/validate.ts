@@ -22,6 +22,7 @@ export function validateSuite(
   if (all.length === 0) return [{ path: [], message: "nothing to run: list plans under `plans` or `search`" }];
   const names = new Set<string>();
   return [
+    ...optionalErrors(all),
     ...listed.flatMap(({ part, entries }) =>
       entries.flatMap((entry, i): readonly ValidationError[] => {
         const { name, thresholds } = entry;
@@ -45,6 +46,16 @@ export function validateSuite(
     ...knownErrors(all, suite, overrides.targets !== null),
     ...acceptedErrors(all, suite, overrides.targets !== null),
   ];
+}
+
+/** A suite must not pass without having tested one of its targets. */
+function optionalErrors(all: readonly SuitePlan[]): readonly ValidationError[] {
+  const tested = all.flatMap(({ isOptional, targets }) => (isOptional ? [] : targets));
+  const untested = new Set(all.flatMap(({ targets }) => targets).filter((target) => !tested.includes(target)));
+  return [...untested].map((target) => ({
+    path: [],
+    message: `every entry for ${target} is optional, so the suite could pass without testing it`,
+  }));
 }
 
 function comparisonErrors({ plan, limits }: SuitePlan, i: number): readonly ValidationError[] {

@@ -67,6 +67,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "measured-again": { from: ["threshold"], to: "warning" },
   "replaced-runs": { from: REPLACEABLE, to: "warning" },
   "retried-run": { from: RETRIED, to: "warning" },
+  "optional-entry": { from: ["no-result"], to: "warning" },
   "rate-probe": { from: UNTUNED, to: "warning" },
   "exempt-row": { from: ["violation", "threshold"], to: "known" },
   "outside-profile": { from: ["violation", "threshold", "no-result"], to: "warning" },

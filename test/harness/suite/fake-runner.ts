@@ -59,6 +59,8 @@ export class FakeSuiteRunner {
   machine: ProbeTimes = { cpu: 1_000_000 };
   /** How much of the budget each probe of the host takes. */
   probeMs = 0;
+  /** Whether each run's `tookMs` is taken from the budget. */
+  spendsBudget = false;
 
   async run(
     suite: Suite,
@@ -73,7 +75,7 @@ export class FakeSuiteRunner {
       by = signal;
       controller.abort();
     };
-    let probedMs = 0;
+    let spentMs = 0;
     return await runSuite({
       suite,
       reportsDir: this.reports,
@@ -81,7 +83,7 @@ export class FakeSuiteRunner {
       shard,
       randomSeed: () => 5,
       now: () => now,
-      nowMs: () => performance.now() + probedMs,
+      nowMs: () => (this.spendsBudget ? 0 : performance.now()) + spentMs,
       startOver,
       version,
       program: "faultline",
@@ -100,10 +102,11 @@ export class FakeSuiteRunner {
         this.ran.push(`${run} ${request.seed}`);
         const result = script(run, this.ran.length, stop);
         const attempt = { ...this.#passed(request), ...result };
+        if (this.spendsBudget) spentMs += attempt.tookMs;
         return { ...attempt, evidence: result.evidence ?? evidenceImplied(attempt) };
       },
       probe: () => {
-        probedMs += this.probeMs;
+        spentMs += this.probeMs;
         return this.machine;
       },
     });

@@ -1,0 +1,70 @@
+/** Optional entries, and how `suite release` shares its budget with them, in logical time. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { loadSuite } from "../../../src/harness/suite/load.ts";
+import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
+
+const MINUTE_MS = 60_000;
+const RELEASE = await loadSuite("release", { registry: BUILT_IN, against: "ts" });
+/** A slow runner, on which the comparison needs its whole budget and any other plan takes a minute. */
+const SLOW_RUNNER: Readonly<Record<string, ScriptedResult>> = {
+  promises: { exitCode: 2 },
+  "compare steady": { tookMs: 15 * MINUTE_MS },
+  soak: { tookMs: 11 * MINUTE_MS },
+  hunt: { tookMs: 9 * MINUTE_MS },
+};
+
+async function release(t: TestContext, budgetMs: number, results: typeof SLOW_RUNNER = {}) {
+  const fake = fakeSuiteRunner(t);
+  fake.spendsBudget = true;
+  const plans: string[] = [];
+  const { outcome } = await fake.run({ ...RELEASE, budgetMs }, (run) => {
+    const [plan] = run.split(" on ");
+    plans.push(plan);
+    return { tookMs: MINUTE_MS, ...SLOW_RUNNER[plan], ...results[plan] };
+  });
+  return { outcome, afterComparison: plans.slice(plans.indexOf("compare steady") + 1), reports: fake.reports };
+}
+
+test("the release suite has time for its search, its soak and its hunt on a slow runner", async (t) => {
+  const { outcome, afterComparison } = await release(t, RELEASE.budgetMs);
+  assert.deepEqual(afterComparison, ["faults again", "soak", "hunt"]);
+  assert.equal(outcome.status, "PASS");
+  assert.equal(outcome.waived, undefined);
+});
+
+test("a smaller budget skips the soak and the hunt with warnings, and leaves the rest to the search", async (t) => {
+  const { outcome, afterComparison, reports } = await release(t, 26 * MINUTE_MS);
+  assert.deepEqual(afterComparison, ["faults again", "faults again"]);
+  assert.equal(outcome.status, "PASS");
+  assert.deepEqual(outcome.waived, [{ by: "optional-entry", count: 2 }]);
+  assert.deepEqual(readSuiteHistory(reports).suiteRuns[0].outcome, outcome);
+});
+
+test("waiver optional-entry stops at a required entry, and at any result of an optional one", async (t) => {
+  const tooShort = await release(t, 12 * MINUTE_MS);
+  assert.deepEqual(
+    tooShort.outcome.reasons.map(({ subject }) => subject),
+    ["compare steady on ts"],
+  );
+  const violated = await release(t, RELEASE.budgetMs, { hunt: { exitCode: 2, broken: ["watch"] } });
+  assert.equal(violated.outcome.status, "FAIL");
+  const missed = ["member.run.memory-growth < 600MB/h"];
+  const unconfirmed = await release(t, RELEASE.budgetMs, { soak: { exitCode: 1, missed } });
+  assert.equal(unconfirmed.outcome.status, "INCONCLUSIVE");
+});
+
+test("an optional entry that a signal prevented is not waived", async (t) => {
+  const { outcome } = await fakeSuiteRunner(t).run(RELEASE, (_run, _count, stop) => {
+    stop("SIGINT");
+    return {};
+  });
+  assert.ok(outcome.reasons.some(({ subject }) => subject === "soak on ts"));
+});
+
+test("a target with only optional entries is rejected", async () => {
+  const text = "{ name: own, budget: 5m, plans: [steady, { plan: short, targets: [etcd], optional: true }] }";
+  await assert.rejects(suiteOf(text), /every entry for etcd is optional/);
+});
