@@ -31,7 +31,7 @@ import { countUpTo, JOBS, longBudgetOption, outOption, SET, seedOption } from ".
 import { outputOptions } from "./shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "./shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
-import { withSeriesContext } from "./shared/series-context.ts";
+import { namingTargets, withSeriesContext } from "./shared/series-context.ts";
 
 const PLANS_MAX = 1_000_000;
 const LABEL_WIDTH = 9;
@@ -103,7 +103,8 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
     ...nextCommands(group, targetText, trials.pluginArguments),
   ];
   const page = new HuntPage({ ...trials, target: targetText, seed, command: line.repeat({ seed }), commandsOf });
-  return await withSeriesContext("stopping", async (context) => {
+  return await withSeriesContext("stopping", async (plainContext) => {
+    const context = namingTargets(plainContext, [targetText]);
     const documentOf = (result: TargetHuntResult, shards: ShardResults | null = null): ResultDocument => {
       const interruptedBy = context.interruption.by;
       const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
@@ -121,7 +122,7 @@ export function huntResult(result: TargetHuntResult, outcome: Outcome, target: s
   const tally = `${plural(result.plans, "plan")} on ${target} from seed ${seed}, ${result.passed} of them passed, ${result.partial} more with some faults unverified, ${plural(result.states.length, "state")} reached`;
   const headline = headlineOf(outcome, `Nothing found: ${tally}`);
   const sections = [{ blocks: [outcome.status === "PASS" ? null : tally] }];
-  return { name: "hunt", outcome, headline, json: { seed, ...huntJson(result) }, sections };
+  return { name: "hunt", outcome, headline, json: { seed, ...huntJson(result) }, sections, targets: [target] };
 }
 
 function reproductionOf(

@@ -28,7 +28,7 @@ import {
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
-import { withSeriesContext } from "../shared/series-context.ts";
+import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { budgetOption, targetsOf, targetsOption } from "./options.ts";
 
 const OPTIONS = {
@@ -84,7 +84,8 @@ async function capacity(options: Options, line: CommandLine<typeof OPTIONS>): Pr
       ...line.words(PLUGIN_OPTIONS),
     ]);
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
-    return await benchmarkCapacity(prepared, { reportsDir, command, runCommand }, context);
+    const names = targets.map(({ name }) => name);
+    return await benchmarkCapacity(prepared, { reportsDir, command, runCommand }, namingTargets(context, names));
   });
 }
 

@@ -15,7 +15,7 @@ import { outOption, SET } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
-import { withSeriesContext } from "../shared/series-context.ts";
+import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { budgetOption } from "./options.ts";
 
 /** The largest delay that may be injected between members: well below the election timeout of one second. */
@@ -66,7 +66,7 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
   const runCommand = (folder: string): string => commandText(["run", folder, ...line.words(PLUGIN_OPTIONS)]);
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     const benchmark = { config, registry, reportsDir: out, command, runCommand };
-    return await benchmarkReadModes(benchmark, context);
+    return await benchmarkReadModes(benchmark, namingTargets(context, targets));
   });
 }
 

@@ -22,7 +22,7 @@ import { LABEL, outOption, SET, seedOption, timeBetween } from "../shared/option
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf, registryOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
-import { withSeriesContext } from "../shared/series-context.ts";
+import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
 
 const COMPARE_MS = 15 * 60_000;
 /** The default budget of `--calibrate`: enough for 40 rounds of two pairs. */
@@ -90,7 +90,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       );
   }
   return await withSeriesContext("stopping", async (context) => {
-    const comparison = await compare({ ...request, ...context });
+    const comparison = await compare({ ...request, ...namingTargets(context, [a, b]) });
     return await saveComparison(comparison, options.out);
   });
 }

@@ -16,7 +16,7 @@ import { choice, option, repeatable, toggle, type Values } from "../shared/optio
 import { ACCESS_OPTIONS, membersOption, outOption, RUNTIME, timeBetween } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
-import { withSeriesContext } from "../shared/series-context.ts";
+import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { formatTable } from "../shared/table.ts";
 
 const OPTIONS = {
@@ -79,7 +79,9 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
   };
   const command = line.repeat();
   return await withSeriesContext("stopping, and reporting the rows so far", async (context) => {
-    return await saveConformance(await testConformance(settings, context), command, options.out);
+    const names = settings.targets.map(({ name }) => name);
+    const result = await testConformance(settings, namingTargets(context, names));
+    return await saveConformance(result, command, options.out);
   });
 }
 

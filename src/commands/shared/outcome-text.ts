@@ -1,4 +1,5 @@
 /** Renders a result document for the terminal. */
+
 import { type Evidence, type Outcome, type Status, statusOf } from "../../harness/model/outcome.ts";
 import {
   type Fact,
@@ -8,8 +9,10 @@ import {
   styled,
   type Text,
   type TextBlock,
+  withShortTargets,
 } from "../../harness/report/document/result.ts";
 import { policyLines } from "../../harness/report/text/policy.ts";
+import { besideStatus } from "../../harness/report/text/status.ts";
 import { formatTable, paint } from "./table.ts";
 
 const COLOURS = { PASS: "green", FAIL: "red", INCONCLUSIVE: "yellow" } as const satisfies Record<Status, string>;
@@ -19,7 +22,8 @@ const STYLE_COLOURS = { good: "green", bad: "red", warning: "yellow", soft: null
 const NAME_WIDTH_MIN = 9;
 
 /** The headline with its evidence, the sections, and the footer, with an empty line between them. */
-export function terminalText(document: ResultDocument): string {
+export function terminalText(result: ResultDocument): string {
+  const document = withShortTargets(result);
   const { outcome, headline, sections, report, command, terminal = {} } = document;
   if (terminal.text !== undefined) return terminal.text;
   const evidence = listedEvidence(document);
@@ -74,7 +78,7 @@ function painted(given: Text): string {
 
 /** Returns the first line of a result, such as "FAIL  n2 crashed". */
 export function statusLine({ status }: Outcome, headline: string): string {
-  return `${paint(status, COLOURS[status])}  ${headline}`;
+  return `${paint(status, COLOURS[status])}  ${besideStatus(status, headline)}`;
 }
 
 /** An indented line for each piece of evidence: its status, subject and summary. */
@@ -88,7 +92,7 @@ export function evidenceLines(evidence: readonly Evidence[]): string[] {
     return {
       word: isNote ? kind.toUpperCase() : statusOf(kind),
       colour: isNote ? "yellow" : COLOURS[statusOf(kind)],
-      text: hasPrefix ? `${name}: ${summary}` : summary,
+      text: besideStatus(statusOf(kind), hasPrefix ? `${name}: ${summary}` : summary),
     } as const;
   });
   const width = rows.reduce((most, { word }) => Math.max(most, word.length), 0);

@@ -16,7 +16,7 @@ import {
 import { annotationsOf } from "../../harness/report/ci/github.ts";
 import { junitOf } from "../../harness/report/ci/junit.ts";
 import { resultMarkdown } from "../../harness/report/document/markdown.ts";
-import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { type ResultDocument, withShortTargets } from "../../harness/report/document/result.ts";
 import { redact } from "../../harness/secrets/known.ts";
 import { CommandError } from "./exit.ts";
 import { type Declared, option, section, toggle } from "./option.ts";
@@ -119,6 +119,7 @@ function outputError(summary: string): Evidence {
 /** Writes the JUnit and Markdown files. Returns an error message for each file that could not be written. */
 function writeFiles(summary: ResultDocument, { junit, markdown }: OutputOptions): string[] {
   return [
+    // CI systems follow a test case by its name, so JUnit keeps whole targets.
     ...(junit === undefined ? [] : write(junit, junitOf(summary.name, withCommand(summary)))),
     ...(markdown === undefined ? [] : write(markdown, resultMarkdown(summary))),
   ];
@@ -127,7 +128,7 @@ function writeFiles(summary: ResultDocument, { junit, markdown }: OutputOptions)
 function announce(summary: ResultDocument, { github }: OutputOptions): void {
   if (github !== true && process.env["GITHUB_ACTIONS"] !== "true") return;
   // Use stderr: the GitHub runner reads workflow commands from both streams, and stdout may carry JSON.
-  for (const line of annotationsOf(withCommand(summary))) console.error(line);
+  for (const line of annotationsOf(withCommand(withShortTargets(summary)))) console.error(line);
   const file = process.env["GITHUB_STEP_SUMMARY"] ?? "";
   // The job summary is a convenience: losing it does not change the outcome that has just been published.
   if (file !== "")

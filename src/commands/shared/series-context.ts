@@ -1,4 +1,5 @@
 /** Sets up progress output and signal handling for a command that runs a series. */
+import { TargetNames } from "../../harness/report/text/target-names.ts";
 import type { SeriesContext } from "../../harness/run/series/series.ts";
 import { Interrupt } from "./interrupt.ts";
 import { Progress } from "./progress.ts";
@@ -18,4 +19,18 @@ export async function withSeriesContext<Result>(
     progress.end();
     interruption.close();
   }
+}
+
+/** The same context, with short names for these targets in its progress. */
+export function namingTargets(context: SeriesContext, targets: readonly string[]): SeriesContext {
+  const names = new TargetNames(targets);
+  const { progress } = context;
+  return {
+    ...context,
+    progress: {
+      log: (text) => progress.log(names.shorten(text)),
+      status: (text) => progress.status(names.shorten(text)),
+      end: () => progress.end(),
+    },
+  };
 }

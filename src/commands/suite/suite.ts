@@ -21,7 +21,7 @@ import { outputOptions, publishResult } from "../shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "../shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, registryOf } from "../shared/plugin-options.ts";
 import { programText } from "../shared/program-text.ts";
-import { withSeriesContext } from "../shared/series-context.ts";
+import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { parseShard } from "../shared/shard.ts";
 
 const SHARDS_MAX = 1000;
@@ -58,7 +58,9 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   const suite = await loadSuite(file, { ...options, ...plugins });
   if (shareOf(suite, shard).entries.every(({ part }) => part === "mustFail"))
     throw new CommandError(`${file}: nothing to run on this shard: only \`search\` is sharded, and the suite has none`);
-  return await withSeriesContext("stopping the current run", async (context) => {
+  const targets = suite.entries.flatMap((entry) => entry.targets).concat(suite.against ?? []);
+  return await withSeriesContext("stopping the current run", async (plainContext) => {
+    const context = namingTargets(plainContext, targets);
     const launcher = {
       program: nodeCommand(process.execPath, process.execArgv, process.argv[1] ?? ""),
       environment: process.env,

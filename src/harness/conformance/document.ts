@@ -1,10 +1,12 @@
 /** The result of a conformance run, as a document. */
+
 import { join } from "node:path";
 import { groupBy } from "../../base/group-by.ts";
 import { headlineOf } from "../model/outcome.ts";
 import { type Html, html } from "../report/document/html.ts";
 import type { ResultDocument } from "../report/document/result.ts";
 import { dataTable } from "../report/document/table.ts";
+import { TargetNames } from "../report/text/target-names.ts";
 import { makeRunFolder } from "../run/folder.ts";
 import { saveResult } from "../run/series/save-result.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
@@ -49,7 +51,10 @@ export async function saveConformance(
   return { ...saved, json: { ...saved.json, report: saved.report ?? null } };
 }
 
-export function conformanceDocument({ outcome, targets }: ConformanceResult, command: string): ResultDocument {
+export function conformanceDocument(result: ConformanceResult, command: string): ResultDocument {
+  const { outcome } = result;
+  const written = result.targets.map(({ target }) => target);
+  const targets = new TargetNames(written).shorten(result.targets);
   const profiles = [...new Set(targets.map(({ profile }) => profile))].join(" or ");
   const known = outcome.notes.filter(({ kind }) => kind === "known").length;
   const apart = known === 0 ? "" : `, apart from ${known} known or declared`;
@@ -59,7 +64,8 @@ export function conformanceDocument({ outcome, targets }: ConformanceResult, com
     outcome,
     headline: headlineOf(outcome, `All selected rows of the profile ${profiles} are supported${apart}`),
     command,
-    json: { command, report: null, targets },
+    json: { command, report: null, targets: result.targets },
+    targets: written,
     // The headline is the first reason, and the table shows the rows.
     evidence: outcome.reasons.slice(1).filter(({ source }) => source?.type !== "row"),
     terminal: { headlineLast: true },

@@ -10,6 +10,7 @@ import { hostNoiseText } from "../report/dashboard/text.ts";
 import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import type { ResultDocument } from "../report/document/result.ts";
 import { withCaveat } from "../report/text/indicative.ts";
+import { targetsOfSuiteRun } from "../report/text/target-names.ts";
 import type { DecidedSuiteRun } from "./outcome.ts";
 
 /** `reportsDir` is the directory that holds the suite history. */
@@ -22,6 +23,7 @@ export function suiteRunResult(suiteRun: DecidedSuiteRun, reportsDir: string): R
     outcome,
     headline,
     json: suiteRun,
+    targets: targetsOfSuiteRun(suiteRun),
     evidence: evidenceOf(outcome),
     terminal: {
       label: `${suite}, ${formatDuration(tookMs * 1e6)}`,

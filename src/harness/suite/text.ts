@@ -1,7 +1,9 @@
 /** The progress line that is printed when a run of a suite ends. */
+
 import { EXIT } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
 import { headlineOf } from "../model/outcome.ts";
+import { besideStatus } from "../report/text/status.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { outcomeOfEntry } from "./outcome.ts";
 import { detectedBug } from "./schedule.ts";
@@ -12,7 +14,8 @@ export function attemptText(attempt: Attempt): string {
   // A run does not know the baseline thresholds, so its own headline may report a pass.
   const unnamed = word === "MISSED" && attempt.exitCode === EXIT.pass;
   const repeat = ["PASS", "FOUND", "KNOWN"].includes(word) ? "" : `\n         repeat: ${command}`;
-  return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${unnamed ? attempt.missed.join(", ") : reasonOf(attempt)}${repeat}`;
+  const reason = word === "INCONCLUSIVE" ? besideStatus(word, reasonOf(attempt)) : reasonOf(attempt);
+  return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${unnamed ? attempt.missed.join(", ") : reason}${repeat}`;
 }
 
 /** A run does not know which failures the suite lists, so its own headline may name one that decides nothing. */

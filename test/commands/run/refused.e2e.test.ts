@@ -30,10 +30,7 @@ test("a full store fails liveness, with the reason before any metric", async (t)
     reason,
     /^ {2}None of \d+ requests succeeded in phase "only"; most frequent error: .*database space exceeded$/,
   );
-  assert.match(
-    check,
-    /^ {2}INCONCLUSIVE {2}Inconclusive \(linearizable\): No linearizable operation of the load succeeded/,
-  );
+  assert.match(check, /^ {2}INCONCLUSIVE {2}linearizable: No linearizable operation of the load succeeded/);
   const page = readFileSync(join(place.runs()[0] as string, "report.html"), "utf8");
   assert.ok(page.indexOf("database space exceeded") < page.indexOf('class="tiles"'));
 });

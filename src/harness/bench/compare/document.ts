@@ -73,6 +73,7 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
     outcome,
     headline,
     command,
+    targets: [comparison.a.target, comparison.b.target],
     json: diagnosis === undefined ? comparison : { ...comparison, diagnosis: diagnosisJson(diagnosis) },
     // Each summary already names its subject.
     evidence: evidenceOf(outcome).map(({ source: _, ...one }) => ({ ...one, subject: "" })),

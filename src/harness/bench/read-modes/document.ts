@@ -1,4 +1,5 @@
 /** The result of the read-modes benchmark, as a document. */
+
 import { relative } from "node:path";
 import { formatCount, formatDuration, plural } from "../../model/format.ts";
 import { MEASURES } from "../../model/measures.ts";
@@ -6,6 +7,7 @@ import { headlineOf } from "../../model/outcome.ts";
 import type { Chart } from "../../report/document/chart.ts";
 import type { Block, Fact, ResultDocument, ResultSection } from "../../report/document/result.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
+import { TargetNames } from "../../report/text/target-names.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import { ANSWER_STYLE, answerHtml, answerTables } from "./answer.ts";
 import { ageChart, CHART_STYLE, rateChart, roundTripChart } from "./chart.ts";
@@ -48,7 +50,9 @@ export function saveReadModes(result: ReadModesResult, command: string, folder: 
 }
 
 export function readModesDocument(result: ReadModesResult, command: string, folder: string): ResultDocument {
-  const { outcome, figures, clusters, runs, machine } = result;
+  const { outcome } = result;
+  const targets = result.clusters.map(({ target }) => target);
+  const { figures, clusters, runs, machine } = new TargetNames(targets).shorten(result);
   // A target's last cluster is its largest and most distant one.
   const featured = [...new Map(clusters.map((cluster) => [cluster.target, cluster])).values()];
   const [first, ...others] = featured;
@@ -75,6 +79,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
     // Warnings are listed after the measurements, so that the answer stays on the first screen.
     evidence: outcome.reasons,
     json: { command, ...result },
+    targets,
     terminal: { footer: [repeat] },
     page: {
       title: "Which read mode?",

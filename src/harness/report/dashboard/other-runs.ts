@@ -13,6 +13,7 @@ import { redact } from "../../secrets/known.ts";
 import { statusBadge } from "../document/badge.ts";
 import { type Html, hrefOf, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
+import { besideStatus } from "../text/status.ts";
 import { formatTarget } from "../text/target.ts";
 import { startTimeOf } from "./text.ts";
 
@@ -107,7 +108,7 @@ function runRow(reportsDir: string, run: string): Row {
     const environment = redact(samples.environment);
     return [
       html`${name}<div class="soft">${startTimeOf(samples)}</div>`,
-      html`${statusBadge(outcome.status)} ${headline}`,
+      html`${statusBadge(outcome.status)} ${besideStatus(outcome.status, headline)}`,
       html`${formatTarget(environment.target)}<div class="soft">${labelledBuildText(environment)}</div>`,
     ];
   } catch (error) {

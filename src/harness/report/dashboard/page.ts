@@ -1,10 +1,13 @@
 /** Assembles the trend dashboard (index.html) from the suite history. */
+
 import { type Trend, trendsOf } from "../../metrics/trends/trends.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { htmlDocument } from "../document/document.ts";
 import { type Html, html } from "../document/html.ts";
+import { factTable } from "../document/table.ts";
 import { packed, plotScript } from "../plot/script.ts";
+import { TargetNames, targetsOfSuiteRun } from "../text/target-names.ts";
 import { stepsTable } from "./change-points.ts";
 import { chartId, chartsOf } from "./charts.ts";
 import { dashboardData } from "./data.ts";
@@ -33,10 +36,10 @@ interface DashboardInput {
 }
 
 /** The dashboard as one self-contained HTML page. */
-export function dashboardPage(
-  { folder, suiteRuns, history, missing, others }: DashboardInput,
-  links: ReportLinks,
-): string {
+export function dashboardPage(input: DashboardInput, links: ReportLinks): string {
+  const { folder, history, missing, others } = input;
+  const names = new TargetNames(input.suiteRuns.flatMap(targetsOfSuiteRun));
+  const suiteRuns = names.shorten(input.suiteRuns);
   const warnings = missing.map((text) => html`<p class="warning">${text}</p>`);
   if (suiteRuns.length === 0 && others !== null) {
     const body = html`<h1>Runs in ${folder}</h1><main>${warnings}${others}</main>`;
@@ -45,7 +48,7 @@ export function dashboardPage(
   const tables = suiteTables(suiteRuns);
   const trends = trendsOf(suiteRuns);
   const standings = tables.map(({ suite }) =>
-    suiteStanding(history.findLast((one) => one.suite === suite) as SuiteRun, history),
+    shortenStanding(suiteStanding(history.findLast((one) => one.suite === suite) as SuiteRun, history), names),
   );
   const trendOf = (suite: string, { series }: OpenRegression): Trend | undefined =>
     trends.find(
@@ -63,6 +66,7 @@ ${warnings}
 <p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">18</b>noisy host</span></p>
 <p class="hint">Select a run to see its result, and a second one to compare them.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
+${names.legend.length === 0 ? null : html`<details><summary>Targets</summary>${factTable(names.legend)}</details>`}
 <h2 id="metrics">Metrics over time</h2>
 <p class="soft">A red line marks a regression. A dashed one marks an improvement, a noisy host or an edit of the plan. A recent point has a halo if it was measured on a noisy host.</p>
 ${chartsOf(trends, plotted)}
@@ -79,6 +83,12 @@ ${others === null ? null : html`<h2 id="other-runs">Runs outside suites</h2>${ot
     style: DASHBOARD_STYLE,
     body,
   });
+}
+
+/** A regression's `series` keeps its whole target, which the entry that accepts it must name. */
+function shortenStanding(standing: SuiteStanding, names: TargetNames): SuiteStanding {
+  const open = standing.open.map((regression) => ({ ...regression, run: names.shorten(regression.run) }));
+  return { ...standing, latest: names.shorten(standing.latest), open };
 }
 
 function suiteHeading(suites: number, suite: string): Html | null {

@@ -1,16 +1,26 @@
 /** Renders a result document as Markdown, for a pull request or a job summary. */
+
 import { type Evidence, evidenceOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import { policyLines } from "../text/policy.ts";
+import { besideStatus } from "../text/status.ts";
 import { trimDetails } from "./details.ts";
 import { html } from "./html.ts";
-import { type ResultDocument, type ResultSection, sectionsFor, styled, type TextBlock } from "./result.ts";
+import {
+  type ResultDocument,
+  type ResultSection,
+  sectionsFor,
+  styled,
+  type TextBlock,
+  withShortTargets,
+} from "./result.ts";
 
 const MARKS = { PASS: "✅", FAIL: "❌", INCONCLUSIVE: "❔" } as const;
 /** Maximum table rows: a pull request comment should be short, and GitHub rejects one over 65,536 characters. */
 const ROWS_MAX = 60;
 const EXPLAINED_MAX = 3;
 
-export function resultMarkdown({ headline, outcome, sections, command }: ResultDocument): string {
+export function resultMarkdown(document: ResultDocument): string {
+  const { headline, outcome, sections, command } = withShortTargets(document);
   const parts = [
     markdownOf(headline, outcome),
     sectionsMarkdown(sections),
@@ -52,7 +62,7 @@ export function markdownOf(headline: string, outcome: Outcome): string {
   const rows = evidence.slice(0, ROWS_MAX).map((one) => [markOf(one), one.subject, one.summary]);
   const explained = outcome.reasons.filter(({ details = [] }) => details.length > 0).slice(0, EXPLAINED_MAX);
   return [
-    `### ${MARKS[outcome.status]} ${outcome.status}: ${plain(headline)}`,
+    `### ${MARKS[outcome.status]} ${outcome.status}: ${plain(besideStatus(outcome.status, headline))}`,
     table(["", "subject", "result"], rows),
     ...(evidence.length > ROWS_MAX ? [`and ${evidence.length - ROWS_MAX} more`] : []),
     ...policyLines(outcome),

@@ -1,11 +1,21 @@
 /** Renders a result document as one self-contained page. */
+
 import { statusOf } from "../../model/outcome.ts";
 import { policyLines } from "../text/policy.ts";
+import { besideStatus } from "../text/status.ts";
 import { statusBadge } from "./badge.ts";
 import { type Chart, chartFigure } from "./chart.ts";
 import { reportPage } from "./frame.ts";
 import { type Html, hrefOf, html } from "./html.ts";
-import { type Block, listedEvidence, type ResultDocument, sectionsFor, styled, type Text } from "./result.ts";
+import {
+  type Block,
+  listedEvidence,
+  type ResultDocument,
+  sectionsFor,
+  styled,
+  type Text,
+  withShortTargets,
+} from "./result.ts";
 import { dataTable, factTable } from "./table.ts";
 
 const CLASSES = { good: "better", bad: "worse", warning: "doubtful", soft: "soft" } as const;
@@ -16,7 +26,8 @@ header p { max-width: none; } .facts td:first-child { width: 30%; } :is(.facts, 
 pre.command { white-space: pre-wrap; overflow-wrap: anywhere; }
 `;
 
-export async function resultPage(document: ResultDocument): Promise<string> {
+export async function resultPage(result: ResultDocument): Promise<string> {
+  const document = withShortTargets(result);
   const { name, outcome, headline, command, page: { title, about, style = "" } = {} } = document;
   const sections = await Promise.all(
     sectionsFor("page", document.sections).map(async ({ title, blocks }) => ({
@@ -29,11 +40,11 @@ export async function resultPage(document: ResultDocument): Promise<string> {
     .map(({ kind, summary }) =>
       kind === "warning" || kind === "known"
         ? html`<p class="warning">${summary}</p>`
-        : html`<p>${statusBadge(statusOf(kind))} ${summary}</p>`,
+        : html`<p>${statusBadge(statusOf(kind))} ${besideStatus(statusOf(kind), summary)}</p>`,
     );
   const policy = policyLines(outcome).map((line) => html`<p class="soft">${line}</p>`);
   const header = html`${statusBadge(outcome.status)} <span class="soft">${about ?? null}</span>
-<h1>${title ?? headline}</h1>${title === undefined ? null : html`<p>${headline}</p>`}
+<h1>${title ?? besideStatus(outcome.status, headline)}</h1>${title === undefined ? null : html`<p>${headline}</p>`}
 ${remarks}${policy}${sections.flatMap((section) => (section.title === undefined ? section.body : []))}`;
   const repeat = { title: "Repeat", body: command === undefined ? null : html`<pre class="command">${command}</pre>` };
   return reportPage({

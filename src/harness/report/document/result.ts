@@ -4,7 +4,9 @@
  *
  *   { name: "bench disk", outcome, headline, json, sections: [{ blocks: [{ columns, rows }, "A remark."] }] }
  */
+
 import type { Evidence, Outcome, Status } from "../../model/outcome.ts";
+import { TargetNames } from "../text/target-names.ts";
 import type { Chart } from "./chart.ts";
 import type { Html } from "./html.ts";
 import type { Column } from "./table.ts";
@@ -20,6 +22,8 @@ export interface ResultDocument {
   /** The object that `--json` prints, with `outcome` added. */
   readonly json: object;
   readonly sections: readonly ResultSection[];
+  /** The targets that the texts name, as the user wrote them. Their paths are shown only once. */
+  readonly targets?: readonly string[];
   /** The evidence to list under the headline. Default: the reasons and the warnings. Markdown always lists all. */
   readonly evidence?: readonly Evidence[];
   /** The path of the page, once `saveResult` has written it. */
@@ -89,6 +93,13 @@ export function statusText(status: Status): Text {
 
 export function listedEvidence({ outcome, evidence }: ResultDocument): readonly Evidence[] {
   return evidence ?? [...outcome.reasons, ...outcome.notes.filter(({ kind }) => kind === "warning")];
+}
+
+/** The document as people read it: with short names for its targets, and a section that says what they stand for. */
+export function withShortTargets({ targets = [], ...document }: ResultDocument): ResultDocument {
+  const names = new TargetNames(targets);
+  const shortened = names.shorten(document);
+  return { ...shortened, sections: [...shortened.sections, { title: "Targets", blocks: [{ facts: names.legend }] }] };
 }
 
 type Shown<Kind> = Omit<ResultSection, "blocks"> & { readonly blocks: readonly Kind[] };

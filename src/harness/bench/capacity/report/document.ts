@@ -8,6 +8,7 @@ import type { Block, Fact, ResultDocument, ResultSection } from "../../../report
 import { type Column, dataTable, factTable } from "../../../report/document/table.ts";
 import { latencyText, MARK_LEGEND } from "../../../report/text/indicative.ts";
 import { formatTarget } from "../../../report/text/target.ts";
+import { TargetNames } from "../../../report/text/target-names.ts";
 import { latencyCurves } from "./curves.ts";
 import { groups, HEAT_STYLE, heatMaps } from "./heat-maps.ts";
 import { beyondText, bottleneckText, cellText, isGridded, rateText, searchName, stepText } from "./text.ts";
@@ -36,6 +37,8 @@ export const CAPACITY_PAGE = "capacity.html";
 /** `folder` is the benchmark's, which holds the page and the folders of the runs. */
 export function capacityDocument(result: CapacityResult, folder: string): ResultDocument {
   const { outcome, headline, command, plan, startedAt, searches } = result;
+  const targets = searches.map(({ target }) => target);
+  const shortened = new TargetNames(targets).shorten(result);
   const failed = failedSteps(searches).map(({ run }): Fact => ["failed", join(folder, run)]);
   const bottlenecks = searches.flatMap((search) => (isGridded(search) ? [] : (bottleneckOf(search) ?? [])));
   return {
@@ -43,13 +46,14 @@ export function capacityDocument(result: CapacityResult, folder: string): Result
     outcome,
     headline,
     command,
+    targets,
     json: { ...result, report: join(folder, CAPACITY_PAGE) },
     terminal: { footer: failed },
     page: { about: `capacity of plan ${plan} · ${startedAt}`, style: STYLE },
     sections: [
       { only: ["terminal", "markdown"], blocks: [{ columns: SUMMARY_COLUMNS, rows: searches.map(summaryRow) }] },
       ...bottlenecks.map(({ title, facts }): ResultSection => ({ title, only: ["terminal"], blocks: [{ facts }] })),
-      ...pageSections(result).map((section): ResultSection => ({ ...section, only: ["page"] })),
+      ...pageSections(shortened).map((section): ResultSection => ({ ...section, only: ["page"] })),
     ],
   };
 }
