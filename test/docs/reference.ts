@@ -62,7 +62,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
   "docs/reference/waivers.md": {
     waivers: waiverSections,
   },
-  "docs/guide/ci.md": {
+  "docs/reference/metrics.md": {
     measures: () =>
       markdownTable(
         ["measure", "subjects", "meaning", "aggregation", "better", "example limit"],
