@@ -1,4 +1,5 @@
 /** Decides a suite run's outcome from its entries and from evidence about the whole run: shards, history, signals. */
+import { EXIT } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
 import {
   ABOUT_RUN,
@@ -29,7 +30,7 @@ export function decideSuiteRun(
 ): DecidedSuiteRun {
   const { runs } = suiteRun;
   const ofRuns = runs.flatMap((run) => evidenceOfEntry(run, runs));
-  const required = runs.filter(({ evidence = [] }) => !evidence.some(({ waived }) => waived?.by === "optional-entry"));
+  const required = runs.filter((run) => run.outcome !== "skipped" || run.exitCode !== EXIT.pass);
   const outcome = decideOutcome(
     [...expected, ...required.map(runSubject)],
     [...evidence, ...ofRuns, ...noiseWarning(runs)],
