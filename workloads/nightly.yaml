@@ -53,7 +53,6 @@ accepted: []
 # Known bugs of Go etcd, with their issue numbers in etcd-io/etcd. They do not fail the suite.
 known:
   - { target: etcd, plan: kubernetes, check: watch, rule: Bookmarkable, issue: 15220 }
-  - { target: etcd, plan: bugs/etcd-15247, check: lease, class: premature expiry, issue: 15247 }
-  - { target: etcd@3.7.3, plan: bugs/etcd-15247, check: lease, class: premature expiry, issue: 15247 }
+  - { target: etcd@*, plan: bugs/etcd-15247, check: lease, class: premature expiry, issue: 15247 }
 
 keep: { suiteRuns: 30, failuresPerKind: 3, total: 10GB }

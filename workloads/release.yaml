@@ -33,3 +33,7 @@ search:
 thresholds:
   - request.run.degradation < 300ms
   - cluster.run.elections-without-fault < 4
+
+# No release of Go etcd has fixed this bug, so it is reported but does not block the next. Any other store fails on it.
+known:
+  - { target: etcd@*, plan: bugs/etcd-15247, check: lease, class: premature expiry, issue: 15247 }

@@ -21,6 +21,9 @@ const RULE_IS_OPTIONAL: readonly string[] = ["lease", "lock"];
 /** Stands for a check in the `known` entries of a hunt. */
 export const LIVENESS = "liveness";
 
+/** The `target` of an entry for a bug that every build of Go etcd has, however the suite or `--target` names it. */
+export const ANY_GO_ETCD = "etcd@*";
+
 /** The rules of a check, or an empty list if the check is a single rule. */
 export function rulesOfCheck(check: string, { checks }: Registry): readonly string[] {
   return checks.find(({ name }) => name === check)?.rules ?? [];

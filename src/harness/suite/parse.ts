@@ -9,9 +9,10 @@ import { readPlanText, type ValidationError } from "../plan/text.ts";
 import { secretsIn } from "../secrets/find.ts";
 import { addSecrets } from "../secrets/known.ts";
 import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
+import { ANY_GO_ETCD } from "./known.ts";
 import { withSuiteMetrics } from "./metrics.ts";
 import { type EntrySettings, LISTS, listedMetrics, readSettings, type SuiteSettings } from "./schema.ts";
-import type { Part, Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
+import type { KnownFailure, Part, Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
 import { withThresholds } from "./thresholds.ts";
 import { validateSuite } from "./validate.ts";
 
@@ -81,7 +82,19 @@ export async function parseSuite(
     ...extended.errors.map(({ index, message }) => ({ path: ["thresholds", index], message })),
   ];
   if (errors.length > 0) throw written.toError(errors);
-  return extended.suite;
+  return { ...extended.suite, known: suite.known.flatMap((known) => forEachTarget(known, entries, targetKinds)) };
+}
+
+/** Replaces an entry for any Go etcd with one for each that the suite runs. */
+function forEachTarget(
+  known: KnownFailure,
+  entries: readonly SuitePlan[],
+  kinds: TargetSpecs,
+): readonly KnownFailure[] {
+  if (known.target !== ANY_GO_ETCD) return [known];
+  return [...new Set(entries.flatMap(({ targets }) => targets))]
+    .filter((target) => parseTarget(target, kinds)?.kind === "etcd")
+    .map((target) => ({ ...known, target }));
 }
 
 /** Rewrites the paths of target files, which are relative to the suite, for the working directory. */
@@ -121,7 +134,7 @@ function targetErrors(data: SuiteSettings, kinds: TargetSpecs): readonly Validat
     ...check(data.reference, "reference"),
     ...check(data.mustFail?.target, "mustFail", "target"),
     ...LISTS.flatMap((part) => data[part].flatMap(({ targets }, i) => checkAll(targets, part, i))),
-    ...data.known.flatMap(({ target }, i) => check(target, "known", i, "target")),
+    ...data.known.flatMap(({ target }, i) => (target === ANY_GO_ETCD ? [] : check(target, "known", i, "target"))),
     ...data.accepted.flatMap(({ target }, i) => check(target, "accepted", i, "target")),
   ];
 }

@@ -195,7 +195,7 @@ function listOf<Entry extends z.ZodType<EntrySettings>>(one: Entry): z.ZodType<r
 }
 
 const known = z.strictObject({
-  target,
+  target: target.describe("A target of the suite, or `etcd@*` for every build of Go etcd."),
   plan: z.string(),
   check: z.string().describe("The check that reports the violation.").nullable().default(null),
   rule: z

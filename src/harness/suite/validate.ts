@@ -6,7 +6,7 @@ import { STORE_CHECKS } from "../checks/catalogue.ts";
 import { knownMetrics } from "../metrics/known.ts";
 import { ANOMALY_CLASSES } from "../model/anomaly-classes.ts";
 import type { ValidationError } from "../plan/text.ts";
-import { LIVENESS, rulesOfCheck } from "./known.ts";
+import { ANY_GO_ETCD, LIVENESS, rulesOfCheck } from "./known.ts";
 import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
 import type { Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
 import { thresholdError, trackedMetrics } from "./thresholds.ts";
@@ -118,7 +118,9 @@ function knownErrors(all: readonly SuitePlan[], { known }: Suite, otherTargets: 
     const checks = isHunt ? [...entry.registry.checks.map(({ name }) => name), LIVENESS] : entry.plan.checks;
     const what = check === null ? "rule of a crash" : `rule of the check ${check}`;
     return [
-      ...(otherTargets ? [] : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets)),
+      ...(otherTargets || target === ANY_GO_ETCD
+        ? []
+        : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets)),
       ...(check === null ? [] : notOneOf(["known", i, "check"], "check of that plan", check, checks)),
       ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], what, rule, rulesOfCheck(check ?? "", entry.registry))),
     ];

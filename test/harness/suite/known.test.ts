@@ -173,3 +173,18 @@ test("waiver after-known-crash stops at an application's violation, and at a che
     assert.equal((await runWithKnown(t, "crash: panic", resultOf(verdict))).exitCode, exitCode);
   }
 });
+
+test("an entry for etcd@* covers every spelling of Go etcd, and no other store", async (t) => {
+  for (const [target, exitCode] of [
+    ["etcd", 0],
+    ["etcd@3.7.5+instrumented", 0],
+    ["etcd=./bin/etcd", 0],
+    ["ts", 2],
+    ["mutant:leak", 2],
+  ] as const) {
+    const known = "{ target: etcd@*, plan: steady, check: watch, rule: Ordered }";
+    const text = `name: own\nbudget: 10m\nmustFail: null\ntargets: [${target}]\nplans: [steady]\nknown: [${known}]`;
+    const { outcome } = await fakeSuiteRunner(t).run(await suiteOf(text), () => violating("Ordered"));
+    assert.equal(outcome.exitCode, exitCode, target);
+  }
+});
