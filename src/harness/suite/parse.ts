@@ -6,6 +6,7 @@ import { refuseOtherKind } from "../plan/file-kind.ts";
 import { settingTexts } from "../plan/settings.ts";
 import { parseTarget, type TargetSpecs, whyNotTarget } from "../plan/target.ts";
 import { readPlanText, type ValidationError } from "../plan/text.ts";
+import type { Registry } from "../registry.ts";
 import { secretsIn } from "../secrets/find.ts";
 import { addSecrets } from "../secrets/known.ts";
 import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
@@ -42,7 +43,7 @@ export async function parseSuite(
   file: string,
   find: PlanFinder,
   overrides: SuiteOverrides,
-  targetKinds: TargetSpecs,
+  targetKinds: Registry["targets"],
   { folder, trust }: SuiteSource = { folder: ".", trust: false },
 ): Promise<Suite> {
   const written = readPlanText(text, file, "suite");
@@ -89,11 +90,12 @@ export async function parseSuite(
 function forEachTarget(
   known: KnownFailure,
   entries: readonly SuitePlan[],
-  kinds: TargetSpecs,
+  kinds: Registry["targets"],
 ): readonly KnownFailure[] {
   if (known.target !== ANY_GO_ETCD) return [known];
+  const goKinds = kinds.filter(({ implementation }) => implementation === "go-etcd");
   return [...new Set(entries.flatMap(({ targets }) => targets))]
-    .filter((target) => parseTarget(target, kinds)?.kind === "etcd")
+    .filter((target) => parseTarget(target, goKinds) !== null)
     .map((target) => ({ ...known, target }));
 }
 
