@@ -19,8 +19,6 @@ const HANDED_OVER = new Uint8Array(0);
 const HALF_CLOSE = new Uint8Array(0);
 /** Approximate heap overhead of a message in a backlog. */
 const BACKLOG_ENTRY_BYTES = 128;
-/** While the memory budget is tight, a connection that has queued this share of it builds no further responses. */
-const TIGHT_CONNECTION_SHARE = 1 / 256;
 
 type UnaryRoute = Route & { kind: "unary" };
 type StreamRoute = Route & { kind: "stream" };
@@ -89,8 +87,7 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   requestCapacity(): boolean {
     if (!this.hasCapacity) return false;
     const { memory } = this.options;
-    if (memory === null || !memory.isTight || this.queuedBytes <= memory.limitBytes * TIGHT_CONNECTION_SHARE)
-      return true;
+    if (memory === null || !memory.isTight || memory.isSmall(this.queuedBytes)) return true;
     memory.whenRoom(this.#resumeDeferred);
     return false;
   }

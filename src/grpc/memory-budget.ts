@@ -22,6 +22,8 @@ const STALLED_MS = 1000;
 const WAIT_MAX_MS = 10_000;
 /** Eviction frees memory down to this share of the limit, so that the accounts are not sorted for every response. */
 const LOW_WATER_SHARE = 7 / 8;
+/** A connection or read that holds at most this share of the limit is not the cause of a tight budget. */
+const SMALL_SHARE = 1 / 256;
 const WARNING_EVERY_MS = 1000;
 
 export class MemoryBudget {
@@ -29,7 +31,7 @@ export class MemoryBudget {
   readonly #clock: Clock;
   readonly #trace: Pick<Trace, "warn">;
   readonly #ledger: Ledger = { buffers: new Map(), changed: (account, bytes) => this.#changed(account, bytes) };
-  /** The accounts that hold anything. */
+  /** The accounts that hold anything, in the order in which they began to. */
   readonly #accounts = new Set<MemoryAccount>();
   /** The largest account. After it has shrunk, this may be out of date until the next tick. */
   #largest: MemoryAccount | null = null;
@@ -62,6 +64,11 @@ export class MemoryBudget {
   /** Whether `bytes` more fit into the first half of the budget, apart from the largest stream. */
   hasRoomFor(bytes: number): boolean {
     return this.#bytesWithoutLargest() + bytes <= this.limitBytes / 2;
+  }
+
+  /** Whether a producer that holds `bytes` may go on while the budget is tight. */
+  isSmall(bytes: number): boolean {
+    return bytes <= this.limitBytes * SMALL_SHARE;
   }
 
   /** Opens an account, which its holder must close. */
@@ -121,12 +128,21 @@ export class MemoryBudget {
     if (this.#waiters.size > 0) this.#evictWhile(() => this.isTight, isStalled);
     if (this.#heldBytes > this.limitBytes) this.#evictWhile(() => this.#heldBytes > lowWaterBytes, isStalled);
     this.#findLargest();
-    if (this.#bytesWithoutLargest() > this.limitBytes)
-      this.#evictWhile(
-        () => this.#bytesWithoutLargest() > lowWaterBytes,
-        (account) => account !== this.#largest,
-      );
+    if (this.#bytesWithoutLargest() > this.limitBytes) this.#evictReaders(lowWaterBytes);
     if (!this.isTight || this.#waitedMs >= WAIT_MAX_MS) this.#wakeWaiters();
+  }
+
+  /**
+   * Evicts streams until all but one fit into `targetBytes`. Of several that cannot fit, the oldest is spared. A
+   * response shrinks as it is read, so if size decided, two clients that retry would evict each other for ever.
+   */
+  #evictReaders(targetBytes: number): void {
+    const spared = [...this.#accounts].find(({ bytes }) => bytes > targetBytes) ?? this.#largest;
+    this.#evictWhile(
+      () => this.#heldBytes - (spared?.bytes ?? 0) > targetBytes,
+      (account) => account !== spared,
+    );
+    this.#findLargest();
   }
 
   #findLargest(): void {

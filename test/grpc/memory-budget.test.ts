@@ -168,3 +168,32 @@ test("large reads that do not fit together finish one by one, as their responses
   await firstWasRead;
   assert.equal(reads.gate(second, 10 * LIMIT_BYTES), null);
 });
+
+test("a response above the budget is not evicted for a later one, although it has become the smaller", async () => {
+  const world = new World();
+  const firstPiece = new Uint8Array(LIMIT_BYTES);
+  const earlier = world.hold("earlier", firstPiece, () => true);
+  earlier.hold(new Uint8Array(2 * LIMIT_BYTES));
+  earlier.release(firstPiece);
+  world.hold("later", new Uint8Array(3 * LIMIT_BYTES), () => true);
+  await turn();
+  assert.deepEqual(world.evicted, ["later"]);
+  assert.equal(world.memory.hasRoomFor(0), true);
+});
+
+test("a sliced read with a small result does not wait for slow clients, unless unfinished reads are at their limit", async () => {
+  const world = new World();
+  for (let i = 0; i < 8; i++) world.hold("slow", new Uint8Array(10_000), () => true);
+  const reads = new UnfinishedReads(world.memory);
+  const oldest = {};
+  const large = {};
+  const page = {};
+  assert.notEqual(reads.gate(oldest, 1000), null);
+  assert.equal(reads.gate(page, 100), null);
+
+  assert.notEqual(reads.gate(large, LIMIT_BYTES / 2), null);
+  const largeEnded = reads.gate(page, 200) ?? assert.fail("the page waits");
+  reads.remove(large);
+  await largeEnded;
+  assert.equal(reads.gate(page, 200), null);
+});

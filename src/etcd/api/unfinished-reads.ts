@@ -28,7 +28,7 @@ export class UnfinishedReads {
     this.#reads.set(call, read);
     this.#bytes += bytes - read.bytes;
     read.bytes = bytes;
-    if (read.isAdmitted || this.#memory.hasRoomFor(this.#bytes)) return null;
+    if (read.isAdmitted || this.#fits(read)) return null;
     const [oldest] = this.#reads.values();
     if (read === oldest && !this.#memory.isTight) return null;
     return new Promise((resolve) => {
@@ -48,10 +48,16 @@ export class UnfinishedReads {
     this.#reads.delete(call);
     this.#bytes -= read.bytes;
     read.wake();
-    for (const other of this.#reads.values()) {
-      other.wake();
-      // Without room, only the oldest can run.
-      if (!this.#memory.hasRoomFor(this.#bytes)) return;
-    }
+    const [oldest] = this.#reads.values();
+    for (const other of this.#reads.values()) if (other === oldest || this.#fits(other)) other.wake();
+  }
+
+  /**
+   * A count, or one page of a long list, is sliced for the keys that it scans, and holds little. Such a read need not
+   * wait for the responses that other clients have yet to take.
+   */
+  #fits({ bytes }: Read): boolean {
+    const memory = this.#memory;
+    return memory.isSmall(bytes) ? this.#bytes <= memory.limitBytes / 2 : memory.hasRoomFor(this.#bytes);
   }
 }
