@@ -23,7 +23,7 @@ const WAIT_MAX_MS = 10_000;
 /** Eviction frees memory down to this share of the limit, so that the accounts are not sorted for every response. */
 const LOW_WATER_SHARE = 7 / 8;
 /** A connection or read that holds at most this share of the limit is not the cause of a tight budget. */
-const SMALL_SHARE = 1 / 256;
+export const SMALL_SHARE: number = 1 / 256;
 const WARNING_EVERY_MS = 1000;
 
 export class MemoryBudget {

@@ -24,6 +24,11 @@ export function isLarge({ scannedKeys, bytes }: Extent, limits: SliceLimits): bo
   return scannedKeys > SMALL_SLICES.keys * limits.keys || bytes > SMALL_SLICES.bytes * limits.bytes;
 }
 
+/** Lowers `limits` as far as needed for every read of more than `bytes` to be large. */
+export function largeAbove(bytes: number, limits: SliceLimits): SliceLimits {
+  return { ...limits, bytes: Math.min(limits.bytes, bytes / SMALL_SLICES.bytes) };
+}
+
 /** Estimates what a range reads, from the index alone. It stops early once the range `isLarge`. */
 export function extentOf(view: StoreView, request: RangeRequest, limits: SliceLimits): Extent {
   const { key, rangeEnd, revision, countOnly, keysOnly, sortTarget } = request;

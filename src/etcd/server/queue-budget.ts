@@ -1,8 +1,15 @@
-/** The default of --max-client-queue-bytes. */
+/** The value of --max-client-queue-bytes, and its default. */
+import { totalmem } from "node:os";
+import type { Config } from "../config/config.ts";
 
 const WITHOUT_CONTAINER_BYTES = 512 * 1024 ** 2;
 /** Full queues take up to three times the budget, with unfinished reads and garbage. The rest is for the store. */
 const CONTAINER_SHARE = 1 / 8;
+
+/** The budget of this process, in bytes. */
+export function queueBytesOf({ clientQueueMaxBytes }: Config): number {
+  return clientQueueMaxBytes ?? defaultQueueBytes(process.constrainedMemory(), totalmem());
+}
 
 /**
  * `containerBytes` is the result of `process.constrainedMemory`. Without a limit, that is undefined, 0 or a huge

@@ -6,6 +6,7 @@ import type { DirectoryLock } from "../../env/node/disk.ts";
 import { randomPrng } from "../../env/node/random-prng.ts";
 import type { StreamListener } from "../../env/streams.ts";
 import type { Trace } from "../../env/trace.ts";
+import { SMALL_SHARE } from "../../grpc/memory-budget.ts";
 import type { GrpcServer } from "../../grpc/server.ts";
 import { Peer } from "../../proto/gen/rpc.ts";
 import { LatencyHistograms } from "../api/latency-histograms.ts";
@@ -33,6 +34,7 @@ import type { MutationHooks } from "../service/mutation-hooks.ts";
 import { Traffic } from "../v2/http/traffic.ts";
 import { resolveInitialCluster } from "./discovery.ts";
 import { listenAll } from "./listeners.ts";
+import { queueBytesOf } from "./queue-budget.ts";
 import { makeServices, type Services } from "./services.ts";
 import { PodMembership } from "./statefulset/membership.ts";
 import { type PodContext, PodOrigins } from "./statefulset/origins.ts";
@@ -216,8 +218,13 @@ function missedRestore(initialState: string, member: Member, { buffer }: Storage
   return describeState(member.store.revision, member.users.revision) === EMPTY_STATE;
 }
 
-function makeRequests({ quotaBytes, txnOperationsMax }: Config, member: Member, transport: PeerTransport): KvService {
-  return new KvService(member, quotaBytes, { txnOperationsMax, allDecode: (nesting) => transport.allDecode(nesting) });
+function makeRequests(config: Config, member: Member, transport: PeerTransport): KvService {
+  return new KvService(member, config.quotaBytes, {
+    txnOperationsMax: config.txnOperationsMax,
+    allDecode: (nesting) => transport.allDecode(nesting),
+    // Only queued reads wait for the budget. A burst of others would exceed it, and evict clients that are reading.
+    unqueuedMaxBytes: queueBytesOf(config) * SMALL_SHARE,
+  });
 }
 
 /** Logs readiness with etcd's messages, which scripts wait for. */

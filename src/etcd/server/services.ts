@@ -1,5 +1,4 @@
 /** Assembles a member's client-facing gRPC and HTTP services, and its background auto-compaction. */
-import { totalmem } from "node:os";
 import type { MemberId } from "../../base/ids.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { gunzip } from "../../env/node/gzip.ts";
@@ -35,7 +34,7 @@ import { makeAuth } from "./auth.ts";
 import { makeInterceptors } from "./interceptors.ts";
 import { ownProcess } from "./process-stats.ts";
 import { CpuProfiler } from "./profiler.ts";
-import { defaultQueueBytes } from "./queue-budget.ts";
+import { queueBytesOf } from "./queue-budget.ts";
 
 /** Allowance for gRPC overhead on top of --max-request-bytes, as in etcd. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
@@ -140,8 +139,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
 function serverOptions(config: Config, trace: Trace) {
   const maxRequestBytes = config.requestMaxBytes + GRPC_OVERHEAD_BYTES;
   const maxBodyBytes = config.hasGateway ? gatewayBodyMaxBytes(maxRequestBytes) : maxRequestBytes;
-  const queueBytes = config.clientQueueMaxBytes ?? defaultQueueBytes(process.constrainedMemory(), totalmem());
-  const memory = new MemoryBudget(queueBytes, nodeClock, trace);
+  const memory = new MemoryBudget(queueBytesOf(config), nodeClock, trace);
   return { trace, clock: nodeClock, maxRequestBytes, maxBodyBytes, memory, gunzip, survivesAssertions: true };
 }
 

@@ -26,7 +26,7 @@ import {
 } from "../../proto/gen/etcdserverpb.ts";
 import { admit, needsAdmission } from "../apply/admission.ts";
 import { canSkipDecoding, encodeRange } from "../apply/encoded-range.ts";
-import { isLargeRange, serveLargeRange } from "../apply/large-range.ts";
+import { isLargeRange, largeAbove, serveLargeRange } from "../apply/large-range.ts";
 import { authorizeRange, authorizeTxn } from "../apply/permission.ts";
 import { costOfPut, costOfTxn, LEASE_COST_BYTES } from "../apply/quota.ts";
 import { serveRange } from "../apply/range.ts";
@@ -47,7 +47,14 @@ import type { Backup } from "../backup/save.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { DeferredRead, Member, Result } from "../member/member.ts";
 import type { Command } from "../member/proposals.ts";
-import { ANONYMOUS, type BufferAccount, type Caller, type ClusterMember, type ReadQueue } from "../model.ts";
+import {
+  ANONYMOUS,
+  type BufferAccount,
+  type Caller,
+  type ClusterMember,
+  type ReadQueue,
+  type SliceLimits,
+} from "../model.ts";
 import type { RevisionHash } from "../mvcc/hash.ts";
 
 /**
@@ -69,6 +76,8 @@ export interface RequestLimits {
   readonly txnOperationsMax?: number;
   /** Whether every member can decode a log entry whose messages nest this deeply. Default: yes. */
   readonly allDecode?: (nesting: number) => boolean;
+  /** A range of more bytes waits in the `ReadQueue`, even if one turn could serve it. Default: unlimited. */
+  readonly unqueuedMaxBytes?: number;
 }
 
 const AT_ONCE: ReadQueue = (read) => read(() => null);
@@ -77,6 +86,8 @@ export class KvService {
   readonly #member: Member;
   readonly #quotaBytes: number | null;
   readonly #limits: RequestLimits;
+  /** The limits that decide whether a read is large. */
+  readonly #largeReadLimits: SliceLimits;
   /** Large reads waiting to read their next slice. */
   readonly #waiting: (() => void)[] = [];
 
@@ -85,6 +96,7 @@ export class KvService {
     this.#member = member;
     this.#quotaBytes = quotaBytes;
     this.#limits = limits;
+    this.#largeReadLimits = largeAbove(limits.unqueuedMaxBytes ?? Number.POSITIVE_INFINITY, member.knobs.slice);
   }
 
   /** A small serializable range is served synchronously from local state, without allocating a promise. */
@@ -92,7 +104,7 @@ export class KvService {
     const error = validateRange(request);
     if (error !== null) return error;
     const member = this.#member;
-    if (isLargeRange(member.store, request, member.knobs.slice)) return this.#largeRange(request, caller, queue);
+    if (isLargeRange(member.store, request, this.#largeReadLimits)) return this.#largeRange(request, caller, queue);
     const encodes = canSkipDecoding(request);
     const answer = (): Result<RangeResponse> =>
       authorizeRange(member, caller, request) ??
@@ -208,7 +220,7 @@ export class KvService {
     const serializable = isSerializableTxn(request);
     const authorize = (): EtcdError | null => authorizeTxn(member, caller, request);
     const read = (meter: SliceMeter) => serveReadOnlyTxn(store, request, makeHeader, readMaxBytes, meter);
-    if (queue !== undefined && isLargeTxn(store, request, knobs.slice))
+    if (queue !== undefined && isLargeTxn(store, request, this.#largeReadLimits))
       return this.#readInSlices(serializable, queue, authorize, read);
     return member.read(serializable, () => {
       const meter = new SliceMeter(knobs.slice);
