@@ -4,7 +4,7 @@
  * from /proc.
  *
  * `--smoke` verifies in under a minute that everything runs. `--only ranges,keys` selects among the `PARTS`, and
- * `--json` prints machine-readable results. `--cpus 0` confines the servers to these CPUs, with `taskset`.
+ * `--json` prints machine-readable results. `--cpus 0` confines the servers to these CPUs, except in the plans part.
  * `--against DIR` compares with another build of etcd-ts instead of Go etcd. For the shapes part, `--members 3` and
  * `--cell put --cell txn` select cases. For the shapes and ranges parts, `--profile DIR`
  * writes CPU profiles of the etcd-ts members.
@@ -21,6 +21,7 @@ import { measureFanout } from "./store/fanout.ts";
 import { type Measurement, measurementsJson, measurementsTable, meetsTarget } from "./store/measurements.ts";
 import { measureMillion } from "./store/million.ts";
 import { measurePauses } from "./store/pauses.ts";
+import { measurePlans } from "./store/plans.ts";
 import { measureRanges } from "./store/ranges.ts";
 import type { BenchServer } from "./store/servers.ts";
 import { measureShapes } from "./store/shapes.ts";
@@ -29,7 +30,7 @@ import { measureStartup } from "./store/startup.ts";
 import { measureSteady } from "./store/steady.ts";
 import { addTasks } from "./tasks/store.ts";
 
-const PARTS = ["shapes", "steady", "startup", "ranges", "watch", "keys", "pauses", "stalls", "micro"] as const;
+const PARTS = ["shapes", "steady", "plans", "startup", "ranges", "watch", "keys", "pauses", "stalls", "micro"] as const;
 
 const { values: flags } = parseArgs({
   options: {
@@ -46,6 +47,8 @@ const { values: flags } = parseArgs({
     where: { type: "boolean", default: false },
     /** Measure only the cells whose names start with one of these prefixes. */
     cell: { type: "string", multiple: true, default: [] },
+    /** For the plans part: run only these shipped plans. */
+    plan: { type: "string", multiple: true, default: [] },
     members: { type: "string", default: "1,3" },
     profile: { type: "string" },
     cpus: { type: "string" },
@@ -103,6 +106,14 @@ async function main(): Promise<void> {
   }
   if (parts.includes("steady"))
     measurements.push(...(await measureSteady({ ...common, durationMs: 3 * durationMs, warmUpRequests, profileDir })));
+  if (parts.includes("plans"))
+    measurements.push(
+      ...(await measurePlans({
+        ...common,
+        only: smoke ? ["lease-churn"] : flags.plan,
+        windowMs: smoke ? 1000 : 15_000,
+      })),
+    );
   if (parts.includes("startup")) measurements.push(...(await measureStartup(common)));
   if (parts.includes("ranges"))
     measurements.push(...(await measureRanges({ ...common, ranges: smoke ? 2 : 100, durationMs, profileDir })));
