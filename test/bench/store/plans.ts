@@ -82,10 +82,11 @@ function targetOf(server: BenchServer): string {
 }
 
 function usageOf({ members }: ServerSamples, windowMs: number): Usage {
+  const all = members.flatMap((member) => member.process);
+  // Sampling begins with the first phase, which waits for a workload's setup, such as its leases.
+  const firstNs = Math.min(...all.map(({ startNs }) => startNs));
   const samplesIn = (window: number): readonly ProcessSample[] =>
-    members
-      .flatMap((member) => member.process)
-      .filter(({ startNs, endNs }) => Math.floor((startNs + endNs) / 2 / (windowMs * 1e6)) === window);
+    all.filter(({ startNs, endNs }) => Math.floor(((startNs + endNs) / 2 - firstNs) / (windowMs * 1e6)) === window);
   const cpuOf = (samples: readonly ProcessSample[]): number => {
     const cpuMs = samples.reduce((total, { cpuSeconds }) => total + cpuSeconds * 1000, 0);
     const sampledSeconds = samples.reduce((total, { startNs, endNs }) => total + (endNs - startNs) / 1e9, 0);
