@@ -6,7 +6,6 @@ import { readTextFile } from "../../env/node/text-files.ts";
 import { nodeTrace } from "../../env/node/trace.ts";
 import type { Trace } from "../../env/trace.ts";
 import { CLUSTER_VERSION, SERVER_VERSION } from "../api/version.ts";
-import { optimizeOnlyHotCode } from "../boot/compiler-tuning.ts";
 import { clearCopies, disksOf } from "../boot/data-directory.ts";
 import { damageLine, EnvironmentError, messageOf, storageFailure } from "../boot/environment.ts";
 import { keepCollectionsShort } from "../boot/gc-tuning.ts";
@@ -95,7 +94,6 @@ function openTrace({ logLevel, logOutputs, logRotation }: Config): Trace {
 
 async function run(config: Config, trace: Trace, hooks: MutationHooks): Promise<void> {
   keepCollectionsShort();
-  optimizeOnlyHotCode();
   const { dataDir } = config;
   trace.info("starting etcd-ts", startFields(config));
   let running: RunningServer | null = null;
