@@ -64,16 +64,19 @@ function firstOpen(jobs: readonly Job[]): Job | undefined {
   return open.find((job) => pendingRetry(job) === null) ?? open[0];
 }
 
-/** The suite run's progress when `job` starts, such as "7 of 18, 21 min left". */
-export function progressText(suite: Suite, job: Job, attempts: readonly Attempt[], leftMs: number): string {
+/** The position of `job` in the suite run, such as "7 of 18". */
+export function positionText(suite: Suite, job: Job, attempts: readonly Attempt[]): string {
+  if (job.part === "search") return `search, run ${attempts.filter(({ part }) => part === "search").length + 1}`;
   const planned = jobsOf(suite, attempts).filter(({ part }) => part !== "search");
-  const open = planned.filter(needsRun);
+  return `${planned.length - planned.filter(needsRun).length + 1} of ${planned.length}`;
+}
+
+/** The estimated duration of the remaining runs, when `leftMs` of the budget is left. A search uses all of it. */
+export function expectedRestMs(suite: Suite, attempts: readonly Attempt[], leftMs: number): number {
+  if (suite.entries.some(({ part }) => part === "search")) return leftMs;
+  const open = jobsOf(suite, attempts).filter(needsRun);
   const needsMs = open.reduce((sum, { entry }) => sum + expectedMs(entry, attempts), 0);
-  const fillsTime = suite.entries.some(({ part }) => part === "search");
-  const left = `${Math.max(1, Math.round((fillsTime ? leftMs : Math.min(leftMs, needsMs)) / 60_000))} min left`;
-  if (job.part === "search")
-    return `search, run ${attempts.filter(({ part }) => part === "search").length + 1}, ${left}`;
-  return `${planned.length - open.length + 1} of ${planned.length}, ${left}`;
+  return Math.min(leftMs, needsMs);
 }
 
 /** The estimated duration of a run: the longest of its earlier runs, or else derived from its phases. */

@@ -30,7 +30,7 @@ import {
 import { compressData, pruneSuiteRuns } from "./retention.ts";
 import { hasStalled, pendingRetry } from "./retries.ts";
 import { argumentsOf, seedOf } from "./run-arguments.ts";
-import { type Job, nextRun, progressText } from "./schedule.ts";
+import { expectedRestMs, type Job, nextRun, positionText } from "./schedule.ts";
 import { shareOf } from "./shard.ts";
 import { type Part, SELF_CHECKS, type Suite, type SuitePlan } from "./suite.ts";
 import { attemptText } from "./text.ts";
@@ -232,12 +232,21 @@ export class SuiteRunner {
     const { suite, shard, program, interruption, progress, run } = this.#options;
     const seed = seedOf(this.#opened.header.seed, job, shard);
     const args = argumentsOf(job, suite, seed);
-    const position = progressText(this.#share, job, this.#attempts, this.#series.leftMs);
     const request = { job, seed, args, command: shellLine(program, args), folder: this.#folder, interruption };
-    const label = `${position}: ${job.entry.name} on ${job.target}`;
     if (pendingRetry(job) !== null)
       progress.log(`retrying ${job.entry.name} on ${job.target}, because the host stalled`);
-    return resultOf(await this.#series.run(label, ({ status }) => run({ ...request, status })));
+    return resultOf(await this.#series.run(null, () => run({ ...request, status: this.#statusOf(job) })));
+  }
+
+  /** Writes the status line of a run that starts now. The time left counts down, because a soak may run for hours. */
+  #statusOf(job: Job): (text: string) => void {
+    const series = this.#series;
+    const position = positionText(this.#share, job, this.#attempts);
+    const endMs = series.elapsedMs + expectedRestMs(this.#share, this.#attempts, series.leftMs);
+    return (text) => {
+      const minutes = Math.max(1, Math.round((endMs - series.elapsedMs) / 60_000));
+      this.#options.progress.status(`${position}, ${minutes} min left: ${job.entry.name} on ${job.target}: ${text}`);
+    };
   }
 
   async #add(attempt: Attempt): Promise<void> {

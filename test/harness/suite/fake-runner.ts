@@ -53,6 +53,8 @@ export class FakeSuiteRunner {
   /** "PLAN on TARGET SEED" for each run so far. */
   readonly ran: string[] = [];
   readonly logged: string[] = [];
+  /** The status lines. Each run writes one when it starts, and one when it ends. */
+  readonly statuses: string[] = [];
   /** When the next suite run starts. Each starts a day after the previous one. */
   startMs: number = Date.UTC(2026, 0, 1, 2);
   /** The times that the host probes report. */
@@ -88,7 +90,11 @@ export class FakeSuiteRunner {
       version,
       program: "faultline",
       environment: {},
-      progress: { log: (text) => void this.logged.push(text), status: () => undefined, end: () => undefined },
+      progress: {
+        log: (text) => void this.logged.push(text),
+        status: (text) => void this.statuses.push(text),
+        end: () => undefined,
+      },
       interruption: {
         signal: controller.signal,
         get by() {
@@ -102,7 +108,9 @@ export class FakeSuiteRunner {
         this.ran.push(`${run} ${request.seed}`);
         const result = script(run, this.ran.length, stop);
         const attempt = { ...this.#passed(request), ...result };
+        request.status("started");
         if (this.spendsBudget) spentMs += attempt.tookMs;
+        request.status("ended");
         return { ...attempt, evidence: result.evidence ?? evidenceImplied(attempt) };
       },
       probe: () => {
