@@ -1,7 +1,7 @@
 # An overnight run. `--duration` changes its length, and the faults keep their rhythm. Under 7 minutes no growth is
 # measured, so the run is INCONCLUSIVE at best. The limits allow for the noise of 20 minutes: tighten them for a night.
 name: soak
-description: Eight hours of modest load with compactions and recurring faults, checked as it runs; fails on a leak.
+description: Modest load with compactions and recurring faults, for eight hours by default; checked as it runs, and fails on a leak.
 keys: { prefix: soak/, count: 1000 }
 # Go etcd before 3.6 keeps 100,000 entries in memory between snapshots, which looks like a leak for many minutes.
 flags: { snapshot-count: 10000 }
