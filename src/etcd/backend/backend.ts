@@ -134,8 +134,8 @@ export interface Backend extends BucketReader {
   copyTo(name: string): Promise<LogBase>;
   /**
    * Returns free pages to the file system. Reads continue, but no commit may be in flight or start until this resolves.
-   * Rejects with `BackendError` if the backend is no longer usable, or with the system error if nothing changed. A
-   * crash during defragmentation loses no data.
+   * Rejects with `BackendError` if the backend has failed. Any other error, as after `close`, means that nothing
+   * changed. A crash during defragmentation loses no data.
    */
   defragment(): Promise<void>;
   /** Closes the backend once all commits are durable. */
@@ -156,5 +156,5 @@ export class DamageError extends BackendError {
   }
 }
 
-/** Error message for reading a closed view. */
-export const VIEW_CLOSED_MESSAGE = "the store was closed, or is being replaced by a snapshot";
+/** Error message for using a closed view or backend. */
+export const CLOSED_MESSAGE = "the store was closed, or is being replaced by a snapshot";

@@ -23,13 +23,13 @@ import {
   type BucketReader,
   type Change,
   type Changes,
+  CLOSED_MESSAGE,
   type Committed,
   DamageError,
   type KeyValue,
   type Range,
   type ValueCopier,
   type ValueTarget,
-  VIEW_CLOSED_MESSAGE,
 } from "./backend.ts";
 import { encodeBase } from "./base-codec.ts";
 import { type Checksums, ChecksumUpdate, noChecksums } from "./lmdb/checksums.ts";
@@ -193,7 +193,7 @@ class LmdbBackend implements Backend {
 
   #usable(): CommitReader {
     if (this.#damage !== null) throw this.#damage;
-    if (this.#isReleased) throw new BackendError(VIEW_CLOSED_MESSAGE);
+    if (this.#isReleased) throw new BackendError(CLOSED_MESSAGE);
     return this.#reader;
   }
 
@@ -213,12 +213,12 @@ class LmdbBackend implements Backend {
   }
 
   view(): BackendView {
-    if (this.#isClosed) throw new BackendError(VIEW_CLOSED_MESSAGE);
+    if (this.#isClosed) throw new BackendError(CLOSED_MESSAGE);
     const base = this.#base;
     assert(base !== null, "a view requires a commit");
     const reader = this.#usable().share();
     const open = (): CommitReader => {
-      if (!this.#views.has(view)) throw new BackendError(VIEW_CLOSED_MESSAGE);
+      if (!this.#views.has(view)) throw new BackendError(CLOSED_MESSAGE);
       return reader;
     };
     const view: BackendView = {
@@ -377,6 +377,8 @@ class LmdbBackend implements Backend {
   }
 
   #oneAtATime<Result>(make: () => Promise<Result>): Promise<Result> {
+    // `close` waits only for earlier copies. This is no `BackendError`, which would stop the member: nothing has failed.
+    if (this.#isClosed) return Promise.reject(new Error(CLOSED_MESSAGE));
     const made = this.#copied.then(make);
     this.#copied = made.catch(() => {});
     return made;

@@ -13,11 +13,11 @@ import {
   type Bucket,
   type Change,
   type Changes,
+  CLOSED_MESSAGE,
   type Committed,
   KEY_MAX_BYTES,
   type KeyValue,
   type Range,
-  VIEW_CLOSED_MESSAGE,
 } from "./backend.ts";
 import type { MemoryBuckets } from "./buckets.ts";
 import { decodeImage, emptyState, encodeCommit, encodeState, type State } from "./memory-image.ts";
@@ -132,7 +132,7 @@ class MemoryBackend implements Backend {
     let isOpen = true;
     const opened = (): MemoryBuckets => {
       if (isOpen && !this.#isClosed) return copy;
-      throw new BackendError(VIEW_CLOSED_MESSAGE);
+      throw new BackendError(CLOSED_MESSAGE);
     };
     return {
       base,

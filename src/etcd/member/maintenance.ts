@@ -41,7 +41,7 @@ export class Maintenance {
   /**
    * Rewrites the store's file without its free space, while requests continue. Earlier compactions are completed first,
    * even those that this follower has not applied yet. Resolves with null or an etcd error; rejects if the rewrite
-   * fails.
+   * fails, or a snapshot is replacing the store.
    */
   async defragment(): Promise<EtcdError | null> {
     const { applyLoop, storage } = this.#options;

@@ -492,6 +492,26 @@ test("LMDB: a failed defragmentation leaves the database unchanged", async () =>
   await buffer.close();
 });
 
+test("LMDB: a store that is closing for a snapshot refuses to be copied or defragmented, and has not failed", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-backend-"));
+  folders.push(folder);
+  const backend = await openLmdbBackend(join(folder, "db"));
+  const failures: Error[] = [];
+  const buffer = new WriteBuffer({ backend, clock: new ManualClock(), failed: (error) => failures.push(error) });
+  buffer.put("key", Uint8Array.of(1), Uint8Array.of(2));
+  buffer.applied(baseOf(1));
+  await buffer.flush();
+  const refusal = /being replaced by a snapshot/;
+  await Promise.all([
+    backend.close(),
+    assert.rejects(backend.defragment(), refusal),
+    assert.rejects(backend.copyTo("copy"), refusal),
+  ]);
+  await assert.rejects(buffer.defragment(), refusal);
+  assert.deepEqual(failures, []);
+  assert.deepEqual(readdirSync(folder).sort(), ["db", "db-lock"]);
+});
+
 test("LMDB: an invalid or truncated file is rejected with its path", async () => {
   const folder = mkdtempSync(join(tmpdir(), "faultline-backend-"));
   folders.push(folder);
