@@ -377,7 +377,7 @@ class LmdbBackend implements Backend {
   }
 
   #oneAtATime<Result>(make: () => Promise<Result>): Promise<Result> {
-    // `close` waits only for earlier copies. This is no `BackendError`, which would stop the member: nothing has failed.
+    // `close` waits only for earlier copies. Nothing has failed, and a `BackendError` would stop the member.
     if (this.#isClosed) return Promise.reject(new Error(CLOSED_MESSAGE));
     const made = this.#copied.then(make);
     this.#copied = made.catch(() => {});
