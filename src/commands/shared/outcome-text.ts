@@ -29,7 +29,7 @@ export function terminalText(result: ResultDocument): string {
   const evidence = listedEvidence(document);
   const head = [
     statusLine(outcome, terminal.label === undefined ? headline : `${terminal.label}: ${headline}`),
-    ...evidenceLines(evidence).flatMap((line, i) => [line, ...detailLines(evidence[i] as Evidence)]),
+    ...evidenceLines(evidence).flatMap((line, i) => [line, ...detailLines(evidence[i] as Evidence, evidence[i + 1])]),
     ...policyLines(outcome).map((line) => `  ${line}`),
   ];
   const body = sectionsFor("terminal", sections).map(({ title, blocks }) => [
@@ -46,8 +46,13 @@ export function terminalText(result: ResultDocument): string {
     .join("\n\n");
 }
 
-function detailLines({ kind, details = [] }: Evidence): readonly string[] {
-  return kind === "pass" || kind === "known" ? [] : details.map((detail) => `    ${detail}`);
+/** Consecutive warnings that have the same command show it once, after the last of them. */
+function detailLines({ kind, details = [] }: Evidence, next: Evidence | undefined): readonly string[] {
+  if (kind === "pass" || kind === "known") return [];
+  const following = kind === "warning" && next?.kind === "warning" ? (next.details ?? []) : [];
+  return details
+    .filter((detail) => !(detail.startsWith("repeat: ") && following.includes(detail)))
+    .map((detail) => `    ${detail}`);
 }
 
 export function blockLines(block: TextBlock): readonly string[] {

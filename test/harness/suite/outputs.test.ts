@@ -1,6 +1,8 @@
 /** A suite run's JUnit, GitHub and Markdown outputs, with text from a store that would be markup in each of them. */
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
@@ -49,4 +51,29 @@ test("in JUnit, FAIL is a failure, INCONCLUSIVE an error and a known failure ski
   const markdown = markdownOf(headline, outcome);
   assert.match(markdown, /^### ❌ FAIL: short on ts: gone: /);
   assert.ok(!markdown.split("\n").some((line) => line.startsWith("::")), markdown);
+});
+
+test("many warnings of one entry neither hide a failure nor repeat their command", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const warning = (summary: string) => ({ subject: "run", kind: "warning", summary });
+  const results = {
+    "steady on ts": { evidence: [warning("first doubt"), warning("second doubt")] },
+    "steady on etcd": { evidence: [warning("lone doubt")] },
+    "short on ts": { exitCode: 2, headline: "lost event", broken: ["watch"] },
+  };
+  const suiteRun = await fake.run(await suiteOf(SUITE), (run) => results[run] ?? {});
+
+  const text = terminalText(suiteRunResult(suiteRun, fake.reports));
+  assert.match(text, /first doubt\n.*second doubt\n +repeat: faultline run steady --target ts /);
+  assert.match(text, /lone doubt\n +repeat: faultline run steady --target etcd /);
+
+  const [header] = readFileSync(join(fake.reports, "index.html"), "utf8").match(/<header>.*<\/header>/s);
+  assert.deepEqual(header.match(/lost event|\w+ doubt|Warnings of [^<]+|<\/details>/g), [
+    "lost event",
+    "Warnings of steady on ts: 2",
+    "first doubt",
+    "second doubt",
+    "</details>",
+    "lone doubt",
+  ]);
 });

@@ -23,13 +23,16 @@ export function latestSuiteRun(
     rows.filter(({ runs }) => runs[0]?.outcome === outcome);
   const policy = suiteRun.outcome === undefined ? [] : policyLines(suiteRun.outcome);
   const known = rowsWith("known");
+  const findings = findingsOf(standing);
+  const reasons = findings.filter(({ kind }) => kind !== "warning");
+  const warnings = findings.filter(({ kind }) => kind === "warning");
   return html`<header>
 ${suiteRunBadge(suiteRun)} <span class="soft"><time datetime="${suiteRun.startedAt}">${startTimeOf(suiteRun)}</time></span>
 <h1>${suite}: ${countsOf(suiteRun)}${standing.open.length === 0 ? "" : `; ${plural(standing.open.length, "open regression")}`}</h1>
 ${suiteRun.outcome === undefined && suiteRun.exitCode !== 0 ? html`<p>${suiteRun.headline}</p>` : null}<p class="soft">Took ${durationOf(suiteRun)} · faultline ${suiteRun.faultlineVersion}</p>
 ${policy.map((line) => html`<p class="soft">${line}</p>`)}${regressionsCard(standing, chartOf)}${noise === "" ? null : html`<p class="warning">Noisy host: ${noise}. The metrics of this run are less reliable.</p>`}
-${findingsOf(standing).map(findingCard)}${[...rowsWith("failed"), ...rowsWith("inconclusive")].map((row) => runCard(row, suiteRuns, links))}
-${
+${reasons.map(findingCard)}${[...rowsWith("failed"), ...rowsWith("inconclusive")].map((row) => runCard(row, suiteRuns, links))}
+${warningCards(warnings)}${
   known.length === 0
     ? null
     : html`<details><summary>Known failures: ${known.length}</summary>${known.map((row) => runCard(row, suiteRuns, links))}</details>`
@@ -45,6 +48,16 @@ function findingsOf({ latest: { outcome, runs }, open }: SuiteStanding): readonl
   return (outcome === undefined ? [] : evidenceOf(outcome))
     .filter(({ subject }) => !regressions.has(subject))
     .filter(({ kind, subject }) => kind === "warning" || (statusOf(kind) !== "PASS" && !subjects.has(subject)));
+}
+
+/** Several warnings about one subject are collapsed, because a hunt has enough of them to fill the first screen. */
+function warningCards(warnings: readonly Evidence[]): readonly Html[] {
+  const subjects = new Set(warnings.map(({ subject }) => subject));
+  return [...subjects].map((subject) => {
+    const cards = warnings.filter((warning) => warning.subject === subject).map(findingCard);
+    if (cards.length === 1) return html`${cards}`;
+    return html`<details><summary>Warnings of ${subject}: ${cards.length}</summary>${cards}</details>`;
+  });
 }
 
 function findingCard({ subject, kind, summary, details = [] }: Evidence): Html {
