@@ -59,6 +59,10 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
   const headers = tables.map((table, i) =>
     latestSuiteRun(table, standings[i] as SuiteStanding, (open) => chartId(plotted, trendOf(table.suite, open)), links),
   );
+  const metricsNote =
+    trends.length === 0
+      ? 'No metrics yet. A suite tracks those that its file lists under "metrics".'
+      : "A red line marks a regression. A dashed one marks an improvement, a noisy host or an edit of the plan. A recent point has a halo if it was measured on a noisy host.";
   const body = html`${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : headers}
 <main>
 ${warnings}
@@ -68,7 +72,7 @@ ${warnings}
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
 ${names.legend.length === 0 ? null : html`<details><summary>Targets</summary>${factTable(names.legend)}</details>`}
 <h2 id="metrics">Metrics over time</h2>
-<p class="soft">A red line marks a regression. A dashed one marks an improvement, a noisy host or an edit of the plan. A recent point has a halo if it was measured on a noisy host.</p>
+<p class="soft">${metricsNote}</p>
 ${chartsOf(trends, plotted)}
 <h2 id="changes">Change points</h2>
 ${stepsTable(trends)}
