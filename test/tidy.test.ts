@@ -487,11 +487,17 @@ function sourceFiles(folder: string): SourceFile[] {
     });
 }
 
-function moduleOf(path: string): Module {
+/** Each layer of apps/ follows the rules of the module that it is named after, which keeps apps/checks/ pure. */
+function withoutApps(path: string): string {
+  return path.replace("src/harness/apps/", "src/harness/");
+}
+
+function moduleOf(file: string): Module {
+  const path = withoutApps(file);
   const module = MODULES.filter((name) => path === name || path.startsWith(`${name}/`)).sort(
     (a, b) => b.length - a.length,
   )[0];
-  assert.ok(module !== undefined, `${path} belongs to no module: add its folder to MODULES`);
+  assert.ok(module !== undefined, `${file} belongs to no module: add its folder to MODULES`);
   return module;
 }
 
@@ -634,7 +640,7 @@ test("no code uses a banned API or marker", () => {
   const wrong: string[] = [];
   for (const file of [...files, ...sourceFiles("test")]) {
     for (const ban of BANS) {
-      if (!ban.where.test(file.path)) continue;
+      if (!ban.where.test(withoutApps(file.path))) continue;
       file.text.split("\n").forEach((line, i) => {
         const code = line.replace(/\/\/.*$|^\s*\*.*$|^\s*\/\*.*$/, "");
         if (ban.pattern.test(code)) wrong.push(`${file.path}:${i + 1} use ${ban.instead}: ${line.trim()}`);

@@ -2,9 +2,9 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
+import { instanceNames } from "../harness/apps/model/app.ts";
 import { COMPACT } from "../harness/faults/kinds/compact.ts";
 import { waitForLeader } from "../harness/faults/members/leaders.ts";
-import { instanceNames } from "../harness/model/apps.ts";
 import type { PlanFlags, PlannedFault } from "../harness/model/plan.ts";
 import { MEMBERS_MAX } from "../harness/model/plan.ts";
 import { PlanError } from "../harness/plan/error.ts";

@@ -1,10 +1,10 @@
 /** The list of built-in checks. */
-import { APP_EXITS } from "./apps/exits.ts";
-import { APP_FAILOVER } from "./apps/failover.ts";
-import { APP_FENCING } from "./apps/fencing.ts";
-import { APP_EXCLUSION } from "./apps/holders.ts";
-import { APP_VERIFY } from "./apps/verify.ts";
-import { APP_VIEW } from "./apps/view.ts";
+import { APP_EXITS } from "../apps/checks/exits.ts";
+import { APP_FAILOVER } from "../apps/checks/failover.ts";
+import { APP_FENCING } from "../apps/checks/fencing.ts";
+import { APP_EXCLUSION } from "../apps/checks/holders.ts";
+import { APP_VERIFY } from "../apps/checks/verify.ts";
+import { APP_VIEW } from "../apps/checks/view.ts";
 import { AUTH } from "./auth.ts";
 import { CONVERGED } from "./converged.ts";
 import { HASHES } from "./hashes.ts";

@@ -1,7 +1,8 @@
 /** The interface that every check implements, built in or from a plugin. */
+
+import type { App } from "../apps/model/app.ts";
+import type { AppRecord } from "../apps/model/checks.ts";
 import type { RunHistory } from "../history/run-history.ts";
-import type { AppRecord } from "../model/app-checks.ts";
-import type { App } from "../model/apps.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { Starvation } from "../model/samples.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";

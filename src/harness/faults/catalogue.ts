@@ -1,7 +1,8 @@
 /** The built-in kinds of fault. Their order determines which faults a seed selects. */
+
+import { alsoOnApps } from "../apps/faults/on-app.ts";
 import { CAPABILITIES } from "../model/capabilities.ts";
 import { traitsOf } from "../model/store-traits.ts";
-import { alsoOnApps } from "./apps/on-app.ts";
 import type { FaultKind } from "./fault.ts";
 import { ADMIN } from "./kinds/admin.ts";
 import { BRIDGE } from "./kinds/bridge.ts";

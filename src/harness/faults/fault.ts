@@ -1,7 +1,7 @@
 /** The interface that every kind of fault implements, built in or from a plugin. */
 import type { Prng } from "../../base/prng.ts";
 import type { ToxiproxyClient } from "../../toxiproxy/client.ts";
-import type { Applications } from "../cluster/applications.ts";
+import type { Applications } from "../apps/cluster/applications.ts";
 import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import type { FaultMetric, MembershipChange, RunEvent, Unverified } from "../model/events.ts";

@@ -12,7 +12,7 @@
  *
  * All times are integer nanoseconds since the start of the load, on one monotonic clock, unless a name says otherwise.
  */
-import type { App } from "./apps.ts";
+import type { App } from "../apps/model/app.ts";
 import type { OperationClass } from "./operations.ts";
 import type { Role } from "./roles.ts";
 import type { HasTraits, StoreTraits } from "./store-traits.ts";

@@ -2,7 +2,7 @@
  * The policy on what a verdict may forgive. Evidence is never dropped: `waive` lowers it under the name of a row of
  * `WAIVERS`, and every output counts it. The caller establishes the fact that the row needs.
  */
-import { STEP_DOWN_MS } from "./app-checks.ts";
+import { STEP_DOWN_MS } from "../apps/model/checks.ts";
 import type { DoubtCause } from "./doubts.ts";
 import type { Evidence, FailureKind, WaiverName } from "./outcome.ts";
 

@@ -2,12 +2,12 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
+import { appErrors } from "../apps/plan/apps.ts";
 import { readThresholds } from "../metrics/thresholds.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { isExternal, memberCount, type Plan } from "../model/plan.ts";
 import { withWorkloadKeys } from "../model/workload-keys.ts";
 import { forEditors, standardize } from "./aliases.ts";
-import { appErrors } from "./apps.ts";
 import { checkErrors, defaultChecks } from "./checks.ts";
 import { parseLeniently } from "./coerce.ts";
 import { PlanError } from "./error.ts";

@@ -1,6 +1,6 @@
 /** How a kind of fault or workload declares the settings with which `faultline hunt` uses it. */
 import type { Prng } from "../../base/prng.ts";
-import type { TrafficKind } from "../model/app-traffic.ts";
+import type { TrafficKind } from "../apps/model/traffic.ts";
 import type { KnownIssue } from "../model/known-issues.ts";
 import type { FaultCondition, Plan } from "../model/plan.ts";
 

@@ -1,5 +1,6 @@
 /** The schema of a plan file: every key with its limits, default and description. */
 import { z } from "zod";
+import { appsSchema, NO_LOOP } from "../apps/plan/apps.ts";
 import { SLICES_MAX, SLICES_MIN } from "../model/alternation.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import {
@@ -16,7 +17,6 @@ import {
   WORKERS_MAX,
 } from "../model/plan.ts";
 import { withKeyAliases } from "./aliases.ts";
-import { appsSchema, NO_LOOP } from "./apps.ts";
 import type { CheckSpec } from "./checks.ts";
 import { duration } from "./duration.ts";
 import { type FaultSpec, faultsSchema, type WrittenFault } from "./faults.ts";

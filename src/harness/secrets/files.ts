@@ -2,7 +2,7 @@
 import { type Dirent, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseEnv } from "node:util";
-import { type App, commandsOf } from "../model/apps.ts";
+import { type App, commandsOf } from "../apps/model/app.ts";
 import { isSystemError } from "../model/exit.ts";
 import { mentionsSecret, namedWord, secretsIn, secretsInConfiguration } from "./find.ts";
 

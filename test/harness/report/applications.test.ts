@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { AppRecord } from "../../../src/harness/model/app-checks.ts";
+import type { AppRecord } from "../../../src/harness/apps/model/checks.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import {
   applicationLanes,
@@ -12,7 +12,7 @@ import {
   applicationSituations,
   readEntryLanes,
 } from "../../../src/harness/report/run/applications.ts";
-import { recorded } from "../checks/app-scenario.ts";
+import { recorded } from "../apps/checks/scenario.ts";
 import { checkSome } from "../checks/check-one.ts";
 
 test("an instance's lane shows when it led, was frozen and was down, and a bounded number of its lines", () => {

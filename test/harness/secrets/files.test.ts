@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { App } from "../../../src/harness/model/apps.ts";
+import type { App } from "../../../src/harness/apps/model/app.ts";
 import { secretsInFilesOf } from "../../../src/harness/secrets/files.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 

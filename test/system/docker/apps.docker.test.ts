@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ensureBase } from "../../../src/harness/runtimes/docker/images/images.ts";
-import { withApps } from "../../harness/runtimes/apps/support.ts";
+import { withApps } from "../../harness/apps/runtimes/support.ts";
 import { engineFor, timeout } from "./support.ts";
 
 /** Takes a lease through the JSON gateway, at the URL that the member advertises. */

@@ -1,10 +1,10 @@
 /** The fault `compact-watch`: compacts the history past an instance's watch, which then cannot resume. */
 
 import { once } from "node:events";
+import { waitFor } from "../../apps/faults/instances.ts";
+import { instanceFault, onUsedLinks } from "../../apps/faults/on-app.ts";
+import { drawSender, hasView, leads, ONCE } from "../../apps/faults/ranges.ts";
 import { memberOf } from "../../cluster/cluster.ts";
-import { waitFor } from "../apps/instances.ts";
-import { instanceFault, onUsedLinks } from "../apps/on-app.ts";
-import { drawSender, hasView, leads, ONCE } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { Operator } from "../members/operator.ts";
 import { Cut } from "../network/cut.ts";

@@ -1,9 +1,9 @@
 /** The fault `kill`: crashes members with SIGKILL. */
 
 import { z } from "zod";
+import { optionalApp } from "../../apps/faults/instances.ts";
+import { drawInstance } from "../../apps/faults/ranges.ts";
 import { MEMBER_ROLES } from "../../model/plan.ts";
-import { optionalApp } from "../apps/instances.ts";
-import { drawInstance } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { someMembers, validateMember, wordMemberOrSite } from "../members/choose.ts";
 import { type TakeDownSettings, takeDown } from "../members/down.ts";

@@ -2,15 +2,15 @@
 
 import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
-import { isAppCluster } from "../../cluster/applications.ts";
+import { isAppCluster } from "../../apps/cluster/applications.ts";
+import { optionalApp } from "../../apps/faults/instances.ts";
+import { drawInstance, withSettings } from "../../apps/faults/ranges.ts";
 import { MEMBER_ROLES } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { isSiteChoice } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { durationOrZero } from "../../plan/duration.ts";
 import { bytesPerSecond } from "../../plan/ranges.ts";
-import { optionalApp } from "../apps/instances.ts";
-import { drawInstance, withSettings } from "../apps/ranges.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { wordMemberOrSite } from "../members/choose.ts";
 import { every, flap, flapText } from "../network/flap.ts";

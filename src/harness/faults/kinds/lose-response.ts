@@ -1,7 +1,7 @@
 /** The fault `lose-response`: a write commits, but its client gets an error. A blind retry applies it twice. */
 
-import { instanceFault } from "../apps/on-app.ts";
-import { drawSender } from "../apps/ranges.ts";
+import { instanceFault } from "../../apps/faults/on-app.ts";
+import { drawSender } from "../../apps/faults/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 
 export const LOSE_RESPONSE: FaultKind = instanceFault({

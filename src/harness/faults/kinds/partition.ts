@@ -1,13 +1,13 @@
 /** The fault `partition`: isolates one member or a group from the other members. */
 
 import { z } from "zod";
+import { optionalApp } from "../../apps/faults/instances.ts";
+import { drawInstance, hasProcess, PAST_A_LEASE, withSettings } from "../../apps/faults/ranges.ts";
 import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
 import { isSiteChoice, membersAt } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { whyNoLinks } from "../../plan/roles.ts";
-import { optionalApp } from "../apps/instances.ts";
-import { drawInstance, hasProcess, PAST_A_LEASE, withSettings } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { conditionsWithout, membersText, unknownMember, wordMemberOrSite } from "../members/choose.ts";
 import { cutMode } from "../network/cut.ts";

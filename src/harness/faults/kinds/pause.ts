@@ -1,10 +1,10 @@
 /** The fault `pause`: freezes a member, like a long GC pause or a suspended VM. */
 
 import { z } from "zod";
+import { optionalApp } from "../../apps/faults/instances.ts";
+import { drawInstance, PAST_A_LEASE } from "../../apps/faults/ranges.ts";
 import { type Cluster, memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
-import { optionalApp } from "../apps/instances.ts";
-import { drawInstance, PAST_A_LEASE } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { hold } from "../holds.ts";
 import { chooseMember, conditionsWithout, memberText, oneMemberOrInstance, validateMember } from "../members/choose.ts";

@@ -1,9 +1,9 @@
 /** The fault `reset-connections`: breaks an instance's connections, as a restarting load balancer does. */
 
+import { waitFor } from "../../apps/faults/instances.ts";
+import { instanceFault } from "../../apps/faults/on-app.ts";
+import { drawInstance, ONCE } from "../../apps/faults/ranges.ts";
 import { plural } from "../../model/format.ts";
-import { waitFor } from "../apps/instances.ts";
-import { instanceFault } from "../apps/on-app.ts";
-import { drawInstance, ONCE } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 
 export const RESET_CONNECTIONS: FaultKind = instanceFault({

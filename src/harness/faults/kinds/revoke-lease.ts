@@ -1,10 +1,10 @@
 /** The fault `revoke-lease`: ends an instance's session behind its back, as an operator or a restore can. */
 
 import { messageOf } from "../../../client/errors.ts";
+import { waitFor } from "../../apps/faults/instances.ts";
+import { instanceFault } from "../../apps/faults/on-app.ts";
+import { drawSender, hasView, leads, PAST_A_LEASE } from "../../apps/faults/ranges.ts";
 import { plural } from "../../model/format.ts";
-import { waitFor } from "../apps/instances.ts";
-import { instanceFault } from "../apps/on-app.ts";
-import { drawSender, hasView, leads, PAST_A_LEASE } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { Operator } from "../members/operator.ts";
 

@@ -1,9 +1,9 @@
 /** The fault `stop`: shuts a member down gracefully. */
 
 import { z } from "zod";
+import { optionalApp } from "../../apps/faults/instances.ts";
+import { drawInstance, ONCE } from "../../apps/faults/ranges.ts";
 import type { MemberChoice } from "../../model/plan.ts";
-import { optionalApp } from "../apps/instances.ts";
-import { drawInstance, ONCE } from "../apps/ranges.ts";
 import type { FaultKind } from "../fault.ts";
 import { chooseMember, memberText, oneMemberOrInstance, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";

@@ -1,9 +1,10 @@
 /** A fault's `member` setting: its schema, its validation, and its resolution to a member of the running cluster. */
 import { z } from "zod";
 import type { Prng } from "../../../base/prng.ts";
-import { isAppCluster } from "../../cluster/applications.ts";
+import { isAppCluster } from "../../apps/cluster/applications.ts";
+import { chooseInstance } from "../../apps/faults/instances.ts";
+import { INSTANCE_CHOICES } from "../../apps/model/app.ts";
 import { isMember } from "../../cluster/cluster.ts";
-import { INSTANCE_CHOICES } from "../../model/apps.ts";
 import {
   type FaultCondition,
   LEADER_CHANGE,
@@ -20,7 +21,6 @@ import { isSiteChoice, membersAt, type SiteChoice } from "../../model/topology.t
 import { NEEDS_TRIGGER } from "../../plan/faults.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { siteChoice, whyEmptySite } from "../../plan/topology.ts";
-import { chooseInstance } from "../apps/instances.ts";
 import type { FaultContext } from "../fault.ts";
 import { waitForLeader } from "./leaders.ts";
 

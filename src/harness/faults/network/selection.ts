@@ -1,7 +1,7 @@
 /** The settings with which `latency` and `packet-loss` select links: `between`, `member` and `direction`. */
 
 import { z } from "zod";
-import { isAppCluster } from "../../cluster/applications.ts";
+import { isAppCluster } from "../../apps/cluster/applications.ts";
 import { allMemberNames } from "../../cluster/cluster.ts";
 import { MEMBER_ROLES, type MemberChoice, type Plan } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";

@@ -1,5 +1,5 @@
 /** Injects a partition between members, for `partition`, `bridge` and `ring`. */
-import { isAppCluster } from "../../cluster/applications.ts";
+import { isAppCluster } from "../../apps/cluster/applications.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { Cut, type CutMode, cutModeText } from "./cut.ts";
 import { flapText } from "./flap.ts";

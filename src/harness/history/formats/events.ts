@@ -1,7 +1,7 @@
 /** The formats of the lines of events.jsonl and apps.jsonl.gz. */
 import { z } from "zod";
-import type { AppRecord } from "../../model/app-checks.ts";
-import { END_CAUSES, TRAFFIC_KINDS } from "../../model/app-traffic.ts";
+import type { AppRecord } from "../../apps/model/checks.ts";
+import { END_CAUSES, TRAFFIC_KINDS } from "../../apps/model/traffic.ts";
 import type { FaultMetric } from "../../model/events.ts";
 import type { StoredEvent } from "../stored-causes.ts";
 import { type Format, format, number, text, texts } from "./format.ts";

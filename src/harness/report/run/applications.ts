@@ -1,13 +1,13 @@
 /** Shows a run's applications, and its plugins' history entries: lanes for the timeline, and the output as a table. */
 
 import { groupBy } from "../../../base/group-by.ts";
-import { exitText } from "../../checks/apps/kind.ts";
+import { exitText } from "../../apps/checks/kind.ts";
+import { isLoss } from "../../apps/metrics/claims.ts";
+import { holdsOf, pausesOf } from "../../apps/metrics/holds.ts";
+import { type AppRecord, type AppRecordOf, recordsOfKind } from "../../apps/model/checks.ts";
+import type { EndCause } from "../../apps/model/traffic.ts";
 import { HistoryError, openHistory } from "../../history/reader.ts";
 import { historyOf, isUnfinished, RUN_FILES } from "../../history/run-files.ts";
-import { isLoss } from "../../metrics/claims.ts";
-import { holdsOf, pausesOf } from "../../metrics/holds.ts";
-import { type AppRecord, type AppRecordOf, recordsOfKind } from "../../model/app-checks.ts";
-import type { EndCause } from "../../model/app-traffic.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { clip, formatCount, formatTimestamp, plural } from "../../model/format.ts";
 import type { Plan } from "../../model/plan.ts";

@@ -1,6 +1,7 @@
 /** Assembles the HTML report of one run. */
+
+import type { AppRecord } from "../../apps/model/checks.ts";
 import type { OptionalServer } from "../../history/run-files.ts";
-import type { AppRecord } from "../../model/app-checks.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";

@@ -1,6 +1,7 @@
 /** The report's first chart: lanes for the phases, the faults, the leaders and each member's role. */
+
+import type { AppRecord } from "../../apps/model/checks.ts";
 import { timedGroups } from "../../metrics/intervals.ts";
-import type { AppRecord } from "../../model/app-checks.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";

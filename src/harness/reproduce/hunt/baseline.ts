@@ -1,8 +1,8 @@
 /** The run without faults with which a hunt starts, to learn how the applications of its plan use the store. */
 
-import { longestTtlMs } from "../../metrics/locks.ts";
-import { type AppRecord, recordsOfKind } from "../../model/app-checks.ts";
-import { type TrafficKind, whyUnobserved } from "../../model/app-traffic.ts";
+import { longestTtlMs } from "../../apps/metrics/locks.ts";
+import { type AppRecord, recordsOfKind } from "../../apps/model/checks.ts";
+import { type TrafficKind, whyUnobserved } from "../../apps/model/traffic.ts";
 import { IDLE, type Plan } from "../../model/plan.ts";
 import { defaultChecks } from "../../plan/checks.ts";
 import type { SeenTraffic } from "../../plan/ranges.ts";

@@ -1,7 +1,7 @@
 /** Schedules the faults of a random plan: a few kinds, each repeated throughout the load, so that they overlap. */
 import type { Prng } from "../../../base/prng.ts";
+import { hasExpiringLease, leads } from "../../apps/faults/ranges.ts";
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
-import { hasExpiringLease, leads } from "../../faults/apps/ranges.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { KILL } from "../../faults/kinds/kill.ts";
 import { PARTITION } from "../../faults/kinds/partition.ts";

@@ -1,6 +1,6 @@
 /** The candidate simplifications of a plan. The caller checks whether a result is still valid and still fails. */
 import { isDeepStrictEqual } from "node:util";
-import type { App } from "../../model/apps.ts";
+import type { App } from "../../apps/model/app.ts";
 import { DEFAULT_KEYS, type Phase, type Plan, type PlannedFault } from "../../model/plan.ts";
 import { spansPhase } from "./schedule.ts";
 

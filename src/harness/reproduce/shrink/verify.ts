@@ -3,7 +3,7 @@
  * the work of all instances to be done, and its exit code does not tell unfinished work from a bug.
  */
 import { isDeepStrictEqual } from "node:util";
-import { APP_VERIFY } from "../../checks/apps/verify.ts";
+import { APP_VERIFY } from "../../apps/checks/verify.ts";
 import { hasVerify } from "../trials/controls.ts";
 import { lengthenedTo, loadMsOf } from "./schedule.ts";
 import type { ShrinkOptions } from "./shrink.ts";

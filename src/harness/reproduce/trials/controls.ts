@@ -2,7 +2,7 @@
  * Control runs for failures of an application's `verify`. That command was written for the user's plan, and may fail on
  * a generated one although the application is correct, for example because another load has slowed it down.
  */
-import { APP_VERIFY } from "../../checks/apps/verify.ts";
+import { APP_VERIFY } from "../../apps/checks/verify.ts";
 import { isFailure, sourceName } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { waive } from "../../model/waivers.ts";

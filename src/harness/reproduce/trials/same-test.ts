@@ -3,7 +3,7 @@
  * is fixed, so everything that is not listed here must stay, including the keys of plugins and of later releases.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { App } from "../../model/apps.ts";
+import type { App } from "../../apps/model/app.ts";
 import type { Plan } from "../../model/plan.ts";
 import { quotaBytesOf, quotaSettingOf } from "../../model/quota.ts";
 import { traitsOf } from "../../model/store-traits.ts";

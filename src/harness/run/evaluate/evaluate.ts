@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { displayName } from "../../../env/node/text-files.ts";
+import type { AppRecord } from "../../apps/model/checks.ts";
 import type { LivenessOptions } from "../../checks/liveness/liveness.ts";
 import { runChecks } from "../../checks/run-checks.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
@@ -20,7 +21,6 @@ import {
   readSamples,
   writeVerdict,
 } from "../../history/run-files.ts";
-import type { AppRecord } from "../../model/app-checks.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { HistoryHeader } from "../../model/history.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";

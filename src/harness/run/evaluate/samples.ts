@@ -1,12 +1,12 @@
 /** Builds a run's history header and its samples.json. */
 
+import { failoversOf } from "../../apps/metrics/locks.ts";
 import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
 import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import type { LoadDriver } from "../../load/driver.ts";
 import { saturationWarning } from "../../load/saturation.ts";
 import type { Span } from "../../metrics/intervals.ts";
-import { failoversOf } from "../../metrics/locks.ts";
 import { placesOf } from "../../metrics/places.ts";
 import type { SamplesSettings } from "../../metrics/run-tallies.ts";
 import { samplesOf } from "../../metrics/samples.ts";

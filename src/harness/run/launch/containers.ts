@@ -2,13 +2,13 @@
 
 import { join } from "node:path";
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
+import type { CreateHost } from "../../apps/runtimes/app-cluster.ts";
 import { whyNotInContainers } from "../../cluster/disk-faults.ts";
 import { whyNoRoleDiskFault } from "../../cluster/disks/process-disks.ts";
 import { proxyProgram } from "../../faults/network/proxy-program.ts";
 import { RUN_FILES } from "../../history/run-files.ts";
 import { inspectEnvironment, inspectMachine, storageEnvironment } from "../../host/environment.ts";
 import { type FileTarget, isFileTarget } from "../../model/plan.ts";
-import type { CreateHost } from "../../runtimes/apps/app-cluster.ts";
 import { sweepEngine } from "../../runtimes/docker/cleanup.ts";
 import { connectEngine, type Engine } from "../../runtimes/docker/engine/engine.ts";
 import { hostNetworkNeed } from "../../runtimes/docker/engine/host-network.ts";

@@ -1,4 +1,6 @@
 /** What every runtime takes to prepare a cluster, and what it returns. */
+
+import type { AppDeployment } from "../../apps/runtimes/applications.ts";
 import type { ClusterBuilds, LaunchedCluster } from "../../cluster/cluster.ts";
 import type { Logins } from "../../cluster/credentials.ts";
 import type { DiskNeeds } from "../../cluster/disk-faults.ts";
@@ -7,7 +9,6 @@ import type { BuildIdentity } from "../../model/build.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import type { MachineEnvironment } from "../../model/samples.ts";
 import type { Registry } from "../../registry.ts";
-import type { AppDeployment } from "../../runtimes/apps/applications.ts";
 import type { MemberFlags } from "../../targets/target.ts";
 
 export interface RuntimeOptions

@@ -30,7 +30,7 @@ export async function runtimeOfPlan(options: PlanRuntimeOptions): Promise<Runtim
   refuseImpossible({ ...options, found: runtime.builds, withoutLoad: true });
   if (options.plan.apps === undefined) return runtime;
   // Imported lazily, because most plans have no applications.
-  const { withApps } = await import("./apps.ts");
+  const { withApps } = await import("../../apps/run/launch.ts");
   return await withApps(runtime, options.plan, wanted);
 }
 

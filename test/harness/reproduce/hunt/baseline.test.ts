@@ -1,7 +1,7 @@
 /** What a hunt learns from its baseline, and which plans it then draws for an application. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AppRecord } from "../../../../src/harness/model/app-checks.ts";
+import type { AppRecord } from "../../../../src/harness/apps/model/checks.ts";
 import type { Plan, PlannedFault } from "../../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import type { SeenTraffic } from "../../../../src/harness/plan/ranges.ts";

@@ -1,7 +1,7 @@
 /** How long a fault with `until: lease-expired` lasts, in logical time. */
 import { equal, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import { outlastLease } from "../../../../src/harness/run/observe/apps/lease-expiry.ts";
+import { outlastLease } from "../../../../src/harness/apps/run/lease-expiry.ts";
 
 const at = (seconds: number, kind: string, fields: object = {}) => ({
   atNs: seconds * 1e9,

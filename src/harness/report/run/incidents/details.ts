@@ -1,9 +1,9 @@
 /** Gathers what the report shows beside each incident from the run's history and logs. */
 
+import type { AppRecord } from "../../../apps/model/checks.ts";
 import { stepOf } from "../../../checks/steps.ts";
 import { isInEpochs } from "../../../history/epochs/files.ts";
 import { HistoryError } from "../../../history/reader.ts";
-import type { AppRecord } from "../../../model/app-checks.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { isSystemError } from "../../../model/exit.ts";
 import { FINAL_PHASE, type OperationRecord } from "../../../model/history.ts";

@@ -1,8 +1,8 @@
 /** Reads what the members logged around given moments. */
 
 import { groupBy } from "../../../../base/group-by.ts";
+import type { AppRecord } from "../../../apps/model/checks.ts";
 import { logOf } from "../../../history/run-files.ts";
-import type { AppRecord } from "../../../model/app-checks.ts";
 import { shapeOf } from "../../document/text-shape.ts";
 import { type LogLine, readableLine, timedLines } from "../member-log.ts";
 import { Nearest } from "./nearest.ts";

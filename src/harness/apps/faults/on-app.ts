@@ -1,0 +1,100 @@
+/** Directs faults at an application, whose instances are a cluster of their own with their own proxies. */
+import { assert } from "../../../base/assert.ts";
+import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
+import type { ActiveFault, FaultContext, FaultKind } from "../../faults/fault.ts";
+import { memberText } from "../../faults/members/choose.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { ValidationError } from "../../plan/text.ts";
+import type { AppCluster } from "../cluster/applications.ts";
+import {
+  chooseInstance,
+  type InstanceSettings,
+  instanceErrors,
+  instanceSettings,
+  isInstanceChoice,
+} from "./instances.ts";
+
+type AppContext = FaultContext & { readonly cluster: AppCluster };
+type Settings = Readonly<Record<string, unknown>> & { readonly app?: string | undefined };
+
+function appContext(context: FaultContext, app: string): AppContext {
+  assert(context.apps !== undefined, "a validated plan has the applications that its faults name", { app });
+  const cluster = context.apps.clusterOf(app);
+  return { ...context, cluster, topology: undefined, toxiproxy: new ToxiproxyClient(cluster.proxyUrl) };
+}
+
+/** Makes a fault of members, whose setting `key` selects them, act on instances if its settings have `app`. */
+export function alsoOnApps(kind: FaultKind, affects: "process" | "links", key = "member"): FaultKind<Settings> {
+  const errorsOf = (settings: Settings, plan: Plan): readonly ValidationError[] => {
+    // `latency` stores its `member` under the released key `of`.
+    const { app, [key]: choice = settings["of"] } = settings;
+    if (app === undefined)
+      return isInstanceChoice(choice)
+        ? [{ path: [key], message: "requires `app`" }]
+        : (kind.validate?.(settings, plan) ?? []);
+    if (affects === "process" && plan.apps?.some(({ name, command }) => name === app && command === undefined))
+      return [{ path: ["app"], message: `${app} has no \`command\`, and so no process` }];
+    return instanceErrors(app, key, choice === "all" || choice === null ? [] : [choice].flat(), plan);
+  };
+  return {
+    ...(kind as FaultKind<Settings>),
+    minMembers: (settings) => (settings.app === undefined ? (kind.minMembers?.(settings) ?? 1) : 1),
+    validate: errorsOf,
+    async inject(settings, outer) {
+      if (settings.app === undefined) return await kind.inject(settings, outer);
+      const context = appContext(outer, settings.app);
+      const { cluster, prng, interrupted } = context;
+      // Killing all instances has no effect unless one is running.
+      if (settings[key] === "all") await chooseInstance("random", cluster, prng, interrupted);
+      const inject = (): Promise<ActiveFault> => kind.inject(settings, context);
+      return await (affects === "links" ? onUsedLinks(cluster, inject) : inject());
+    },
+  };
+}
+
+/**
+ * Adds to the verification of a network fault. The proxies show that the links were affected, but not that the instance
+ * depended on them.
+ */
+export async function onUsedLinks(cluster: AppCluster, inject: () => Promise<ActiveFault>): Promise<ActiveFault> {
+  // The instance is chosen during the injection, which may already close its connections.
+  const closedBefore = new Map(
+    cluster.members.map(({ name }) => [name, cluster.trafficOf(name).opened - cluster.trafficOf(name).open]),
+  );
+  const effect = await inject();
+  const bypasses = effect.members.map((instance) => cluster.watchBypass(instance));
+  return {
+    ...effect,
+    async verifyAtEnd() {
+      const bypass = (await Promise.all(bypasses.map((why) => why()))).find((reason) => reason !== null);
+      if (bypass !== undefined)
+        return `its proxies were bypassed: ${bypass}; turn off the client's discovery of members`;
+      if (effect.members.every((instance) => cluster.trafficOf(instance).opened === closedBefore.get(instance)))
+        return `${effect.members.join(", ")} had no connection to a member`;
+      return await effect.verifyAtEnd?.();
+    },
+  };
+}
+
+interface InstanceFault
+  extends Pick<FaultKind, "name" | "description" | "compacts" | "clusterNeeds" | "endsLeases" | "appRanges"> {
+  /** `store` is the context in which the members are the cluster. */
+  inject(instance: string, context: AppContext, store: FaultContext): Promise<Omit<ActiveFault, "members">>;
+}
+
+/** Completes a fault that exists only for applications. Its description gets the instance as its subject. */
+export function instanceFault({ inject, ...kind }: InstanceFault): FaultKind<InstanceSettings> {
+  return {
+    ...kind,
+    needsApp: true,
+    ranges: { weight: 0 },
+    settings: instanceSettings,
+    validate: ({ app, member }, plan) => instanceErrors(app, "member", [member], plan),
+    async inject({ app, member }, store) {
+      const context = appContext(store, app);
+      const instance = await chooseInstance(member, context.cluster, context.prng, context.interrupted);
+      const effect = await inject(instance, context, store);
+      return { ...effect, members: [instance], description: `${memberText(member, instance)} ${effect.description}` };
+    },
+  };
+}

@@ -1,0 +1,364 @@
+/** Turns what the instances of one application do and print into a bounded list of records. */
+
+import { clip } from "../../model/format.ts";
+import type { AppChecks, AppRecord } from "../model/checks.ts";
+import {
+  type Fields,
+  formatHinterOf,
+  type LineLimits,
+  LineSplitter,
+  matcherOf,
+  objectOf,
+  scalarText,
+} from "./lines.ts";
+import { detached, PrintedView, shortValue } from "./view.ts";
+
+export interface AppLimits extends LineLimits {
+  /** Per application: the lines that begin or end a hold. */
+  readonly transitions: number;
+  /** Per instance: the keys of its view. */
+  readonly viewKeys: number;
+  /** Per instance, and for the application's keys: the records that only the report uses. */
+  readonly shown: number;
+  readonly shownPerSecond: number;
+}
+
+export const APP_LIMITS: AppLimits = {
+  lineBytes: 1 << 20,
+  bytesPerSecond: 4 << 20,
+  transitions: 20_000,
+  viewKeys: 100_000,
+  shown: 10_000,
+  shownPerSecond: 50,
+};
+
+const TEXT_MAX_CHARACTERS = 300;
+
+type Unstamped<Record> = Record extends unknown ? Omit<Record, "atNs" | "app"> : never;
+
+/** How a command ended. `code` is null if it did not run to its end, and `output` then says why. */
+export interface CommandResult {
+  readonly startNs: number;
+  readonly code: number | null;
+  readonly output: string;
+}
+
+/** A hold that consecutive probes have shown, from the end of the first to the start of the last. */
+interface Sighting {
+  readonly token: string | undefined;
+  readonly startNs: number;
+  readonly endNs: number;
+}
+
+interface Instance {
+  readonly splitter: LineSplitter;
+  readonly view: PrintedView | null;
+  isRunning: boolean;
+  isPaused: boolean;
+  /** Its open holds, by the name of the lock. An application's only lock has no name. */
+  readonly holds: Map<string | undefined, { readonly sinceNs: number; readonly token: string | undefined }>;
+  droppedNs: number;
+  /** Whether it has printed `ready.line` since its start. */
+  isReady: boolean;
+  startedNs: number;
+  pausedNs: number;
+  /** What its last probe showed, by the name of the lock. */
+  readonly sightings: Map<string | undefined, Sighting>;
+  /** The lines of its last probe, or why that failed. */
+  probeLines: ReadonlySet<string>;
+  /** When its last successful probe began; null if it has answered none. */
+  answeredNs: number | null;
+}
+
+/** A line or a key as one line of bounded length, without control characters. */
+export function displayText(text: string): string {
+  return detached(clip(text, TEXT_MAX_CHARACTERS).replace(/\p{Cc}/gu, " "));
+}
+
+/** Describes a command that did not exit with 0, as the predicate of a sentence. */
+export function failureText({ code, output }: CommandResult): string {
+  const last = displayText(output.trim().split("\n").at(-1) ?? "");
+  return `${code === null ? "did not finish" : `exited with code ${code}`}${last === "" ? "" : `: ${last}`}`;
+}
+
+/** The value of a line's group or field. A long one is shortened in a way that keeps different values apart. */
+function fieldText(fields: Fields, name: string | undefined): string | undefined {
+  const text = name === undefined ? undefined : scalarText(fields(name));
+  return text === undefined ? undefined : displayText(shortValue(text));
+}
+
+/** The lines of a probe's answer. An indented JSON object is one line, unless a pattern is written for plain lines. */
+function answerLines(output: string, { leads, view }: AppChecks): readonly string[] {
+  const lines = output.split(/\r?\n/).filter((line) => line !== "");
+  const patterns = [leads?.from, leads?.until, view?.put, view?.delete, view?.snapshot];
+  const isOneObject = patterns.every((pattern) => typeof pattern !== "string") && objectOf(output) !== null;
+  return isOneObject ? [lines.map((line) => line.trim()).join(" ")] : lines;
+}
+
+/** Lines are matched as they arrive, so a flood of other lines does not displace those that the checks need. */
+export class AppRecorder {
+  readonly records: AppRecord[] = [];
+  readonly #app: AppChecks & { readonly name: string };
+  readonly #nowNs: () => number;
+  readonly #limits: AppLimits;
+  readonly #from: ReturnType<typeof matcherOf>;
+  readonly #until: ReturnType<typeof matcherOf>;
+  readonly #ready: ReturnType<typeof matcherOf>;
+  readonly #formatHintOf: ReturnType<typeof formatHinterOf>;
+  readonly #instances = new Map<string, Instance>();
+  readonly #shown = new Map<string, { total: number; second: number; inSecond: number }>();
+  #transitions = 0;
+  #omitted = 0;
+  #whyNoHold: string | undefined;
+  #hasEnded = false;
+
+  constructor(app: AppChecks & { readonly name: string }, nowNs: () => number, limits: AppLimits = APP_LIMITS) {
+    this.#app = app;
+    this.#nowNs = nowNs;
+    this.#limits = limits;
+    this.#from = matcherOf(app.leads?.from);
+    this.#until = matcherOf(app.leads?.until);
+    this.#ready = matcherOf(app.ready?.line);
+    this.#formatHintOf = formatHinterOf(app.leads?.from);
+  }
+
+  /** The instance that began its hold last, among those that are not frozen. */
+  get holder(): string | null {
+    const open = [...this.#instances].flatMap(([name, { holds, isPaused }]) =>
+      isPaused ? [] : [...holds.values()].map(({ sinceNs }) => ({ name, sinceNs })),
+    );
+    return open.sort((a, b) => a.sinceNs - b.sinceNs).at(-1)?.name ?? null;
+  }
+
+  /** The views of the running instances, by name. */
+  get views(): ReadonlyMap<string, PrintedView> {
+    return new Map(
+      [...this.#instances].flatMap(([name, one]) => (one.isRunning && one.view ? [[name, one.view]] : [])),
+    );
+  }
+
+  /** Only for an application with `view`. */
+  viewOf(name: string): PrintedView {
+    return this.#instance(name).view as PrintedView;
+  }
+
+  isReady(name: string): boolean {
+    return this.#instance(name).isReady;
+  }
+
+  /** Whether the instance is running and not frozen. */
+  isActive(name: string): boolean {
+    const { isRunning, isPaused } = this.#instance(name);
+    return isRunning && !isPaused;
+  }
+
+  /** Whether the instance has probes, has been running since `sinceNs`, and answered none that began from then on. */
+  isSilentSince(name: string, sinceNs: number): boolean {
+    const { startedNs, answeredNs } = this.#instance(name);
+    if (this.#app.probe === undefined || !this.isActive(name) || startedNs > sinceNs) return false;
+    return answeredNs === null || answeredNs < sinceNs;
+  }
+
+  /** Adds a record that is not a line. Does nothing after `end`. */
+  add(record: Unstamped<AppRecord>): void {
+    if (record.kind === "key" && !this.#mayShow("")) return;
+    if (record.kind === "paused" || record.kind === "resumed")
+      this.#instance(record.instance).isPaused = record.kind === "paused";
+    if (record.kind === "paused") this.#instance(record.instance).pausedNs = this.#nowNs();
+    if (record.kind === "started" || record.kind === "exited") {
+      const instance = this.#instance(record.instance);
+      // An unfinished line may have been cut short, so it is shown but not matched.
+      const rest = instance.splitter.rest();
+      if (rest !== "") this.#show(record.instance, rest);
+      Object.assign(instance, { isRunning: record.kind === "started", isPaused: false });
+      if (record.kind === "started") Object.assign(instance, { isReady: false, startedNs: this.#nowNs() });
+      this.#endSightings(record.instance, instance);
+      this.#release(instance);
+      instance.view?.restart(this.#nowNs());
+    }
+    if (!this.#hasEnded) this.records.push({ atNs: this.#nowNs(), app: this.#app.name, ...record });
+  }
+
+  output(name: string, chunk: Buffer): void {
+    if (this.#hasEnded) return;
+    const instance = this.#instance(name);
+    const atNs = this.#nowNs();
+    for (const line of instance.splitter.split(chunk, atNs)) {
+      if (line !== null) instance.isReady ||= this.#ready(line) !== null;
+      if (this.#app.probe !== undefined) {
+        if (line !== null) this.#show(name, line);
+      } else if (line === null) this.#discard(name, instance);
+      else {
+        instance.view?.read(line, atNs);
+        this.#noteWhyNoHold(line);
+        if (!this.#readHold(name, instance, line)) this.#show(name, line);
+      }
+    }
+  }
+
+  /** Marks the instance's holds and view as unknown, unless a probe reports them. */
+  outputLost(name: string): void {
+    if (this.#app.probe === undefined) this.#discard(name, this.#instance(name));
+  }
+
+  /** Reads the result of a probe that has just ended. */
+  probed(name: string, result: CommandResult): void {
+    const instance = this.#instance(name);
+    const { startNs, code, output } = result;
+    // The answer may be that of a former process, and a frozen one cannot answer.
+    const isOutdated = !instance.isRunning || startNs < instance.startedNs;
+    if (this.#hasEnded || isOutdated || (code !== 0 && startNs <= instance.pausedNs)) return;
+    if (Buffer.byteLength(output) > this.#limits.lineBytes) {
+      this.#discard(name, instance);
+      return;
+    }
+    const lines = code === 0 ? answerLines(output, this.#app) : [];
+    const shown = code === 0 ? lines : [failureText(result)];
+    for (const line of shown) if (!instance.probeLines.has(line)) this.#show(name, `probe: ${line}`);
+    instance.probeLines = new Set(shown);
+    if (code === 0) instance.answeredNs = startNs;
+    if (code === 0) instance.view?.readProbe(lines, startNs, this.#nowNs());
+    this.#readProbedHolds(name, instance, lines, result);
+  }
+
+  end(): void {
+    for (const [name, instance] of this.#app.probe === undefined ? [] : this.#instances) {
+      this.#endSightings(name, instance);
+      const [failure = "did not finish"] = instance.probeLines;
+      if (instance.answeredNs === null)
+        this.add({ kind: "not-probed", instance: name, reason: `answered no probe (the last ${failure})` });
+    }
+    const whyNoHold = this.#transitions === 0 ? this.#whyNoHold : undefined;
+    this.add({ kind: "ended", omitted: this.#omitted, ...(whyNoHold === undefined ? {} : { whyNoHold }) });
+    this.#hasEnded = true;
+  }
+
+  #noteWhyNoHold(line: string): void {
+    if (this.#transitions > 0 || this.#whyNoHold !== undefined) return;
+    if (this.#from(line) === null) this.#whyNoHold = this.#formatHintOf(line);
+    else if (this.#until(line) !== null) this.#whyNoHold = "a line also matched `leads.until`, which takes precedence";
+  }
+
+  /** Returns whether the line begins or ends a hold. A repeated line does neither. */
+  #readHold(name: string, instance: Instance, line: string): boolean {
+    const ending = this.#until(line);
+    const fields = ending ?? this.#from(line);
+    if (fields === null) return false;
+    const token = fieldText(fields, this.#app.leads?.token);
+    const lock = fieldText(fields, this.#app.leads?.lock);
+    const open = instance.holds.get(lock);
+    const endsNothing = lock === undefined ? instance.holds.size === 0 : open === undefined;
+    const beginsNothing = open !== undefined && (token === undefined || token === open.token);
+    if (ending === null ? beginsNothing : endsNothing) return false;
+    if (this.#transitions++ >= this.#limits.transitions) {
+      this.#drop(name, instance);
+      return false;
+    }
+    const record = { instance: name, text: displayText(line), ...(lock === undefined ? {} : { lock }) };
+    if (ending === null) {
+      instance.holds.set(lock, { sinceNs: this.#nowNs(), token });
+      this.add({ kind: "acquired", ...record, ...(token ? { token } : {}) });
+    } else {
+      this.#release(instance, lock);
+      this.add({ kind: "released", ...record });
+    }
+    return true;
+  }
+
+  /** A hold begins with the second probe in a row that shows it, and ends with the first that does not. */
+  #readProbedHolds(name: string, instance: Instance, lines: readonly string[], { startNs, code }: CommandResult): void {
+    const shown = new Map<string | undefined, { readonly line: string; readonly token: string | undefined }>();
+    for (const line of lines) {
+      this.#noteWhyNoHold(line);
+      const fields = this.#until(line) === null ? this.#from(line) : null;
+      if (fields !== null)
+        shown.set(fieldText(fields, this.#app.leads?.lock), { line, token: fieldText(fields, this.#app.leads?.token) });
+    }
+    for (const [lock, { token }] of instance.sightings) {
+      if (shown.has(lock) && shown.get(lock)?.token === token) continue;
+      this.#endSightings(name, instance, [lock]);
+      if (!instance.holds.has(lock)) continue;
+      this.#release(instance, lock);
+      this.add({
+        kind: "released",
+        instance: name,
+        ...(code === 0 ? { text: "a probe did not show it" } : { text: "a probe failed", probeFailed: true }),
+        ...(lock === undefined ? {} : { lock }),
+      });
+    }
+    for (const [lock, { line, token }] of shown) {
+      const earlier = instance.sightings.get(lock);
+      instance.sightings.set(lock, { token, startNs: earlier?.startNs ?? this.#nowNs(), endNs: startNs });
+      if (earlier !== undefined) this.#readHold(name, instance, line);
+    }
+  }
+
+  /** Records for how long probes have shown the holds of `locks`, which are about to end. Default: all. */
+  #endSightings(
+    name: string,
+    { sightings, holds }: Instance,
+    locks: readonly (string | undefined)[] = [...sightings.keys()],
+  ): void {
+    for (const lock of locks) {
+      const { startNs, endNs } = sightings.get(lock) as Sighting;
+      sightings.delete(lock);
+      if (holds.has(lock))
+        this.add({ kind: "hold-probed", instance: name, startNs, endNs, ...(lock === undefined ? {} : { lock }) });
+    }
+  }
+
+  /** Ends the instance's hold of `lock`, or without it all of its holds. */
+  #release({ holds }: Instance, lock?: string): void {
+    if (lock === undefined) holds.clear();
+    else holds.delete(lock);
+  }
+
+  #discard(name: string, instance: Instance): void {
+    if (instance.view !== null) instance.view.isIncomplete = true;
+    this.#drop(name, instance);
+  }
+
+  #drop(name: string, instance: Instance): void {
+    this.#endSightings(name, instance);
+    // One record a second marks a flood, but an open hold must always be ended by one.
+    if (instance.holds.size === 0 && this.#nowNs() - instance.droppedNs < 1e9) return;
+    instance.droppedNs = this.#nowNs();
+    this.#release(instance);
+    this.add({ kind: "dropped", instance: name });
+  }
+
+  #show(instance: string, line: string): void {
+    if (this.#mayShow(instance)) this.add({ kind: "line", instance, text: displayText(line) });
+  }
+
+  #mayShow(source: string): boolean {
+    const second = Math.floor(this.#nowNs() / 1e9);
+    const shown = this.#shown.get(source) ?? { total: 0, second, inSecond: 0 };
+    this.#shown.set(source, shown);
+    if (shown.second !== second) Object.assign(shown, { second, inSecond: 0 });
+    const hasRoom = shown.total < this.#limits.shown && shown.inSecond++ < this.#limits.shownPerSecond;
+    if (hasRoom) shown.total++;
+    else this.#omitted++;
+    return hasRoom;
+  }
+
+  #instance(name: string): Instance {
+    const { view, probe } = this.#app;
+    const instance = this.#instances.get(name) ?? {
+      splitter: new LineSplitter(this.#limits),
+      view: view === undefined ? null : new PrintedView(view, this.#limits.viewKeys, probe !== undefined),
+      isRunning: false,
+      isPaused: false,
+      holds: new Map(),
+      droppedNs: Number.NEGATIVE_INFINITY,
+      isReady: false,
+      startedNs: 0,
+      pausedNs: Number.NEGATIVE_INFINITY,
+      sightings: new Map(),
+      probeLines: new Set<string>(),
+      answeredNs: null,
+    };
+    this.#instances.set(name, instance);
+    return instance;
+  }
+}

@@ -1,0 +1,119 @@
+/** Derives the history of each lock of an application: how its holds ended, when it was idle, and its failovers. */
+
+import { groupBy } from "../../../base/group-by.ts";
+import type { Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
+import type { RunEvent } from "../../model/events.ts";
+import { type AppRecord, recordsOfKind } from "../model/checks.ts";
+import { whyUnobserved } from "../model/traffic.ts";
+import { type ClaimedHold, Claims, commonKey, lossNs } from "./claims.ts";
+import { endsUnseen, faultTimes, type Hold, holdsByLock } from "./holds.ts";
+
+/** What an application may need beyond its lease's TTL to recover from a fault: to reconnect, restart or retry. */
+const RECOVERY_MARGIN_MS = 30_000;
+
+export interface LockHold extends ClaimedHold {
+  /** The holder released voluntarily: with its lease and key intact, outside any fault and its recovery. */
+  readonly isVoluntary: boolean;
+}
+
+/** A lock or a leadership. */
+export interface Lock {
+  /** Undefined unless the plan tells several locks apart. */
+  readonly name: string | undefined;
+  /** At least one, in order of their start. */
+  readonly holds: readonly LockHold[];
+  /** The longest TTL of its holders' leases, or else of any lease of the application. Null if none was seen. */
+  readonly ttlMs: number | null;
+  /** The instances that were seen to hold it or to ask for it. */
+  readonly contenders: ReadonlySet<string>;
+  /** The times in which an instance was seen to ask for it. */
+  readonly demand: SpanSet;
+  /** Whether all requests for it were seen, so that no instance asked outside `demand`. */
+  readonly isObserved: boolean;
+}
+
+/** The locks that were held in one application's records. `held` can narrow that to some locks and holds. */
+export function locksOf(
+  records: readonly AppRecord[],
+  events: readonly RunEvent[],
+  held: Iterable<readonly [name: string | undefined, holds: readonly Hold[]]> = holdsByLock(records),
+): readonly Lock[] {
+  const claims = new Claims(records);
+  const faults = faultTimes(events);
+  const isTapped = whyUnobserved(records) === null;
+  const grants = groupBy(recordsOfKind(records, "lease-granted"), ({ lease }): string | null => lease);
+  const anyTtlMs = longestTtlMs(records);
+  const locks = [...held].map(([name, printed]) => {
+    const claimed = claims.attachTo(printed);
+    return { name, claimed, key: commonKey(claimed) };
+  });
+  const locksByKey = groupBy(locks, ({ key }) => key);
+  return locks.map(({ name, claimed, key }) => {
+    const ttlMs =
+      longestTtlMs(claimed.flatMap(({ claim }) => grants.get(claim?.owned.lease ?? null) ?? [])) ?? anyTtlMs;
+    // A request for a key that several locks share may have been for any of them.
+    const requests = key !== undefined && locksByKey.get(key)?.length === 1 ? claims.requestsFor(key, claimed) : null;
+    const holds = claimed.map((hold) => ({
+      ...hold,
+      isVoluntary: endsWithoutLoss(hold) && !endsUnseen(hold) && !faults.some((fault) => disturbs(fault, hold, ttlMs)),
+    }));
+    const contenders = new Set(
+      [...claimed.map(({ acquired }) => acquired), ...(requests ?? [])].map(({ instance }) => instance),
+    );
+    return {
+      name,
+      holds,
+      ttlMs,
+      contenders,
+      demand: new SpanSet(requests ?? []),
+      isObserved: isTapped && requests !== null,
+    };
+  });
+}
+
+function endsWithoutLoss({ end, endNs, losses }: ClaimedHold): boolean {
+  const isOrderly = end.kind === "released" || (end.kind === "exited" && end.code === 0 && !end.planned);
+  return isOrderly && losses.every((loss) => lossNs(loss) > endNs);
+}
+
+/** The longest TTL of a lease in `records`, in milliseconds; null if they have no lease. */
+export function longestTtlMs(records: readonly AppRecord[]): number | null {
+  return (
+    records.reduce((longest, record) => ("ttlMs" in record ? Math.max(longest, record.ttlMs) : longest), 0) || null
+  );
+}
+
+/** How long an application whose lease has this TTL may take to recover from a fault, in milliseconds. */
+export function recoveryMs(ttlMs: number | null): number {
+  return (ttlMs ?? 0) + RECOVERY_MARGIN_MS;
+}
+
+/**
+ * Whether the fault can account for what a holder did at the end of the time `held`. An instance that has acquired the
+ * lock since the fault healed has recovered from it.
+ */
+export function disturbs(fault: Span, held: Span, ttlMs: number | null): boolean {
+  return fault.startNs <= held.endNs && fault.endNs >= Math.max(held.startNs, held.endNs - recoveryMs(ttlMs) * 1e6);
+}
+
+/**
+ * The duration of each failover in ns: until the next hold began, from the fault that cost the holder its hold, or
+ * else from the end of that hold. A lock that was idle in between had no failover. Empty if output was dropped.
+ */
+export function failoversOf(records: readonly AppRecord[], events: readonly RunEvent[]): readonly number[] {
+  if (records.some(({ kind }) => kind === "dropped")) return [];
+  const faults = faultTimes(events);
+  return locksOf(records, events).flatMap(({ holds, demand, isObserved }) =>
+    holds.slice(1).flatMap((next, i) => {
+      const { startNs, endNs, acquired, isVoluntary } = holds[i] as LockHold;
+      const lostNs = Math.min(endNs, next.startNs);
+      if (isVoluntary && isObserved && demand.freeNs({ startNs: lostNs, endNs: next.startNs }) > 0) return [];
+      const active = faults.filter(
+        (fault) => fault.startNs > startNs && fault.startNs <= lostNs && fault.endNs >= lostNs,
+      );
+      const cause = active.findLast(({ members }) => members.includes(acquired.instance)) ?? active.at(-1);
+      return next.startNs - (cause?.startNs ?? lostNs);
+    }),
+  );
+}

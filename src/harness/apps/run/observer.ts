@@ -1,0 +1,134 @@
+/** Collects the evidence about a run's applications: what they print, their keys, and their state after the load. */
+
+import type { Prng } from "../../../base/prng.ts";
+import { Etcd } from "../../../client/app/etcd.ts";
+import { WatchError } from "../../../client/watch.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
+import { clientOptionsOf } from "../../cluster/client.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Journal } from "../../run/journal.ts";
+import { unfinished } from "../checks/exits.ts";
+import type { Applications } from "../cluster/applications.ts";
+import { AppRecorder, displayText } from "../history/recorder.ts";
+import type { App } from "../model/app.ts";
+import type { AppRecord } from "../model/checks.ts";
+import { Examiner } from "./examiner.ts";
+import { awaitStepDown, outlastLease } from "./lease-expiry.ts";
+import { TrafficObserver } from "./traffic.ts";
+
+const POLL_MS = 100;
+
+interface Observed {
+  readonly plan: Pick<Plan, "apps">;
+  readonly apps: Applications;
+  readonly cluster: Cluster;
+  readonly journal: Journal;
+  readonly prng: Prng;
+  readonly signal: AbortSignal;
+}
+
+/** Create it before the applications start, and call `close` however the run ends. */
+export class AppObserver {
+  readonly #context: Observed;
+  readonly #recorders = new Map<string, AppRecorder>();
+  readonly #examiners = new Map<string, Examiner>();
+  /** It bypasses the proxies, so faults on links do not affect it. */
+  readonly #etcd: Etcd;
+  readonly #traffic: TrafficObserver;
+
+  constructor(context: Observed) {
+    const { plan, apps, cluster, journal, prng } = context;
+    this.#context = context;
+    const endpoints = cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
+    this.#etcd = new Etcd(clientOptionsOf(endpoints, { tls: cluster.tls, user: cluster.logins?.operator, prng }));
+    for (const app of plan.apps ?? []) {
+      const recorder = new AppRecorder(app, journal.nowNs);
+      this.#recorders.set(app.name, recorder);
+      this.#examiners.set(app.name, new Examiner({ ...context, app, recorder, clock: nodeClock }, this.#etcd));
+      const prefix = app.keys ?? app.view?.prefix;
+      if (prefix !== undefined) void this.#watchKeys(app, prefix, recorder);
+    }
+    apps.holderOf = (app) => this.#recorders.get(app)?.holder ?? null;
+    apps.outlastLease = (name, instances, sinceNs, signal) => {
+      const { app } = apps.clusterOf(name);
+      const recorder = this.#recorders.get(name) as AppRecorder;
+      const seen = { records: recorder.records, isSilentSince: recorder.isSilentSince.bind(recorder) };
+      const note = (text: string): void => journal.note(text);
+      return outlastLease({ app, ...seen, instances, sinceNs, signal, note, clock: nodeClock, nowNs: journal.nowNs });
+    };
+    apps.awaitStepDown = (name, signal) => {
+      const { app } = apps.clusterOf(name);
+      const { records } = this.#recorders.get(name) as AppRecorder;
+      return awaitStepDown({ app, records, signal, clock: nodeClock, nowNs: journal.nowNs });
+    };
+    apps.onEvent(({ app, ...event }) => {
+      const recorder = this.#recorders.get(app);
+      if (event.kind === "output") recorder?.output(event.instance, event.bytes);
+      else if (event.kind === "output-lost") recorder?.outputLost(event.instance);
+      else recorder?.add(event);
+    });
+    this.#traffic = new TrafficObserver(apps, this.#recorders, this.#etcd.client, journal.nowNs);
+  }
+
+  /** Starts the applications, and waits until they are ready. Rejects with an `EnvironmentError`. */
+  async start(): Promise<void> {
+    const examiners = [...this.#examiners.values()];
+    await Promise.all(examiners.map(({ views }) => views?.follow()));
+    await this.#context.apps.start();
+    await Promise.all(examiners.map((examiner) => examiner.start()));
+  }
+
+  /**
+   * After the load, with all faults healed: waits for one holder, compares the views, and runs `verify`. Resolves with
+   * all records in order of time.
+   */
+  async finish(): Promise<readonly AppRecord[]> {
+    const finishing = (this.#context.plan.apps ?? []).map(async (app) => {
+      const recorder = this.#recorders.get(app.name) as AppRecorder;
+      const examiner = this.#examiners.get(app.name) as Examiner;
+      await this.#traffic.finish(app);
+      await Promise.all([
+        app.finishWithin !== undefined && this.#awaitExits(app, app.finishWithin, recorder),
+        examiner.awaitHolders(),
+        examiner.views?.finish(),
+      ]);
+      await examiner.verify();
+      // The holder may have changed meanwhile.
+      await examiner.awaitHolders();
+      await examiner.endProbes();
+      recorder.end();
+    });
+    await Promise.all(finishing);
+    return [...this.#recorders.values()].flatMap(({ records }) => records).sort((a, b) => a.atNs - b.atNs);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#examiners.values()].map((examiner) => examiner.close()));
+    this.#traffic.close();
+    await this.#etcd.close();
+  }
+
+  async #watchKeys(app: App, prefix: string, recorder: AppRecorder): Promise<void> {
+    for (let fromRevision = 1; ; )
+      try {
+        for await (const { key, value, revision } of this.#etcd.watch({ prefix, fromRevision }))
+          recorder.add({ kind: "key", key: displayText(key), value: value && displayText(value), revision });
+        return;
+      } catch (error) {
+        if (!(error instanceof WatchError) || error.compactRevision <= fromRevision) {
+          this.#context.journal.note(`stopped watching the keys of ${app.name}: ${(error as Error).message}`);
+          return;
+        }
+        fromRevision = error.compactRevision;
+      }
+  }
+
+  async #awaitExits(app: App, timeoutMs: number, recorder: AppRecorder): Promise<void> {
+    const { journal, signal } = this.#context;
+    const isOver = (): boolean => unfinished(app, recorder.records).length === 0;
+    if (!isOver()) journal.note(`waiting up to ${timeoutMs / 1000} s for ${app.name} to exit`);
+    await pollUntil(isOver, { clock: nodeClock, intervalMs: POLL_MS, timeoutMs, signal });
+  }
+}

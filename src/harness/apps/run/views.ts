@@ -1,0 +1,230 @@
+/** Follows the store's keys under a view's prefix, makes the plan's writes there, and compares the views with them. */
+import type { Etcd } from "../../../client/app/etcd.ts";
+import type { Mirror } from "../../../client/app/mirror.ts";
+import { pause, pollUntil } from "../../../env/poll.ts";
+import { formatCount } from "../../model/format.ts";
+import { LagMeter } from "../history/lag.ts";
+import { APP_LIMITS } from "../history/recorder.ts";
+import { StoredKeys } from "../history/stored-keys.ts";
+import { type Listing, type PrintedView, shortValue } from "../history/view.ts";
+import { faultTimes } from "../metrics/holds.ts";
+import { instanceNames } from "../model/app.ts";
+import { recordsOfKind, type View, type ViewChanges, type Writes } from "../model/checks.ts";
+import type { AppContext } from "./context.ts";
+
+const POLL_MS = 100;
+/** Leaves room in a view for the application's own keys. */
+const WRITES_MAX = APP_LIMITS.viewKeys / 2;
+/** Deleted keys count too. */
+const FOLLOWED_KEYS_MAX = 2 * APP_LIMITS.viewKeys;
+
+interface Comparison {
+  readonly startNs: number;
+  /** The store's keys at the start and at the end. */
+  readonly first: Listing;
+  readonly last: Listing;
+  /** By instance, the keys that never agreed with the store. */
+  readonly pending: ReadonlyMap<string, readonly string[]>;
+  readonly haveAllAgreed: boolean;
+  /** By instance, the changes of the store that this comparison puts to the test. */
+  readonly changes: ReadonlyMap<string, ViewChanges>;
+}
+
+/** Its requests end with the context's signal, and its watch when the client closes. */
+export class ViewObserver {
+  readonly #context: AppContext;
+  readonly #settings: View;
+  readonly #etcd: Etcd;
+  readonly #store = new StoredKeys();
+  readonly #meters = new Map<string, LagMeter>();
+  readonly #loadEnded = new AbortController();
+  /** Null unless the store's keys are being followed. */
+  #mirror: Mirror | null = null;
+  #writing: Promise<void> | undefined;
+  #writes = 0;
+  #hasWriteFailed = false;
+
+  constructor(context: AppContext, settings: View, etcd: Etcd) {
+    this.#context = context;
+    this.#settings = settings;
+    this.#etcd = etcd;
+    for (const instance of instanceNames(context.app))
+      this.#meters.set(instance, new LagMeter(context.recorder.viewOf(instance), this.#store));
+  }
+
+  /** Call before the instances start. Never rejects: the records say if the keys could not be followed. */
+  async follow(): Promise<void> {
+    try {
+      const mirror = await this.#etcd.mirror(this.#settings.prefix, { signal: this.#context.signal });
+      this.#mirror = mirror;
+      mirror.signal.addEventListener("abort", () => {
+        if (this.#mirror !== null) this.#stopFollowing((mirror.signal.reason as Error).message);
+      });
+      mirror.onChange((changes) => this.#apply(changes));
+      this.#apply([...mirror].map(([key, value]) => ({ key, value })));
+    } catch (error) {
+      this.#stopFollowing((error as Error).message);
+    }
+  }
+
+  /** Makes the plan's `writes`, if any, until `finish`. */
+  startWriting(): void {
+    const { writes } = this.#settings;
+    if (writes !== undefined) this.#writing = this.#keepWriting(writes);
+  }
+
+  /** After the load: compares the views with the store, and records the results. */
+  async finish(): Promise<void> {
+    const { recorder, journal, signal } = this.#context;
+    const { writes } = this.#settings;
+    this.#loadEnded.abort();
+    await this.#writing;
+    try {
+      let comparison = await this.#compare();
+      // An instance may have caught up by listing the keys. Only a later change shows that it still follows them.
+      if (comparison.haveAllAgreed && writes !== undefined) {
+        await this.#write(writes);
+        comparison = await this.#compare();
+      }
+      if (!signal.aborted) for (const [instance, view] of recorder.views) this.#record(instance, view, comparison);
+    } catch (error) {
+      const reason = `could not be compared with the store: ${(error as Error).message}`;
+      for (const instance of recorder.views.keys()) recorder.add({ kind: "not-compared", instance, reason });
+    }
+    for (const [instance, meter] of this.#meters) {
+      meter.ended(journal.nowNs());
+      recorder.add({ kind: "lag-measured", instance, lags: meter.lags, isComplete: meter.isComplete });
+    }
+  }
+
+  #apply(changes: readonly { readonly key: string; readonly value: string | null }[]): void {
+    const atNs = this.#context.journal.nowNs();
+    for (const { key, value } of changes)
+      if (this.#store.set(key, value, atNs)) for (const meter of this.#meters.values()) meter.storeChanged(key, atNs);
+    if (this.#store.size > FOLLOWED_KEYS_MAX)
+      this.#stopFollowing(`there have been more than ${formatCount(FOLLOWED_KEYS_MAX)}`);
+  }
+
+  #stopFollowing(reason: string): void {
+    const { app, journal, signal } = this.#context;
+    const mirror = this.#mirror;
+    this.#mirror = null;
+    mirror?.close();
+    for (const meter of this.#meters.values()) meter.giveUp(journal.nowNs());
+    if (!signal.aborted) journal.note(`stopped following the keys in the view of ${app.name}: ${reason}`);
+  }
+
+  async #keepWriting(writes: Writes): Promise<void> {
+    const ended = AbortSignal.any([this.#loadEnded.signal, this.#context.signal]);
+    while (!ended.aborted && this.#writes < WRITES_MAX) {
+      await this.#write(writes);
+      if (!ended.aborted) await pause(this.#context.clock, writes.everyMs, ended);
+    }
+  }
+
+  /** A write may fail under a fault. That is harmless, because only changes that were seen in the store count. */
+  async #write({ key, value, deletes }: Writes): Promise<void> {
+    const { app, journal, signal } = this.#context;
+    const number = ++this.#writes;
+    try {
+      await this.#etcd.put(numbered(key, number), numbered(value, number), { signal });
+      // This deletes the odd keys, oldest first. The even ones stay as evidence of a missed put.
+      if (deletes && number % 4 === 0) await this.#etcd.delete(numbered(key, number / 2 - 1), { signal });
+    } catch (error) {
+      if (!this.#hasWriteFailed && !signal.aborted)
+        journal.note(`a write for the view of ${app.name} failed: ${(error as Error).message}`);
+      this.#hasWriteFailed = true;
+    }
+  }
+
+  /**
+   * The instances keep running and may keep writing, so a view need not equal the store at any one moment. A key is
+   * right if it agrees with the store in any comparison.
+   */
+  async #compare(): Promise<Comparison> {
+    const { recorder, journal, clock, signal } = this.#context;
+    const polling = { clock, intervalMs: POLL_MS, timeoutMs: this.#settings.withinMs, signal };
+    const first = await this.#list();
+    const revision = [...first.values()].reduce((latest, { modRevision }) => Math.max(latest, modRevision), 0);
+    await pollUntil(() => this.#mirror === null || this.#mirror.revision >= revision, polling);
+    const changes = new Map([...this.#meters.keys()].map((instance) => [instance, this.#changesFor(instance)]));
+    const startNs = journal.nowNs();
+    const pending = new Map<string, readonly string[]>();
+    let last = first;
+    const agreed = await pollUntil(async () => {
+      last = await this.#list();
+      for (const [instance, view] of recorder.views)
+        if (view.knownUntilNs(journal.nowNs()) >= startNs)
+          pending.set(instance, view.differing(last, pending.get(instance)));
+      return recorder.views.size > 0 && [...recorder.views.keys()].every((name) => pending.get(name)?.length === 0);
+    }, polling);
+    return { startNs, first, last, pending, changes, haveAllAgreed: agreed !== null };
+  }
+
+  #changesFor(instance: string): ViewChanges {
+    const { recorder, journal } = this.#context;
+    const { hasValues, reportedNs } = recorder.viewOf(instance);
+    const hasChanged = (fromNs: number, toNs = Number.POSITIVE_INFINITY): boolean =>
+      this.#mirror !== null && this.#store.hasLastingChange(fromNs, toNs, hasValues);
+    const compactions = recordsOfKind(recorder.records, "watch-compacted");
+    const faults = faultTimes(journal.events);
+    const cuts = faults
+      .filter(({ members }) => members.includes(instance))
+      .map(({ name, startNs, endNs }) => {
+        // A watch that resumes at the compaction still gets the changes after it.
+        const missedUntilNs = compactions.find(({ fault }) => fault === name)?.atNs ?? endNs;
+        return { fault: name, during: hasChanged(startNs, missedUntilNs), after: hasChanged(endNs) };
+      });
+    return {
+      cuts,
+      afterAll: reportedNs !== null && hasChanged(Math.max(reportedNs, ...faults.map(({ endNs }) => endNs))),
+    };
+  }
+
+  #record(instance: string, view: PrintedView, { startNs, first, last, pending, changes }: Comparison): void {
+    const { recorder } = this.#context;
+    const keys = pending.get(instance) ?? [];
+    const stale = keys.filter((key) => first.get(key)?.modRevision === last.get(key)?.modRevision);
+    const reason = this.#whyNotCompared(view, startNs, stale.length > 0);
+    if (reason !== null) {
+      recorder.add({ kind: "not-compared", instance, reason });
+      return;
+    }
+    recorder.add({
+      kind: "compared",
+      instance,
+      startNs,
+      keys: last.size,
+      stale: stale.length,
+      moving: keys.length - stale.length,
+      differences: view.differences(last, stale),
+      changes: changes.get(instance) as ViewChanges,
+    });
+  }
+
+  #whyNotCompared(view: PrintedView, startNs: number, isStale: boolean): string | null {
+    const { prefix, withinMs } = this.#settings;
+    if (view.isIncomplete)
+      return "printed output that exceeded the limits or could not be read, such as an object as a value";
+    // An early answer does not show that the view stayed wrong.
+    if (view.knownUntilNs(this.#context.journal.nowNs()) < startNs + (isStale ? withinMs * 0.5e6 : 0))
+      return "answered no probe at the end";
+    if (!view.hasReported) {
+      const hint = view.hintFor("missing");
+      return `printed no key under ${prefix} in a line that matches \`view\`${hint === undefined ? "" : ` (${hint})`}`;
+    }
+    return isStale && view.startedNs > startNs ? "restarted during the comparison" : null;
+  }
+
+  async #list(): Promise<Listing> {
+    const { viewKeys } = APP_LIMITS;
+    const { prefix } = this.#settings;
+    const entries = await this.#etcd.list(prefix, { limit: viewKeys + 1, signal: this.#context.signal });
+    if (entries.length > viewKeys) throw new Error(`it has more than ${formatCount(viewKeys)} keys under ${prefix}`);
+    return new Map(entries.map(({ key, value, modRevision }) => [key, { value: shortValue(value), modRevision }]));
+  }
+}
+
+function numbered(template: string, number: number): string {
+  return template.replaceAll("{n}", String(number));
+}

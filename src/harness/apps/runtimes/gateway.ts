@@ -1,0 +1,141 @@
+/**
+ * The near end of an instance's links. It ends TLS and reads along, so that faults know the instance's leases, watches
+ * and writes whatever its transport. Behind it are the link's proxy, the member's client proxy, and the member.
+ */
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { type SecureContext, TLSSocket } from "node:tls";
+import type { InstanceTraffic } from "../cluster/applications.ts";
+import type { TrafficEvent, TrafficListener } from "../model/traffic-events.ts";
+import { Tap } from "./tap/tap.ts";
+
+const HOST = "127.0.0.1";
+const CONNECTIONS_MAX = 4096;
+const LEASES_MAX = 1000;
+/** The first byte of a TLS connection. */
+const TLS_HANDSHAKE = 0x16;
+
+/** Owns listeners on 127.0.0.1, and the connections that they accept. */
+export class Listeners {
+  readonly #servers: Server[] = [];
+  readonly #sockets = new Set<Socket>();
+
+  /** Resolves with the port. */
+  async add(accept: (socket: Socket) => void): Promise<number> {
+    const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+      this.#sockets.add(socket);
+      socket.on("error", () => undefined).once("close", () => this.#sockets.delete(socket));
+      accept(socket);
+    });
+    server.maxConnections = CONNECTIONS_MAX;
+    this.#servers.push(server);
+    await once(server.listen(0, HOST), "listening");
+    return (server.address() as AddressInfo).port;
+  }
+
+  close(): void {
+    for (const server of this.#servers) server.close();
+    for (const socket of this.#sockets) socket.destroy();
+  }
+}
+
+/** Passes bytes both ways between `client`, which is `raw` or TLS on top of it, and a new connection to `target`. */
+export function relay(raw: Socket, client: Socket, target: { host: string; port: number }, tap?: Tap): void {
+  const server = connect({ ...target, allowHalfOpen: true, noDelay: true });
+  client.on("data", (bytes: Buffer) => tap?.read("request", bytes)).pipe(server);
+  server.on("data", (bytes: Buffer) => {
+    // The tap's listener may reset the connection, to keep this response from the client.
+    tap?.read("response", bytes);
+    if (!raw.destroyed && !client.write(bytes)) server.pause();
+  });
+  client.on("drain", () => server.resume());
+  server.on("end", () => client.end());
+  client.on("error", () => raw.destroy());
+  server.on("error", () => reset(raw));
+  raw.once("close", () => (client.readableEnded ? server.destroySoon() : server.destroy()));
+}
+
+function reset(socket: Socket): void {
+  // A socket that is sending its FIN cannot be reset.
+  if (socket.writableEnded) socket.destroy();
+  else if (!socket.destroyed) socket.resetAndDestroy();
+}
+
+export class Gateway implements InstanceTraffic {
+  opened = 0;
+  watches = 0;
+  listener: TrafficListener = () => undefined;
+  readonly leases: Set<bigint> = new Set();
+  readonly #tls: SecureContext | null;
+  readonly #sockets = new Set<Socket>();
+  /** The faults that wait for a response to lose. */
+  readonly #waiting = new Set<(isLost: boolean) => void>();
+
+  constructor(tls: SecureContext | null) {
+    this.#tls = tls;
+  }
+
+  get open(): number {
+    return this.#sockets.size;
+  }
+
+  /** Serves one of the instance's connections to `member` through the proxy at `port`. */
+  serve(raw: Socket, member: string, port: number): void {
+    const tap = new Tap((event) => this.#read(event, raw));
+    this.opened++;
+    this.#sockets.add(raw);
+    this.listener({ kind: "connected", member });
+    raw.once("close", () => {
+      this.#sockets.delete(raw);
+      tap.close();
+    });
+    const secureContext = this.#tls;
+    if (secureContext === null) {
+      relay(raw, raw, { host: HOST, port }, tap);
+      return;
+    }
+    // The advertised URLs are http, and a client that has discovered them may or may not keep to TLS.
+    raw.once("readable", () => {
+      const first = raw.read() as Buffer | null;
+      if (first === null) return void raw.destroy();
+      raw.unshift(first);
+      const options = { isServer: true, secureContext, ALPNProtocols: ["h2", "http/1.1"] };
+      relay(raw, first[0] === TLS_HANDSHAKE ? new TLSSocket(raw, options) : raw, { host: HOST, port }, tap);
+    });
+  }
+
+  reset(): void {
+    for (const socket of this.#sockets) reset(socket);
+  }
+
+  loseResponse(signal: AbortSignal): Promise<boolean> {
+    return new Promise((resolve) => {
+      if (signal.aborted) return resolve(false);
+      this.#waiting.add(resolve);
+      signal.addEventListener("abort", () => this.#waiting.delete(resolve) && resolve(false), { once: true });
+    });
+  }
+
+  #read(event: TrafficEvent, socket: Socket): void {
+    if (event.kind === "leased") this.#leased(event.lease);
+    else if (event.kind === "wrote") this.#wrote(socket);
+    else if (event.kind === "watch-opened") this.watches++;
+    else if (event.kind === "watch-closed") this.watches--;
+    this.listener(event);
+  }
+
+  /** Keeps the leases that were used last. */
+  #leased(id: bigint): void {
+    this.leases.delete(id);
+    this.leases.add(id);
+    if (this.leases.size > LEASES_MAX) this.leases.delete(this.leases.values().next().value as bigint);
+  }
+
+  #wrote(socket: Socket): void {
+    const [first] = this.#waiting;
+    if (first === undefined || socket.destroyed) return;
+    this.#waiting.delete(first);
+    reset(socket);
+    first(true);
+  }
+}
