@@ -27,7 +27,7 @@ import { finalReadSource, finalReadsMaxMs, keysPerFinalRead, keysPerPage } from 
 import { readInitialRevision } from "./initial-revision.ts";
 import { Keys } from "./keys.ts";
 import { LoadError, type LoadMember, type WorkloadKind } from "./kind.ts";
-import { KUBERNETES } from "./kinds/kubernetes.ts";
+import { KUBERNETES } from "./kinds/kubernetes/kind.ts";
 import { KvWorkload, PUT_KIND, UPDATE } from "./kv.ts";
 import { runLanes } from "./loops.ts";
 import { Mix, type MixClient } from "./mix.ts";

@@ -6,7 +6,7 @@ import { OPERATION_IDS_MAX } from "../history/limits.ts";
 import type { Recorder } from "../history/recorder.ts";
 import type { TxnCall } from "../model/calls.ts";
 import { type CallRecord, NOT_CONNECTED_REASON } from "../model/history.ts";
-import { txnRequest, txnResult } from "./api/messages.ts";
+import { txnRequest, txnResult } from "./call-messages.ts";
 import type { LoadClient } from "./clients.ts";
 import type { Keys } from "./keys.ts";
 import type { KvWorkload } from "./kv.ts";

@@ -10,7 +10,7 @@ import type { KnownShape } from "../model/account.ts";
 import type { CallResult, RangeCall, TxnCall } from "../model/calls.ts";
 import type { CallRecord } from "../model/history.ts";
 import type { Profile } from "../model/store-traits.ts";
-import { rangeRequest, txnRequest, txnResult } from "./api/messages.ts";
+import { rangeRequest, txnRequest, txnResult } from "./call-messages.ts";
 import type { LoadClient } from "./clients.ts";
 import type { Keys } from "./keys.ts";
 import type { KvWorkload } from "./kv.ts";

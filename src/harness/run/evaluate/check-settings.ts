@@ -3,7 +3,7 @@
 import type { LivenessOptions } from "../../checks/liveness/liveness.ts";
 import type { RunChecksOptions } from "../../checks/run-checks.ts";
 import { clockRatesOf } from "../../faults/kinds/clock.ts";
-import { LEASES } from "../../load/kinds/leases.ts";
+import { LEASES } from "../../load/kinds/leases/kind.ts";
 import { Periods } from "../../metrics/periods.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import type { RunEvent } from "../../model/events.ts";

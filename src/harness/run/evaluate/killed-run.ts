@@ -13,7 +13,7 @@ import {
   writeSamples,
   writeVerdict,
 } from "../../history/run-files.ts";
-import { LEASES } from "../../load/kinds/leases.ts";
+import { LEASES } from "../../load/kinds/leases/kind.ts";
 import { isIdle } from "../../model/plan.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { settingsOf } from "../../plan/workloads.ts";

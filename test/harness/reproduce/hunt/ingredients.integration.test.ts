@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEASES } from "../../../../src/harness/load/kinds/leases.ts";
-import { LOCKS } from "../../../../src/harness/load/kinds/locks.ts";
+import { LEASES } from "../../../../src/harness/load/kinds/leases/kind.ts";
+import { LOCKS } from "../../../../src/harness/load/kinds/locks/kind.ts";
 import type { Plan, PlannedFault } from "../../../../src/harness/model/plan.ts";
 import { hasOperation } from "../../../../src/harness/plan/checks.ts";
 import { bytesPerSecond } from "../../../../src/harness/plan/ranges.ts";

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
-import { hasStep } from "../../../../src/harness/load/api/plan.ts";
-import { API } from "../../../../src/harness/load/kinds/api.ts";
-import { LEASES } from "../../../../src/harness/load/kinds/leases.ts";
+import { API } from "../../../../src/harness/load/kinds/api/kind.ts";
+import { hasStep } from "../../../../src/harness/load/kinds/api/plan.ts";
+import { LEASES } from "../../../../src/harness/load/kinds/leases/kind.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
 import { hasOperation } from "../../../../src/harness/plan/checks.ts";

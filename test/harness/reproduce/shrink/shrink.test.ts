@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { hasStep } from "../../../../src/harness/load/api/plan.ts";
-import { API } from "../../../../src/harness/load/kinds/api.ts";
+import { API } from "../../../../src/harness/load/kinds/api/kind.ts";
+import { hasStep } from "../../../../src/harness/load/kinds/api/plan.ts";
 import { DEFAULT_KEYS, type Plan } from "../../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { settingsOf } from "../../../../src/harness/plan/workloads.ts";

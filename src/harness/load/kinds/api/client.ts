@@ -1,0 +1,199 @@
+/** One client of the `api` workload: sends KV and lease requests to one member, and records each of them. */
+import type { Method } from "../../../../base/codec.ts";
+import { GrpcError, StatusCode } from "../../../../grpc/status.ts";
+import {
+  LeaseGrantRequest,
+  LeaseKeepAliveRequest,
+  type LeaseKeepAliveResponse,
+  LeaseRevokeRequest,
+  LeaseTimeToLiveRequest,
+  type ResponseHeader,
+} from "../../../../proto/gen/etcdserverpb.ts";
+import { KV, Lease } from "../../../../proto/gen/rpc.ts";
+import type { Call, CallResult } from "../../../model/calls.ts";
+import type { CallRecord, LeaseRecord } from "../../../model/history.ts";
+import {
+  deleteRequest,
+  deleteResult,
+  leaseId,
+  putRequest,
+  putResult,
+  rangeRequest,
+  rangeResult,
+  textOf,
+  txnRequest,
+  txnResult,
+} from "../../call-messages.ts";
+import type { OutcomeCounts } from "../../calls.ts";
+import type { LoadMember, WorkloadContext } from "../../kind.ts";
+import { type Connection, Link } from "../../link.ts";
+import { outcomeOf, reasonOf } from "../../outcomes.ts";
+
+export type ApiContext = Pick<
+  WorkloadContext,
+  "network" | "clock" | "prng" | "login" | "recorder" | "nowNs" | "deadlineMs" | "accountant" | "canceller"
+>;
+
+type Unsuccessful = Exclude<CallRecord["outcome"], { kind: "ok" }>;
+type Outcome<Response> = { readonly kind: "ok"; readonly response: Response; readonly revision: number } | Unsuccessful;
+type Done<Response> = (error: GrpcError | null, response: Response | null) => void;
+type Headed = { readonly header: ResponseHeader | null };
+
+const NOT_CONNECTED: Unsuccessful = { kind: "failed", reason: "not connected" };
+
+/** Never retries, so each request has at most one effect. Every method resolves by the deadline, and never rejects. */
+export class ApiClient {
+  /** The number of recorded requests, by outcome. */
+  readonly tally: OutcomeCounts = { ok: 0, failed: 0, unknown: 0 };
+  readonly #member: LoadMember;
+  readonly #number: number;
+  readonly #context: ApiContext;
+  readonly #link: Link;
+
+  constructor(member: LoadMember, context: ApiContext) {
+    const { address, scheme = "http" } = member;
+    this.#member = member;
+    this.#number = context.recorder.addClient();
+    this.#context = context;
+    this.#link = new Link({ ...context, address, scheme, prng: context.prng.fork() });
+  }
+
+  get member(): string {
+    return this.#member.name;
+  }
+
+  get connection(): Connection | null {
+    return this.#link.connection;
+  }
+
+  async call(request: Call): Promise<CallRecord["outcome"]> {
+    const { recorder, nowNs } = this.#context;
+    const startNs = nowNs();
+    const record = recorder.reserve(startNs);
+    const outcome = await this.#kv(request);
+    record({ type: "call", client: this.#number, member: this.member, request, startNs, endNs: nowNs(), outcome });
+    return outcome;
+  }
+
+  grant(lease: string, ttl: number): Promise<LeaseRecord["outcome"]> {
+    const request = LeaseGrantRequest.create({ id: leaseId(lease), ttl });
+    return this.#ttl(lease, "grant", () => this.#unary(Lease.LeaseGrant, request));
+  }
+
+  keepAlive(lease: string): Promise<LeaseRecord["outcome"]> {
+    const request = LeaseKeepAliveRequest.create({ id: leaseId(lease) });
+    return this.#ttl(lease, "keepalive", () =>
+      this.#send(Lease.LeaseKeepAlive, request, (connection, done) => this.#keepAliveOnce(connection, request, done)),
+    );
+  }
+
+  timeToLive(lease: string): Promise<LeaseRecord["outcome"]> {
+    const request = LeaseTimeToLiveRequest.create({ id: leaseId(lease), keys: true });
+    return this.#ttl(lease, "time-to-live", async () => {
+      const sent = await this.#unary(Lease.LeaseTimeToLive, request);
+      if (sent.kind !== "ok") return sent;
+      const { ttl, grantedTtl, keys } = sent.response;
+      if (ttl < 0 && grantedTtl <= 0) return { ...sent, response: { ttl } };
+      // Go etcd counts on below zero until it has revoked an expired lease, but -1 in a history means "not found".
+      return { ...sent, response: { ttl: Math.max(ttl, 0), attached: keys.map(textOf) } };
+    });
+  }
+
+  async revoke(lease: string): Promise<LeaseRecord["outcome"]> {
+    const { recorder, nowNs } = this.#context;
+    const startNs = nowNs();
+    const record = recorder.reserve(startNs);
+    const sent = await this.#unary(Lease.LeaseRevoke, LeaseRevokeRequest.create({ id: leaseId(lease) }));
+    const outcome = sent.kind === "ok" ? { kind: sent.kind, ttlSeconds: 0, revision: sent.revision } : sent;
+    record({ type: "lease", lease, action: "revoke", member: this.member, startNs, endNs: nowNs(), outcome });
+    return outcome;
+  }
+
+  close(): void {
+    this.#link.close();
+  }
+
+  async #kv(call: Call): Promise<CallRecord["outcome"]> {
+    const recorded = <Response>(sent: Outcome<Response>, resultOf: (response: Response) => CallResult) =>
+      sent.kind === "ok"
+        ? { kind: sent.kind, response: { ...resultOf(sent.response), revision: sent.revision } }
+        : sent;
+    switch (call.kind) {
+      case "range":
+        return recorded(await this.#unary(KV.Range, rangeRequest(call)), rangeResult);
+      case "put":
+        return recorded(await this.#unary(KV.Put, putRequest(call)), putResult);
+      case "delete":
+        return recorded(await this.#unary(KV.DeleteRange, deleteRequest(call)), deleteResult);
+      case "txn":
+        return recorded(await this.#unary(KV.Txn, txnRequest(call)), txnResult);
+    }
+  }
+
+  /** Sends and records a lease request whose response has a TTL. */
+  async #ttl(
+    lease: string,
+    action: LeaseRecord["action"],
+    send: () => Promise<Outcome<{ readonly ttl: number; readonly attached?: readonly string[] }>>,
+  ): Promise<LeaseRecord["outcome"]> {
+    const { recorder, nowNs } = this.#context;
+    const startNs = nowNs();
+    const sent = await send();
+    const keys = sent.kind === "ok" ? sent.response.attached : undefined;
+    const outcome =
+      sent.kind === "ok" ? { kind: sent.kind, ttlSeconds: sent.response.ttl, ...(keys && { keys }) } : sent;
+    recorder.lease({ type: "lease", lease, action, member: this.member, startNs, endNs: nowNs(), outcome });
+    return outcome;
+  }
+
+  /** Sends one keepalive on a stream of its own. */
+  #keepAliveOnce(connection: Connection, request: LeaseKeepAliveRequest, done: Done<LeaseKeepAliveResponse>): void {
+    let received: LeaseKeepAliveResponse | null = null;
+    const stream = connection.stream(
+      Lease.LeaseKeepAlive,
+      { timeoutMs: this.#context.deadlineMs },
+      {
+        message: (response) => {
+          received ??= response;
+          stream.cancel();
+        },
+        closed: (error) => {
+          if (received !== null) done(null, received);
+          else done(error ?? new GrpcError(StatusCode.INTERNAL, "the stream ended without a response"), null);
+        },
+      },
+    );
+    stream.send(request);
+  }
+
+  #unary<Request, Response extends Headed>(
+    method: Method<Request, Response>,
+    request: Request,
+  ): Promise<Outcome<Response>> {
+    const options = { timeoutMs: this.#context.deadlineMs };
+    return this.#send(method, request, (connection, done) => connection.unary(method, request, options, done));
+  }
+
+  #send<Request, Response extends Headed>(
+    method: Method<Request, Response>,
+    request: Request,
+    start: (connection: Connection, done: Done<Response>) => void,
+  ): Promise<Outcome<Response>> {
+    const { recorder, nowNs } = this.#context;
+    const connection = this.#link.connectionFor(method, request);
+    const startNs = nowNs();
+    return new Promise((resolve) => {
+      const end = (outcome: Outcome<Response>): void => {
+        this.tally[outcome.kind]++;
+        resolve(outcome);
+      };
+      if (connection === null) return end(NOT_CONNECTED);
+      start(connection, (error, response) => {
+        if (error !== null) return end({ kind: outcomeOf(error), reason: reasonOf(error) });
+        if (response?.header == null) return end({ kind: "unknown", reason: "response without a header" });
+        recorder.identity(this.member, response.header, startNs, nowNs());
+        end({ kind: "ok", response, revision: response.header.revision });
+      });
+    });
+  }
+}

@@ -1,0 +1,88 @@
+/** The workload `api`: settings, validation, and the checks that apply to it. */
+
+import { z } from "zod";
+import { hasOperation } from "../../../plan/checks.ts";
+import { duration } from "../../../plan/duration.ts";
+import type { WorkloadKind } from "../../kind.ts";
+import type { StepKind } from "./plan.ts";
+import { type ApiPlan, createsKeys, DEFAULT_MIX, hasStep, STEP_KINDS } from "./plan.ts";
+import { ApiWorkload } from "./workload.ts";
+
+const CLIENTS_MAX = 100;
+const RATE_MAX = 10_000;
+/** What the recorder counts for an average call of the default mix. */
+const CALL_BYTES = 1600;
+/** Every response is recorded in full, so the key space is small. */
+const KEYS_MAX = 100;
+/** Bounds how long a lease that could not be revoked stays in an external cluster. */
+const TTL_MAX_MS = 60_000;
+
+const settings: z.ZodType<ApiPlan> = z
+  .strictObject({
+    clients: z
+      .int()
+      .min(1)
+      .max(CLIENTS_MAX)
+      .default(6)
+      .describe("Number of clients, assigned to the members round-robin. Each has one request in flight at most."),
+    ratePerSecond: z
+      .number()
+      .min(1)
+      .max(RATE_MAX)
+      .default(200)
+      .describe("Steps per second of all clients together, if responses are fast enough."),
+    keys: z.int().min(1).max(KEYS_MAX).default(12).describe("Number of keys that random requests write."),
+    mix: z
+      .partialRecord(z.enum(STEP_KINDS), z.number().nonnegative())
+      .refine((mix) => hasStep(mix, ...STEP_KINDS), { message: "needs at least one weight above 0" })
+      .default(DEFAULT_MIX)
+      .describe("Relative weight of each kind of step."),
+    leaseTtl: duration
+      .refine((ms) => ms <= TTL_MAX_MS && ms % 1000 === 0, { message: "must be whole seconds, 1s to 60s" })
+      .prefault("6s")
+      .describe("TTL of the leases that are kept alive or revoked."),
+    watchAll: z
+      .boolean()
+      .default(true)
+      .describe("Whether each member has a watch of all the workload's keys, which reveals writes of unknown outcome."),
+  })
+  .transform(({ leaseTtl, ...rest }) => ({ ...rest, leaseTtlMs: leaseTtl }));
+
+export const API: WorkloadKind<ApiPlan> = {
+  name: "api",
+  description:
+    "Clients that send random requests from the whole KV, lease and watch API to a few keys of their own, and record every field of every response.",
+  settings,
+  recordsPerSecond: ({ ratePerSecond }) => ({ callBytes: ratePerSecond * CALL_BYTES }),
+  ranges: {
+    weight: 1.5,
+    settings(draw) {
+      const isAvoided = (kind: StepKind): boolean =>
+        (kind === "watch-progress" && draw.avoids("progress-overtakes-events")) ||
+        (kind === "watch-past" && draw.avoids("watch-start-revision"));
+      const kinds = STEP_KINDS.filter((kind) => kind === "put" || (!isAvoided(kind) && draw.chance(0.5)));
+      return {
+        clients: draw.scaled(1, 20),
+        ratePerSecond: draw.scaled(5, 600),
+        keys: draw.integer(1, 40),
+        mix: Object.fromEntries(kinds.map((kind) => [kind, DEFAULT_MIX[kind] * draw.integer(1, 4)])),
+        leaseTtl: draw.leaseTtl(),
+        watchAll: draw.chance(0.8),
+      };
+    },
+  },
+  requires: ["etcd-api"],
+  recordsAllWrites: true,
+  validate: (_, plan) =>
+    hasOperation(plan, "rewrite")
+      ? [{ path: ["api"], message: "cannot be combined with `rewrite`, whose open-ended delete may remove its keys" }]
+      : [],
+  exercises: ({ mix, watchAll }) => [
+    "linearizable",
+    "lists",
+    ...(hasStep(mix, "serializable") ? ["serializable"] : []),
+    ...(createsKeys(mix) && (watchAll || hasStep(mix, "watch", "watch-past")) ? ["watch"] : []),
+    ...(hasStep(mix, "lease") ? ["lease"] : []),
+  ],
+  open: (plan, context) => ApiWorkload.open(plan, context),
+};

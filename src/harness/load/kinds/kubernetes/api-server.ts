@@ -1,0 +1,301 @@
+/** Simulates the list, watch-progress and compaction traffic of one Kubernetes API server. */
+
+import type { Clock } from "../../../../env/clock.ts";
+import { pollUntil } from "../../../../env/poll.ts";
+import { GrpcError, StatusCode } from "../../../../grpc/status.ts";
+import {
+  LeaseGrantRequest,
+  type LeaseGrantResponse,
+  RangeRequest,
+  type RangeResponse,
+  type TxnResponse,
+} from "../../../../proto/gen/etcdserverpb.ts";
+import { KV, Lease } from "../../../../proto/gen/rpc.ts";
+import type { Recorder } from "../../../history/recorder.ts";
+import type { ListRecord } from "../../../model/history.ts";
+import type { Profile } from "../../../model/store-traits.ts";
+import { compact } from "../../compact.ts";
+import type { Keys } from "../../keys.ts";
+import { type KvWorkload, UPDATE } from "../../kv.ts";
+import { type Connection, Link, type LinkOptions } from "../../link.ts";
+import { outcomeOf, reasonOf } from "../../outcomes.ts";
+import { leaseName } from "../../values.ts";
+import type { Watcher } from "../../watch.ts";
+import { type Claim, CompactKey } from "./compact-key.ts";
+
+/** Leases outlast the planned phases by this much, so that no key expires during a preload or a long recovery. */
+const LEASE_MARGIN_SECONDS = 24 * 3600;
+/** Added to the current revision to get one that no run reaches. */
+const FUTURE_REVISIONS = 1_000_000_000;
+/** The interval at which Kubernetes requests progress while it waits for its watch cache to catch up with a read. */
+const PROGRESS_EVERY_MS = 100;
+const POLL_MS = 20;
+const decoder = new TextDecoder();
+
+/**
+ * The settings of the `kubernetes` workload. The operation mix does not touch the run's last key, which stands in for
+ * Kubernetes' `compact_rev_key` unless the store has the profile `kubernetes`.
+ */
+export interface KubernetesPlan {
+  /** The number of API servers, assigned to the members round-robin. */
+  readonly apiServers: number;
+  readonly pageKeys: number;
+  readonly listEveryMs: number;
+  readonly compactEveryMs: number;
+  /** The number of the mix's transactional puts that share one lease. The leases outlive the run. */
+  readonly keysPerLease: number;
+}
+
+interface ApiServerOptions {
+  readonly plan: KubernetesPlan;
+  /** Default: etcd. */
+  readonly profile?: Profile | undefined;
+  /** The index of this API server. Only the first one grants leases. */
+  readonly index: number;
+  /** The member to which `link` currently leads. */
+  readonly member: string;
+  readonly link: Omit<LinkOptions, "opened">;
+  readonly clock: Clock;
+  readonly nowNs: () => number;
+  readonly deadlineMs: number;
+  readonly plannedMs: number;
+  readonly keys: Keys;
+  readonly kv: KvWorkload;
+  readonly recorder: Recorder;
+  /** A watcher of all keys on the same member, or null if there is none. */
+  readonly watcher: Watcher | null;
+  /** Reports that the member lacks a feature, which is then no longer used. */
+  readonly note: (text: string) => void;
+}
+
+/**
+ * A Kubernetes API server as etcd sees it, except for single-object writes, which come from the operation mix. It lists
+ * in pages at one revision, lists as a stream, counts, requests watch progress up to a list's revision, and reads
+ * compacted and future revisions. API servers compete for each compaction with a transaction on one key.
+ */
+export class ApiServer {
+  readonly #options: ApiServerOptions;
+  readonly #link: Link;
+  /** Null if the last key stands in for it. */
+  readonly #compactKey: CompactKey | null;
+  /** Set once the member has responded that it does not implement RangeStream. */
+  #lacksRangeStream = false;
+  /** The revision at the previous compaction round, which is the target of the next compaction. */
+  #nextCompaction = 0;
+  #newest = 0;
+  #compacted = 0;
+  #phase = 0;
+  #running = false;
+
+  constructor(options: ApiServerOptions) {
+    this.#options = options;
+    this.#link = new Link(options.link);
+    this.#compactKey = options.profile === "kubernetes" ? new CompactKey(options) : null;
+  }
+
+  /** Runs until `ended` aborts, and resolves when its last request has finished. */
+  async run(phase: number, ended: AbortSignal): Promise<void> {
+    this.#phase = phase;
+    this.#running = !ended.aborted;
+    ended.addEventListener("abort", () => {
+      this.#running = false;
+    });
+    const { plan, index } = this.#options;
+    await Promise.all([
+      this.#repeat(plan.listEveryMs, (connection) => this.#list(connection)),
+      this.#repeat(plan.compactEveryMs, (connection) => this.#compact(connection)),
+      ...(index === 0 ? [this.#repeat(plan.listEveryMs, (connection) => this.#renewLease(connection))] : []),
+    ]);
+  }
+
+  close(): void {
+    this.#running = false;
+    this.#link.close();
+  }
+
+  async #repeat(everyMs: number, work: (connection: Connection) => Promise<void>): Promise<void> {
+    while (this.#running) {
+      const { connection } = this.#link;
+      if (connection !== null) await work(connection);
+      // If there is no connection yet, retry soon: the first iteration runs before the dial completes.
+      await this.#pause(connection === null ? POLL_MS : everyMs);
+    }
+  }
+
+  /** Sleeps for `ms`, or until the phase ends. */
+  async #pause(ms: number): Promise<void> {
+    const { clock } = this.#options;
+    await pollUntil(() => !this.#running, { clock, intervalMs: Math.min(ms, POLL_MS), timeoutMs: ms });
+  }
+
+  #wait(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#options.clock.after(ms, resolve));
+  }
+
+  async #list(connection: Connection): Promise<void> {
+    const { plan, keys, watcher } = this.#options;
+    const first = keys.text(0);
+    const revision = await this.#pages(connection, first, plan.pageKeys);
+    if (revision !== null && watcher !== null) await this.#catchUp(watcher, revision);
+    await this.#range(connection, {
+      from: first,
+      limit: 0,
+      revision: 0,
+      countOnly: false,
+      stream: !this.#lacksRangeStream,
+    });
+    await this.#range(connection, { from: first, limit: 0, revision: 0, countOnly: true, stream: false });
+    const outOfRange = { from: first, limit: plan.pageKeys, countOnly: false, stream: !this.#lacksRangeStream };
+    if (this.#compacted > 1) await this.#range(connection, { ...outOfRange, revision: this.#compacted - 1 });
+    if (this.#newest > 0)
+      await this.#range(connection, { ...outOfRange, revision: this.#newest + FUTURE_REVISIONS, stream: false });
+  }
+
+  /**
+   * Lists all keys in pages at the first page's revision. Returns that revision, or null on an error or at the phase's
+   * end.
+   */
+  async #pages(connection: Connection, first: string, limit: number): Promise<number | null> {
+    let from = first;
+    let revision = 0;
+    for (;;) {
+      const outcome = await this.#range(connection, { from, limit, revision, countOnly: false, stream: false });
+      if (outcome.kind !== "ok" || !this.#running) return null;
+      if (revision === 0) revision = outcome.revision;
+      const last = outcome.kvs.at(-1);
+      if (!outcome.more || last === undefined) return revision;
+      from = `${last.key}\0`;
+      // Pause between pages, as a real consumer does, so that writes interleave.
+      await this.#wait(1);
+    }
+  }
+
+  /**
+   * Requests progress until the watch reaches `revision`, as the API server does for a consistent read from its cache.
+   */
+  async #catchUp(watcher: Watcher, revision: number): Promise<void> {
+    const untilNs = this.#options.nowNs() + this.#options.deadlineMs * 1e6;
+    while (this.#running && watcher.open && watcher.seenRevision < revision && this.#options.nowNs() < untilNs) {
+      watcher.requestProgress();
+      await this.#wait(PROGRESS_EVERY_MS);
+    }
+  }
+
+  async #range(connection: Connection, query: Omit<ListRecord["request"], "to">): Promise<ListRecord["outcome"]> {
+    const { keys, nowNs, recorder, member } = this.#options;
+    const rangeEnd = keys.rangeEnd();
+    const request = { ...query, to: decoder.decode(rangeEnd) };
+    const startNs = nowNs();
+    const message = RangeRequest.create({
+      key: new TextEncoder().encode(query.from),
+      rangeEnd,
+      limit: query.limit,
+      revision: query.revision,
+      countOnly: query.countOnly,
+    });
+    const result = await (query.stream ? this.#stream(connection, message) : this.#unary(connection, message));
+    const outcome = this.#outcome(result);
+    if (!(result instanceof GrpcError) && result.header !== null)
+      recorder.identity(member, result.header, startNs, nowNs());
+    if (outcome.kind === "ok") this.#newest = Math.max(this.#newest, outcome.revision);
+    if (result instanceof GrpcError && query.stream && result.code === StatusCode.UNIMPLEMENTED) {
+      if (!this.#lacksRangeStream)
+        this.#options.note(`${member} does not implement RangeStream (new in etcd 3.7); listing with Range instead`);
+      this.#lacksRangeStream = true;
+      return await this.#range(connection, { ...query, stream: false });
+    }
+    recorder.other({ type: "list", member, request, startNs, endNs: nowNs(), outcome });
+    return outcome;
+  }
+
+  #outcome(result: RangeResponse | GrpcError): ListRecord["outcome"] {
+    if (result instanceof GrpcError) return { kind: outcomeOf(result), reason: reasonOf(result) };
+    const kvs = result.kvs.map((kv) => ({ key: decoder.decode(kv.key), ...this.#options.kv.observed(kv) }));
+    return { kind: "ok", revision: result.header?.revision ?? 0, count: result.count, more: result.more, kvs };
+  }
+
+  #unary(connection: Connection, request: RangeRequest): Promise<RangeResponse | GrpcError> {
+    return new Promise((resolve) => {
+      connection.unary(KV.Range, request, { timeoutMs: this.#options.deadlineMs }, (error, response) =>
+        resolve(error ?? (response as RangeResponse)),
+      );
+    });
+  }
+
+  /** Merges the stream's messages into one response. Header, count and `more` come from the last message. */
+  #stream(connection: Connection, request: RangeRequest): Promise<RangeResponse | GrpcError> {
+    return new Promise((resolve) => {
+      const parts: RangeResponse[] = [];
+      const stream = connection.stream(
+        KV.RangeStream,
+        { timeoutMs: this.#options.deadlineMs },
+        {
+          message: ({ rangeResponse }) => {
+            if (rangeResponse !== null) parts.push(rangeResponse);
+          },
+          closed: (error) => {
+            const last = parts.at(-1);
+            if (error !== null) resolve(error);
+            else if (last === undefined)
+              resolve(new GrpcError(StatusCode.INTERNAL, "the stream ended without a response"));
+            else resolve({ ...last, kvs: parts.flatMap(({ kvs }) => kvs) });
+          },
+        },
+      );
+      stream.send(request);
+      stream.end();
+    });
+  }
+
+  /**
+   * One round of Kubernetes' compactor: the API server that wins the compare-and-swap on `compact_rev_key` compacts to
+   * the revision of its previous round.
+   */
+  async #compact(connection: Connection): Promise<void> {
+    const revision = this.#nextCompaction;
+    const claim = await (this.#compactKey?.claim(connection, revision) ?? this.#claimLastKey(connection));
+    if (claim === null) return;
+    this.#nextCompaction = claim.revision;
+    if (!claim.won || revision <= this.#compacted) return;
+    if (await compact(connection, this.#options.member, revision, this.#options)) this.#compacted = revision;
+  }
+
+  /** Like `CompactKey.claim`, on a key that lists and watches cover. */
+  async #claimLastKey(connection: Connection): Promise<Claim | null> {
+    const { keys, member, nowNs, recorder, kv, deadlineMs } = this.#options;
+    const key = keys.count - 1;
+    const startNs = nowNs();
+    const id = recorder.begin(this.#phase, recorder.firstClientOf(member), UPDATE, key, startNs, startNs);
+    const result = await new Promise<TxnResponse | GrpcError>((resolve) => {
+      const operation = { kind: UPDATE, key, id, target: "version" } as const;
+      kv.transact(connection, operation, { timeoutMs: deadlineMs }, (error, response) =>
+        resolve(error ?? (response as TxnResponse)),
+      );
+    });
+    if (result instanceof GrpcError) {
+      recorder.fail(id, nowNs(), outcomeOf(result), reasonOf(result));
+      return null;
+    }
+    kv.record(UPDATE, key, id, nowNs(), result);
+    return { won: result.succeeded, revision: result.header?.revision ?? 0 };
+  }
+
+  /**
+   * Grants a new lease once the current one has `keysPerLease` keys. The member chooses the id, as it does for
+   * Kubernetes, so only an acknowledged grant can be recorded; no other lease ever gets a key.
+   */
+  async #renewLease(connection: Connection): Promise<void> {
+    const { plan, kv, deadlineMs, plannedMs, recorder, member, nowNs } = this.#options;
+    if (kv.lease !== 0n && kv.leased < plan.keysPerLease) return;
+    const request = LeaseGrantRequest.create({ ttl: Math.floor(plannedMs / 1000) + LEASE_MARGIN_SECONDS });
+    const startNs = nowNs();
+    const granted = await new Promise<LeaseGrantResponse | null>((resolve) => {
+      connection.unary(Lease.LeaseGrant, request, { timeoutMs: deadlineMs }, (_, response) => resolve(response));
+    });
+    if (granted === null) return;
+    const [lease, outcome] = [leaseName(granted.id), { kind: "ok", ttlSeconds: granted.ttl } as const];
+    recorder.lease({ type: "lease", lease, action: "grant", member, startNs, endNs: nowNs(), outcome });
+    kv.lease = granted.id;
+    kv.leased = 0;
+  }
+}

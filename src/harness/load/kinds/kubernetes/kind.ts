@@ -1,0 +1,98 @@
+/** The workload `kubernetes`: settings, validation and setup of the simulated API servers. */
+import { z } from "zod";
+import { LISTED_KEY_BYTES } from "../../../history/record-lists.ts";
+import { MEMBERS_MAX } from "../../../model/plan.ts";
+import { hasOperation } from "../../../plan/checks.ts";
+import { duration } from "../../../plan/duration.ts";
+import type { LoadMember, WorkloadKind } from "../../kind.ts";
+import { ApiServer, type KubernetesPlan } from "./api-server.ts";
+
+/** Maximum number of keys, because every list response is recorded in full. */
+const LISTED_KEYS_MAX = 5000;
+const LIST_MIN_MS = 50;
+
+const settings: z.ZodType<KubernetesPlan> = z
+  .strictObject({
+    apiServers: z.int().min(1).max(MEMBERS_MAX).describe("Number of API servers, assigned to the members round-robin."),
+    pageKeys: z.int().min(1).max(LISTED_KEYS_MAX).describe("Keys per page of a paginated list."),
+    listEvery: duration.describe("Pause between an API server's lists."),
+    compactEvery: duration.describe("Pause between an API server's compaction rounds."),
+    keysPerLease: z.int().min(1).max(100_000).describe("Number of `update` operations that share one lease."),
+  })
+  .transform(({ listEvery, compactEvery, ...rest }, context): KubernetesPlan => {
+    for (const [name, ms] of Object.entries({ listEvery, compactEvery }))
+      if (ms < LIST_MIN_MS)
+        context.addIssue({ code: "custom", path: [name], message: `must be at least ${LIST_MIN_MS}ms` });
+    return { ...rest, listEveryMs: listEvery, compactEveryMs: compactEvery };
+  });
+
+export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
+  name: "kubernetes",
+  description:
+    "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases.",
+  settings,
+  // Each round lists the keys twice: in pages, and whole.
+  recordsPerSecond: ({ apiServers, listEveryMs }, keyCount) => ({
+    listBytes: apiServers * (1000 / listEveryMs) * 2 * keyCount * LISTED_KEY_BYTES,
+  }),
+  ranges: {
+    settings: (draw) => ({
+      apiServers: draw.integer(1, 3),
+      pageKeys: draw.integer(1, 500),
+      listEvery: draw.duration(LIST_MIN_MS, 1000),
+      compactEvery: draw.duration(LIST_MIN_MS, 2000),
+      keysPerLease: draw.integer(1, 100),
+    }),
+  },
+  // The workload compacts, which affects all keys in the store, not only the run's.
+  requires: ["own-cluster"],
+  recordsAllWrites: true,
+  compacts: true,
+  /** The last key serves as Kubernetes' `compact_rev_key`. */
+  reservedKeys: 1,
+  validate(_, plan) {
+    const { count } = plan.keys;
+    const message = `must be 2 to ${LISTED_KEYS_MAX} with \`kubernetes\`, which lists all keys and reserves the last one`;
+    // The API servers begin operations of their own, and choose the lease that the mix's updates attach.
+    const alone = "must be 1 with `kubernetes`, whose API servers write together with the operation mix";
+    return [
+      ...((plan.clients.workers ?? 1) > 1 ? [{ path: ["clients", "workers"], message: alone }] : []),
+      ...(count < 2 || count > LISTED_KEYS_MAX ? [{ path: ["keys", "count"], message }] : []),
+      ...(hasOperation(plan, "rewrite")
+        ? [
+            {
+              path: ["kubernetes"],
+              message: "cannot be combined with `rewrite`, which deletes the API servers' compaction key",
+            },
+          ]
+        : []),
+    ];
+  },
+  async open(plan, context) {
+    const { members, prng, watchers, nowNs, onEvent } = context;
+    // The API servers' connections are not awaited: each server stays idle until it has one.
+    const apiServers = Array.from({ length: plan.apiServers }, (_, index) => {
+      const memberIndex = index % members.length;
+      const member = members[memberIndex] as LoadMember;
+      const { address, scheme = "http" } = member;
+      return new ApiServer({
+        ...context,
+        plan,
+        index,
+        get member() {
+          return member.name;
+        },
+        // Compaction requires the root role.
+        link: { ...context, address, scheme, prng: prng.fork(), login: context.operator },
+        watcher: watchers[memberIndex] ?? null,
+        note: (text) => onEvent({ atNs: nowNs(), kind: "note", text }),
+      });
+    });
+    return {
+      during: async (phase, ended) => void (await Promise.all(apiServers.map((one) => one.run(phase, ended)))),
+      close: () => {
+        for (const apiServer of apiServers) apiServer.close();
+      },
+    };
+  },
+};

@@ -1,0 +1,122 @@
+/** The workload `leases`: settings, validation and setup. */
+
+import { z } from "zod";
+import { asksForEpochs } from "../../../model/plan.ts";
+import { withKeyAliases } from "../../../plan/aliases.ts";
+import { duration } from "../../../plan/duration.ts";
+import type { WorkloadKind } from "../../kind.ts";
+import { countedBetween, readLeaseCounters } from "./counters.ts";
+import { type LeasePlan, Leases } from "./workload.ts";
+
+const LEASES_MAX = 100_000;
+const KEEPALIVE_MIN_MS = 10;
+/** The most keepalives that a plan without epochs may send. Each adds one record to the history. */
+const KEEPALIVES_MAX = 500_000;
+/** The most lease replacements that a plan may make. The workload remembers every lease, in epochs too. */
+const REPLACEMENTS_MAX = 100_000;
+
+const settings: z.ZodType<LeasePlan> = withKeyAliases(
+  z.strictObject({
+    count: z.int().min(1).max(LEASES_MAX).describe("Number of leases."),
+    ttl: duration.describe("TTL of each lease, in whole seconds."),
+    keepAliveEvery: duration.describe("Interval between a lease's keepalives."),
+    via: z
+      .enum(["any", "followers", "every"])
+      .default("any")
+      .describe(
+        "Where a lease's keepalives go: to one member (`any`), to one of the initial followers (`followers`), or to every member (`every`).",
+      ),
+    replaceEvery: duration
+      .describe("Revoke each lease after this long and grant a new one. Default: never.")
+      .optional(),
+    abandon: z
+      .boolean()
+      .describe("Also grant short leases, one at a time, that get no keepalives and must expire. Default: true.")
+      .optional(),
+  }),
+  { via: "through" },
+).transform(({ count, ttl, keepAliveEvery, through, replaceEvery, abandon }, context): LeasePlan => {
+  if (ttl < 1000 || ttl % 1000 !== 0)
+    context.addIssue({ code: "custom", path: ["ttl"], message: "must be whole seconds, at least 1s" });
+  if (keepAliveEvery >= ttl || keepAliveEvery < KEEPALIVE_MIN_MS)
+    context.addIssue({
+      code: "custom",
+      path: ["keepAliveEvery"],
+      message: `must be at least ${KEEPALIVE_MIN_MS}ms and less than the ttl`,
+    });
+  const replaced = replaceEvery === undefined ? {} : { replaceEveryMs: replaceEvery };
+  return {
+    count,
+    ttlSeconds: ttl / 1000,
+    keepAliveEveryMs: keepAliveEvery,
+    through,
+    ...replaced,
+    ...(abandon === undefined ? {} : { abandon }),
+  };
+});
+
+/**
+ * Leases are granted before the first phase and kept alive until the last one ends, unless they are replaced on the
+ * way.
+ */
+export const LEASES: WorkloadKind<LeasePlan> = {
+  name: "leases",
+  description: "Leases that clients hold and keep alive while the phases run.",
+  settings,
+  ranges: {
+    weight: 2.5,
+    settings: (draw) => ({
+      count: draw.integer(2, 50),
+      ttl: draw.leaseTtl(),
+      keepAliveEvery: draw.duration(100, 500),
+      via: draw.pick(["any", "followers", "every", "every"]),
+      abandon: draw.chance(0.5),
+      ...draw.sometimes({ replaceEvery: draw.duration(200, 3000) }, 0.25),
+    }),
+  },
+  requires: ["etcd-api"],
+  recordsAllWrites: true,
+  validate({ count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY }, plan) {
+    const { members, phases } = plan;
+    const durationMs = phases.reduce((sum, phase) => sum + phase.durationMs, 0);
+    const keepalives = count * (through === "every" ? members : 1) * (durationMs / keepAliveEveryMs);
+    const replacements = count * (durationMs / replaceEveryMs);
+    const tooMany = `${Math.ceil(keepalives)} keepalives in one run exceed the limit of ${KEEPALIVES_MAX}; use fewer leases or a longer keepAliveEvery, or add \`epochs: {}\``;
+    return [
+      ...(through === "followers" && members === 1
+        ? [{ path: ["leases", "via"], message: "a single member has no followers" }]
+        : []),
+      ...(keepalives > KEEPALIVES_MAX && !asksForEpochs(plan) ? [{ path: ["leases", "count"], message: tooMany }] : []),
+      ...(replacements > REPLACEMENTS_MAX
+        ? [
+            {
+              path: ["leases", "replaceEvery"],
+              message: `${Math.ceil(replacements)} new leases in one run exceed the limit of ${REPLACEMENTS_MAX}`,
+            },
+          ]
+        : []),
+    ];
+  },
+  async open(plan, context) {
+    const { members, nowNs, onEvent } = context;
+    const metrics = new Map(members.map(({ name, metricsUrl = null }) => [name, metricsUrl]));
+    const revokedBefore = await readLeaseCounters(metrics);
+    const leases = await Leases.open({ ...context, plan, leader: await context.leader() });
+    return {
+      async finish() {
+        await leases.end();
+        const counts = countedBetween(revokedBefore, await readLeaseCounters(metrics));
+        onEvent({ atNs: nowNs(), kind: "leases-revoked", counts });
+      },
+      async cleanUp() {
+        const left = await leases.revoke();
+        const text =
+          left === 0
+            ? "revoked the run's leases"
+            : `${left} leases of this run could not be revoked and remain until they expire`;
+        onEvent({ atNs: nowNs(), kind: "note", text });
+      },
+      close: () => leases.close(),
+    };
+  },
+};

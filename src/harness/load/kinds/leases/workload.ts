@@ -1,0 +1,494 @@
+/** Grants leases, keeps them alive, optionally replaces them, lets others expire, and records every lease request. */
+import { assert } from "../../../../base/assert.ts";
+import type { Prng } from "../../../../base/prng.ts";
+import type { Login } from "../../../../client/login.ts";
+import type { Clock, Timer } from "../../../../env/clock.ts";
+import { pollUntil } from "../../../../env/poll.ts";
+import type { StreamNetwork } from "../../../../env/streams.ts";
+import { type GrpcError, StatusCode } from "../../../../grpc/status.ts";
+import {
+  LeaseGrantRequest,
+  LeaseRevokeRequest,
+  LeaseTimeToLiveRequest,
+  type ResponseHeader,
+} from "../../../../proto/gen/etcdserverpb.ts";
+import { Lease } from "../../../../proto/gen/rpc.ts";
+import type { Recorder } from "../../../history/recorder.ts";
+import type { LeaseRecord } from "../../../model/history.ts";
+import type { Accountant } from "../../account/accountant.ts";
+import type { Canceller } from "../../cancel/canceller.ts";
+import { KeepAliveStream } from "../../keepalive.ts";
+import { LoadError, type LoadMember } from "../../kind.ts";
+import { Link } from "../../link.ts";
+import { outcomeOf, reasonOf } from "../../outcomes.ts";
+import { Pauses } from "../../pause.ts";
+import { leaseName } from "../../values.ts";
+
+/** Leases are spread over several streams, so that a stuck keepalive blocks only one stream's share. */
+const STREAMS_PER_MEMBER = 8;
+/** Maximum number of concurrent grant, revoke or TimeToLive requests. */
+const LANES = 64;
+const TICK_MS = 10;
+const RETRY_MS = 50;
+/** The TTL of an abandoned lease. etcd raises it to its minimum of 1.5 election timeouts. */
+const ABANDONED_TTL_SECONDS = 1;
+const ABANDONED_POLL_MS = 500;
+/** How long `end` waits for a first expiry: longer than liveness allows by default, even right after a fault. */
+const FIRST_EXPIRY_TIMEOUT_MS = 25_000;
+/** Timeout for revoking all leases. */
+const REVOKE_TIMEOUT_MS = 10_000;
+
+/** The settings of the `leases` workload. */
+export interface LeasePlan {
+  readonly count: number;
+  readonly ttlSeconds: number;
+  readonly keepAliveEveryMs: number;
+  /**
+   * Where a lease's keepalives go: to one member, chosen round-robin among all (`any`) or among the followers at the
+   * start of the load (`followers`), or to each member (`every`). There is no failover.
+   */
+  readonly through: "any" | "followers" | "every";
+  /** Each lease is revoked and replaced after this long, staggered evenly. Default: never. */
+  readonly replaceEveryMs?: number;
+  /** Whether to grant extra leases, one at a time, that are left to expire. Default: true. */
+  readonly abandon?: boolean;
+}
+
+export interface LeasesOptions {
+  readonly plan: LeasePlan;
+  readonly members: readonly LoadMember[];
+  /** The leader at the start of the load, or null if none is known. */
+  readonly leader: string | null;
+  /** The request timeout. A request that times out has an unknown outcome. */
+  readonly deadlineMs: number;
+  readonly login?: Login | undefined;
+  readonly network: StreamNetwork;
+  readonly clock: Clock;
+  /** `clock.monotonicMs()` when the run began. */
+  readonly originMs: number;
+  readonly prng: Prng;
+  readonly recorder: Recorder;
+  readonly accountant: Accountant;
+  readonly canceller?: Canceller | undefined;
+  /** Stops the grants and the final TimeToLive requests. */
+  readonly signal: AbortSignal;
+  /** Timeout for `open`. Default: 10 s plus 1 ms per lease. */
+  readonly openMs?: number;
+}
+
+/** The keepalive schedule of one lease on one stream. */
+interface Keep {
+  readonly lease: bigint;
+  readonly stream: KeepAliveStream;
+  dueNs: number;
+}
+
+interface Result {
+  readonly startNs: number;
+  readonly error: GrpcError | "not connected" | null;
+  readonly lease: bigint;
+  readonly ttlSeconds: number;
+}
+
+type OnResult = (error: GrpcError | null, lease: bigint, ttlSeconds: number) => void;
+
+/** Grants the leases, keeps them alive until `end`, and then queries each one's remaining TTL. */
+export class Leases {
+  readonly #options: LeasesOptions;
+  /** The members in use. Each has one link for unary requests, and its own keepalive streams. */
+  readonly #members: readonly LoadMember[];
+  readonly #links: readonly Link[];
+  readonly #streams: readonly (readonly KeepAliveStream[])[];
+  /** All leases, in the order in which they were granted. */
+  readonly #leases: bigint[] = [];
+  /** Leases that are revoked, or that the store reported as not found. They get no more keepalives. */
+  readonly #gone = new Set<bigint>();
+  /** Leases that are being replaced, or have been. */
+  readonly #replaced = new Set<bigint>();
+  /** The scheduled keepalives, ordered by due time. All have the same interval, so appending keeps the order. */
+  #keeps: Keep[] = [];
+  /** The index in `#leases` of the next lease to replace. */
+  #oldest = 0;
+  #replaceNs: number = Number.POSITIVE_INFINITY;
+  readonly #replacing = new Set<Promise<void>>();
+  /** The lease that is left to expire. It is not in `#leases`. */
+  #abandoned: bigint | null = null;
+  #abandoning: Promise<void> = Promise.resolve();
+  readonly #stopped = new AbortController();
+  #hasSeenExpiry = false;
+  /** Whether the abandoned lease was alive at its last query, which came after its TTL. */
+  #isExpiryPending = false;
+  #timer: Timer | null = null;
+  #closed = false;
+
+  /**
+   * Grants the plan's leases and starts their keepalives. Rejects with `LoadError` if they are not granted in time;
+   * nothing stays open then.
+   */
+  static async open(options: LeasesOptions): Promise<Leases> {
+    const leases = new Leases(options);
+    try {
+      await leases.#grantAll(options.openMs ?? 10_000 + options.plan.count);
+      leases.#replaceNs = leases.#nowNs();
+      if (options.plan.abandon !== false) leases.#abandoning = leases.#abandonLeases();
+    } catch (error) {
+      await leases.revoke();
+      leases.close();
+      throw error;
+    }
+    return leases;
+  }
+
+  private constructor(options: LeasesOptions) {
+    this.#options = options;
+    const { plan, network, clock, prng, deadlineMs, login, accountant, canceller } = options;
+    const members = chosen(options);
+    const link = ({ address, scheme = "http" }: LoadMember) => ({
+      network,
+      address,
+      scheme,
+      clock,
+      login,
+      accountant,
+      canceller,
+      prng: prng.fork(),
+    });
+    this.#members = members;
+    this.#links = members.map((member) => new Link(link(member)));
+    const streams = Math.min(STREAMS_PER_MEMBER, plan.count);
+    this.#streams = members.map((member) =>
+      Array.from(
+        { length: streams },
+        () =>
+          new KeepAliveStream({
+            link: link(member),
+            clock,
+            nowNs: this.#nowNs,
+            deadlineNs: deadlineMs * 1e6,
+            ended: (lease, startNs, endNs, outcome) =>
+              this.#record("keepalive", lease, member.name, startNs, endNs, outcome),
+          }),
+      ),
+    );
+    this.#timer = clock.after(TICK_MS, this.#tick);
+  }
+
+  /**
+   * Stops the keepalives and queries each lease's remaining TTL once, through the members in turn. If an abandoned
+   * lease is overdue and none has expired yet, it first waits for that, so that a short run shows it too.
+   */
+  async end(): Promise<void> {
+    const { clock, signal } = this.#options;
+    const polling = { clock, intervalMs: RETRY_MS, timeoutMs: FIRST_EXPIRY_TIMEOUT_MS, signal };
+    await pollUntil(() => this.#hasSeenExpiry || !this.#isExpiryPending, polling);
+    this.#stopKeeping();
+    await Promise.all([...this.#replacing, this.#abandoning]);
+    const held = this.#leases.filter((lease) => !this.#replaced.has(lease));
+    let next = 0;
+    await this.#lanes(async () => {
+      if (next >= held.length) return false;
+      const index = next++;
+      await this.#queryTtl(index % this.#members.length, held[index] as bigint);
+      return true;
+    });
+  }
+
+  /**
+   * Revokes all leases, to clean up an external cluster; also works after an abort. Resolves within seconds with the
+   * number of leases that could not be revoked.
+   */
+  async revoke(): Promise<number> {
+    this.#stopKeeping();
+    const { clock } = this.#options;
+    const untilMs = clock.monotonicMs() + REVOKE_TIMEOUT_MS;
+    await Promise.all([...this.#replacing, this.#abandoning]);
+    const left = this.#leases.filter((lease) => !this.#gone.has(lease));
+    if (this.#abandoned !== null) left.push(this.#abandoned);
+    let kept = 0;
+    const lane = async (): Promise<void> => {
+      while (clock.monotonicMs() < untilMs) {
+        const lease = left.pop();
+        if (lease === undefined) return;
+        if (!(await this.#revokeOne(lease, untilMs))) kept++;
+      }
+    };
+    await Promise.all(Array.from({ length: LANES }, lane));
+    return kept + left.length;
+  }
+
+  /** Closes streams and connections; requests in flight get an unknown outcome. May be called more than once. */
+  close(): void {
+    this.#closed = true;
+    this.#stopKeeping();
+    for (const link of this.#links) link.close();
+  }
+
+  #nowNs = (): number => Math.round((this.#options.clock.monotonicMs() - this.#options.originMs) * 1e6);
+
+  #stopKeeping(): void {
+    this.#stopped.abort();
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.#keeps = [];
+    for (const stream of this.#streams.flat()) stream.close();
+  }
+
+  #tick = (): void => {
+    const now = this.#nowNs();
+    const everyNs = this.#options.plan.keepAliveEveryMs * 1e6;
+    let done = 0;
+    for (const keep of this.#keeps) {
+      if (keep.dueNs > now) break;
+      done++;
+      if (this.#gone.has(keep.lease) || this.#replaced.has(keep.lease)) continue;
+      keep.stream.keep(keep.lease);
+      // Keepalives that were missed while this process stalled are skipped, not sent in a burst.
+      keep.dueNs = Math.max(keep.dueNs, now - everyNs) + everyNs;
+      this.#keeps.push(keep);
+    }
+    if (done > 0) this.#keeps.splice(0, done);
+    for (const stream of this.#streams.flat()) stream.expire();
+    this.#replaceDue(now);
+    this.#timer = this.#options.clock.after(TICK_MS, this.#tick);
+  };
+
+  /** Starts the replacements that are due. They are evenly spaced, so that each lease is replaced once per interval. */
+  #replaceDue(now: number): void {
+    const { count, replaceEveryMs } = this.#options.plan;
+    if (replaceEveryMs === undefined) return;
+    const everyNs = (replaceEveryMs * 1e6) / count;
+    while (this.#replaceNs + everyNs <= now && this.#oldest < this.#leases.length) {
+      this.#replaceNs += everyNs;
+      const index = this.#oldest++;
+      const replacing = this.#replace(this.#leases[index] as bigint, index % this.#members.length);
+      this.#replacing.add(replacing);
+      void replacing.finally(() => this.#replacing.delete(replacing));
+    }
+  }
+
+  /** Grants one short lease after another, never renews it, and queries it from the end of its TTL until it is gone. */
+  async #abandonLeases(): Promise<void> {
+    const pauses = new Pauses(this.#options.clock, this.#stopped.signal);
+    for (let turn = 0; !pauses.over; turn++) {
+      const member = turn % this.#members.length;
+      if (this.#abandoned === null) {
+        const { error, lease, ttlSeconds } = await this.#requestLease(
+          member,
+          ABANDONED_TTL_SECONDS,
+          this.#options.deadlineMs,
+        );
+        if (error === null) this.#abandoned = lease;
+        await pauses.wait(Math.min(Math.max(ttlSeconds * 1000, ABANDONED_POLL_MS), 2 ** 31 - 1));
+        continue;
+      }
+      const left = await this.#queryTtl(member, this.#abandoned);
+      this.#isExpiryPending = left !== null && left >= 0;
+      if (left === -1) [this.#abandoned, this.#hasSeenExpiry] = [null, true];
+      else await pauses.wait(ABANDONED_POLL_MS);
+    }
+  }
+
+  /**
+   * Revokes a lease, verifies that it is gone, and grants a new one. It first waits for the lease's keepalives in
+   * flight, so that each one's response counts as evidence.
+   */
+  async #replace(lease: bigint, member: number): Promise<void> {
+    const { clock, deadlineMs } = this.#options;
+    this.#replaced.add(lease);
+    const isIdle = (): boolean => !this.#streams.flat().some((stream) => stream.isInFlight(lease));
+    await pollUntil(isIdle, { clock, intervalMs: TICK_MS });
+    await this.#queryTtl(member, lease);
+    if (await this.#revokeOne(lease, clock.monotonicMs() + deadlineMs, member)) {
+      this.#gone.add(lease);
+      this.#streams[member]?.[0]?.keep(lease);
+      await this.#queryTtl((member + 1) % this.#members.length, lease);
+    }
+    const isGrantedOrStopped = async (): Promise<boolean> =>
+      this.#timer === null || (await this.#grant(member, deadlineMs)) === null;
+    await pollUntil(isGrantedOrStopped, { clock, intervalMs: RETRY_MS });
+  }
+
+  async #grantAll(timeoutMs: number): Promise<void> {
+    const { plan, clock, signal } = this.#options;
+    const untilMs = clock.monotonicMs() + timeoutMs;
+    let next = 0;
+    let reason = "no connection";
+    await this.#lanes(async () => {
+      if (next >= plan.count) return false;
+      const index = next++;
+      for (;;) {
+        const failure = await this.#grant(index % this.#members.length, untilMs - clock.monotonicMs());
+        if (failure === null) return true;
+        if (failure !== "not connected" && failure.code === StatusCode.UNIMPLEMENTED)
+          throw new LoadError(
+            `the target does not grant leases (${reasonOf(failure)}): remove \`leases\` from the plan, or use another target`,
+          );
+        reason = failure === "not connected" ? failure : reasonOf(failure);
+        if (clock.monotonicMs() >= untilMs || signal.aborted || this.#closed) return false;
+        await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
+      }
+    });
+    if (this.#leases.length < plan.count && !signal.aborted)
+      throw new LoadError(
+        `${this.#leases.length} of ${plan.count} leases were granted within ${timeoutMs} ms; last error: ${reason}`,
+      );
+  }
+
+  /** Grants a lease and schedules its keepalives. Returns null on success, otherwise the error. */
+  async #grant(member: number, timeoutMs: number): Promise<GrpcError | "not connected" | null> {
+    const { error, lease } = await this.#requestLease(member, this.#options.plan.ttlSeconds, timeoutMs);
+    if (error === null) this.#keep(lease);
+    return error;
+  }
+
+  async #requestLease(member: number, ttl: number, timeoutMs: number): Promise<Result> {
+    const name = this.#nameOf(member);
+    let header: ResponseHeader | null | undefined;
+    const result = await this.#call(member, Lease.LeaseGrant, timeoutMs, (connection, options, done) =>
+      connection.unary(Lease.LeaseGrant, LeaseGrantRequest.create({ ttl }), options, (failure, response) => {
+        header = response?.header;
+        done(failure, response?.id ?? 0n, response?.ttl ?? 0);
+      }),
+    );
+    const [{ startNs, error, lease }, endNs] = [result, this.#nowNs()];
+    // The term of the grant tells the lease check which members may follow a leader that never saw it.
+    if (header) this.#options.recorder.identity(name, header, startNs, endNs);
+    if (error === null) this.#record("grant", lease, name, startNs, endNs, outcomeFrom(result));
+    return result;
+  }
+
+  #keep(lease: bigint): void {
+    const { plan } = this.#options;
+    const dueNs = this.#nowNs() + plan.keepAliveEveryMs * 1e6;
+    const index = this.#leases.push(lease) - 1;
+    const shares = plan.through === "every" ? this.#streams : [this.#streams[index % this.#streams.length] ?? []];
+    for (const share of shares) {
+      const stream = share[Math.floor(index / this.#streams.length) % share.length];
+      assert(stream !== undefined, "every lease has a stream of each member that keeps it");
+      this.#keeps.push({ lease, stream, dueNs });
+    }
+  }
+
+  /** Returns the lease's remaining TTL in seconds, -1 if it was not found, or null after an error. */
+  async #queryTtl(member: number, lease: bigint): Promise<number | null> {
+    const request = LeaseTimeToLiveRequest.create({ id: lease });
+    const result = await this.#call(
+      member,
+      Lease.LeaseTimeToLive,
+      this.#options.deadlineMs,
+      (connection, options, done) =>
+        connection.unary(Lease.LeaseTimeToLive, request, options, (failure, response) => {
+          // A lease that has expired but is not yet revoked has a negative TTL. It still exists, so record 0.
+          const left = response === null || response.grantedTtl === 0 ? -1 : Math.max(0, response.ttl);
+          done(failure, lease, left);
+        }),
+    );
+    this.#record("time-to-live", lease, this.#nameOf(member), result.startNs, this.#nowNs(), outcomeFrom(result));
+    return result.error === null ? result.ttlSeconds : null;
+  }
+
+  /**
+   * Revokes a lease, trying each member once. Returns whether the lease is gone. With `first`, the member to start
+   * with, the requests are part of the load and recorded; the clean-up's come after the history has ended.
+   */
+  async #revokeOne(lease: bigint, untilMs: number, first?: number): Promise<boolean> {
+    const { recorder, clock, deadlineMs } = this.#options;
+    const request = LeaseRevokeRequest.create({ id: lease });
+    for (let turn = 0; turn < this.#members.length; turn++) {
+      const [member, startNs] = [((first ?? 0) + turn) % this.#members.length, this.#nowNs()];
+      const record = first === undefined ? () => {} : recorder.reserve(startNs);
+      let revision = 0;
+      const result = await this.#call(
+        member,
+        Lease.LeaseRevoke,
+        Math.min(deadlineMs, untilMs - clock.monotonicMs()),
+        (connection, options, done) =>
+          connection.unary(Lease.LeaseRevoke, request, options, (failure, response) => {
+            revision = response?.header?.revision ?? 0;
+            done(failure, lease, 0);
+          }),
+      );
+      const { error } = result;
+      const outcome = error === null ? ({ kind: "ok", ttlSeconds: 0, revision } as const) : outcomeFrom(result);
+      const times = { startNs, endNs: this.#nowNs() };
+      record({
+        type: "lease",
+        lease: leaseName(lease),
+        action: "revoke",
+        member: this.#nameOf(member),
+        ...times,
+        outcome,
+      });
+      if (error === null || (error !== "not connected" && error.code === StatusCode.NOT_FOUND)) return true;
+    }
+    return false;
+  }
+
+  #nameOf(member: number): string {
+    return (this.#members[member] as LoadMember).name;
+  }
+
+  async #call(
+    member: number,
+    method: { readonly path: string },
+    timeoutMs: number,
+    send: (
+      connection: NonNullable<Link["connection"]>,
+      options: { readonly timeoutMs: number },
+      done: OnResult,
+    ) => void,
+  ): Promise<Result> {
+    const startNs = this.#nowNs();
+    const connection = this.#links[member]?.connectionFor(method) ?? null;
+    if (connection === null) return { startNs, error: "not connected", lease: 0n, ttlSeconds: 0 };
+    return await new Promise((resolve) => {
+      send(connection, { timeoutMs: Math.max(1, timeoutMs) }, (error, lease, ttlSeconds) =>
+        resolve({ startNs, error, lease, ttlSeconds }),
+      );
+    });
+  }
+
+  #record(
+    action: LeaseRecord["action"],
+    lease: bigint,
+    member: string,
+    startNs: number,
+    endNs: number,
+    outcome: LeaseRecord["outcome"],
+  ): void {
+    if (action === "keepalive" && outcome.kind === "ok" && outcome.ttlSeconds <= 0) this.#gone.add(lease);
+    this.#options.recorder.lease({
+      type: "lease",
+      lease: leaseName(lease),
+      action,
+      member,
+      startNs,
+      endNs,
+      outcome,
+    });
+  }
+
+  /**
+   * Runs `step` in `LANES` concurrent loops until one returns false or the signal aborts. Rejects with the first error.
+   */
+  async #lanes(step: () => Promise<boolean>): Promise<void> {
+    let over = false;
+    const lane = async (): Promise<void> => {
+      while (!over && !this.#closed && !this.#options.signal.aborted) over = !(await step()) || over;
+    };
+    await Promise.all(Array.from({ length: LANES }, lane));
+  }
+}
+
+function outcomeFrom({ error, ttlSeconds }: Result): LeaseRecord["outcome"] {
+  if (error === null) return { kind: "ok", ttlSeconds };
+  return error === "not connected"
+    ? { kind: "failed", reason: error }
+    : { kind: outcomeOf(error), reason: reasonOf(error) };
+}
+
+function chosen({ plan, members, leader }: LeasesOptions): readonly LoadMember[] {
+  if (plan.through !== "followers") return members;
+  if (leader === null) throw new LoadError("cannot send keepalives through followers: there is no leader");
+  return members.filter(({ name }) => name !== leader);
+}

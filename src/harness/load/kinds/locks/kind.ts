@@ -1,0 +1,83 @@
+/** The workloads `locks` and `campaigns`: settings, validation and setup. */
+
+import { z } from "zod";
+import type { Plan } from "../../../model/plan.ts";
+import { hasOperation } from "../../../plan/checks.ts";
+import { duration } from "../../../plan/duration.ts";
+import type { Draw } from "../../../plan/ranges.ts";
+import type { ValidationError } from "../../../plan/text.ts";
+import type { Workload, WorkloadKind } from "../../kind.ts";
+import { Campaigns } from "./campaigns.ts";
+import { type Contenders, type LockPlan, lockName } from "./contenders.ts";
+import { Locks } from "./locks.ts";
+
+const CLIENTS_MAX = 1000;
+/** Each election has one Observe stream to each member, all on one connection. */
+const ELECTIONS_MAX = 100;
+const HOLD_MIN_MS = 10;
+/** Bounds how long a lock that could not be released stays in an external cluster. */
+const TTL_MAX_MS = 60_000;
+
+function settingsOf(what: "lock" | "election", namesMax: number, hold: string): z.ZodType<LockPlan> {
+  return z
+    .strictObject({
+      clients: z.int().min(1).max(CLIENTS_MAX).describe(`Number of clients that compete for the ${what}s.`),
+      names: z.int().min(1).max(namesMax).default(1).describe(`Number of ${what}s. Each attempt picks one at random.`),
+      ttl: duration
+        .refine((ms) => ms >= 1000 && ms <= TTL_MAX_MS && ms % 1000 === 0, {
+          message: "must be whole seconds, 1s to 60s",
+        })
+        .prefault("2s")
+        .describe("TTL of the lease that is granted for each attempt."),
+      hold: duration
+        .refine((ms) => ms >= HOLD_MIN_MS, { message: `must be at least ${HOLD_MIN_MS}ms` })
+        .prefault("200ms")
+        .describe(`Mean time for which ${hold} (uniformly distributed).`),
+    })
+    .transform(({ clients, names, ttl, hold }) => ({ clients, names, ttlSeconds: ttl / 1000, holdMs: hold }));
+}
+
+function validate(workload: string, plan: Plan): readonly ValidationError[] {
+  const { prefix } = plan.keys;
+  const overlap = `overlaps the locks' keys, such as ${lockName(prefix, 0)}; choose another prefix`;
+  const rewrite = "cannot be combined with `rewrite`, whose open-ended delete may remove the locks' keys";
+  return [
+    ...(lockName(prefix, 0).startsWith(prefix) ? [{ path: ["keys", "prefix"], message: overlap }] : []),
+    ...(hasOperation(plan, "rewrite") ? [{ path: [workload], message: rewrite }] : []),
+  ];
+}
+
+function drawContenders(draw: Draw): object {
+  return {
+    clients: draw.integer(2, 40),
+    names: draw.integer(1, 3),
+    ttl: draw.leaseTtl(),
+    hold: draw.duration(10, 1000),
+  };
+}
+
+function workloadOf(clients: Contenders): Workload {
+  return { during: (_, ended) => clients.run(ended), close: () => clients.close() };
+}
+
+export const LOCKS: WorkloadKind<LockPlan> = {
+  name: "locks",
+  description:
+    "Clients that repeatedly acquire, hold and release locks through etcd's Lock service. A quarter of the attempts send no keepalives, so their lease can expire.",
+  settings: settingsOf("lock", CLIENTS_MAX, "a lock is held"),
+  ranges: { settings: (draw) => (draw.avoids("lock-without-lease") ? null : drawContenders(draw)) },
+  requires: ["etcd-api"],
+  validate: (_, plan) => validate("locks", plan),
+  open: async (plan, context) => workloadOf(new Locks(plan, context)),
+};
+
+export const CAMPAIGNS: WorkloadKind<LockPlan> = {
+  name: "campaigns",
+  description:
+    "Clients that repeatedly campaign, proclaim, ask for the leader and resign through etcd's Election service, and observe each election on every member. A quarter of the attempts send no keepalives.",
+  settings: settingsOf("election", ELECTIONS_MAX, "a client leads"),
+  ranges: { weight: 0.5, settings: drawContenders },
+  requires: ["etcd-api"],
+  validate: (_, plan) => validate("campaigns", plan),
+  open: async (plan, context) => workloadOf(new Campaigns(plan, context)),
+};
