@@ -9,7 +9,6 @@ export type { LaunchedCluster } from "./harness/cluster/cluster.ts";
 export { clientProxy, peerProxy } from "./harness/cluster/proxies.ts";
 export type { ActiveFault, FaultContext, FaultKind } from "./harness/faults/fault.ts";
 export { chooseMember } from "./harness/faults/members/choose.ts";
-export type { HistoryFormat } from "./harness/history/import/formats.ts";
 export type { RunHistory } from "./harness/history/run-history.ts";
 export type { Workload, WorkloadContext, WorkloadKind } from "./harness/load/kind.ts";
 export type { CustomRecord, OperationRecord } from "./harness/model/history.ts";
@@ -24,6 +23,7 @@ export type { Draw, FaultRanges, Ranges } from "./harness/plan/ranges.ts";
 export type { Plugin } from "./harness/plugins/plugin.ts";
 export { RunError } from "./harness/run/error.ts";
 export type { LoadedPlan } from "./harness/run/plan-file.ts";
+export type { HistoryFormat } from "./harness/stored/import/formats.ts";
 export { etcdFlags } from "./harness/targets/command-line.ts";
 export type { MemberSettings, ServerBuild, TargetKind } from "./harness/targets/target.ts";
 export {

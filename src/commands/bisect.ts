@@ -2,7 +2,6 @@
 
 import { readLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../harness/bench/compare/load.ts";
-import { addQuotedSecrets } from "../harness/history/quoted-secrets.ts";
 import type { Plan } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import type { Registry } from "../harness/registry.ts";
@@ -13,6 +12,7 @@ import { type FailureQuestion, failureInRun, requireFollowable } from "../harnes
 import type { RegressionQuestion } from "../harness/reproduce/bisect/regression.ts";
 import { recordedFailures } from "../harness/reproduce/trials/runner.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
+import { addQuotedSecrets } from "../harness/stored/quoted-secrets.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option, type Values } from "./shared/option.ts";

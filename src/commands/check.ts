@@ -1,8 +1,8 @@
 /** `faultline check`: checks a run folder (rewriting its verdict.json) or a history file, also another tool's. */
 
-import { HISTORY_FORMATS } from "../harness/history/import/formats.ts";
 import { checkPath } from "../harness/run/evaluate/check-path.ts";
 import { redact } from "../harness/secrets/known.ts";
+import { HISTORY_FORMATS } from "../harness/stored/import/formats.ts";
 import { verdictLines } from "./run/summary.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { argument, choice, option } from "./shared/option.ts";

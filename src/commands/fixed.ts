@@ -1,7 +1,6 @@
 /** `faultline fixed`: its options and its output. */
 
 import { InvalidArgumentError } from "commander";
-import { addQuotedSecrets } from "../harness/history/quoted-secrets.ts";
 import { isExternal, memberCount } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { listedEvidence, type ResultDocument } from "../harness/report/document/result.ts";
@@ -11,6 +10,7 @@ import { changedTest } from "../harness/reproduce/trials/same-test.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series/series.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
+import { addQuotedSecrets } from "../harness/stored/quoted-secrets.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";

@@ -2,10 +2,10 @@
 
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { RUN_FILES } from "../harness/history/run-files.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { packRun } from "../harness/reproduce/pack/pack.ts";
 import { concludeIfKilled } from "../harness/run/evaluate/killed-run.ts";
+import { RUN_FILES } from "../harness/stored/run-files.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError, cannotWrite } from "./shared/exit.ts";
 import { argument, option, toggle } from "./shared/option.ts";

@@ -5,9 +5,9 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { requireConfined } from "../harness/history/confined-path.ts";
-import { RUN_FILES } from "../harness/history/run-files.ts";
-import { SUITE_HISTORY_FILE } from "../harness/history/suite-history.ts";
+import { requireConfined } from "../harness/stored/confined-path.ts";
+import { RUN_FILES } from "../harness/stored/run-files.ts";
+import { SUITE_HISTORY_FILE } from "../harness/stored/suite-history.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, toggle } from "./shared/option.ts";

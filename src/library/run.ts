@@ -3,7 +3,6 @@
 import { dirname } from "node:path";
 import { z } from "zod";
 import { shellLine } from "../base/shell-word.ts";
-import { HISTORY_FORMATS, type HistoryFormat } from "../harness/history/import/formats.ts";
 import { metricsOf } from "../harness/metrics/metrics.ts";
 import type { KubernetesOptions } from "../harness/model/kubernetes.ts";
 import type { Metric } from "../harness/model/metric.ts";
@@ -20,6 +19,7 @@ import { type AccessOptions, accessOf, targetOf } from "../harness/run/launch/ac
 import type { RunResult as FinishedRun } from "../harness/run/options.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../harness/run/plan-file.ts";
 import { runPlan } from "../harness/run-plan.ts";
+import { HISTORY_FORMATS, type HistoryFormat } from "../harness/stored/import/formats.ts";
 import {
   CLUSTER_FIELDS,
   type ClusterSettings,

@@ -4,11 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { statSync } from "node:fs";
-import { writeServer } from "../../src/harness/history/run-files.ts";
 import { SamplesAccumulator } from "../../src/harness/metrics/samples.ts";
 import { formatBytes, formatCount } from "../../src/harness/model/format.ts";
 import { writeReport } from "../../src/harness/report/run/write.ts";
 import { samplesSettingsOf } from "../../src/harness/run/evaluate/samples.ts";
+import { writeServer } from "../../src/harness/stored/run-files.ts";
 import { SimulatedSoak } from "../harness/metrics/simulated-soak.ts";
 import { partitionedRun, writeRun } from "../harness/report/partitioned-run.ts";
 

@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { type TestContext, test } from "node:test";
-import { readSamples, readVerdict, writeSamples } from "../../src/harness/history/run-files.ts";
+import { readSamples, readVerdict, writeSamples } from "../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../support/faultline.ts";
 
 const EXAMPLES = JSON.stringify(resolve("workloads/apps"));

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { after, test } from "node:test";
-import { readVerdict } from "../../src/harness/history/run-files.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
+import { readVerdict } from "../../src/harness/stored/run-files.ts";
 import { AGING } from "../../src/mutants/aging.ts";
 import { MUTANTS } from "../../src/mutants/catalogue.ts";
 import { DELAYED } from "../../src/mutants/delayed.ts";

@@ -6,12 +6,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { openHistory } from "../../src/harness/history/reader.ts";
-import { readPlan, readSamples, readVerdict, writeVerdict } from "../../src/harness/history/run-files.ts";
 import type { OperationRecord } from "../../src/harness/model/history.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import type { PackEvidence } from "../../src/harness/report/run/evidence.ts";
+import { openHistory } from "../../src/harness/stored/reader.ts";
+import { readPlan, readSamples, readVerdict, writeVerdict } from "../../src/harness/stored/run-files.ts";
 import { Faultline } from "../support/faultline.ts";
 
 const EXAMPLE = "reports/example";

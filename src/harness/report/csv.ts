@@ -2,8 +2,6 @@
 
 import { join } from "node:path";
 import { replaceFile } from "../../env/node/replace-file.ts";
-import { addSecretsOfRun } from "../history/quoted-secrets.ts";
-import { readEvents, readSamples, readServer, readVerdict } from "../history/run-files.ts";
 import { metricsOf } from "../metrics/metrics.ts";
 import type { RunEvent } from "../model/events.ts";
 import { faultSpans } from "../model/fault-spans.ts";
@@ -11,6 +9,8 @@ import type { OperationClass } from "../model/operations.ts";
 import type { BucketSummary, Samples } from "../model/samples.ts";
 import type { Durations, ServerSamples } from "../model/server.ts";
 import { redact } from "../secrets/known.ts";
+import { addSecretsOfRun } from "../stored/quoted-secrets.ts";
+import { readEvents, readSamples, readServer, readVerdict } from "../stored/run-files.ts";
 
 type Row = readonly (string | number | null | undefined)[];
 

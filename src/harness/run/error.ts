@@ -1,9 +1,9 @@
 /** The error that ends a run without a result, and its exit code. */
 
-import { RunFileError } from "../history/run-file-error.ts";
 import type { StopSignal } from "../model/events.ts";
 import { EnvironmentError, EXIT, isSystemError, SIGNAL_EXITS } from "../model/exit.ts";
 import { PlanError } from "../plan/error.ts";
+import { RunFileError } from "../stored/run-file-error.ts";
 
 /**
  * A one-line reason why a run has no result. `kind` selects the exit code: a consistency violation keeps its code even

@@ -7,21 +7,7 @@ import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { identifyStore } from "../cluster/implementation.ts";
-import { type MemberProfile, writeProfiles } from "../history/profiles/files.ts";
-import { QuotedSecrets } from "../history/quoted-secrets.ts";
 import type { Recorder } from "../history/recorder.ts";
-import {
-  RUN_FILES,
-  writeAccount,
-  writeAppRecords,
-  writeEvents,
-  writePlan,
-  writePlanText,
-  writeSamples,
-  writeServer,
-  writeVerdict,
-} from "../history/run-files.ts";
-import { markFinished, markUnfinished } from "../history/unfinished.ts";
 import { inspectEnvironment } from "../host/environment.ts";
 import { thisProcess } from "../host/owner.ts";
 import { faultlineVersion } from "../host/package.ts";
@@ -37,6 +23,20 @@ import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
 import { addSecretsOfPlan } from "../secrets/known.ts";
+import { type MemberProfile, writeProfiles } from "../stored/profiles/files.ts";
+import { QuotedSecrets } from "../stored/quoted-secrets.ts";
+import {
+  RUN_FILES,
+  writeAccount,
+  writeAppRecords,
+  writeEvents,
+  writePlan,
+  writePlanText,
+  writeSamples,
+  writeServer,
+  writeVerdict,
+} from "../stored/run-files.ts";
+import { markFinished, markUnfinished } from "../stored/unfinished.ts";
 import { LiveEpochs } from "./epochs/live.ts";
 import { epochsOf, lengthWarnings } from "./epochs/mode.ts";
 import { CheckerThread } from "./epochs/thread.ts";

@@ -1,7 +1,8 @@
 /** Reports that a run's files cannot be written, without losing its verdict. */
-import { HistoryError } from "../history/reader.ts";
+
 import { EXIT, isSystemError } from "../model/exit.ts";
 import type { Verdict } from "../model/verdict.ts";
+import { HistoryError } from "../stored/reader.ts";
 import { RunError } from "./error.ts";
 
 /** Converts a file system error, such as a full disk, into a `RunError` that includes the verdict if there is one. */

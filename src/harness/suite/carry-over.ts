@@ -6,13 +6,13 @@
 import { readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { replaceFile } from "../../env/node/replace-file.ts";
-import { filesIn, findConfined } from "../history/confined-path.ts";
-import { HUNT_FILES } from "../history/hunt-files.ts";
-import { RUN_FILES } from "../history/run-files.ts";
-import { readSuiteHistory, SUITE_HISTORY_FILE } from "../history/suite-history.ts";
 import { findOtherRuns } from "../report/dashboard/other-runs.ts";
 import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import { holdsFindings } from "../reproduce/hunt/findings.ts";
+import { filesIn, findConfined } from "../stored/confined-path.ts";
+import { HUNT_FILES } from "../stored/hunt-files.ts";
+import { RUN_FILES } from "../stored/run-files.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
 import { JOURNAL_FILE } from "./journal.ts";
 
 const CARRY_OVER_FILE = "carry-over.txt";

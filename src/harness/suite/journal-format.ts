@@ -1,11 +1,11 @@
 /** The format of a line of a suite run's journal. */
 import { z } from "zod";
-import { type Format, fileName, format, number, text, texts, timestamp } from "../history/formats/format.ts";
-import { BUILD, EVIDENCE } from "../history/formats/shared.ts";
-import { HOST, SUITE_METRIC } from "../history/formats/suite-run.ts";
 import type { OwnerProcess } from "../host/owner.ts";
 import { DOUBT_CAUSES } from "../model/doubts.ts";
 import type { SuiteHost } from "../model/suite-run.ts";
+import { type Format, fileName, format, number, text, texts, timestamp } from "../stored/formats/format.ts";
+import { BUILD, EVIDENCE } from "../stored/formats/shared.ts";
+import { HOST, SUITE_METRIC } from "../stored/formats/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 import { PARTS } from "./suite.ts";

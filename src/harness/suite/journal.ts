@@ -3,13 +3,13 @@
 import { appendFileSync, existsSync, lutimesSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { type ConfinedPath, findConfined, requireConfined } from "../history/confined-path.ts";
-import { parseAppended } from "../history/formats/format.ts";
-import { evidenceOfExitCode, typedEvidence } from "../history/stored-causes.ts";
 import { type OwnerState, stateOf, thisProcess } from "../host/owner.ts";
 import { EXIT, isFullDisk, isSystemError } from "../model/exit.ts";
 import { RunError } from "../run/error.ts";
 import { redact } from "../secrets/known.ts";
+import { type ConfinedPath, findConfined, requireConfined } from "../stored/confined-path.ts";
+import { parseAppended } from "../stored/formats/format.ts";
+import { evidenceOfExitCode, typedEvidence } from "../stored/stored-causes.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 import { JOURNAL_LINE, type JournalHeader, type JournalLine, type StoredAttempt } from "./journal-format.ts";

@@ -2,13 +2,13 @@
 
 import { copyFileSync, mkdirSync, realpathSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { filesIn, findConfined, requireConfined } from "../history/confined-path.ts";
-import { appendSuiteRun, readSuiteHistory, skippedLinesText } from "../history/suite-history.ts";
 import { EXIT } from "../model/exit.ts";
 import type { SuiteEntry, SuiteRun } from "../model/suite-run.ts";
 import { writeDashboard } from "../report/dashboard/write.ts";
 import { exitCodeOfError, RunError } from "../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../run/folder.ts";
+import { filesIn, findConfined, requireConfined } from "../stored/confined-path.ts";
+import { appendSuiteRun, readSuiteHistory, skippedLinesText } from "../stored/suite-history.ts";
 import { writeCarryOver } from "./carry-over.ts";
 import { readJournals } from "./journal.ts";
 import { mergeShards } from "./merge.ts";

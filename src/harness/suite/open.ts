@@ -3,7 +3,6 @@
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
-import { readSuiteHistory, skippedLinesText } from "../history/suite-history.ts";
 import { filesystemOf, inspectMachine } from "../host/environment.ts";
 import { plural } from "../model/format.ts";
 import { isFileTarget } from "../model/plan.ts";
@@ -12,6 +11,7 @@ import { RunError } from "../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../run/folder.ts";
 import type { SeriesContext } from "../run/series/series.ts";
 import { redact } from "../secrets/known.ts";
+import { readSuiteHistory, skippedLinesText } from "../stored/suite-history.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 import { createJournal, hasHeartbeat, readJournals, type SuiteJournal, takeOwnership } from "./journal.ts";

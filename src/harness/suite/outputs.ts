@@ -1,7 +1,6 @@
 /** The result of `suite` and `merge`, as a document. */
 
 import { join } from "node:path";
-import { SUITE_HISTORY_FILE } from "../history/suite-history.ts";
 import { buildText } from "../model/build.ts";
 import { formatDuration, formatMetric } from "../model/format.ts";
 import { evidenceOf } from "../model/outcome.ts";
@@ -11,6 +10,7 @@ import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import type { ResultDocument } from "../report/document/result.ts";
 import { withCaveat } from "../report/text/indicative.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
+import { SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
 import type { DecidedSuiteRun } from "./outcome.ts";
 
 /** `reportsDir` is the directory that holds the suite history. */

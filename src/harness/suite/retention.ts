@@ -4,6 +4,10 @@ import { basename, relative } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { groupBy } from "../../base/group-by.ts";
+import { leftAlone } from "../host/owner.ts";
+import { EXIT } from "../model/exit.ts";
+import { formatBytes } from "../model/format.ts";
+import { failureKey } from "../reproduce/trials/failure.ts";
 import {
   allocatedBytes,
   type ConfinedPath,
@@ -11,12 +15,8 @@ import {
   findConfined,
   removeConfined,
   requireConfined,
-} from "../history/confined-path.ts";
-import { RUN_FILES } from "../history/run-files.ts";
-import { leftAlone } from "../host/owner.ts";
-import { EXIT } from "../model/exit.ts";
-import { formatBytes } from "../model/format.ts";
-import { failureKey } from "../reproduce/trials/failure.ts";
+} from "../stored/confined-path.ts";
+import { RUN_FILES } from "../stored/run-files.ts";
 import type { Attempt } from "./attempt.ts";
 import { readJournals, type SuiteJournal } from "./journal.ts";
 import type { Retention, Suite } from "./suite.ts";

@@ -2,9 +2,6 @@
 
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { requireConfined } from "../history/confined-path.ts";
-import { readEvents } from "../history/run-files.ts";
-import { typedVerdict } from "../history/stored-causes.ts";
 import { SIGNAL_EXITS } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
 import {
@@ -20,6 +17,9 @@ import {
 import { detailedOutcome } from "../report/ci/run-result.ts";
 import { failuresOf } from "../reproduce/trials/failure.ts";
 import type { Interruption } from "../run/hooks.ts";
+import { requireConfined } from "../stored/confined-path.ts";
+import { readEvents } from "../stored/run-files.ts";
+import { typedVerdict } from "../stored/stored-causes.ts";
 import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type HuntReport, type RunReport, runChild } from "./child.ts";
 import { doubtsBesideCrashes } from "./crash-doubts.ts";

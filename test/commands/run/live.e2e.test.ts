@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readEvents, readSamples } from "../../../src/harness/history/run-files.ts";
+import { readEvents, readSamples } from "../../../src/harness/stored/run-files.ts";
 import { eventually, freePorts, isInstalled } from "../../support/etcd-server.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 import { killOnExit } from "../../support/resources.ts";

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { readEvents, readPlan, readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
 import { isRunning } from "../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../src/harness/host/pid-registry.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
+import { readEvents, readPlan, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { eventually, whyUnavailable } from "../../support/etcd-server.ts";
 import { faultline, STALE_PLAN, Workspace } from "../../support/faultline.ts";
 

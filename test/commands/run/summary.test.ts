@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { summaryText } from "../../../src/commands/run/summary.ts";
-import { readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
+import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 
 const EXAMPLE = "reports/example";
 

@@ -10,9 +10,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type RunChecksOptions, runChecks } from "../../../src/harness/checks/run-checks.ts";
-import { historyOf, readEvents } from "../../../src/harness/history/run-files.ts";
 import type { VerdictKind } from "../../../src/harness/model/verdict.ts";
 import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
+import { historyOf, readEvents } from "../../../src/harness/stored/run-files.ts";
 
 interface Recorded {
   readonly target: string;

@@ -17,11 +17,11 @@ const BY_NAME: readonly RegExp[] = [
 
 /** The files that match, and why they may. */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
-  "src/harness/history/stored-causes.ts": "describes the runs of past releases",
+  "src/harness/stored/stored-causes.ts": "describes the runs of past releases",
   "src/harness/model/roles.ts": "lists the commands of target files",
   "src/harness/targets/file/schema.ts": "describes those commands",
   "src/harness/faults/kinds/nemesis.ts": "has an example of its weights",
-  "src/harness/history/import/robustness-operation.ts": "lists the requests of an imported history",
+  "src/harness/stored/import/robustness-operation.ts": "lists the requests of an imported history",
   "src/harness/runtimes/kubernetes/agent/operations.ts": "implements operations on a process",
 };
 

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { HistoryCursor } from "../../../src/harness/history/cursor.ts";
 import { Lines } from "../../../src/harness/history/lines.ts";
-import { openHistory } from "../../../src/harness/history/reader.ts";
 import { Recorder, type WatcherDetail } from "../../../src/harness/history/recorder.ts";
 import { TextTable } from "../../../src/harness/history/texts.ts";
 import type { HistoryRecord, LeaseRecord, OperationRequest } from "../../../src/harness/model/history.ts";
 import { OPERATION_CLASSES } from "../../../src/harness/model/operations.ts";
+import { openHistory } from "../../../src/harness/stored/reader.ts";
 import fc from "../../support/fast-check.ts";
 import { writeHistory } from "./write-history.ts";
 

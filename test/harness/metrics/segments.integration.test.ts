@@ -5,11 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { sum } from "../../../src/base/sum.ts";
-import { writeServer } from "../../../src/harness/history/run-files.ts";
 import { measuredIntervals } from "../../../src/harness/metrics/intervals.ts";
 import { SamplesAccumulator } from "../../../src/harness/metrics/samples.ts";
 import { writeInterimReport } from "../../../src/harness/report/run/write.ts";
 import { samplesSettingsOf } from "../../../src/harness/run/evaluate/samples.ts";
+import { writeServer } from "../../../src/harness/stored/run-files.ts";
 import { partitionedRun, writeRun } from "../report/partitioned-run.ts";
 import { SimulatedSoak } from "./simulated-soak.ts";
 

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withFaultEffects } from "../../../src/harness/history/stored-causes.ts";
 import { newLeaderAfterNs } from "../../../src/harness/model/election-cause.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
+import { withFaultEffects } from "../../../src/harness/stored/stored-causes.ts";
 
 type Fault = readonly [kind: string, members: string, fromS: number, toS: number];
 

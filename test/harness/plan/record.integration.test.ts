@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
 import { FAULT_KINDS } from "../../../src/harness/faults/catalogue.ts";
-import { readPlan } from "../../../src/harness/history/run-files.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
 import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { randomPlan } from "../../../src/harness/reproduce/hunt/random-plan.ts";
+import { readPlan } from "../../../src/harness/stored/run-files.ts";
 import fc from "../../support/fast-check.ts";
 import { groundFor } from "../reproduce/hunt/grounds.ts";
 

@@ -8,7 +8,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
-import { readPlan } from "../../../src/harness/history/run-files.ts";
 import { accountNameOf, MIX, WATCHERS } from "../../../src/harness/model/account.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import { withWorkloadNames } from "../../../src/harness/model/workload-keys.ts";
@@ -22,6 +21,7 @@ import { withPlugin } from "../../../src/harness/plugins/plugin.ts";
 import { type KindType, RESERVED_NAMES } from "../../../src/harness/plugins/reserved-names.ts";
 import { BUILT_IN, type Registry } from "../../../src/harness/registry.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
+import { readPlan } from "../../../src/harness/stored/run-files.ts";
 
 const PLAN = { name: "p", phases: [{ name: "a", open: { ratePerSecond: 1 }, duration: "1s", mix: { put: 1 } }] };
 const unused = (): never => assert.fail("nothing runs");

@@ -4,8 +4,6 @@ import { test } from "node:test";
 import { repeatResult } from "../../../src/commands/run/repeat.ts";
 import { verdictLines } from "../../../src/commands/run/summary.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
-import { parseStored } from "../../../src/harness/history/formats/format.ts";
-import { OUTCOME } from "../../../src/harness/history/formats/shared.ts";
 import { waive } from "../../../src/harness/model/waivers.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
 import { junitOf } from "../../../src/harness/report/ci/junit.ts";
@@ -15,6 +13,8 @@ import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts
 import { resultPage } from "../../../src/harness/report/document/page.ts";
 import { overview } from "../../../src/harness/report/run/overview.ts";
 import { policyLines } from "../../../src/harness/report/text/policy.ts";
+import { parseStored } from "../../../src/harness/stored/formats/format.ts";
+import { OUTCOME } from "../../../src/harness/stored/formats/shared.ts";
 import { generatedHistory } from "../report/dashboard/generated.ts";
 import { exampleRun } from "../report/example.ts";
 import { OUTAGE, THREW, VALID, verdictOf } from "../reproduce/failures.ts";

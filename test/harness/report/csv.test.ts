@@ -4,8 +4,8 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readSamples } from "../../../src/harness/history/run-files.ts";
 import { csvText, writeCsv } from "../../../src/harness/report/csv.ts";
+import { readSamples } from "../../../src/harness/stored/run-files.ts";
 
 test("text is never a formula, wherever a spreadsheet may split it, and numbers stay numbers", () => {
   const cells: readonly (readonly [string | number | null, string])[] = [

@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { RUN_FILES, readVerdict } from "../../../src/harness/history/run-files.ts";
+import { RUN_FILES, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { unpackedPage } from "./pages.ts";
 import { EXAMPLE, renew } from "./renew-example.ts";
 

@@ -6,13 +6,13 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { leaseLines } from "../../../src/commands/run/lease-text.ts";
 import { checkLease } from "../../../src/harness/checks/lease.ts";
-import { writeEvents, writePlan, writeSamples, writeVerdict } from "../../../src/harness/history/run-files.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { LeaseRecord } from "../../../src/harness/model/history.ts";
 import { readLeaseEvidence } from "../../../src/harness/report/run/lease-evidence.ts";
 import { leaseSection } from "../../../src/harness/report/run/lease-section.ts";
 import { readMemberLog } from "../../../src/harness/report/run/member-log.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
+import { writeEvents, writePlan, writeSamples, writeVerdict } from "../../../src/harness/stored/run-files.ts";
 import { writeHistory } from "../history/write-history.ts";
 import { exampleRun, HOSTILE } from "./example.ts";
 

@@ -1,9 +1,9 @@
 /** Compatibility: a suite's history, and the events and the abridged samples of its run, keep their later fields. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readEvents, readSamples } from "../../../src/harness/history/run-files.ts";
-import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts";
 import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
+import { readEvents, readSamples } from "../../../src/harness/stored/run-files.ts";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { metricRows } from "../../../src/harness/suite/outputs.ts";
 
 const STORED = "test/harness/report/measured-suite";

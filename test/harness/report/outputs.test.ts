@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { combine, type VerdictInput } from "../../../src/harness/checks/verdict.ts";
-import { readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
 import { decideOutcome, EVIDENCE_KINDS, type Evidence } from "../../../src/harness/model/outcome.ts";
 import type { ThresholdResult } from "../../../src/harness/model/threshold.ts";
 import type { CheckResult, VerdictKind } from "../../../src/harness/model/verdict.ts";
@@ -11,6 +10,7 @@ import { junitOf } from "../../../src/harness/report/ci/junit.ts";
 import { detailedOutcome } from "../../../src/harness/report/ci/run-result.ts";
 import { codeBlock, markdownOf, plain } from "../../../src/harness/report/document/markdown.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
+import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import fc from "../../support/fast-check.ts";
 
 const FOLDER = "test/harness/report/released-run";

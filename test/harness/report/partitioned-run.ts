@@ -3,13 +3,6 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { combine } from "../../../src/harness/checks/verdict.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
-import {
-  RUN_FILES,
-  writeEvents,
-  writePlan,
-  writeSamples,
-  writeVerdict,
-} from "../../../src/harness/history/run-files.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import { samplesOf } from "../../../src/harness/metrics/samples.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
@@ -17,6 +10,13 @@ import { DEADLINE_REASON, type HistoryRecord, type OperationRecord } from "../..
 import type { Phase, Plan } from "../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { CheckResult, CounterexampleStep, Finding, Verdict } from "../../../src/harness/model/verdict.ts";
+import {
+  RUN_FILES,
+  writeEvents,
+  writePlan,
+  writeSamples,
+  writeVerdict,
+} from "../../../src/harness/stored/run-files.ts";
 import { writeHistory } from "../history/write-history.ts";
 import { exampleRun } from "./example.ts";
 

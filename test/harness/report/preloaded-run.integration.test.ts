@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { test } from "node:test";
-import { readEvents, readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
 import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { checkRunFolder } from "../../../src/harness/run/evaluate/evaluate.ts";
+import { readEvents, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
 
 const STORED = "test/harness/report/preloaded-run";

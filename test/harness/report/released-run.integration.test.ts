@@ -8,10 +8,10 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { readVerdict } from "../../../src/harness/history/run-files.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { checkRunFolder } from "../../../src/harness/run/evaluate/evaluate.ts";
+import { readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { legendOf, textOf } from "./pages.ts";
 
 const RELEASED = "test/harness/report/released-run";

@@ -9,10 +9,10 @@ import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "no
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
-import { readVerdict, writeVerdict } from "../../../src/harness/history/run-files.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { checkRunFolder } from "../../../src/harness/run/evaluate/evaluate.ts";
+import { readVerdict, writeVerdict } from "../../../src/harness/stored/run-files.ts";
 import { chromiumPath, Page } from "../../support/chromium.ts";
 
 export const EXAMPLE = "reports/example";

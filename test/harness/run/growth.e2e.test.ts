@@ -1,7 +1,7 @@
 /** Tests a run whose plan adds a member to the cluster. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readEvents } from "../../../src/harness/history/run-files.ts";
+import { readEvents } from "../../../src/harness/stored/run-files.ts";
 import { GROW_PLAN, Workspace } from "../../support/faultline.ts";
 
 test("a run in which the cluster grows passes, and ends with only the initial members", async (t) => {

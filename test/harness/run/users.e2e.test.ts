@@ -5,7 +5,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
-import { readEvents, readVerdict } from "../../../src/harness/history/run-files.ts";
+import { readEvents, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Workspace } from "../../support/faultline.ts";
 

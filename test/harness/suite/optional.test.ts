@@ -1,8 +1,8 @@
 /** Optional entries, and how `suite release` shares its budget with them, in logical time. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
 

@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { cpSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { writeDashboard } from "../../../src/harness/report/dashboard/write.ts";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { historyEvidence } from "../../../src/harness/suite/against-history.ts";
 import { mergeShards } from "../../../src/harness/suite/merge.ts";
 import { fakeSuiteRunner } from "./fake-runner.ts";

@@ -4,8 +4,8 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { ConfinedPath } from "../../../src/harness/history/confined-path.ts";
-import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts";
+import type { ConfinedPath } from "../../../src/harness/stored/confined-path.ts";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { deletionsOf, pruneSuiteRuns } from "../../../src/harness/suite/retention.ts";
 import { FakeSuiteRunner, fakeSuiteRunner, suiteOf } from "./fake-runner.ts";
 

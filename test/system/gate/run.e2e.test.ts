@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { readEvents } from "../../../src/harness/history/run-files.ts";
+import { readEvents } from "../../../src/harness/stored/run-files.ts";
 import { Workspace } from "../../support/faultline.ts";
 
 const PUTS = `

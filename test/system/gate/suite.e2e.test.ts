@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/history/suite-history.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
 import { type CommandResult, Faultline, faultline } from "../../support/faultline.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-suite-gate-"));

@@ -6,8 +6,8 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkS
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { before, type TestContext, test } from "node:test";
-import { readEvents, readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
 import { namespaceMetadata } from "../../../src/harness/runtimes/kubernetes/namespace/ownership.ts";
+import { readEvents, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { type CommandResult, Faultline, faultline, SMALL_PLAN } from "../../support/faultline.ts";
 import { killOnExit, removeOnExit } from "../../support/resources.ts";
 import { MINIMAL_CONTEXT, POWERLESS_CONTEXT, writeMinimalKubeconfig } from "./account.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readEvents } from "../../../src/harness/history/run-files.ts";
+import { readEvents } from "../../../src/harness/stored/run-files.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { Workspace } from "../../support/faultline.ts";
 

@@ -1,7 +1,6 @@
 /** Runs the capacity search on real clusters, and writes its folder. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { RUN_FILES } from "../../history/run-files.ts";
 import type { CapacityResult } from "../../model/capacity.ts";
 import { formatDuration, plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
@@ -12,6 +11,7 @@ import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 import { findTargets } from "../target.ts";
 import { conclude } from "./conclude.ts";
 import type { Prepared, SearchSubject } from "./prepare.ts";

@@ -5,8 +5,6 @@ import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { checkLiveness } from "../../checks/liveness/liveness.ts";
-import type { MemberProfile } from "../../history/profiles/files.ts";
-import { RUN_FILES } from "../../history/run-files.ts";
 import type { ObservedPhase } from "../../metrics/difference/server.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
@@ -28,6 +26,8 @@ import type { Runtime } from "../../run/launch/model.ts";
 import type { ClusterTarget } from "../../run/launch/with-cluster.ts";
 import { type LoadResult, runLoad } from "../../run/observe/load.ts";
 import { Profiler } from "../../run/observe/profiler.ts";
+import type { MemberProfile } from "../../stored/profiles/files.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 
 /** The metrics of a run without checks, which therefore has no staleness. */
 export function uncheckedMetrics(samples: Samples): readonly Metric[] {

@@ -1,7 +1,8 @@
 /** Explains a regression with one more pair of runs. The profiler slows them down, so no statistic includes them. */
-import { writeProfiles } from "../../history/profiles/files.ts";
+
 import { serverDifference } from "../../metrics/difference/server.ts";
 import type { Series } from "../../run/series/series.ts";
+import { writeProfiles } from "../../stored/profiles/files.ts";
 import { describeTarget } from "../../targets/resolve.ts";
 import type { Diagnosis } from "./comparison.ts";
 import { type Duet, runDuet } from "./duet.ts";

@@ -1,6 +1,5 @@
 /** Runs the read-modes benchmark on real clusters, and writes its folder. */
 import { dirname, join } from "node:path";
-import { readEvents } from "../../history/run-files.ts";
 import { parsePlan } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
@@ -10,6 +9,7 @@ import type { Progress } from "../../run/hooks.ts";
 import { randomSeed } from "../../run/plan-file.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
+import { readEvents } from "../../stored/run-files.ts";
 import { saveReadModes } from "./document.ts";
 import { type BenchmarkConfig, setupsOf } from "./options.ts";
 import { planOf } from "./plan.ts";

@@ -1,12 +1,12 @@
 /** Shows the result of `run --vary`, and the metrics of `run --repeat`. */
 
-import { RUN_FILES } from "../../history/run-files.ts";
 import { formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
 import { type MetricUnit, measureOf, standardName } from "../../model/metric.ts";
 import { headlineOf, statusOf } from "../../model/outcome.ts";
 import { type ResultDocument, statusText, type Text, type TextBlock } from "../../report/document/result.ts";
 import { MARK } from "../../report/text/indicative.ts";
 import { measuredText } from "../../report/text/threshold.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 import { type MetricChart, metricSpec } from "./chart.ts";
 import { type Combination, isInconclusive, isSuitable, type VaryResult } from "./conclude.ts";
 import { type Estimate, INTERVAL_RUNS_MIN, isRelative, type MetricSummary } from "./metrics.ts";

@@ -3,7 +3,6 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
-import { RUN_FILES } from "../../history/run-files.ts";
 import { plural } from "../../model/format.ts";
 import { chartsImage } from "../../report/document/chart.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
@@ -14,6 +13,7 @@ import type { LoadedPlan } from "../../run/plan-file.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
 import { redact } from "../../secrets/known.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 import { findTargets } from "../target.ts";
 import { conclude } from "./conclude.ts";
 import { varyCharts, varyDocument } from "./document.ts";

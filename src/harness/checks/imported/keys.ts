@@ -5,7 +5,7 @@ import {
   type RegisterAction,
   SINGLE_REGISTER,
   type StringAction,
-} from "../../history/import/imported.ts";
+} from "../../stored/import/imported.ts";
 import { appendModel, registerModel } from "../wgl/models.ts";
 import type { Problem } from "./problem.ts";
 

@@ -4,7 +4,7 @@ import {
   type ImportedOperation,
   type KeyedOperations,
   type RegisterAction,
-} from "../../history/import/imported.ts";
+} from "../../stored/import/imported.ts";
 import type { Budget } from "../budget.ts";
 import { registerProblem } from "./keys.ts";
 import { type KeyResult, type KeysResult, searchAll } from "./problem.ts";

@@ -4,7 +4,7 @@ import {
   type ImportedOperation,
   type KeyedOperations,
   type VersionedAction,
-} from "../../history/import/imported.ts";
+} from "../../stored/import/imported.ts";
 import type { Budget } from "../budget.ts";
 import { registerModel } from "../wgl/models.ts";
 import { keySubject, registerText } from "./keys.ts";

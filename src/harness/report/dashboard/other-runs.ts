@@ -2,14 +2,14 @@
 
 import { type Dirent, existsSync, readdirSync } from "node:fs";
 import { join, posix } from "node:path";
-import { HUNT_FILES, readHuntSummary } from "../../history/hunt-files.ts";
-import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
-import { RunFileError } from "../../history/run-file-error.ts";
-import { isUnfinished, RUN_FILES, readSamples, readVerdict } from "../../history/run-files.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { formatCount } from "../../model/format.ts";
 import { redact } from "../../secrets/known.ts";
+import { HUNT_FILES, readHuntSummary } from "../../stored/hunt-files.ts";
+import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
+import { RunFileError } from "../../stored/run-file-error.ts";
+import { isUnfinished, RUN_FILES, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { statusBadge } from "../document/badge.ts";
 import { type Html, hrefOf, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";

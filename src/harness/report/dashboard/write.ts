@@ -2,11 +2,11 @@
 
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
-import { findConfined } from "../../history/confined-path.ts";
-import { readSuiteHistory, SUITE_HISTORY_FILE, skippedLinesText } from "../../history/suite-history.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { redact } from "../../secrets/known.ts";
+import { findConfined } from "../../stored/confined-path.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE, skippedLinesText } from "../../stored/suite-history.ts";
 import { findOtherRuns, otherRunsList } from "./other-runs.ts";
 import { dashboardPage } from "./page.ts";
 

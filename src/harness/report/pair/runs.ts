@@ -1,5 +1,10 @@
 /** Reads the two run folders of a pair report. */
 
+import { type Interval, measuredIntervals } from "../../metrics/intervals.ts";
+import type { RunEvent } from "../../model/events.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Samples, Timeline } from "../../model/samples.ts";
+import type { Verdict } from "../../model/verdict.ts";
 import {
   type OptionalServer,
   readEvents,
@@ -7,12 +12,7 @@ import {
   readPlan,
   readSamples,
   readVerdict,
-} from "../../history/run-files.ts";
-import { type Interval, measuredIntervals } from "../../metrics/intervals.ts";
-import type { RunEvent } from "../../model/events.ts";
-import type { Plan } from "../../model/plan.ts";
-import type { Samples, Timeline } from "../../model/samples.ts";
-import type { Verdict } from "../../model/verdict.ts";
+} from "../../stored/run-files.ts";
 import { releasedTimeline } from "../run/request-plots.ts";
 import { type PhaseProfiles, readPhaseProfiles } from "../run/server/profiles.ts";
 

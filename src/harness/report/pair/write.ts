@@ -2,8 +2,8 @@
 
 import { basename, join, resolve } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
-import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
 import { redact } from "../../secrets/known.ts";
+import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
 import { pairPage } from "./page.ts";
 import { readPaired } from "./runs.ts";
 

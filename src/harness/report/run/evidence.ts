@@ -2,11 +2,11 @@
  * Summarizes a run folder as plain text for `faultline pack`, so that a failure can be understood without the folder.
  */
 import { stepOf } from "../../checks/steps.ts";
-import { openRunHistory } from "../../history/open-run.ts";
-import { logOf, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
 import { isSliceEvent } from "../../model/events.ts";
 import { formatTimestamp } from "../../model/format.ts";
 import type { OperationRecord } from "../../model/history.ts";
+import { openRunHistory } from "../../stored/open-run.ts";
+import { logOf, readEvents, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { eventText } from "../text/event.ts";
 import { readMemberLog } from "./member-log.ts";
 

@@ -1,13 +1,13 @@
 /** The report's table of faults and their measured effects. */
 import { groupBy } from "../../../base/group-by.ts";
 import { mean } from "../../../base/sum.ts";
-import { withFaultEffects } from "../../history/stored-causes.ts";
 import { NEW_LEADER_METRIC, newLeaderAfterNs } from "../../model/election-cause.ts";
 import type { FaultMetric, RunEvent } from "../../model/events.ts";
 import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import { formatCount, formatDuration, formatFaultMetric, formatTimestamp } from "../../model/format.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Outage, Samples } from "../../model/samples.ts";
+import { withFaultEffects } from "../../stored/stored-causes.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, folded } from "../document/table.ts";
 import { faultMetricLabel } from "../text/fault-metric-labels.ts";

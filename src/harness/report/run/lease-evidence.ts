@@ -4,12 +4,12 @@
 
 import { type EarlyExpiry, earlyExpiries } from "../../checks/lease.ts";
 import { MemberClocks } from "../../checks/member-clocks.ts";
-import { openRunHistory } from "../../history/open-run.ts";
-import { logOf, readEvents, readSamples, readVerdict } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import type { CustomRecord, IdentityRecord, LeaseRecord } from "../../model/history.ts";
 import type { Implementation } from "../../model/store-traits.ts";
+import { openRunHistory } from "../../stored/open-run.ts";
+import { logOf, readEvents, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { shapeOf } from "../document/text-shape.ts";
 import { type LogLine, type MemberLog, readMemberLog } from "./member-log.ts";
 

@@ -1,8 +1,8 @@
 /** Reads selected, timestamped lines from a member's log. */
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
-import type { ConfinedPath } from "../../history/confined-path.ts";
-import { LOG_READ_MAX_BYTES } from "../../history/quoted-secrets.ts";
+import type { ConfinedPath } from "../../stored/confined-path.ts";
+import { LOG_READ_MAX_BYTES } from "../../stored/quoted-secrets.ts";
 
 const LINES_MAX = 20_000;
 const LINE_MAX_CHARACTERS = 400;

@@ -1,11 +1,11 @@
 /** Assembles the HTML report of one run. */
 
 import type { AppRecord } from "../../apps/model/checks.ts";
-import type { OptionalServer } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import type { OptionalServer } from "../../stored/run-files.ts";
 import { reportPage, type Section } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
 import { plotGroup } from "../plot/figure.ts";

@@ -2,7 +2,9 @@
 
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
-import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { redact } from "../../secrets/known.ts";
+import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
 import {
   RUN_FILES,
   readAppRecords,
@@ -11,9 +13,7 @@ import {
   readPlan,
   readSamples,
   readVerdict,
-} from "../../history/run-files.ts";
-import type { Verdict } from "../../model/verdict.ts";
-import { redact } from "../../secrets/known.ts";
+} from "../../stored/run-files.ts";
 import { readEntryLanes } from "./applications.ts";
 import { incidentsSoFar, readIncidents } from "./incidents/details.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "./lease-evidence.ts";

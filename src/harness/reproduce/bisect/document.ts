@@ -1,6 +1,5 @@
 /** The result of a bisection, for the terminal, as JSON and as a page. */
 import { diagnosisJson, diagnosisSections } from "../../bench/compare/document.ts";
-import { RUN_FILES } from "../../history/run-files.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import { clip, plural } from "../../model/format.ts";
 import { type Classification, decideOutcome, type Evidence, interruptEvidence } from "../../model/outcome.ts";
@@ -8,6 +7,7 @@ import { formatTarget } from "../../plan/target.ts";
 import { FLAME_STYLE } from "../../report/difference/flame.ts";
 import type { Fact, ResultDocument, ResultSection } from "../../report/document/result.ts";
 import { saveResult } from "../../run/series/save-result.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 import type { Revision } from "../../targets/lineage.ts";
 import type { Bisection } from "./bisect.ts";
 import { isSkipped, type Tally } from "./policy.ts";

@@ -1,13 +1,13 @@
 /** Follows one failure through the builds of a bisection. */
 import { existsSync, rmSync } from "node:fs";
 import { basename } from "node:path";
-import { requireConfined } from "../../history/confined-path.ts";
-import { readEvents, readVerdict } from "../../history/run-files.ts";
 import { plural } from "../../model/format.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
+import { requireConfined } from "../../stored/confined-path.ts";
+import { readEvents, readVerdict } from "../../stored/run-files.ts";
 import type { Revision } from "../../targets/lineage.ts";
 import { type Anomaly, type Failure, failureName, failureText, includesFailure } from "../trials/failure.ts";
 import { endingAt, TrialRunner } from "../trials/runner.ts";

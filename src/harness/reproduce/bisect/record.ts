@@ -3,10 +3,10 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { replaceFile } from "../../../env/node/replace-file.ts";
-import { requireConfined } from "../../history/confined-path.ts";
-import { type Format, fileName, format, parseStored, text } from "../../history/formats/format.ts";
 import { RunError } from "../../run/error.ts";
 import { redact } from "../../secrets/known.ts";
+import { requireConfined } from "../../stored/confined-path.ts";
+import { type Format, fileName, format, parseStored, text } from "../../stored/formats/format.ts";
 
 const RECORD_FILE = "bisect-runs.json";
 

@@ -1,10 +1,10 @@
 /** Reads the facts for a diagnosis from a run's folder. */
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
-import { allRecordsOf } from "../../history/open-run.ts";
-import { logOf, readEvents, readPlan, readSamples, readVerdict } from "../../history/run-files.ts";
 import { readLogEnd } from "../../host/managed-process.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { allRecordsOf } from "../../stored/open-run.ts";
+import { logOf, readEvents, readPlan, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { crashFrames, crashSignature } from "../../targets/crash-signature.ts";
 import { FACTS_MAX, RequestFacts, type RunFacts } from "./facts.ts";
 import { type LogEntry, logParser } from "./timeline.ts";

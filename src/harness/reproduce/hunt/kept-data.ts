@@ -1,6 +1,6 @@
 /** Limits the members' data directories that a hunt keeps, which are most of the size of a failed run's folder. */
-import { allocatedBytes, filesIn, findConfined, removeConfined } from "../../history/confined-path.ts";
-import { RUN_FILES } from "../../history/run-files.ts";
+import { allocatedBytes, filesIn, findConfined, removeConfined } from "../../stored/confined-path.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 import type { DiagnosedRun } from "./groups.ts";
 
 const KEPT_BYTES_MAX = 200e6;

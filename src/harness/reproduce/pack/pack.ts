@@ -3,8 +3,6 @@
 import { basename, isAbsolute } from "node:path";
 import { parseDocument, stringify } from "yaml";
 import { packApps } from "../../apps/reproduce/files.ts";
-import { addSecretsOfRun } from "../../history/quoted-secrets.ts";
-import { readPlan, readPlanText } from "../../history/run-files.ts";
 import { isFileTarget, type Plan, type Target } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
 import { sharedPlan } from "../../plan/secrets.ts";
@@ -13,6 +11,8 @@ import { BUILT_IN } from "../../registry.ts";
 import { readEvidence } from "../../report/run/evidence.ts";
 import { FILES_KEY, SUPPLY_KEY } from "../../run/embedded-files.ts";
 import { redact } from "../../secrets/known.ts";
+import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
+import { readPlan, readPlanText } from "../../stored/run-files.ts";
 
 /**
  * Returns the run's plan without its secrets, and its evidence under an `x-` key, which the plan parser ignores. Its

@@ -3,7 +3,6 @@
 import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
-import { addQuotedSecrets } from "../../history/quoted-secrets.ts";
 import { plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -16,6 +15,7 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { makeFolder } from "../../run/folder.ts";
 import { refuseImpossible, whyImpossible } from "../../run/launch/possible.ts";
+import { addQuotedSecrets } from "../../stored/quoted-secrets.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
 import { type Failure, failureName, failureText, includesFailure } from "../trials/failure.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../trials/runner.ts";

@@ -3,7 +3,6 @@
 import { existsSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { shellLine } from "../../../base/shell-word.ts";
-import { RUN_FILES, readEvents, readVerdict } from "../../history/run-files.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { EnvironmentError } from "../../model/exit.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";
@@ -12,6 +11,7 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import type { Series } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
+import { RUN_FILES, readEvents, readVerdict } from "../../stored/run-files.ts";
 import { coverageOfRun } from "./coverage.ts";
 import { type Failure, failuresOf, failureText, includesFailure } from "./failure.ts";
 import { type TrialRecord, trialOf } from "./trial.ts";

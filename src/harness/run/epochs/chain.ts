@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ArchiveEntry } from "../../checks/epochs/archive.ts";
 import type { Carry } from "../../checks/epochs/step.ts";
-import { archiveFolder, epochFolder, readCarry } from "../../history/epochs/files.ts";
-import { HistoryError } from "../../history/reader.ts";
-import { RunFileError } from "../../history/run-file-error.ts";
 import type { Checked } from "../../model/verdict.ts";
+import { archiveFolder, epochFolder, readCarry } from "../../stored/epochs/files.ts";
+import { HistoryError } from "../../stored/reader.ts";
+import { RunFileError } from "../../stored/run-file-error.ts";
 import { ArchiveFiles } from "../evaluate/archive-files.ts";
 import { checkStoredEpoch, type EpochInput } from "./step.ts";
 

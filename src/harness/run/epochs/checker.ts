@@ -2,16 +2,6 @@
 
 import { mergeEpochs } from "../../checks/epochs/merge.ts";
 import type { Carry, EpochResult } from "../../checks/epochs/step.ts";
-import {
-  appendToEpochResults,
-  archiveFolder,
-  deleteEpoch,
-  epochBytes,
-  writeCarry,
-} from "../../history/epochs/files.ts";
-import { LogTrimmer } from "../../history/epochs/log-trimmer.ts";
-import { EpochRetention } from "../../history/epochs/retention.ts";
-import { readPlan, writeEvents, writeSamples, writeServer } from "../../history/run-files.ts";
 import { SamplesAccumulator } from "../../metrics/samples.ts";
 import type { EpochSpan } from "../../model/epochs.ts";
 import { isSystemError } from "../../model/exit.ts";
@@ -20,6 +10,10 @@ import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Checked, Verdict } from "../../model/verdict.ts";
 import { addSecrets } from "../../secrets/known.ts";
+import { appendToEpochResults, archiveFolder, deleteEpoch, epochBytes, writeCarry } from "../../stored/epochs/files.ts";
+import { LogTrimmer } from "../../stored/epochs/log-trimmer.ts";
+import { EpochRetention } from "../../stored/epochs/retention.ts";
+import { readPlan, writeEvents, writeSamples, writeServer } from "../../stored/run-files.ts";
 import { ArchiveFiles } from "../evaluate/archive-files.ts";
 import { type Measurements, samplesSettingsOf, samplesWith } from "../evaluate/samples.ts";
 import { checkStoredEpoch, type EpochInput, verdictOfEpochs } from "./step.ts";

@@ -2,7 +2,6 @@
 
 import { assert } from "../../../base/assert.ts";
 import type { Clock, Timer } from "../../../env/clock.ts";
-import { appendToEpochResults, completeEpoch } from "../../history/epochs/files.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import { type HealthyPeriod, healthyPeriodOf } from "../../metrics/degradation.ts";
 import type { Span } from "../../metrics/intervals.ts";
@@ -17,6 +16,7 @@ import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
 import { knownSecrets } from "../../secrets/known.ts";
+import { appendToEpochResults, completeEpoch } from "../../stored/epochs/files.ts";
 import { RunError } from "../error.ts";
 import type { Measurements } from "../evaluate/samples.ts";
 import type { Journal } from "../journal.ts";

@@ -1,10 +1,10 @@
 /** Streams a long run's history to disk, one file for each epoch, and frees what it has written. */
 import { HistoryCursor } from "../../history/cursor.ts";
-import { createEpoch } from "../../history/epochs/files.ts";
 import type { Recorder } from "../../history/recorder.ts";
-import { HistoryWriter } from "../../history/writer.ts";
 import type { EpochSpan } from "../../model/epochs.ts";
 import type { HistoryHeader } from "../../model/history.ts";
+import { createEpoch } from "../../stored/epochs/files.ts";
+import { HistoryWriter } from "../../stored/writer.ts";
 
 /** An epoch ends early at this share of any limit of a history, which is 250,000 operations. */
 const EPOCH_SHARE_MAX = 0.01;

@@ -4,15 +4,21 @@ import { join } from "node:path";
 import { mergeEpochs } from "../../checks/epochs/merge.ts";
 import { verdictOf } from "../../checks/run-checks.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
+import { Operations } from "../../history/operations.ts";
+import { WatchEvents } from "../../history/watch-events.ts";
+import type { EpochFacts, StoredEpochResult } from "../../model/epochs.ts";
+import { formatCount, plural } from "../../model/format.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import type { Checked, Verdict } from "../../model/verdict.ts";
+import type { Registry } from "../../registry.ts";
 import {
   epochFolder,
   keptEpochs,
   missingResultError,
   readEpochResults,
   readEpochsHeader,
-} from "../../history/epochs/files.ts";
-import { Operations } from "../../history/operations.ts";
-import { HistoryError } from "../../history/reader.ts";
+} from "../../stored/epochs/files.ts";
+import { HistoryError } from "../../stored/reader.ts";
 import {
   isUnfinished,
   RUN_FILES,
@@ -22,14 +28,8 @@ import {
   writeEvents,
   writeSamples,
   writeVerdict,
-} from "../../history/run-files.ts";
-import { readUnfinished } from "../../history/unfinished.ts";
-import { WatchEvents } from "../../history/watch-events.ts";
-import type { EpochFacts, StoredEpochResult } from "../../model/epochs.ts";
-import { formatCount, plural } from "../../model/format.ts";
-import type { Evidence } from "../../model/outcome.ts";
-import type { Checked, Verdict } from "../../model/verdict.ts";
-import type { Registry } from "../../registry.ts";
+} from "../../stored/run-files.ts";
+import { readUnfinished } from "../../stored/unfinished.ts";
 import { checkSettingsOf } from "../evaluate/check-settings.ts";
 import { starvationOf } from "../evaluate/released-samples.ts";
 import { KILLED, partialSamples, readKilled } from "../evaluate/remains.ts";

@@ -3,9 +3,9 @@ import { appendFileSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { groupBy } from "../../../base/group-by.ts";
 import type { Archive, ArchiveEntry } from "../../checks/epochs/archive.ts";
-import { findConfined } from "../../history/confined-path.ts";
 import { readRecord } from "../../history/records.ts";
-import { RunFileError } from "../../history/run-file-error.ts";
+import { findConfined } from "../../stored/confined-path.ts";
+import { RunFileError } from "../../stored/run-file-error.ts";
 
 export class ArchiveFiles implements Archive {
   readonly #folder: string;

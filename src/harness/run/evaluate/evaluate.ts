@@ -7,9 +7,17 @@ import type { AppRecord } from "../../apps/model/checks.ts";
 import type { LivenessOptions } from "../../checks/liveness/liveness.ts";
 import { runChecks } from "../../checks/run-checks.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
-import { isInEpochs } from "../../history/epochs/files.ts";
-import { HistoryError } from "../../history/reader.ts";
 import type { Recorder } from "../../history/recorder.ts";
+import type { RunEvent } from "../../model/events.ts";
+import type { HistoryHeader } from "../../model/history.ts";
+import { ABOUT_RUN } from "../../model/outcome.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Samples } from "../../model/samples.ts";
+import { isContention } from "../../model/starvation.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import type { Registry } from "../../registry.ts";
+import { isInEpochs } from "../../stored/epochs/files.ts";
+import { HistoryError } from "../../stored/reader.ts";
 import {
   historyOf,
   isUnfinished,
@@ -20,15 +28,7 @@ import {
   readPlan,
   readSamples,
   writeVerdict,
-} from "../../history/run-files.ts";
-import type { RunEvent } from "../../model/events.ts";
-import type { HistoryHeader } from "../../model/history.ts";
-import { ABOUT_RUN } from "../../model/outcome.ts";
-import type { Plan } from "../../model/plan.ts";
-import type { Samples } from "../../model/samples.ts";
-import { isContention } from "../../model/starvation.ts";
-import type { Verdict } from "../../model/verdict.ts";
-import type { Registry } from "../../registry.ts";
+} from "../../stored/run-files.ts";
 import { checkRunInEpochs } from "../epochs/stored.ts";
 import { toWriteError } from "../write-error.ts";
 import { checkSettingsOf } from "./check-settings.ts";

@@ -3,7 +3,12 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { runChecks } from "../../checks/run-checks.ts";
-import { isInEpochs } from "../../history/epochs/files.ts";
+import { LEASES } from "../../load/kinds/leases/kind.ts";
+import { isIdle } from "../../model/plan.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { settingsOf } from "../../plan/workloads.ts";
+import { BUILT_IN, type Registry } from "../../registry.ts";
+import { isInEpochs } from "../../stored/epochs/files.ts";
 import {
   isUnfinished,
   RUN_FILES,
@@ -12,12 +17,7 @@ import {
   writeEvents,
   writeSamples,
   writeVerdict,
-} from "../../history/run-files.ts";
-import { LEASES } from "../../load/kinds/leases/kind.ts";
-import { isIdle } from "../../model/plan.ts";
-import type { Verdict } from "../../model/verdict.ts";
-import { settingsOf } from "../../plan/workloads.ts";
-import { BUILT_IN, type Registry } from "../../registry.ts";
+} from "../../stored/run-files.ts";
 import { checkRunInEpochs } from "../epochs/stored.ts";
 import { sharesStore } from "../observe/load.ts";
 import { readRunTables } from "./read-tables.ts";

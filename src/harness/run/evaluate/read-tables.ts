@@ -2,15 +2,15 @@
 import { getHeapStatistics } from "node:v8";
 import { implementationOf } from "../../cluster/implementation.ts";
 import { Operations, TRUNCATED_REASON } from "../../history/operations.ts";
-import { HistoryError, openHistory } from "../../history/reader.ts";
 import { bytesOf, type ObjectRecord, recordLists } from "../../history/record-lists.ts";
-import { historyOf } from "../../history/run-files.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import { WatchEvents } from "../../history/watch-events.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { WatchEventRecord } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
+import { HistoryError, openHistory } from "../../stored/reader.ts";
+import { historyOf } from "../../stored/run-files.ts";
 
 const TOO_LONG =
   "too many records for Node's heap; run `faultline check` with NODE_OPTIONS=--max-old-space-size=16384 (16 GB)";

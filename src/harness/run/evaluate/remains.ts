@@ -1,10 +1,10 @@
 /** Reads what a killed run left besides its history, and derives its metrics. */
 import type { RunHistory } from "../../history/run-history.ts";
-import { readUnfinished, type UnfinishedRun } from "../../history/unfinished.ts";
 import { isRunning } from "../../host/pid.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
+import { readUnfinished, type UnfinishedRun } from "../../stored/unfinished.ts";
 import { RunError } from "../error.ts";
 
 /** Why such a run cannot pass. */

@@ -3,11 +3,11 @@
 import { join } from "node:path";
 import { whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
 import { proxyProgram } from "../../faults/network/proxy-program.ts";
-import { RUN_FILES } from "../../history/run-files.ts";
 import { inspectEnvironment, storageEnvironment } from "../../host/environment.ts";
 import { sweep } from "../../host/sweep.ts";
 import { isFileTarget } from "../../model/plan.ts";
 import { launchCluster } from "../../runtimes/process/launch.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 import { findRoles } from "../../targets/file/programs.ts";
 import { describeFound, findProgram, findServers } from "../../targets/resolve.ts";
 import { RunError } from "../error.ts";

@@ -2,9 +2,9 @@
 import { join } from "node:path";
 import { HistoryCursor } from "../../history/cursor.ts";
 import type { Recorder } from "../../history/recorder.ts";
-import { RUN_FILES } from "../../history/run-files.ts";
-import { HistoryWriter } from "../../history/writer.ts";
 import type { HistoryHeader } from "../../model/history.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
+import { HistoryWriter } from "../../stored/writer.ts";
 
 /**
  * Interval between writes of completed records. A killed run loses at most this much, plus the operations in flight.

@@ -3,10 +3,10 @@ import { setMaxListeners } from "node:events";
 import type { Clock, Timer } from "../../../env/clock.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { HttpResponse } from "../../cluster/member-http.ts";
-import { type MemberProfile, PROFILE_FORMATS, type ProfileFormat } from "../../history/profiles/files.ts";
 import { profileFolders } from "../../metrics/profiles.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Phase } from "../../model/plan.ts";
+import { type MemberProfile, PROFILE_FORMATS, type ProfileFormat } from "../../stored/profiles/files.ts";
 import { RunError } from "../error.ts";
 
 /** Go takes whole seconds, and needs up to 0.2 s between two profiles. */

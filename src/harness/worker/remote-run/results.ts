@@ -5,7 +5,6 @@
 import { readdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { RUN_FILES, readSamples, readServer, readVerdict } from "../../history/run-files.ts";
 import { EXIT } from "../../model/exit.ts";
 import { readLeaseEvidence } from "../../report/run/lease-evidence.ts";
 import { RunError } from "../../run/error.ts";
@@ -19,6 +18,7 @@ import { fetchCommand } from "../../runtimes/kubernetes/namespace/sweep.ts";
 import { fetchFolder } from "../../runtimes/kubernetes/pods/files.ts";
 import { followLog } from "../../runtimes/kubernetes/pods/log.ts";
 import { whyLost } from "../../runtimes/kubernetes/pods/status.ts";
+import { RUN_FILES, readSamples, readServer, readVerdict } from "../../stored/run-files.ts";
 import { deliver } from "../kubernetes.ts";
 import { type Message, messageFile, parseRecordLine, WORK_FOLDER, type WorkerRecord } from "../protocol.ts";
 import { type Finished, POD_REPORTS, RESULTS_KEPT_HOURS } from "./plan-task.ts";

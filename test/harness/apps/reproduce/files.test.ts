@@ -13,10 +13,10 @@ import {
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { parse } from "yaml";
-import { writePlan } from "../../../../src/harness/history/run-files.ts";
 import { PlanError } from "../../../../src/harness/plan/error.ts";
 import { packRun } from "../../../../src/harness/reproduce/pack/pack.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
+import { writePlan } from "../../../../src/harness/stored/run-files.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 
 const PLAN = `

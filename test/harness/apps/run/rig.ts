@@ -2,12 +2,12 @@
 import { AppRecorder } from "../../../../src/harness/apps/history/recorder.ts";
 import { type App, instanceNames } from "../../../../src/harness/apps/model/app.ts";
 import type { AppContext } from "../../../../src/harness/apps/run/context.ts";
-import { APP_RECORD } from "../../../../src/harness/history/formats/events.ts";
 import type { Span } from "../../../../src/harness/metrics/intervals.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { APP_RECORD } from "../../../../src/harness/stored/formats/events.ts";
 import { LogicalTime } from "../../../client/logical-network.ts";
 import { checkOne } from "../../checks/check-one.ts";
 

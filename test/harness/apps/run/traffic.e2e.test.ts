@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { gunzipSync } from "node:zlib";
-import { readVerdict } from "../../../../src/harness/history/run-files.ts";
+import { readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { Workspace } from "../../../support/faultline.ts";
 
 const APP = fileURLToPath(new URL("../runtimes/app.js", import.meta.url));

@@ -3,9 +3,9 @@ import { deepEqual, equal } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { APP_RECORD } from "../../../../src/harness/history/formats/events.ts";
-import { readAppRecords, readEvents, readPlan, readVerdict } from "../../../../src/harness/history/run-files.ts";
 import type { Verdict } from "../../../../src/harness/model/verdict.ts";
+import { APP_RECORD } from "../../../../src/harness/stored/formats/events.ts";
+import { readAppRecords, readEvents, readPlan, readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { checkSome } from "../../checks/check-one.ts";
 
 const RELEASED = "test/harness/apps/stored/4da1c54c";

@@ -1,8 +1,8 @@
 /** The histories on which checking in epochs is compared with checking whole. */
 import { Prng } from "../../../../src/base/prng.ts";
 import type { Margins } from "../../../../src/harness/checks/epochs/window.ts";
-import { historyOf, readEvents } from "../../../../src/harness/history/run-files.ts";
 import { readTables } from "../../../../src/harness/run/evaluate/read-tables.ts";
+import { historyOf, readEvents } from "../../../../src/harness/stored/run-files.ts";
 import { FAMILIES, type Family } from "../proof/cases.ts";
 import { recordsOf } from "../proof/compare.ts";
 import { mutateField } from "../proof/corrupt.ts";

@@ -15,7 +15,7 @@ import type {
   ImportedOperation,
   RegisterAction,
   VersionedAction,
-} from "../../../../src/harness/history/import/imported.ts";
+} from "../../../../src/harness/stored/import/imported.ts";
 import { linearizableByTryingAll } from "../brute.ts";
 
 const BUDGET = { steps: 1e6, expired: () => false };

@@ -1,9 +1,9 @@
 /** Builds an observed phase whose costs are known. */
 import { parseScrape } from "../../../../src/harness/cluster/scrape.ts";
-import { PROFILE_FORMATS, type ProfileFormat } from "../../../../src/harness/history/profiles/files.ts";
 import type { ObservedPhase } from "../../../../src/harness/metrics/difference/server.ts";
 import { ServerTrack } from "../../../../src/harness/run/observe/server-track.ts";
-import { v8Profile } from "../../history/profiles/v8-sample.ts";
+import { PROFILE_FORMATS, type ProfileFormat } from "../../../../src/harness/stored/profiles/files.ts";
+import { v8Profile } from "../../stored/profiles/v8-sample.ts";
 
 /**
  * Ten seconds of one member. Each request costs it `cpuMicros`, half a sync of 2 ms and 300 bytes to its peers. One

@@ -4,9 +4,9 @@ import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, w
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
-import { appendSuiteRun, SUITE_HISTORY_FILE } from "../../../../src/harness/history/suite-history.ts";
 import type { SuiteEntry, SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
+import { appendSuiteRun, SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
 import { HOSTILE } from "../example.ts";
 import { plotsOf, textOf } from "../pages.ts";
 import { onlyOwnScripts } from "../scripts-of-page.ts";

@@ -5,7 +5,10 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { writeProfiles } from "../../../../src/harness/history/profiles/files.ts";
+import { profileFolders } from "../../../../src/harness/metrics/profiles.ts";
+import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
+import { writePair } from "../../../../src/harness/report/pair/write.ts";
+import { writeProfiles } from "../../../../src/harness/stored/profiles/files.ts";
 import {
   readEvents,
   readPlan,
@@ -15,10 +18,7 @@ import {
   writePlan,
   writeSamples,
   writeVerdict,
-} from "../../../../src/harness/history/run-files.ts";
-import { profileFolders } from "../../../../src/harness/metrics/profiles.ts";
-import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
-import { writePair } from "../../../../src/harness/report/pair/write.ts";
+} from "../../../../src/harness/stored/run-files.ts";
 import { observedPhase } from "../../metrics/difference/observed.ts";
 import { exampleRun, HOSTILE } from "../example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../in-browser.ts";

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readServer } from "../../../../src/harness/history/run-files.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
 import type { MetricsSample, RaftState, ServerSamples } from "../../../../src/harness/model/server.ts";
@@ -11,8 +10,9 @@ import { serverPlots } from "../../../../src/harness/report/run/server/plots.ts"
 import { profilesSection, readPhaseProfiles } from "../../../../src/harness/report/run/server/profiles.ts";
 import { serverSection } from "../../../../src/harness/report/run/server/section.ts";
 import { timelinePlot } from "../../../../src/harness/report/run/timeline.ts";
+import { readServer } from "../../../../src/harness/stored/run-files.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
-import { v8Profile } from "../../history/profiles/v8-sample.ts";
+import { v8Profile } from "../../stored/profiles/v8-sample.ts";
 import { HOSTILE } from "../example.ts";
 
 const S = 1e9;
@@ -77,7 +77,7 @@ test("top functions are listed per member with links to the files, and a damaged
   mkdirSync(phase, { recursive: true });
   writeFileSync(join(phase, "a%2Fb.cpuprofile"), v8Profile(["main <b>", "main <b>", "main", "(idle)"]));
   writeFileSync(join(phase, "n2.cpuprofile"), v8Profile(["main"]));
-  writeFileSync(join(phase, "n3.pprof"), readFileSync("test/harness/history/profiles/etcd-3.4.pprof").subarray(0, 99));
+  writeFileSync(join(phase, "n3.pprof"), readFileSync("test/harness/stored/profiles/etcd-3.4.pprof").subarray(0, 99));
   const members = ["a/b", "n2", "n3", "n4"].map((member) => ({ member, process: [], metrics: [] }));
   const section = profilesSection(readPhaseProfiles(folder, PHASES, { members }))?.markup;
   assert.deepEqual(cellsOf(section), [

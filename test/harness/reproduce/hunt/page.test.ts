@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { huntResult } from "../../../../src/commands/hunt.ts";
-import { newestHuntPage, readHuntSummary } from "../../../../src/harness/history/hunt-files.ts";
 import type { StopSignal } from "../../../../src/harness/model/events.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
@@ -20,6 +19,7 @@ import { CARDS_MAX } from "../../../../src/harness/reproduce/hunt/page/findings.
 import { HuntPage } from "../../../../src/harness/reproduce/hunt/page/page.ts";
 import type { Failure } from "../../../../src/harness/reproduce/trials/failure.ts";
 import { addSecretsOfPlan } from "../../../../src/harness/secrets/known.ts";
+import { newestHuntPage, readHuntSummary } from "../../../../src/harness/stored/hunt-files.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-hunt-page-"));
 after(() => rmSync(root, { recursive: true, force: true }));

@@ -1,7 +1,6 @@
 /** What a hunt counts as exercised, on the records of the example run. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readEvents, readPlan, readSamples, readVerdict } from "../../../../src/harness/history/run-files.ts";
 import { BUILT_IN, type Registry } from "../../../../src/harness/registry.ts";
 import {
   type Coverage,
@@ -9,6 +8,7 @@ import {
   mergeCoverage,
   unreachedIn,
 } from "../../../../src/harness/reproduce/trials/coverage.ts";
+import { readEvents, readPlan, readSamples, readVerdict } from "../../../../src/harness/stored/run-files.ts";
 
 const EXAMPLE = "reports/example";
 const RUN = {

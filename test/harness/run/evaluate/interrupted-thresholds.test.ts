@@ -5,9 +5,9 @@ import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { readEvents, readPlan, writeEvents, writePlan } from "../../../../src/harness/history/run-files.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { checkRunFolder } from "../../../../src/harness/run/evaluate/evaluate.ts";
+import { readEvents, readPlan, writeEvents, writePlan } from "../../../../src/harness/stored/run-files.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
 after(() => rmSync(folder, { recursive: true }));

@@ -4,6 +4,13 @@ import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileS
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { constants, gunzipSync, gzipSync } from "node:zlib";
+import { thisProcess } from "../../../../src/harness/host/owner.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { readEvidence } from "../../../../src/harness/report/run/evidence.ts";
+import { writeReport } from "../../../../src/harness/report/run/write.ts";
+import { checkHistory, checkRunFolder } from "../../../../src/harness/run/evaluate/evaluate.ts";
+import { concludeIfKilled } from "../../../../src/harness/run/evaluate/killed-run.ts";
+import { readTables } from "../../../../src/harness/run/evaluate/read-tables.ts";
 import {
   historyOf,
   jsonLines,
@@ -12,15 +19,8 @@ import {
   readVerdict,
   writeAccount,
   writeSamples,
-} from "../../../../src/harness/history/run-files.ts";
-import { markFinished, markUnfinished, readUnfinished } from "../../../../src/harness/history/unfinished.ts";
-import { thisProcess } from "../../../../src/harness/host/owner.ts";
-import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { readEvidence } from "../../../../src/harness/report/run/evidence.ts";
-import { writeReport } from "../../../../src/harness/report/run/write.ts";
-import { checkHistory, checkRunFolder } from "../../../../src/harness/run/evaluate/evaluate.ts";
-import { concludeIfKilled } from "../../../../src/harness/run/evaluate/killed-run.ts";
-import { readTables } from "../../../../src/harness/run/evaluate/read-tables.ts";
+} from "../../../../src/harness/stored/run-files.ts";
+import { markFinished, markUnfinished, readUnfinished } from "../../../../src/harness/stored/unfinished.ts";
 import { leaseRecord } from "../../checks/simulated-leases.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 

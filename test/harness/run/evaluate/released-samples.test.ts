@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { readPlan, writePlan } from "../../../../src/harness/history/run-files.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { checkRunFolder } from "../../../../src/harness/run/evaluate/evaluate.ts";
+import { readPlan, writePlan } from "../../../../src/harness/stored/run-files.ts";
 
 const RELEASED = fileURLToPath(new URL("../../../../../test/harness/run/released-run", import.meta.url));
 

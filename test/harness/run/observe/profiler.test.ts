@@ -6,7 +6,7 @@ import type { HttpResponse } from "../../../../src/harness/cluster/member-http.t
 import type { Phase } from "../../../../src/harness/model/plan.ts";
 import { Profiler, requireProfiledPhase } from "../../../../src/harness/run/observe/profiler.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
-import { v8Profile } from "../../history/profiles/v8-sample.ts";
+import { v8Profile } from "../../stored/profiles/v8-sample.ts";
 
 const PHASES = [
   { name: "warm-up", durationMs: 2000, measured: false },

@@ -11,12 +11,12 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
-import { RUN_FILES } from "../../../../src/harness/history/run-files.ts";
 import type { Metadata, Pod } from "../../../../src/harness/runtimes/kubernetes/api/objects.ts";
 import { CHANNEL, type WebSocket } from "../../../../src/harness/runtimes/kubernetes/api/websocket.ts";
 import type { PodManifest } from "../../../../src/harness/runtimes/kubernetes/pods/admission.ts";
 import { packFiles } from "../../../../src/harness/runtimes/kubernetes/pods/archive.ts";
 import { buildOf } from "../../../../src/harness/runtimes/kubernetes/pods/same-build.ts";
+import { RUN_FILES } from "../../../../src/harness/stored/run-files.ts";
 import { recordLine } from "../../../../src/harness/worker/protocol.ts";
 import type { Owner } from "../../../support/owner.ts";
 

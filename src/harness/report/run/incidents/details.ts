@@ -2,13 +2,13 @@
 
 import type { AppRecord } from "../../../apps/model/checks.ts";
 import { stepOf } from "../../../checks/steps.ts";
-import { isInEpochs } from "../../../history/epochs/files.ts";
-import { HistoryError } from "../../../history/reader.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { isSystemError } from "../../../model/exit.ts";
 import { FINAL_PHASE, type OperationRecord } from "../../../model/history.ts";
 import type { Samples } from "../../../model/samples.ts";
 import type { Counterexample, CounterexampleStep, Finding, Verdict } from "../../../model/verdict.ts";
+import { isInEpochs } from "../../../stored/epochs/files.ts";
+import { HistoryError } from "../../../stored/reader.ts";
 import type { DrawnStep } from "../step-records.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
 import { type LogExcerpt, outputExcerpt, readExcerpts } from "./logs.ts";

@@ -1,7 +1,8 @@
 /** Mentions findings and incidents in running text. */
-import { RUN_FILES } from "../../../history/run-files.ts";
+
 import { clip } from "../../../model/format.ts";
 import type { Finding } from "../../../model/verdict.ts";
+import { RUN_FILES } from "../../../stored/run-files.ts";
 import { type Html, html } from "../../document/html.ts";
 import type { Incident } from "./incidents.ts";
 

@@ -2,7 +2,7 @@
 
 import { groupBy } from "../../../../base/group-by.ts";
 import type { AppRecord } from "../../../apps/model/checks.ts";
-import { logOf } from "../../../history/run-files.ts";
+import { logOf } from "../../../stored/run-files.ts";
 import { shapeOf } from "../../document/text-shape.ts";
 import { type LogLine, readableLine, timedLines } from "../member-log.ts";
 import { Nearest } from "./nearest.ts";

@@ -1,12 +1,12 @@
 /** The report's section on violations and crashes: each with its counterexample, the logs and the next commands. */
 import { join } from "node:path";
 import { shellLine, shellWords } from "../../../../base/shell-word.ts";
-import { RUN_FILES } from "../../../history/run-files.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { clip, formatCount, formatTimestamp, plural } from "../../../model/format.ts";
 import { isExternal, type Plan } from "../../../model/plan.ts";
 import type { Samples } from "../../../model/samples.ts";
 import type { Finding } from "../../../model/verdict.ts";
+import { RUN_FILES } from "../../../stored/run-files.ts";
 import type { Section } from "../../document/frame.ts";
 import { type Html, html } from "../../document/html.ts";
 import { wallClockText } from "../../plot/scale.ts";

@@ -1,7 +1,7 @@
 /** Reads the operations of a finding, and those around them, from the history. Memory does not grow with its size. */
 
-import { openRunHistory } from "../../../history/open-run.ts";
 import type { OperationRecord } from "../../../model/history.ts";
+import { openRunHistory } from "../../../stored/open-run.ts";
 import { type DrawnRecord, type DrawnStep, isDrawnRecord, touches } from "../step-records.ts";
 import { Nearest } from "./nearest.ts";
 

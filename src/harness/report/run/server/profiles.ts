@@ -1,17 +1,17 @@
 /** The run report's section on CPU profiles: the top functions of each profiled phase. */
 
-import {
-  type MemberProfile,
-  profilePath,
-  readProfiles,
-  type UnreadableProfile,
-} from "../../../history/profiles/files.ts";
-import type { Frame } from "../../../history/profiles/profile.ts";
 import { functionOf } from "../../../metrics/difference/functions.ts";
 import { profileFolders, topFunctions } from "../../../metrics/profiles.ts";
 import { formatCount, formatDuration } from "../../../model/format.ts";
 import type { Phase } from "../../../model/plan.ts";
 import type { MemberSamples } from "../../../model/server.ts";
+import {
+  type MemberProfile,
+  profilePath,
+  readProfiles,
+  type UnreadableProfile,
+} from "../../../stored/profiles/files.ts";
+import type { Frame } from "../../../stored/profiles/profile.ts";
 import { type Html, hrefOf, html } from "../../document/html.ts";
 import { dataTable } from "../../document/table.ts";
 

@@ -2,7 +2,6 @@
 
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
-import { RUN_FILES } from "../../../history/run-files.ts";
 import { clip, formatCount, formatDuration, formatShare, plural } from "../../../model/format.ts";
 import { evidenceOf, type Outcome } from "../../../model/outcome.ts";
 import { planText } from "../../../plan/plan.ts";
@@ -13,6 +12,7 @@ import { dataTable, folded } from "../../../report/document/table.ts";
 import { counterexampleFigure } from "../../../report/run/incidents/counterexample.ts";
 import { proofOfCounterexample } from "../../../report/run/incidents/details.ts";
 import { redact } from "../../../secrets/known.ts";
+import { RUN_FILES } from "../../../stored/run-files.ts";
 import { type BugMatch, matchText } from "../../diagnosis/diagnosis.ts";
 import { rateText, type ShrunkPlan } from "../../shrink/shrink.ts";
 import { failureText } from "../../trials/failure.ts";

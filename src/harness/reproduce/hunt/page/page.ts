@@ -1,12 +1,12 @@
 /** Writes the page and the summary of a hunt, also while it runs, so that a hunt that is killed leaves them too. */
 import { join } from "node:path";
-import { HUNT_FILES, type HuntSummary } from "../../../history/hunt-files.ts";
 import { formatDuration, plural } from "../../../model/format.ts";
 import { type Evidence, headlineOf, withEvidence } from "../../../model/outcome.ts";
 import type { ResultDocument } from "../../../report/document/result.ts";
 import { INCIDENT_STYLE } from "../../../report/run/incidents/style.ts";
 import { makeRunFolder } from "../../../run/folder.ts";
 import { saveResult } from "../../../run/series/save-result.ts";
+import { HUNT_FILES, type HuntSummary } from "../../../stored/hunt-files.ts";
 import { unreachedIn } from "../../trials/coverage.ts";
 import { isUnknown } from "../groups.ts";
 import type { TargetHuntResult } from "../hunt-target.ts";

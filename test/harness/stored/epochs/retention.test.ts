@@ -1,7 +1,7 @@
 /** Which epochs a long run deletes to stay within its disk budget. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EpochRetention } from "../../../../src/harness/history/epochs/retention.ts";
+import { EpochRetention } from "../../../../src/harness/stored/epochs/retention.ts";
 
 /** The epochs that remain of 20, of one byte and 10 ns each. `findings` maps an epoch to the time of its finding. */
 function kept(budget: number, findings: Readonly<Record<number, number>> = {}): number[] {

@@ -4,8 +4,8 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, truncateSync } from 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { appendSuiteRun, readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/history/suite-history.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
+import { appendSuiteRun, readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
 
 function suiteRunOf(id: string): SuiteRun {
   return {

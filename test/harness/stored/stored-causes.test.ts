@@ -5,8 +5,6 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { readEvents, readSamples, readVerdict } from "../../../src/harness/history/run-files.ts";
-import { readSuiteHistory } from "../../../src/harness/history/suite-history.ts";
 import { evidenceOf } from "../../../src/harness/model/outcome.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
@@ -15,10 +13,12 @@ import { EMPTY_PLAN } from "../../../src/harness/reproduce/hunt/ground.ts";
 import { type ShrinkRequest, shrinkRun } from "../../../src/harness/reproduce/shrink/shrink-run.ts";
 import { failureName } from "../../../src/harness/reproduce/trials/failure.ts";
 import { recordedFailures, type TrialRunner } from "../../../src/harness/reproduce/trials/runner.ts";
+import { readEvents, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { JOURNAL_FILE, readJournals } from "../../../src/harness/suite/journal.ts";
 
 /** The verdict of release e8000bac on the recorded history of etcd issue 15247. */
-const VIOLATION = "test/harness/history/released-violation";
+const VIOLATION = "test/harness/stored/released-violation";
 /** A run that passed, from before verdicts had an outcome. */
 const PASSED = "test/harness/report/released-run";
 

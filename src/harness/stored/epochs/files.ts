@@ -16,6 +16,7 @@ import { gzipSync } from "node:zlib";
 import { z } from "zod";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { readBytes } from "../../../env/node/text-files.ts";
+import { readHeader } from "../../history/records.ts";
 import type { AccountEntry } from "../../model/account.ts";
 import type { EpochFacts, StoredEpochResult } from "../../model/epochs.ts";
 import type { HistoryHeader } from "../../model/history.ts";
@@ -24,7 +25,6 @@ import { parseStored } from "../formats/format.ts";
 import { ACCOUNT_ENTRY, EPOCH_FACTS } from "../formats/samples.ts";
 import { EPOCH_RESULT } from "../formats/verdict.ts";
 import { HistoryError, linesOf, parseLine } from "../reader.ts";
-import { readHeader } from "../records.ts";
 import { isUnfinished, jsonLines, RUN_FILES, readJson, readLines, writeAccount } from "../run-files.ts";
 
 const FACTS_FILE = "epoch.json";

@@ -4,14 +4,14 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { runChecks } from "../../../src/harness/checks/run-checks.ts";
-import { EVENT } from "../../../src/harness/history/formats/events.ts";
-import { historyOf, readEvents, readPlan } from "../../../src/harness/history/run-files.ts";
 import { CANCELLED_REASON } from "../../../src/harness/model/history.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
+import { EVENT } from "../../../src/harness/stored/formats/events.ts";
+import { historyOf, readEvents, readPlan } from "../../../src/harness/stored/run-files.ts";
 
-const FOLDER = "test/harness/history/changed-members";
+const FOLDER = "test/harness/stored/changed-members";
 
 test("the stored plan can be repeated with its cancellations, steps and trigger", () => {
   const { clients, faults } = parsePlan(planText(readPlan(FOLDER), BUILT_IN), "stored", () => 1, BUILT_IN);

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { EVENT } from "../../../src/harness/history/formats/events.ts";
-import { SAMPLES } from "../../../src/harness/history/formats/samples.ts";
-import { VERDICT } from "../../../src/harness/history/formats/verdict.ts";
 import { readHeader, readRecord } from "../../../src/harness/history/records.ts";
+import { EVENT } from "../../../src/harness/stored/formats/events.ts";
+import { SAMPLES } from "../../../src/harness/stored/formats/samples.ts";
+import { VERDICT } from "../../../src/harness/stored/formats/verdict.ts";
 
 const released = (name: string) => JSON.parse(readFileSync(`test/harness/report/released-run/${name}`, "utf8"));
 

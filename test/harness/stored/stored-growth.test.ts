@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { readSamples, readServer } from "../../../src/harness/history/run-files.ts";
+import { readSamples, readServer } from "../../../src/harness/stored/run-files.ts";
 
-const FOLDER = "test/harness/history/stored-growth";
+const FOLDER = "test/harness/stored/stored-growth";
 const stored = (file: string) => JSON.parse(readFileSync(`${FOLDER}/${file}`, "utf8"));
 
 test("stored slopes, and the readings behind them, open whole", () => {

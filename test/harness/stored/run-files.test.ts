@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { jsonLines, readEvents, readPlan, readSamples } from "../../../src/harness/history/run-files.ts";
+import { jsonLines, readEvents, readPlan, readSamples } from "../../../src/harness/stored/run-files.ts";
 
 const RELEASED = "test/harness/report/released-run";
 

@@ -2,9 +2,9 @@
 
 import { TextError, TextReader } from "../../base/text.ts";
 import { displayName, readBytes } from "../../env/node/text-files.ts";
+import { RecordError } from "../history/fields.ts";
+import { readHeader, readRecord } from "../history/records.ts";
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
-import { RecordError } from "./fields.ts";
-import { readHeader, readRecord } from "./records.ts";
 import { RunFileError } from "./run-file-error.ts";
 
 /** Maximum line length, which bounds memory on a file that is not a history. */

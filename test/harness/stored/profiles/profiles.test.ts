@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { PprofProfile } from "../../../../src/harness/history/profiles/pprof.ts";
-import type { MergedProfile } from "../../../../src/harness/history/profiles/profile.ts";
-import { V8_SAMPLES_MAX, V8Profile } from "../../../../src/harness/history/profiles/v8.ts";
 import { topFunctions } from "../../../../src/harness/metrics/profiles.ts";
+import { PprofProfile } from "../../../../src/harness/stored/profiles/pprof.ts";
+import type { MergedProfile } from "../../../../src/harness/stored/profiles/profile.ts";
+import { V8_SAMPLES_MAX, V8Profile } from "../../../../src/harness/stored/profiles/v8.ts";
 import { v8Profile } from "./v8-sample.ts";
 
 /** Written by a run with `--profile` on etcd 3.4.23. Never regenerated. */
-const GO_PROFILE = readFileSync("test/harness/history/profiles/etcd-3.4.pprof");
+const GO_PROFILE = readFileSync("test/harness/stored/profiles/etcd-3.4.pprof");
 
 /** Merges the parts, and reads the result back as a report would. */
 function stored(create: () => MergedProfile, ...parts: readonly Uint8Array[]): MergedProfile {

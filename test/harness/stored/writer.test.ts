@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { HistoryError, openHistory } from "../../../src/harness/history/reader.ts";
-import { HistoryWriter } from "../../../src/harness/history/writer.ts";
 import type { HistoryHeader } from "../../../src/harness/model/history.ts";
+import { HistoryError, openHistory } from "../../../src/harness/stored/reader.ts";
+import { HistoryWriter } from "../../../src/harness/stored/writer.ts";
 import { HistoryBuilder } from "../checks/builder.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-writer-"));

@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { checkImported } from "../../../../src/harness/checks/imported/check.ts";
-import { importFile } from "../../../../src/harness/history/import/formats.ts";
+import { importFile } from "../../../../src/harness/stored/import/formats.ts";
 import { check, PlanError } from "../../../../src/index.ts";
 import { checkContent, edn, exitCodeOf, folder, jsonObjects, log, refusal, relative, write } from "./files.ts";
 

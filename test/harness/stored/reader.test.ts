@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { HistoryError, openHistory } from "../../../src/harness/history/reader.ts";
 import type { HistoryRecord } from "../../../src/harness/model/history.ts";
+import { HistoryError, openHistory } from "../../../src/harness/stored/reader.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "history-"));
 after(() => rmSync(directory, { recursive: true }));

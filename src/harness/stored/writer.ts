@@ -2,9 +2,9 @@
 import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip, type Gzip, gzipSync } from "node:zlib";
+import type { HistoryCursor } from "../history/cursor.ts";
+import { Lines } from "../history/lines.ts";
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
-import type { HistoryCursor } from "./cursor.ts";
-import { Lines } from "./lines.ts";
 
 /** Batch size for the compressor: about 400 operations, which take under half a millisecond to serialize. */
 const BATCH_BYTES = 128 * 1024;

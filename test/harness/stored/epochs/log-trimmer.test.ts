@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { closeSync, mkdirSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { LogTrimmer } from "../../../../src/harness/history/epochs/log-trimmer.ts";
+import { LogTrimmer } from "../../../../src/harness/stored/epochs/log-trimmer.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 
 /** Its lines are numbered, and take 100 bytes each. */
