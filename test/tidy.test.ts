@@ -56,6 +56,7 @@ const MODULES = [
   "src/etcdctl/entry.ts",
   "src/toxiproxy",
   "src/harness/model",
+  "src/harness/policy",
   "src/harness/secrets",
   "src/harness/stats",
   "src/harness/host",
@@ -106,6 +107,7 @@ const HOSTING: readonly Module[] = [
   "src/proto",
   "src/client",
   "src/harness/model",
+  "src/harness/policy",
 ];
 /** A run in this process, and its parts. */
 const LOCAL_RUN: readonly Module[] = [
@@ -120,6 +122,7 @@ const LOCAL_RUN: readonly Module[] = [
   "src/env/node",
   "src/client",
   "src/harness/model",
+  "src/harness/policy",
   "src/harness/plan",
   "src/harness/cluster",
   "src/harness/faults",
@@ -302,6 +305,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   "src/toxiproxy": ["src/base", "src/env", "src/env/node"],
   "src/harness/model": [],
+  "src/harness/policy": ["src/harness/model"],
   "src/harness/secrets": ["src/base", "src/harness/model"],
   "src/harness/stats": ["src/base", "src/harness/model"],
   "src/harness/host": ["src/base", "src/env", "src/env/node", "src/harness/model"],
@@ -310,6 +314,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/host",
     "src/base",
     "src/harness/model",
+    "src/harness/policy",
     "src/harness/metrics",
   ],
   "src/harness/starter": ["src/base", "src/env/node", "src/harness/model", "src/harness/plan", "src/harness/cluster"],
@@ -342,11 +347,19 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/host",
   ],
   "src/harness/history": ["src/harness/secrets", "src/base", "src/harness/model"],
-  "src/harness/stored": ["src/harness/secrets", "src/base", "src/env/node", "src/harness/model", "src/harness/history"],
+  "src/harness/stored": [
+    "src/harness/secrets",
+    "src/base",
+    "src/env/node",
+    "src/harness/model",
+    "src/harness/policy",
+    "src/harness/history",
+  ],
   "src/harness/checks": [
     "src/base",
     "src/proto",
     "src/harness/model",
+    "src/harness/policy",
     "src/harness/history",
     "src/harness/plan",
     "src/harness/metrics",
@@ -395,6 +408,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/env/node",
     "src/client",
     "src/harness/model",
+    "src/harness/policy",
     "src/harness/plan",
     "src/harness/cluster",
     "src/harness/targets",
@@ -589,7 +603,7 @@ const EXTERNAL_IMPORTS: readonly { readonly modules: RegExp; readonly allowed: R
   { modules: /^src\/etcd\/backup\/sum\.ts$|^src\/etcd\/cluster$/, allowed: /^node:crypto$/ },
   { modules: /^src\/etcd\/api$/, allowed: /^(prom-client|node:crypto)$/ },
   { modules: /^src\/etcd\/config$/, allowed: /^yaml$/ },
-  { modules: /^src\/harness\/(checks|metrics|model)$|^src\/(sim|mutants)$/, allowed: /^$/ },
+  { modules: /^src\/harness\/(checks|metrics|model|policy)$|^src\/(sim|mutants)$/, allowed: /^$/ },
 ];
 
 test("pure modules import only their allowed npm packages and Node built-ins", () => {

@@ -8,10 +8,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import type { FaultKind } from "../../src/harness/faults/fault.ts";
 import { NEMESIS } from "../../src/harness/faults/kinds/nemesis.ts";
 import { DOUBTS } from "../../src/harness/model/doubts.ts";
-import { ETCD_DEVIATIONS } from "../../src/harness/model/known-issues.ts";
 import { MEASURES, type Measure } from "../../src/harness/model/measures.ts";
-import { WAIVERS, type Waiver } from "../../src/harness/model/waivers.ts";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
+import { ETCD_DEVIATIONS } from "../../src/harness/policy/known-issues.ts";
+import { WAIVERS, type Waiver } from "../../src/harness/policy/waivers.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { markdownTable } from "./markdown.ts";
 

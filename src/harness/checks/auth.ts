@@ -1,10 +1,10 @@
 /** Checks that authorized users are never rejected and that unauthenticated clients always are. */
 
 import { Operations } from "../history/operations.ts";
-import { exemptMembers } from "../model/exempt.ts";
 import { plural } from "../model/format.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { isIdle } from "../model/plan.ts";
+import { exemptMembers } from "../policy/exempt.ts";
 import { WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";

@@ -2,12 +2,12 @@
 
 import { WatchEvents } from "../history/watch-events.ts";
 import type { RunEvent } from "../model/events.ts";
-import { exemptMembers } from "../model/exempt.ts";
 import { plural } from "../model/format.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { finalMembers } from "../model/membership.ts";
 import type { Finding } from "../model/verdict.ts";
 import { lacksWrites } from "../plan/checks.ts";
+import { exemptMembers } from "../policy/exempt.ts";
 import { type Epoch, WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings, NO_QUORUM } from "./findings.ts";
 import { simpleCalls } from "./index/calls.ts";

@@ -1,12 +1,12 @@
 /** Checks that all members hold the same data, by comparing their HashKV results. */
 
 import { Operations } from "../history/operations.ts";
-import { exemptMembers } from "../model/exempt.ts";
 import { formatCount, plural } from "../model/format.ts";
 import { compactionOf, HASH_AUDIT_ENTRY, type HashAudit, hashesDiverge, readHashes } from "../model/hashes.ts";
 import { finalMembers } from "../model/membership.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { lacksWrites } from "../plan/checks.ts";
+import { exemptMembers } from "../policy/exempt.ts";
 import { WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings, NO_QUORUM } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";

@@ -2,11 +2,11 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
-import type { AnomalyClass } from "../model/anomaly-classes.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatTimestamp } from "../model/format.ts";
 import type { IdentityRecord } from "../model/history.ts";
 import type { Finding } from "../model/verdict.ts";
+import type { AnomalyClass } from "../policy/anomaly-classes.ts";
 import { anomaly } from "./record-finding.ts";
 
 const FIELDS = { clusterId: "cluster id", memberId: "member id", term: "term" } as const;

@@ -2,13 +2,13 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
-import type { AnomalyClass } from "../model/anomaly-classes.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatTimestamp, plural } from "../model/format.ts";
 import { type LeaseRecord, type LockRecord, NOT_CONNECTED_REASON, type QueueHead } from "../model/history.ts";
 import type { Implementation } from "../model/store-traits.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
+import type { AnomalyClass } from "../policy/anomaly-classes.ts";
 import { type Epoch, settlesIn, WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";

@@ -1,8 +1,8 @@
 /** Builds the findings, with counterexamples, that rest on one or two lease, lock or identity records. */
 
-import type { AnomalyClass } from "../model/anomaly-classes.ts";
 import type { IdentityRecord, LeaseRecord, LockRecord } from "../model/history.ts";
 import type { Finding } from "../model/verdict.ts";
+import type { AnomalyClass } from "../policy/anomaly-classes.ts";
 import { findingOf } from "./findings.ts";
 import { stepOf } from "./steps.ts";
 

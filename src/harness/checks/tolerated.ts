@@ -2,9 +2,9 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import { plural } from "../model/format.ts";
-import { ETCD_DEVIATIONS, type EtcdDeviation } from "../model/known-issues.ts";
 import type { Implementation } from "../model/store-traits.ts";
 import type { CheckResult } from "../model/verdict.ts";
+import { ETCD_DEVIATIONS, type EtcdDeviation } from "../policy/known-issues.ts";
 
 /** Whether Go etcd's deviations apply. They do to an unidentified store, since a FAIL needs proof. */
 export function mayBeGoEtcd(implementation: Implementation | undefined): boolean {

@@ -4,12 +4,12 @@
  */
 
 import { TRUNCATED_REASON } from "../history/operations.ts";
-import type { AnomalyClass } from "../model/anomaly-classes.ts";
 import { formatTimestamp, plural } from "../model/format.ts";
 import type { CustomRecord } from "../model/history.ts";
 import { V2_OPERATION, type V2Operation, type V2ReadMode } from "../model/v2-register.ts";
 import type { CheckResult, CounterexampleStep, Finding, VerdictKind } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
+import type { AnomalyClass } from "../policy/anomaly-classes.ts";
 import { type Budget, runPartitions } from "./budget.ts";
 import { Findings, findingOf } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";

@@ -15,7 +15,7 @@ import {
 import type { CheckName } from "../model/plan.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
-import { waive } from "../model/waivers.ts";
+import { waive } from "../policy/waivers.ts";
 
 export interface VerdictInput extends HasTraits {
   readonly run: string;

@@ -1,9 +1,9 @@
 /** Turns the observed rows of one store into a verdict for each profile, and into evidence for the outcome. */
 import { plural } from "../model/format.ts";
-import { findBug, type KnownIssue } from "../model/known-issues.ts";
 import { about, classified, type Evidence } from "../model/outcome.ts";
 import type { Deviation, Profile } from "../model/store-traits.ts";
-import { waive } from "../model/waivers.ts";
+import { findBug, type KnownIssue } from "../policy/known-issues.ts";
+import { waive } from "../policy/waivers.ts";
 import { type RowObservation, statusText } from "./result.ts";
 import type { Row } from "./row.ts";
 

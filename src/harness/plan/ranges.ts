@@ -1,8 +1,8 @@
 /** How a kind of fault or workload declares the settings with which `faultline hunt` uses it. */
 import type { Prng } from "../../base/prng.ts";
 import type { TrafficKind } from "../apps/model/traffic.ts";
-import type { KnownIssue } from "../model/known-issues.ts";
 import type { FaultCondition, Plan } from "../model/plan.ts";
+import type { KnownIssue } from "../policy/known-issues.ts";
 
 export interface Ranges {
   /**

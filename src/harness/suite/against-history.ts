@@ -18,7 +18,7 @@ import {
   type SuiteEntry,
   type SuiteRun,
 } from "../model/suite-run.ts";
-import { waive } from "../model/waivers.ts";
+import { waive } from "../policy/waivers.ts";
 import {
   acceptanceText,
   doubtText,

@@ -1,8 +1,8 @@
 /** Finds the doubts of a run that its crashes cannot have caused, and that a known crash therefore does not waive. */
 import type { DoubtCause } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
-import { hasQuorumWithout } from "../model/exempt.ts";
 import { FINAL_PHASE } from "../model/history.ts";
+import { hasQuorumWithout } from "../policy/exempt.ts";
 
 /** A member stops serving before its exit is recorded: it prints its stack, and a runtime may only poll for exits. */
 const EXIT_DELAY_NS = 2e9;

@@ -1,8 +1,8 @@
 /** Matches a run's violations and crashes against the suite's `known` list. */
 
-import { watchRulesOf } from "../model/known-issues.ts";
 import { about, type Evidence, isFailure, sourceName } from "../model/outcome.ts";
-import { waive } from "../model/waivers.ts";
+import { watchRulesOf } from "../policy/known-issues.ts";
+import { waive } from "../policy/waivers.ts";
 import type { Registry } from "../registry.ts";
 import { isSymptom, type Symptom, severestKind } from "../reproduce/diagnosis/diagnosis.ts";
 import { type Anomaly, type Failure, failureText, siteOf, type Violation } from "../reproduce/trials/failure.ts";

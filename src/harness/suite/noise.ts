@@ -2,7 +2,7 @@
 import { parseThreshold } from "../metrics/thresholds.ts";
 import { DEGRADATION_METRIC, type MetricUnit, UNPROVOKED_METRIC } from "../model/metric.ts";
 import { type Evidence, sourceName } from "../model/outcome.ts";
-import { covers, waive } from "../model/waivers.ts";
+import { covers, waive } from "../policy/waivers.ts";
 import type { Attempt } from "./attempt.ts";
 import { outcomeOfEntry } from "./outcome.ts";
 import { type PlanSettings, SELF_CHECKS } from "./suite.ts";

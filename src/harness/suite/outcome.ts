@@ -11,9 +11,9 @@ import {
   kindOfExitCode,
   type Outcome,
 } from "../model/outcome.ts";
-import { evaluateSeries } from "../model/series.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
-import { waive } from "../model/waivers.ts";
+import { evaluateSeries } from "../policy/series.ts";
+import { waive } from "../policy/waivers.ts";
 
 /** A suite run before it has an outcome. */
 export type UndecidedSuiteRun = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;

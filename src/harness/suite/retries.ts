@@ -3,7 +3,7 @@
  * of the finished runs, so a resumed suite run, a shard and a pod need no state of their own.
  */
 import { type Evidence, statusOf } from "../model/outcome.ts";
-import { covers, WAIVER_LIMITS, waive } from "../model/waivers.ts";
+import { covers, WAIVER_LIMITS, waive } from "../policy/waivers.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import type { Part } from "./suite.ts";
 

@@ -4,7 +4,7 @@ import { parseDurationMs } from "../../base/duration.ts";
 import { preloadMs } from "../model/data-set.ts";
 import { EXIT } from "../model/exit.ts";
 import { statusOf } from "../model/outcome.ts";
-import { WAIVER_LIMITS } from "../model/waivers.ts";
+import { WAIVER_LIMITS } from "../policy/waivers.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { applyRetries, type JobRuns, pendingRetry } from "./retries.ts";
 import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";

@@ -6,11 +6,11 @@
 
 import type { BuildIdentity } from "../model/build.ts";
 import { EnvironmentError } from "../model/exit.ts";
-import type { KnownIssue } from "../model/known-issues.ts";
 import type { LaunchedTarget, LogLevel, PlanFlags, PluginTarget, Target } from "../model/plan.ts";
 import type { Role } from "../model/roles.ts";
 import type { HasTraits, Implementation } from "../model/store-traits.ts";
 import type { TargetSpec } from "../plan/target.ts";
+import type { KnownIssue } from "../policy/known-issues.ts";
 
 /** A kind of target that plans and `--target` can name. `Stored` is the target as plan.json records it. */
 export interface TargetKind<Stored extends Target = PluginTarget> extends TargetSpec<Stored> {

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { repeatResult } from "../../../src/commands/run/repeat.ts";
 import { verdictLines } from "../../../src/commands/run/summary.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
-import { waive } from "../../../src/harness/model/waivers.ts";
+import { waive } from "../../../src/harness/policy/waivers.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
 import { junitOf } from "../../../src/harness/report/ci/junit.ts";
 import { detailedOutcome } from "../../../src/harness/report/ci/run-result.ts";

@@ -17,7 +17,7 @@ import {
   type WaiverName,
 } from "../../../src/harness/model/outcome.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
-import { WAIVER_NAMES, waive } from "../../../src/harness/model/waivers.ts";
+import { WAIVER_NAMES, waive } from "../../../src/harness/policy/waivers.ts";
 import { THREW, VALID, verdictOf } from "../reproduce/failures.ts";
 import {
   type Conclusion,

@@ -1,7 +1,7 @@
 /** Which runs of one plan are retried, and when a later run waives an earlier one's stall. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { waive } from "../../../src/harness/model/waivers.ts";
+import { waive } from "../../../src/harness/policy/waivers.ts";
 import { applyRetries, pendingRetry } from "../../../src/harness/suite/retries.ts";
 import { doubt, OUTAGE } from "../reproduce/failures.ts";
 

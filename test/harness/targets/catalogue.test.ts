@@ -1,7 +1,7 @@
 /** What the built-in targets declare about themselves. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { KnownIssue } from "../../../src/harness/model/known-issues.ts";
+import type { KnownIssue } from "../../../src/harness/policy/known-issues.ts";
 import { buildOf } from "../cluster/programs.ts";
 
 test("each known issue of Go etcd ends with the release that fixed it", () => {

@@ -3,9 +3,9 @@
 import { evaluateThresholds } from "../../metrics/thresholds.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
-import { evaluateSeries, type SeriesRun } from "../../model/series.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
-import { waive } from "../../model/waivers.ts";
+import { evaluateSeries, type SeriesRun } from "../../policy/series.ts";
+import { waive } from "../../policy/waivers.ts";
 import { thresholdEvidence } from "../../run/evaluate/gate.ts";
 import { median } from "../../stats/median.ts";
 import { changeOf, evaluateLimits, isLarge } from "./changes.ts";

@@ -2,9 +2,9 @@
 
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import { waive } from "../../model/waivers.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { peakRate, scaled } from "../../plan/scale.ts";
+import { waive } from "../../policy/waivers.ts";
 import type { Progress } from "../../run/hooks.ts";
 import { memberFlags } from "../../run/launch/extra-targets.ts";
 import { findRuntime } from "../../run/launch/find-runtime.ts";

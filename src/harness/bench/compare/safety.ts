@@ -1,8 +1,8 @@
 /** The safety run: a build must pass the consistency and liveness checks under a fault before its speed counts. */
 
 import { type Evidence, evidenceOfPart } from "../../model/outcome.ts";
-import { evaluateSeries } from "../../model/series.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { evaluateSeries } from "../../policy/series.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";

@@ -3,7 +3,7 @@ import type { Cell } from "../../model/capacity.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
-import { waive } from "../../model/waivers.ts";
+import { waive } from "../../policy/waivers.ts";
 import { type MetricSummary, summarize } from "./metrics.ts";
 import { ROUNDS, runName, type Variant, type VariedRun, variantName } from "./rounds.ts";
 

@@ -2,9 +2,9 @@
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { hasQuorumWithout } from "../../model/exempt.ts";
 import { membersAfter } from "../../model/membership.ts";
 import type { PlannedFault } from "../../model/plan.ts";
+import { hasQuorumWithout } from "../../policy/exempt.ts";
 
 const FOREVER = Number.POSITIVE_INFINITY;
 

@@ -7,7 +7,7 @@ import { formatCount, plural } from "../../model/format.ts";
 import { standardName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Threshold } from "../../model/threshold.ts";
-import { WAIVER_LIMITS } from "../../model/waivers.ts";
+import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type ErrorContext, type Gap, isClosed, WINDOW_STEPS } from "./batches.ts";
 import { type ErrorRate, gapRates, windowRates } from "./error-rates.ts";
 import { isRefusal, type Stalls } from "./stalls.ts";

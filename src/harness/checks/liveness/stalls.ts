@@ -6,7 +6,7 @@ import { faultSpans } from "../../model/fault-spans.ts";
 import { isBackpressure, isTimeout } from "../../model/history.ts";
 import type { Starvation } from "../../model/samples.ts";
 import { isContention, isHalt, starvationText } from "../../model/starvation.ts";
-import { WAIVER_LIMITS } from "../../model/waivers.ts";
+import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import type { Excuse } from "./texts.ts";
 
 /** A reason that starts with the name of a gRPC status. Any other describes silence or a missing connection. */

@@ -2,7 +2,7 @@
 
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { Evidence, WaiverName } from "../../model/outcome.ts";
-import { waive } from "../../model/waivers.ts";
+import { waive } from "../../policy/waivers.ts";
 
 const DETAILS_MAX = 20;
 /** The main symptom and the details. */

@@ -1,9 +1,9 @@
 /** The entries of the workload `recipes` with their times, and the findings that rest on them. */
 
-import type { AnomalyClass } from "../../model/anomaly-classes.ts";
 import type { CustomRecord } from "../../model/history.ts";
 import { RECIPES_ENTRY, type RecipeEntry } from "../../model/recipes.ts";
 import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
+import type { AnomalyClass } from "../../policy/anomaly-classes.ts";
 import { findingOf, plainStep } from "../findings.ts";
 
 export type Timed<Entry extends RecipeEntry = RecipeEntry> = Entry & {

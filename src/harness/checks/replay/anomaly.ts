@@ -1,8 +1,8 @@
 /** One response that cannot be right, and its finding: the requests that prove it, as data and in a sentence. */
 
-import type { AnomalyClass } from "../../model/anomaly-classes.ts";
 import type { WatcherRecord } from "../../model/history.ts";
 import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
+import type { AnomalyClass } from "../../policy/anomaly-classes.ts";
 import { sentenceOf } from "../findings.ts";
 import { callOfRecord } from "../index/calls.ts";
 import type { IndexedHistory } from "../index/history.ts";

@@ -2,8 +2,9 @@
  * The rules that hold for any store and any bug: which symptoms follow from an earlier one, and what a cause is called.
  * A name has only what one bug repeats from run to run, so it leaves out the request that happened to notice it.
  */
-import { type AnomalyClass, WRONG_STATE_CLASSES } from "../../model/anomaly-classes.ts";
+
 import { duration } from "../../plan/duration.ts";
+import { type AnomalyClass, WRONG_STATE_CLASSES } from "../../policy/anomaly-classes.ts";
 import { failureText, type Violation } from "../trials/failure.ts";
 import type { RunFacts } from "./facts.ts";
 import type { Onset } from "./onsets.ts";

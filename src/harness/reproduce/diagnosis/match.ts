@@ -1,5 +1,5 @@
 /** Matches a symptom of a run with the catalogue of Go etcd's bugs. */
-import { affects, BUGS, firstFixAfter, type ListedSymptom } from "../../model/known-issues.ts";
+import { affects, BUGS, firstFixAfter, type ListedSymptom } from "../../policy/known-issues.ts";
 import { GO_ETCD_FORMAT } from "../../targets/go-etcd.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import { type BugMatch, STRENGTHS, type Symptom } from "./diagnosis.ts";

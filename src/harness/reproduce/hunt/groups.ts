@@ -1,6 +1,6 @@
 /** Groups the failed runs of a hunt by their causes, and decides which symptoms a known bug waives. */
 
-import { findBug } from "../../model/known-issues.ts";
+import { findBug } from "../../policy/known-issues.ts";
 import { type Diagnosis, isSymptom, type Symptom } from "../diagnosis/diagnosis.ts";
 import { isListed } from "../diagnosis/match.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";

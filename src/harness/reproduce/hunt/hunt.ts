@@ -1,8 +1,8 @@
 /** The strategy of `faultline hunt`: how the budget is split between running random plans and shrinking failures. */
 
 import type { Evidence } from "../../model/outcome.ts";
-import type { SeriesRun } from "../../model/series.ts";
-import { WAIVER_LIMITS, waive } from "../../model/waivers.ts";
+import type { SeriesRun } from "../../policy/series.ts";
+import { WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
 import type { Series } from "../../run/series/series.ts";
 import { isSymptom } from "../diagnosis/diagnosis.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";

@@ -10,8 +10,8 @@ import {
   isFailure,
   type Outcome,
 } from "../../model/outcome.ts";
-import { type EvaluatedSeries, evaluateSeries } from "../../model/series.ts";
-import { waive } from "../../model/waivers.ts";
+import { type EvaluatedSeries, evaluateSeries } from "../../policy/series.ts";
+import { waive } from "../../policy/waivers.ts";
 import { isSymptom, matchText, severestKind } from "../diagnosis/diagnosis.ts";
 import { failureName, failureText } from "../trials/failure.ts";
 import { summarizeSeries } from "../trials/tally.ts";

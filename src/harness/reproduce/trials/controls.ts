@@ -5,7 +5,7 @@
 import { APP_VERIFY } from "../../apps/checks/verify.ts";
 import { isFailure, sourceName } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import { waive } from "../../model/waivers.ts";
+import { waive } from "../../policy/waivers.ts";
 import type { Anomaly, Failure } from "./failure.ts";
 import type { TrialRecord } from "./trial.ts";
 

@@ -4,7 +4,7 @@ import type { DoubtCause } from "../../model/doubts.ts";
 import { plural } from "../../model/format.ts";
 import { type Classification, decideOutcome, type Evidence, type Outcome } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import { evaluateSeries } from "../../model/series.ts";
+import { evaluateSeries } from "../../policy/series.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
 import { type Failure, failureName, includesFailure } from "./failure.ts";

@@ -1,7 +1,7 @@
 /** Keeps the evidence of a series that may last for days, in space that does not grow with each run. */
 import { plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { type EvaluatedSeries, evidenceKey, mergeEvidence, type SeriesRun } from "../../model/series.ts";
+import { type EvaluatedSeries, evidenceKey, mergeEvidence, type SeriesRun } from "../../policy/series.ts";
 
 /** Counts the runs that ended alike, and keeps the texts of the first. */
 export class RunTally {

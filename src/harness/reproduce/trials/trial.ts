@@ -5,7 +5,7 @@ import { SIGNAL_EXITS } from "../../model/exit.ts";
 import { type Evidence, evidenceOf, type Status } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { waive } from "../../model/waivers.ts";
+import { waive } from "../../policy/waivers.ts";
 import type { Coverage } from "./coverage.ts";
 import { type Anomaly, anomaliesOf, type Failure, failuresOf, idleChecksOf } from "./failure.ts";
 

@@ -8,7 +8,7 @@ import { about, classified, type Evidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { waive } from "../../model/waivers.ts";
+import { waive } from "../../policy/waivers.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;

@@ -7,7 +7,7 @@ import { EVIDENCE_KINDS, type Evidence, type Outcome } from "../../model/outcome
 import type { WindowSummary } from "../../model/samples.ts";
 import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits.ts";
 import type { Threshold } from "../../model/threshold.ts";
-import { WAIVER_NAMES } from "../../model/waivers.ts";
+import { WAIVER_NAMES } from "../../policy/waivers.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
 
 export const UNIT: Format<MetricUnit> = format(

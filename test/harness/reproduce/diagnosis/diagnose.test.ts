@@ -1,7 +1,7 @@
 /** Which symptoms of a run share a cause, and what it takes to name a known bug. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BUGS } from "../../../../src/harness/model/known-issues.ts";
+import { BUGS } from "../../../../src/harness/policy/known-issues.ts";
 import { matchText } from "../../../../src/harness/reproduce/diagnosis/diagnosis.ts";
 import { logParser } from "../../../../src/harness/reproduce/diagnosis/timeline.ts";
 import { crashFrames } from "../../../../src/harness/targets/crash-signature.ts";

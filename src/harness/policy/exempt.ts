@@ -1,5 +1,5 @@
 /** Finds the members that checks exempt because a fault permitted them to refuse to start. */
-import type { RunEvent } from "./events.ts";
+import type { RunEvent } from "../model/events.ts";
 
 /** The members that refused to start; all `members` when the others are too few for a quorum. */
 export function exemptMembers(events: readonly RunEvent[], members: readonly string[]): readonly string[] {

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { CHECK_KINDS } from "../../../src/harness/checks/catalogue.ts";
 import { ROWS } from "../../../src/harness/conformance/catalogue.ts";
-import { affects, BUGS, findBug } from "../../../src/harness/model/known-issues.ts";
+import { affects, BUGS, findBug } from "../../../src/harness/policy/known-issues.ts";
 
 test("every plan of an etcd bug is in the catalogue, and runs a release that it lists as affected", () => {
   // The stale v2 reads of 741 are by design, and the endless TTL is a deviation.

@@ -1,5 +1,5 @@
 /** The one rule for how many inconclusive runs a series may contain, and of which causes. */
-import { type Evidence, statusOf } from "./outcome.ts";
+import { type Evidence, statusOf } from "../model/outcome.ts";
 import { WAIVER_LIMITS, waive } from "./waivers.ts";
 
 /** The waivers that apply to a series. One without any, such as `run --repeat`, needs every run to be conclusive. */

@@ -3,8 +3,8 @@
  * `WAIVERS`, and every output counts it. The caller establishes the fact that the row needs.
  */
 import { STEP_DOWN_MS } from "../apps/model/checks.ts";
-import type { DoubtCause } from "./doubts.ts";
-import type { Evidence, FailureKind, WaiverName } from "./outcome.ts";
+import type { DoubtCause } from "../model/doubts.ts";
+import type { Evidence, FailureKind, WaiverName } from "../model/outcome.ts";
 
 /**
  * A check that threw may have missed anything. So may the other two: a check whose `observe` threw is recorded as a

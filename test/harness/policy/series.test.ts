@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DoubtCause } from "../../../src/harness/model/doubts.ts";
 import { ABOUT_RUN, type Evidence } from "../../../src/harness/model/outcome.ts";
-import { evaluateSeries, type SeriesWaiver } from "../../../src/harness/model/series.ts";
-import { WAIVER_LIMITS } from "../../../src/harness/model/waivers.ts";
+import { evaluateSeries, type SeriesWaiver } from "../../../src/harness/policy/series.ts";
+import { WAIVER_LIMITS } from "../../../src/harness/policy/waivers.ts";
 
 function doubt(cause: DoubtCause): Evidence {
   return { ...ABOUT_RUN, kind: "inconclusive", cause, summary: cause };
