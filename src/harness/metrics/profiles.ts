@@ -1,7 +1,7 @@
 /** Which phases are profiled, and the functions that used the most CPU in them. */
 import { sum } from "../../base/sum.ts";
 import type { Phase } from "../model/plan.ts";
-import type { Frame, Stack } from "../stored/profiles/profile.ts";
+import type { Frame, Stack } from "../model/profile.ts";
 import { slugOf } from "./intervals.ts";
 
 /** Go profiles for whole seconds only. */

@@ -19,11 +19,12 @@ import { EXIT, isFullDisk } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
 import type { HistoryHeader } from "../model/history.ts";
 import { isExternal, type LaunchedTarget } from "../model/plan.ts";
+import type { MemberProfile } from "../model/profile.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
 import { addSecretsOfPlan } from "../secrets/known.ts";
-import { type MemberProfile, writeProfiles } from "../stored/profiles/files.ts";
+import { writeProfiles } from "../stored/profiles/files.ts";
 import { QuotedSecrets } from "../stored/quoted-secrets.ts";
 import {
   RUN_FILES,

@@ -14,6 +14,7 @@ import type { RunEvent } from "../../model/events.ts";
 import type { Metric } from "../../model/metric.ts";
 import { ABOUT_RUN, type Evidence, statusOf } from "../../model/outcome.ts";
 import { memberCount, type Phase, type Plan } from "../../model/plan.ts";
+import type { MemberProfile } from "../../model/profile.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
@@ -26,7 +27,6 @@ import type { Runtime } from "../../run/launch/model.ts";
 import type { ClusterTarget } from "../../run/launch/with-cluster.ts";
 import { type LoadResult, runLoad } from "../../run/observe/load.ts";
 import { Profiler } from "../../run/observe/profiler.ts";
-import type { MemberProfile } from "../../stored/profiles/files.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 
 /** The metrics of a run without checks, which therefore has no staleness. */

@@ -1,8 +1,8 @@
 /** Checks the linearizability of a history that another tool recorded, and returns the usual verdict. */
 
+import type { ImportedHistory } from "../../history/imported.ts";
 import { plural } from "../../model/format.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
-import type { ImportedHistory } from "../../stored/import/imported.ts";
 import type { Budget } from "../budget.ts";
 import { Findings } from "../findings.ts";
 import { combine, guarded } from "../verdict.ts";

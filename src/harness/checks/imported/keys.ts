@@ -5,7 +5,7 @@ import {
   type RegisterAction,
   SINGLE_REGISTER,
   type StringAction,
-} from "../../stored/import/imported.ts";
+} from "../../history/imported.ts";
 import { appendModel, registerModel } from "../wgl/models.ts";
 import type { Problem } from "./problem.ts";
 

@@ -1,7 +1,7 @@
 /** One linearizability search over imported operations, and the finding that explains its counterexample. */
 
+import type { ImportedOperation } from "../../history/imported.ts";
 import type { Finding, VerdictKind } from "../../model/verdict.ts";
-import type { ImportedOperation } from "../../stored/import/imported.ts";
 import { type Budget, runPartitions } from "../budget.ts";
 import { LinearizationSearch, type Model, type UncertainClass } from "../wgl/search.ts";
 

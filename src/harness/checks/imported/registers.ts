@@ -1,10 +1,5 @@
 /** Checks compare-and-set registers, and finds out whether the result rests on their initial value. */
-import {
-  excerpt,
-  type ImportedOperation,
-  type KeyedOperations,
-  type RegisterAction,
-} from "../../stored/import/imported.ts";
+import { excerpt, type ImportedOperation, type KeyedOperations, type RegisterAction } from "../../history/imported.ts";
 import type { Budget } from "../budget.ts";
 import { registerProblem } from "./keys.ts";
 import { type KeyResult, type KeysResult, searchAll } from "./problem.ts";

@@ -1,8 +1,8 @@
 /** Checks a report of etcd's robustness tests against the reference model, and cites the report's lines. */
 
+import type { ReportEntry, StoreRecord } from "../../history/imported.ts";
 import type { CallRecord, LeaseRecord } from "../../model/history.ts";
 import type { CheckResult, Finding, SourceLine } from "../../model/verdict.ts";
-import type { ReportEntry, StoreRecord } from "../../stored/import/imported.ts";
 import type { Budget } from "../budget.ts";
 import { simpleCalls, writes } from "../index/calls.ts";
 import { runChecks } from "../run-checks.ts";

@@ -1,10 +1,5 @@
 /** Checks the registers of Jepsen's etcd test, which count their writes. */
-import {
-  excerpt,
-  type ImportedOperation,
-  type KeyedOperations,
-  type VersionedAction,
-} from "../../stored/import/imported.ts";
+import { excerpt, type ImportedOperation, type KeyedOperations, type VersionedAction } from "../../history/imported.ts";
 import type { Budget } from "../budget.ts";
 import { registerModel } from "../wgl/models.ts";
 import { keySubject, registerText } from "./keys.ts";

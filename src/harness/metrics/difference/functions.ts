@@ -1,7 +1,7 @@
 /** Recognizes a function in the profiles of two builds, whose paths, lines and generated names differ. */
 import { groupBy } from "../../../base/group-by.ts";
 import { clip } from "../../model/format.ts";
-import type { Frame } from "../../stored/profiles/profile.ts";
+import type { Frame } from "../../model/profile.ts";
 
 const NAME_MAX_LENGTH = 120;
 /** esbuild numbers functions that share a name (`sizeOf3`). The digit of `Utf8` or `Http2` belongs to the name. */

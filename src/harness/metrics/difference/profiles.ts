@@ -1,6 +1,6 @@
 /** The difference between the CPU profiles of two builds, in CPU time per request: by function, and by call stack. */
 import { getOrAdd } from "../../../base/get-or-add.ts";
-import type { Frame, Stack } from "../../stored/profiles/profile.ts";
+import type { Frame, Stack } from "../../model/profile.ts";
 import { matchFunctions, type ProfiledFunction } from "./functions.ts";
 
 /** The limits of a flame graph. Whatever they cut off stays in the width of its caller. */

@@ -2,10 +2,10 @@
 import { sum } from "../../../base/sum.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatRate, isLarge } from "../../model/format.ts";
+import type { MemberProfile } from "../../model/profile.ts";
 import type { TimeBucket } from "../../model/samples.ts";
 import type { MemberSamples, MetricsSample, ServerSamples } from "../../model/server.ts";
 import type { Topology } from "../../model/topology.ts";
-import type { MemberProfile } from "../../stored/profiles/files.ts";
 import { lengthOf, overlapNs, type Span } from "../intervals.ts";
 import { type Leadership, leadershipIn, unlikeLeadership } from "./leadership.ts";
 import { type ProfileDifference, profileDifference, type WeightedStack } from "./profiles.ts";

@@ -6,7 +6,8 @@ import type { HttpResponse } from "../../cluster/member-http.ts";
 import { profileFolders } from "../../metrics/profiles.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Phase } from "../../model/plan.ts";
-import { type MemberProfile, PROFILE_FORMATS, type ProfileFormat } from "../../stored/profiles/files.ts";
+import type { MemberProfile, ProfileFormat } from "../../model/profile.ts";
+import { PROFILE_FORMATS } from "../../stored/profiles/files.ts";
 import { RunError } from "../error.ts";
 
 /** Go takes whole seconds, and needs up to 0.2 s between two profiles. */

@@ -2,7 +2,7 @@
  * A streaming reader for EDN as Clojure prints it, including records and tagged literals. It evaluates nothing. It also
  * reads JSON, which differs only in its atoms and colons, and so gets the same line numbers, limits and exact integers.
  */
-import { excerpt } from "./imported.ts";
+import { excerpt } from "../../history/imported.ts";
 import { ImportError, type LineParser, OPERATION_MAX_CHARACTERS } from "./input.ts";
 
 /**

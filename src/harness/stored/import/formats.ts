@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { TextReader } from "../../../base/text.ts";
 import { displayName, readBytes } from "../../../env/node/text-files.ts";
-import type { ImportedHistory } from "./imported.ts";
+import type { ImportedHistory } from "../../history/imported.ts";
 import { parseLines } from "./input.ts";
 import { JepsenHistory } from "./jepsen.ts";
 import { LOG_OPERATION, logParser, mapsParser } from "./jepsen-events.ts";

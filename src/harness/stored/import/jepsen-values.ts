@@ -1,6 +1,12 @@
 /** Decodes the function and value of a Jepsen-style operation, and names the workloads that no model covers. */
+
+import {
+  type RegisterAction,
+  SINGLE_REGISTER,
+  type StringAction,
+  type VersionedAction,
+} from "../../history/imported.ts";
 import { type Edn, showEdn } from "./edn.ts";
-import { type RegisterAction, SINGLE_REGISTER, type StringAction, type VersionedAction } from "./imported.ts";
 import { ImportError } from "./input.ts";
 
 export type JepsenModel = "register" | "versioned-register" | "key-value";

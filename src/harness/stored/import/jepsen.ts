@@ -2,8 +2,9 @@
  * Pairs the invocations and completions of a Jepsen-style history into operations on registers or on Porcupine's
  * strings. Any other workload is refused, because an operation that is not modelled could have changed any key.
  */
+
+import { type ImportedHistory, type ImportedOperation, SINGLE_REGISTER } from "../../history/imported.ts";
 import { showEdn } from "./edn.ts";
-import { type ImportedHistory, type ImportedOperation, SINGLE_REGISTER } from "./imported.ts";
 import { ImportError } from "./input.ts";
 import type { EventSink, JepsenEvent } from "./jepsen-events.ts";
 import { type Decoded, decode, type JepsenModel, modelOf, workloadHint } from "./jepsen-values.ts";

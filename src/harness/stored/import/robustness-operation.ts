@@ -1,7 +1,7 @@
 /** Decodes one operation of a report of etcd's robustness tests into a history record. */
 import { z } from "zod";
+import { excerpt, type StoreRecord } from "../../history/imported.ts";
 import type { Call, CallResult, RangeCall, TxnCompare } from "../../model/calls.ts";
-import { excerpt, type StoreRecord } from "./imported.ts";
 import { ImportError } from "./input.ts";
 import { ANY_MEMBER, flag, key, list, natural, observed, parse, state, value } from "./robustness-fields.ts";
 

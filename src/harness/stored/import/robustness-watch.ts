@@ -1,7 +1,7 @@
 /** Decodes one watch of a report of etcd's robustness tests into history records. */
 import { z } from "zod";
+import type { StoreRecord } from "../../history/imported.ts";
 import { UNRECORDED, UNRECORDED_LEASE } from "../../model/calls.ts";
-import type { StoreRecord } from "./imported.ts";
 import { ANY_MEMBER, flag, key, list, natural, observed, parse, state, value } from "./robustness-fields.ts";
 
 const event = z.strictObject({

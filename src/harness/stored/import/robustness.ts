@@ -2,8 +2,8 @@
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { displayName, readBytes, STANDARD_INPUT } from "../../../env/node/text-files.ts";
+import type { ImportedHistory, ReportEntry, StoreRecord } from "../../history/imported.ts";
 import { HistoryError } from "../reader.ts";
-import type { ImportedHistory, ReportEntry, StoreRecord } from "./imported.ts";
 import { ImportError, type LineParser, OPERATION_MAX_CHARACTERS, parseLines } from "./input.ts";
 import { decodeOperation } from "./robustness-operation.ts";
 import { decodeWatch } from "./robustness-watch.ts";

@@ -3,32 +3,16 @@
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import type { MemberProfile, ProfileFormat } from "../../model/profile.ts";
 import { requireConfined } from "../confined-path.ts";
 import { RUN_FILES } from "../run-files.ts";
 import { PprofProfile } from "./pprof.ts";
-import type { MergedProfile } from "./profile.ts";
 import { V8Profile } from "./v8.ts";
-
-export interface ProfileFormat {
-  readonly extension: string;
-  /** Where a server that was started with --enable-pprof serves this format. It takes `?seconds=N`. */
-  readonly urlPath: string;
-  create(): MergedProfile;
-}
 
 export const PROFILE_FORMATS: readonly ProfileFormat[] = [
   { extension: ".pprof", urlPath: "/debug/pprof/profile", create: () => new PprofProfile() },
   { extension: ".cpuprofile", urlPath: "/debug/pprof/cpuprofile", create: () => new V8Profile() },
 ];
-
-/** One member's profile of one phase. */
-export interface MemberProfile {
-  /** The phase's folder, such as "2-steady". */
-  readonly phase: string;
-  readonly member: string;
-  readonly format: ProfileFormat;
-  readonly profile: MergedProfile;
-}
 
 /** The profile's path within the run folder. The name of an external cluster's member may contain any character. */
 export function profilePath({ phase, member, format }: Omit<MemberProfile, "profile">): string {

@@ -1,7 +1,7 @@
 /** Go's CPU profiles: gzipped protobuf in pprof's format, which includes function names and lines. */
 import { gunzipSync, gzipSync } from "node:zlib";
 import { type FunctionInput, type LocationInput, Profile, StringTable } from "pprof-format";
-import type { Frame, MergedProfile, Stack } from "./profile.ts";
+import type { Frame, MergedProfile, Stack } from "../../model/profile.ts";
 
 const UNZIPPED_MAX_BYTES: number = 256 * 1024 * 1024;
 

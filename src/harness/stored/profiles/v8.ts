@@ -2,7 +2,7 @@
 
 import type { Profiler } from "node:inspector";
 import { sum } from "../../../base/sum.ts";
-import type { Frame, MergedProfile, Stack } from "./profile.ts";
+import type { Frame, MergedProfile, Stack } from "../../model/profile.ts";
 
 /** The most samples kept, which is 200 s at V8's rate. Beyond it, every other sample is dropped. */
 export const V8_SAMPLES_MAX = 200_000;

@@ -11,11 +11,7 @@ import {
   versionedProblem,
 } from "../../../../src/harness/checks/imported/versioned.ts";
 import type { Model } from "../../../../src/harness/checks/wgl/search.ts";
-import type {
-  ImportedOperation,
-  RegisterAction,
-  VersionedAction,
-} from "../../../../src/harness/stored/import/imported.ts";
+import type { ImportedOperation, RegisterAction, VersionedAction } from "../../../../src/harness/history/imported.ts";
 import { linearizableByTryingAll } from "../brute.ts";
 
 const BUDGET = { steps: 1e6, expired: () => false };

@@ -1,8 +1,9 @@
 /** Builds an observed phase whose costs are known. */
 import { parseScrape } from "../../../../src/harness/cluster/scrape.ts";
 import type { ObservedPhase } from "../../../../src/harness/metrics/difference/server.ts";
+import type { ProfileFormat } from "../../../../src/harness/model/profile.ts";
 import { ServerTrack } from "../../../../src/harness/run/observe/server-track.ts";
-import { PROFILE_FORMATS, type ProfileFormat } from "../../../../src/harness/stored/profiles/files.ts";
+import { PROFILE_FORMATS } from "../../../../src/harness/stored/profiles/files.ts";
 import { v8Profile } from "../../stored/profiles/v8-sample.ts";
 
 /**

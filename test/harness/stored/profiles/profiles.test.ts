@@ -4,8 +4,8 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { topFunctions } from "../../../../src/harness/metrics/profiles.ts";
+import type { MergedProfile } from "../../../../src/harness/model/profile.ts";
 import { PprofProfile } from "../../../../src/harness/stored/profiles/pprof.ts";
-import type { MergedProfile } from "../../../../src/harness/stored/profiles/profile.ts";
 import { V8_SAMPLES_MAX, V8Profile } from "../../../../src/harness/stored/profiles/v8.ts";
 import { v8Profile } from "./v8-sample.ts";
 

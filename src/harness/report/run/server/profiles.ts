@@ -4,14 +4,9 @@ import { functionOf } from "../../../metrics/difference/functions.ts";
 import { profileFolders, topFunctions } from "../../../metrics/profiles.ts";
 import { formatCount, formatDuration } from "../../../model/format.ts";
 import type { Phase } from "../../../model/plan.ts";
+import type { Frame, MemberProfile } from "../../../model/profile.ts";
 import type { MemberSamples } from "../../../model/server.ts";
-import {
-  type MemberProfile,
-  profilePath,
-  readProfiles,
-  type UnreadableProfile,
-} from "../../../stored/profiles/files.ts";
-import type { Frame } from "../../../stored/profiles/profile.ts";
+import { profilePath, readProfiles, type UnreadableProfile } from "../../../stored/profiles/files.ts";
 import { type Html, hrefOf, html } from "../../document/html.ts";
 import { dataTable } from "../../document/table.ts";
 

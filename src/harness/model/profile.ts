@@ -26,3 +26,19 @@ export interface MergedProfile {
   stacks(): readonly Stack[];
   encode(): Uint8Array;
 }
+
+export interface ProfileFormat {
+  readonly extension: string;
+  /** Where a server that was started with --enable-pprof serves this format. It takes `?seconds=N`. */
+  readonly urlPath: string;
+  create(): MergedProfile;
+}
+
+/** One member's profile of one phase. */
+export interface MemberProfile {
+  /** The phase's folder, such as "2-steady". */
+  readonly phase: string;
+  readonly member: string;
+  readonly format: ProfileFormat;
+  readonly profile: MergedProfile;
+}

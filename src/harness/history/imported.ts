@@ -1,12 +1,6 @@
 /** What the importers make of other tools' histories: operations with real-time intervals and source locations. */
-import type {
-  CallRecord,
-  CompactionRecord,
-  LeaseRecord,
-  WatchEventRecord,
-  WatcherRecord,
-} from "../../model/history.ts";
-import type { SourceLine } from "../../model/verdict.ts";
+import type { CallRecord, CompactionRecord, LeaseRecord, WatchEventRecord, WatcherRecord } from "../model/history.ts";
+import type { SourceLine } from "../model/verdict.ts";
 
 export interface ImportedOperation<Action> {
   readonly action: Action;
