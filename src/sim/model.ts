@@ -294,7 +294,7 @@ export function failureLabel(kind: FailureKind): string {
   return FAILURE_LABELS[kind] ?? kind;
 }
 
-export interface Failure {
+export interface SeedFailure {
   readonly kind: FailureKind;
   readonly text: string;
   readonly atUs: number;
@@ -302,7 +302,7 @@ export interface Failure {
 
 export interface SeedResult {
   readonly seed: number;
-  readonly failure: Failure | null;
+  readonly failure: SeedFailure | null;
   /** The checks that were inconclusive. */
   readonly undecided: readonly string[];
   /** The cause of each entry of `undecided`. */

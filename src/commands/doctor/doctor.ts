@@ -9,7 +9,7 @@ import type { Prerequisite } from "./finding.ts";
 import { checkMachine } from "./machine.ts";
 import { checkTools } from "./tools.ts";
 
-interface Diagnosis {
+interface DoctorReport {
   readonly faultlineVersion: string;
   readonly platform: string;
   /** Whether everything that the quickstart requires is present. */
@@ -36,7 +36,7 @@ export const DOCTOR: Command = defineCommand({
   },
 });
 
-async function diagnose(reportsDir: string): Promise<Diagnosis> {
+async function diagnose(reportsDir: string): Promise<DoctorReport> {
   // Check the machine and the tools one after the other: starting tools would add noise to the fsync measurement, and
   // the measurement blocks the event loop, which could time out the request to Docker.
   const findings = [...(await checkMachine(reportsDir)), ...(await checkTools(process.env))];
@@ -48,7 +48,7 @@ async function diagnose(reportsDir: string): Promise<Diagnosis> {
   };
 }
 
-function diagnosisText({ faultlineVersion, platform, ready, findings }: Diagnosis): string {
+function diagnosisText({ faultlineVersion, platform, ready, findings }: DoctorReport): string {
   const stateWidth = Math.max(...findings.map(({ state }) => state.length));
   const nameWidth = Math.max(...findings.map(({ name }) => name.length));
   const indent = " ".repeat(stateWidth + nameWidth + 4);

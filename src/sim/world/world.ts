@@ -3,7 +3,7 @@
 import type { MemberId } from "../../base/ids.ts";
 import { namedPrng } from "../../base/named-prng.ts";
 import type { Prng } from "../../base/prng.ts";
-import { type Failure, type FailureKind, failureLabel, type Scenario } from "../model.ts";
+import { type FailureKind, failureLabel, type Scenario, type SeedFailure } from "../model.ts";
 import { Scheduler } from "./scheduler.ts";
 
 /** Receives the trace line by line; null disables tracing. */
@@ -18,7 +18,7 @@ export class World {
   readonly isTracing: boolean;
   readonly #trace: TraceSink;
   readonly #coverage = new Map<string, number>();
-  #failure: Failure | null = null;
+  #failure: SeedFailure | null = null;
   #digest = 0;
 
   constructor(scenario: Scenario, trace: TraceSink, afterEvent: () => void) {
@@ -28,7 +28,7 @@ export class World {
     this.isTracing = trace !== null;
   }
 
-  get failure(): Failure | null {
+  get failure(): SeedFailure | null {
     return this.#failure;
   }
 

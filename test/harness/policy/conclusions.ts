@@ -13,7 +13,7 @@ import { runRounds } from "../../../src/harness/bench/vary/rounds.ts";
 import { type Evidence, evidenceOf, type Outcome } from "../../../src/harness/model/outcome.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { Findings } from "../../../src/harness/reproduce/hunt/findings.ts";
+import { HuntMemory } from "../../../src/harness/reproduce/hunt/findings.ts";
 import { HuntTally } from "../../../src/harness/reproduce/hunt/hunt.ts";
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
 import { failuresOf } from "../../../src/harness/reproduce/trials/failure.ts";
@@ -120,7 +120,7 @@ export function discardedPairs(times: number): Conclusion {
 }
 
 export const hunt: Conclusion = (verdict) => {
-  const tally = new HuntTally(new Findings(BUILT_IN), () => undefined);
+  const tally = new HuntTally(new HuntMemory(BUILT_IN), () => undefined);
   for (const run of [verdict, CLEAN]) tally.add({ ...trialOf(run, []), plan: PLAN, folder: "" }, 0);
   return outcomeOfHunt(tally.result, { interruptedBy: null, durationMs: 1, detailsOf: () => [] });
 };

@@ -88,7 +88,7 @@ export interface Build {
 }
 
 /** What one more pair of runs, under the profiler, shows about a regression. */
-export interface Diagnosis {
+export interface RegressionProfile {
   /** Null if the pair did not run, or measured nothing. */
   readonly server: ServerDifference | null;
   /** What is missing and why, and whatever went wrong in the pair. */
@@ -125,5 +125,5 @@ export interface Comparison {
   readonly exitCode: number;
   readonly interrupted: boolean;
   /** Present after a regression. It does not affect the outcome. Its flame graph is only on the page. */
-  readonly diagnosis?: Diagnosis;
+  readonly diagnosis?: RegressionProfile;
 }

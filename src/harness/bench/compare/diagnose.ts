@@ -4,7 +4,7 @@ import { serverDifference } from "../../metrics/difference/server.ts";
 import type { Series } from "../../run/series/series.ts";
 import { writeProfiles } from "../../stored/profiles/files.ts";
 import { describeTarget } from "../../targets/resolve.ts";
-import type { Diagnosis } from "./comparison.ts";
+import type { RegressionProfile } from "./comparison.ts";
 import { type Duet, runDuet } from "./duet.ts";
 import type { NamedTarget } from "./options.ts";
 import { type FindOptions, findBuild, reasonsIn } from "./qualify.ts";
@@ -21,9 +21,9 @@ interface ProfiledPair extends Omit<Duet, "builds"> {
  */
 export async function diagnoseAfter(
   series: Series,
-  execute: (status: Duet["status"]) => Promise<Diagnosis>,
-): Promise<Diagnosis> {
-  const skipped = (reason: string): Diagnosis => ({ server: null, notes: [`No pair was profiled: ${reason}`] });
+  execute: (status: Duet["status"]) => Promise<RegressionProfile>,
+): Promise<RegressionProfile> {
+  const skipped = (reason: string): RegressionProfile => ({ server: null, notes: [`No pair was profiled: ${reason}`] });
   const interrupted = skipped("the command was interrupted");
   if (series.isInterrupted) return interrupted;
   const end = await series.run("profiling one more pair", ({ status }) => execute(status));
@@ -32,7 +32,7 @@ export async function diagnoseAfter(
 }
 
 /** Runs the pair, and keeps its profiles in profiles/a and profiles/b. Rejects as `findBuild` and `runDuet` do. */
-export async function diagnose(pair: ProfiledPair, given: FindOptions): Promise<Diagnosis> {
+export async function diagnose(pair: ProfiledPair, given: FindOptions): Promise<RegressionProfile> {
   const withoutProfiles = Object.values(pair.builds).filter(
     ({ target }) => !describeTarget(target, given.registry.targets).capabilities.includes("cpu-profiles"),
   );

@@ -20,7 +20,7 @@ import { saveResult } from "../../run/series/save-result.ts";
 import { redact } from "../../secrets/known.ts";
 import type { Calibration } from "./calibration.ts";
 import { limitChart } from "./chart.ts";
-import type { Build, Change, Comparison, Diagnosis, LimitResult } from "./comparison.ts";
+import type { Build, Change, Comparison, LimitResult, RegressionProfile } from "./comparison.ts";
 import { buildTexts, caveatNotes, intervalText, namesOf, proofText, signed, syncText, valuesText } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
@@ -102,7 +102,7 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
 }
 
 /** The page needs `FLAME_STYLE`. */
-export function diagnosisSections(diagnosis: Diagnosis | undefined): readonly ResultSection[] {
+export function diagnosisSections(diagnosis: RegressionProfile | undefined): readonly ResultSection[] {
   if (diagnosis === undefined) return [];
   const { server, notes } = redact(diagnosis);
   const warnings = notes.map((text): Text => ({ text, style: "warning" }));
@@ -114,7 +114,7 @@ export function diagnosisSections(diagnosis: Diagnosis | undefined): readonly Re
 }
 
 /** Leaves out the flame graph, which would be most of the file. The profiles themselves are kept beside it. */
-export function diagnosisJson(diagnosis: Diagnosis): object {
+export function diagnosisJson(diagnosis: RegressionProfile): object {
   const { server } = diagnosis;
   if (!server?.profile) return diagnosis;
   return { ...diagnosis, server: { ...server, profile: { functions: server.profile.functions } } };

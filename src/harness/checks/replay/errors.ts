@@ -145,7 +145,7 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
 /**
  * A failed request's keys, whether the model gives its error at a revision, and the revisions that it may have seen.
  */
-interface Failure {
+interface FailedRequest {
   readonly keys: readonly Key[];
   readonly failsAt: (revision: number) => boolean;
   readonly first: number;
@@ -156,7 +156,7 @@ interface Failure {
 function refuteError(
   replay: Replay,
   i: number,
-  { keys, failsAt, first, limit }: Failure,
+  { keys, failsAt, first, limit }: FailedRequest,
 ): { readonly isProven: boolean } | null {
   const { history, gaps, prover } = replay;
   const endNs = history.endNs(i);

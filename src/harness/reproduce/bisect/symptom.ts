@@ -1,6 +1,6 @@
 /** What a bisection looks for, and how its runs feed the search. failure.ts and regression.ts implement it. */
 
-import type { Diagnosis } from "../../bench/compare/comparison.ts";
+import type { RegressionProfile } from "../../bench/compare/comparison.ts";
 import type { ResolvedBuild } from "../../bench/compare/qualify.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
@@ -42,7 +42,7 @@ export interface Symptom {
 export interface Explanation {
   readonly text: string;
   /** What differs between the two sides of the change: A is the good one. */
-  readonly diagnosis: Diagnosis;
+  readonly diagnosis: RegressionProfile;
 }
 
 /** Searches the history once its ends are known to differ. `run` must add to `record`. Rejects as `search` does. */

@@ -22,7 +22,7 @@ import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE } from "../shrink/shrink-run.ts";
 import type { Failure } from "../trials/failure.ts";
 import type { TrialOptions } from "../trials/runner.ts";
-import { Findings } from "./findings.ts";
+import { HuntMemory } from "./findings.ts";
 import type { DiagnosedRun } from "./groups.ts";
 import { HuntTally } from "./hunt.ts";
 import { type HuntRequest, huntTarget, savedPlanFile, type TargetHuntResult } from "./hunt-target.ts";
@@ -117,7 +117,7 @@ export async function huntInPods(
     skipShrinking,
     plugins: portablePlugins(registry),
   };
-  const merged = new MergedHunt(reportsDir, context, new Findings(registry, findings), request);
+  const merged = new MergedHunt(reportsDir, context, new HuntMemory(registry, findings), request);
   const work = async (shard: RemoteShard, elapsedMs: () => number): Promise<void> => {
     const share = new SeedShare(seed, plansMax, shard.shard);
     const all = share.missing;
@@ -157,7 +157,7 @@ class MergedHunt {
   readonly #arriving = new Map<DiagnosedRun, number>();
   readonly #data = new KeptData();
 
-  constructor(reportsDir: string, context: SeriesContext, findings: Findings, request: HuntRequest) {
+  constructor(reportsDir: string, context: SeriesContext, findings: HuntMemory, request: HuntRequest) {
     this.#reportsDir = reportsDir;
     this.#context = context;
     this.#tally = new HuntTally(findings, (text) => context.progress.log(text), request.includeKnownBugs);

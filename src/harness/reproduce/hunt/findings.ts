@@ -85,7 +85,7 @@ export function writeFindings(file: string, findings: StoredFindings): void {
   }
 }
 
-export class Findings {
+export class HuntMemory {
   readonly #registry: Pick<Registry, "faults" | "workloads">;
   readonly #earlier: StoredFindings;
   readonly #undiagnosed: readonly string[];

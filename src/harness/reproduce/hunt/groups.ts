@@ -6,7 +6,7 @@ import { isListed } from "../diagnosis/match.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { type Failure, failureKey, failureText } from "../trials/failure.ts";
 import type { TrialRecord } from "../trials/trial.ts";
-import type { Findings } from "./findings.ts";
+import type { HuntMemory } from "./findings.ts";
 import type { SiteRecord } from "./site-sweep.ts";
 
 export interface DiagnosedRun extends TrialRecord {
@@ -47,11 +47,11 @@ export const KEPT_PER_GROUP = 3;
 
 export class CauseGroups {
   readonly #byCause = new Map<string, CauseGroup>();
-  readonly #findings: Findings;
+  readonly #findings: HuntMemory;
   readonly #includeKnownBugs: boolean;
 
   /** Each cause is added to `findings` too. With `includeKnownBugs`, nothing is waived. */
-  constructor(findings: Findings, includeKnownBugs: boolean) {
+  constructor(findings: HuntMemory, includeKnownBugs: boolean) {
     this.#findings = findings;
     this.#includeKnownBugs = includeKnownBugs;
   }

@@ -31,7 +31,7 @@ import { type Failure, failureText } from "../trials/failure.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { baselinePlan, trafficIn } from "./baseline.ts";
-import { Findings, type StoredFindings } from "./findings.ts";
+import { HuntMemory, type StoredFindings } from "./findings.ts";
 import { type Ground, groundOf } from "./ground.ts";
 import type { DiagnosedRun } from "./groups.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
@@ -120,7 +120,7 @@ export async function huntTarget(
   const { baseline, traffic } = await runBaseline(request, trials);
   const failedBaseline = baseline?.failures.some(isOfVerify) ? baseline.plan : undefined;
   const controls = new Controls((control) => trials.runControl(control));
-  const findings = new Findings(registry, request.findings);
+  const findings = new HuntMemory(registry, request.findings);
   const states = new Set<string>();
   const data = new KeptData();
   const diagnosed = (record: TrialRecord): Promise<DiagnosedRun> => withDiagnoses(record, ground, context);
@@ -216,7 +216,7 @@ async function runBaseline(
 }
 
 /** The seed's own plan, or another if that is likely to fail in a known way. It is aimed at untried lock sites. */
-export function nextPlan(seed: number, ground: Ground, findings: Findings): Plan {
+export function nextPlan(seed: number, ground: Ground, findings: HuntMemory): Plan {
   const prng = namedPrng(seed, "redraw");
   let plan = randomPlan(seed, `${PLAN_NAME_PREFIX}${seed}`, ground);
   for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= findings.chanceOf(plan); redraws++)

@@ -10,7 +10,7 @@ import { type Coverage, mergeCoverage } from "../trials/coverage.ts";
 import { type Anomaly, type Failure, failureKey, failureText } from "../trials/failure.ts";
 import { RunTally } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
-import type { Findings } from "./findings.ts";
+import type { HuntMemory } from "./findings.ts";
 import { type CauseGroup, CauseGroups, type DiagnosedRun, KEPT_PER_GROUP } from "./groups.ts";
 import type { SweepProgress } from "./site-sweep.ts";
 
@@ -24,7 +24,7 @@ interface HuntOptions {
   readonly run: (index: number) => Promise<DiagnosedRun>;
   /** Shrinks a violation or a crash, and returns null if it did not recur. Null if nothing is to be shrunk. */
   readonly shrink: ((found: DiagnosedRun, failure: Failure, budgetMs: number) => Promise<ShrunkPlan | null>) | null;
-  readonly findings: Findings;
+  readonly findings: HuntMemory;
   /** Whether the failures of known bugs count like any other. Default: false. */
   readonly includeKnownBugs?: boolean | undefined;
   /** Called after each run has been added to `findings`. */
@@ -83,14 +83,14 @@ export class HuntTally {
   readonly #kinds = new Map<string, FailureGroup>();
   readonly #groups: CauseGroups;
   readonly #runs = new RunTally();
-  readonly #findings: Findings;
+  readonly #findings: HuntMemory;
   readonly #log: (text: string) => void;
   /** For each check: the number of runs in which it had nothing to check, minus the number that is allowed. */
   readonly #idleness = new Map<string, number>();
   #coverage: readonly Coverage[] = [];
 
   /** Each run is added to `findings` too. */
-  constructor(findings: Findings, log: (text: string) => void, includeKnownBugs = false) {
+  constructor(findings: HuntMemory, log: (text: string) => void, includeKnownBugs = false) {
     this.#groups = new CauseGroups(findings, includeKnownBugs);
     this.#findings = findings;
     this.#log = log;

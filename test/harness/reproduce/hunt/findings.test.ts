@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { Findings, readFindings, writeFindings } from "../../../../src/harness/reproduce/hunt/findings.ts";
+import { HuntMemory, readFindings, writeFindings } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { CRASH, UNORDERED } from "../failures.ts";
@@ -19,14 +19,14 @@ test("a missing file has no findings, a written one is continued, and any other 
   const folder = mkdtempSync(join(tmpdir(), "faultline-findings-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const file = join(folder, "new", "findings.json");
-  const first = new Findings(BUILT_IN, readFindings(file));
+  const first = new HuntMemory(BUILT_IN, readFindings(file));
   first.add(
     parsePlan(EMPTY_PLAN, "p", () => 1, BUILT_IN),
     [UNORDERED],
   );
   writeFindings(file, first.stored);
   assert.equal(readFileSync(file, "utf8"), FORMAT_1);
-  const second = new Findings(BUILT_IN, readFindings(file));
+  const second = new HuntMemory(BUILT_IN, readFindings(file));
   assert.deepEqual([first.isNew(UNORDERED), second.isNew(UNORDERED), second.isNew(CRASH)], [true, false, true]);
   for (const text of ["", "name: a plan", '{"format":2}']) {
     writeFileSync(file, text);
@@ -43,7 +43,7 @@ const WITH_SITES =
 test("a stored sweep goes on with its untried sites", (t) => {
   const file = join(temporaryDirectory(t), "findings.json");
   writeFileSync(file, WITH_SITES);
-  const { stored, sweeps } = new Findings(BUILT_IN, readFindings(file));
+  const { stored, sweeps } = new HuntMemory(BUILT_IN, readFindings(file));
   assert.deepEqual(stored, JSON.parse(WITH_SITES));
   assert.deepEqual(sweeps[0], { kind: "kill-at-lock", tried: 1, untried: ["mvcc.(*treeIndex).Get:70"] });
 });

@@ -9,7 +9,7 @@ import type { StopSignal } from "../../../../src/harness/model/events.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
-import { Findings } from "../../../../src/harness/reproduce/hunt/findings.ts";
+import { HuntMemory } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
 import type { DiagnosedRun } from "../../../../src/harness/reproduce/hunt/groups.ts";
 import { HuntTally } from "../../../../src/harness/reproduce/hunt/hunt.ts";
@@ -46,7 +46,7 @@ function failed(cause: string, symptoms: readonly Failure[], diagnosis: object =
 }
 
 function resultOf(...runs: readonly DiagnosedRun[]): TargetHuntResult {
-  const tally = new HuntTally(new Findings(BUILT_IN), () => {});
+  const tally = new HuntTally(new HuntMemory(BUILT_IN), () => {});
   for (const run of runs) tally.add(run, 1000);
   return { ...tally.result, states: [] };
 }

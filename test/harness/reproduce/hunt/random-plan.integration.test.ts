@@ -14,7 +14,7 @@ import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { PluginError } from "../../../../src/harness/plugins/error.ts";
 import { withPlugin } from "../../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { Findings } from "../../../../src/harness/reproduce/hunt/findings.ts";
+import { HuntMemory } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
 import { nextPlan } from "../../../../src/harness/reproduce/hunt/hunt-target.ts";
 import { refuseImpossible } from "../../../../src/harness/run/launch/possible.ts";
@@ -148,7 +148,7 @@ test("a base plan keeps its cluster, workloads and duration", () => {
 });
 
 test("the ingredient of a frequent failure is drawn less often, and the others are not", () => {
-  const [ground, findings] = [groundFor("ts"), new Findings(BUILT_IN)];
+  const [ground, findings] = [groundFor("ts"), new HuntMemory(BUILT_IN)];
   const plans = Array.from({ length: 150 }, (_, seed) => {
     const plan = nextPlan(seed, ground, findings);
     findings.add(plan, plan["compactions"] === null ? [] : [UNORDERED]);

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { SITES_MAX } from "../../../../src/base/control-file.ts";
 import { Prng } from "../../../../src/base/prng.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { Findings, readFindings, writeFindings } from "../../../../src/harness/reproduce/hunt/findings.ts";
+import { HuntMemory, readFindings, writeFindings } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { mergeSites, sitesOfRun, sweptFaults } from "../../../../src/harness/reproduce/hunt/site-sweep.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 
@@ -26,7 +26,7 @@ test("successive hunts stop once at every site with each kind, and then leave th
   const file = join(temporaryDirectory(t), "findings.json");
   const stops: string[] = [];
   for (let hunt = 0; hunt < 8; hunt++) {
-    const findings = new Findings(BUILT_IN, readFindings(file));
+    const findings = new HuntMemory(BUILT_IN, readFindings(file));
     const faults = sweptFaults(PLAN, findings.lockSites, BUILT_IN.faults, new Prng(hunt));
     assert.equal(faults === null, hunt === 0 || hunt > SITES.length);
     const events = (faults ?? []).flatMap(({ name, fault }) => {
