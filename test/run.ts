@@ -1,20 +1,25 @@
 /**
  * Runs the tests of some tiers, of some files and folders, or of both:
  *
- *   npm run test:only -- [TIER...] [PATH...] [--test-name-pattern=PATTERN]
+ *   npm run test:only -- [TIER...] [PATH...] [--verbose] [--test-name-pattern=PATTERN] [--test-concurrency=N]
  *
- * Options go to Node's test runner. Exits with 1 if a test fails, and with 64 if an argument selects no test.
+ * `--verbose`, the default for a single file, also prints passed tests and their output. Other options go to Node.
+ * Exits with 1 if a test fails, and with 64 if an argument selects no test.
  */
 import { spawnSync } from "node:child_process";
+import { setMaxListeners } from "node:events";
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename } from "node:path";
+import { runGroups } from "./support/runner/processes.ts";
+import { groupsOf } from "./support/runner/sources.ts";
+import { Summary } from "./support/runner/summary.ts";
 import { NONE_SELECTED, selectTests, TIERS, type Tier, tierOf } from "./support/tiers.ts";
 
 /** Concurrency for tiers whose tests mostly wait for sockets and timers: even two cores can run three files at once. */
 const WAITING = Math.max(3, availableParallelism() - 1);
 
-/** How many files run at once. The other tiers compare measurements or share an engine, and run one at a time. */
+/** How many processes run at once. The other tiers compare measurements or share an engine, and run one at a time. */
 const CONCURRENCY: Partial<Record<Tier, number>> = { unit: availableParallelism(), integration: WAITING, e2e: WAITING };
 
 /**
@@ -24,9 +29,11 @@ const CONCURRENCY: Partial<Record<Tier, number>> = { unit: availableParallelism(
 const OFFLINE: readonly Tier[] = ["unit", "smoke", "integration"];
 
 const UNIT_GUARD = new URL("./support/unit-guard.js", import.meta.url).href;
-const REPORTERS = ["spec", new URL("./support/file-reporter.js", import.meta.url).href];
+const PROGRESS_MS = 10_000;
+const OWN_OPTION = /^--(verbose|test-concurrency=[1-9]\d*)$/;
 
 const options = process.argv.slice(2).filter((word) => word.startsWith("-"));
+const nodeOptions = options.filter((option) => !OWN_OPTION.test(option));
 const words = process.argv.slice(2).filter((word) => !word.startsWith("-"));
 
 function selectedFiles(): readonly string[] {
@@ -42,34 +49,54 @@ function selectedFiles(): readonly string[] {
   }
 }
 
-function nodeArguments(tier: Tier, files: readonly string[]): readonly string[] {
-  // These need a cluster, which their own program starts.
-  if (tier === "kubernetes")
-    return ["dist/test/system/kubernetes/main.js", ...options, ...files.map((file) => basename(file))];
-  return [
-    ...(tier === "unit" ? ["--import", UNIT_GUARD] : []),
-    "--enable-source-maps",
-    "--test",
-    `--test-concurrency=${CONCURRENCY[tier] ?? 1}`,
-    ...REPORTERS.flatMap((reporter) => [`--test-reporter=${reporter}`, "--test-reporter-destination=stdout"]),
-    ...options,
-    ...files.map((file) => `dist/${file.replace(/ts$/, "js")}`),
-  ];
+function runTier(tier: Tier, files: readonly string[], summary: Summary, signal: AbortSignal): Promise<void> {
+  const isUnit = tier === "unit";
+  const concurrency = /--test-concurrency=([1-9]\d*)/.exec(options.join(" "))?.[1];
+  const launch = {
+    nodeOptions: [...(isUnit ? ["--import", UNIT_GUARD] : []), "--enable-source-maps", ...nodeOptions],
+    env: {
+      ...process.env,
+      ...(OFFLINE.includes(tier) && { NODE_EXTRA_CA_CERTS: undefined }),
+      // Under another test runner, this would replace the reporter.
+      NODE_TEST_CONTEXT: undefined,
+    },
+    concurrency: Number(concurrency ?? CONCURRENCY[tier] ?? 1),
+    signal,
+  };
+  return runGroups(isUnit ? groupsOf(files) : files.map((file) => [file]), launch, summary);
+}
+
+/** These tests need a cluster, which their own program starts. It lists them itself, and counts as one test here. */
+function runKubernetes(files: readonly string[], summary: Summary): void {
+  const args = ["dist/test/system/kubernetes/main.js", ...nodeOptions, ...files.map((file) => basename(file))];
+  const run = summary.begin(files.join(" "));
+  const { status, signal } = spawnSync(process.execPath, args, { stdio: "inherit" });
+  const name = "the scenarios on Kubernetes";
+  if (status === 0) summary.addResult(run, { kind: "passed", name });
+  else summary.addResult(run, { kind: "failed", name, error: `ended with ${signal ?? `exit code ${status}`}` });
+  summary.end(run);
 }
 
 const selected = selectedFiles();
-let hasRunTests = false;
+const summary = new Summary(selected.length, selected.length === 1 || options.includes("--verbose"));
+const interruption = new AbortController();
+setMaxListeners(0, interruption.signal);
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => interruption.abort());
+
+const progress = setInterval(() => summary.printProgress(), PROGRESS_MS);
 for (const tier of TIERS) {
   const files = selected.filter((file) => tierOf(file) === tier);
-  if (files.length === 0) continue;
-  const env = { ...process.env, ...(OFFLINE.includes(tier) && { NODE_EXTRA_CA_CERTS: undefined }) };
-  const { status } = spawnSync(process.execPath, nodeArguments(tier, files), { stdio: "inherit", env });
-  // A pattern need not match in every tier. The program of the tier kubernetes has its own exit codes.
-  if (status === NONE_SELECTED && tier !== "kubernetes") continue;
-  hasRunTests = true;
-  if (status !== 0) process.exitCode = 1;
+  if (files.length === 0 || interruption.signal.aborted) continue;
+  console.log(`${tier}: ${files.length} ${files.length === 1 ? "file" : "files"}`);
+  if (tier === "kubernetes") runKubernetes(files, summary);
+  else await runTier(tier, files, summary, interruption.signal);
 }
-if (!hasRunTests) {
+clearInterval(progress);
+
+if (interruption.signal.aborted) console.log("interrupted: the remaining files did not run");
+summary.printEnd();
+if (summary.count("failed") > 0 || interruption.signal.aborted) process.exitCode = 1;
+else if (summary.count("passed") + summary.count("skipped") === 0) {
   console.error(`"${[...words, ...options].join(" ")}" selects no test`);
   process.exitCode = NONE_SELECTED;
 }

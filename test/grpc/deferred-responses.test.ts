@@ -4,17 +4,19 @@ import { after, describe, it } from "node:test";
 import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { Flag, FrameType } from "../../src/grpc/frames.ts";
-import { GrpcServer } from "../../src/grpc/server.ts";
+import type { GrpcServer } from "../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { Cleanups } from "../support/owner.ts";
 import { ECHO } from "./echo.ts";
 import { message, RawPeer, REQUEST } from "./raw-peer.ts";
+import { testServer } from "./test-server.ts";
 
 const RESPONSE_BYTES = 10_000;
 const LIMIT_BYTES = 35_000;
 
-const servers: GrpcServer[] = [];
-after(() => Promise.all(servers.map((server) => server.close(0))));
+const cleanups = new Cleanups();
+after(() => cleanups.run());
 
 interface Rig {
   readonly clock: ManualClock;
@@ -30,8 +32,7 @@ interface Rig {
  */
 function rig(costMs: number): Rig {
   const clock = new ManualClock();
-  const server = new GrpcServer({ trace: SILENT, clock, connectionQueueBytes: LIMIT_BYTES });
-  servers.push(server);
+  const server = testServer(cleanups, { trace: SILENT, clock, connectionQueueBytes: LIMIT_BYTES });
   const built: string[] = [];
   let waiting: (() => void)[] = [];
   server.unary(ECHO, (request) => {

@@ -6,12 +6,14 @@ import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { nodeClock } from "../../src/env/node/clock.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { Flag, FrameType } from "../../src/grpc/frames.ts";
-import { GrpcServer, type GrpcServerOptions, type ServerStream } from "../../src/grpc/server.ts";
+import type { GrpcServer, GrpcServerOptions, ServerStream } from "../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import fc from "../support/fast-check.ts";
 import { ManualClock } from "../support/manual-clock.ts";
+import { Cleanups } from "../support/owner.ts";
 import { CHAT, ECHO, EXPAND } from "./echo.ts";
 import { message, nameOf, RawPeer, REQUEST } from "./raw-peer.ts";
+import { testServer } from "./test-server.ts";
 
 interface Rig {
   readonly peer: RawPeer;
@@ -25,12 +27,11 @@ interface Rig {
 const PIECE_BYTES = 9_000;
 const NOTHING = new Uint8Array(0);
 
-const servers: GrpcServer[] = [];
-after(() => Promise.all(servers.map((server) => server.close(0))));
+const cleanups = new Cleanups();
+after(() => cleanups.run());
 
 function rig(options: Partial<GrpcServerOptions> = {}): Rig {
-  const server = new GrpcServer({ trace: SILENT, clock: nodeClock, ...options });
-  servers.push(server);
+  const server = testServer(cleanups, { trace: SILENT, clock: nodeClock, ...options });
   const streams: ServerStream<Uint8Array, Uint8Array>[] = [];
   const events: string[] = [];
   server.unary(ECHO, (request, call) => {
@@ -614,8 +615,7 @@ describe("a connection ends with GOAWAY when the client", () => {
   });
 
   it("does not start with SETTINGS", async () => {
-    const server = new GrpcServer({ trace: SILENT, clock: nodeClock });
-    servers.push(server);
+    const server = testServer(cleanups, { trace: SILENT, clock: nodeClock });
     const [near, far] = MemoryStream.pair(() => 7);
     server.accept(far);
     const peer = new RawPeer(near);
@@ -648,8 +648,7 @@ describe("an idle connection", () => {
   /** Opens a connection with a manual clock. `send` waits until the server has processed the bytes. */
   function slow(): { clock: ManualClock; send(text: string): Promise<void>; closed(): Promise<boolean> } {
     const clock = new ManualClock();
-    const server = new GrpcServer({ trace: SILENT, clock });
-    servers.push(server);
+    const server = testServer(cleanups, { trace: SILENT, clock });
     server.http1(({ path }) => (path === "/never" ? new Promise(() => {}) : { status: 200, body: "" }));
     const [near, far] = MemoryStream.pair();
     server.accept(far);

@@ -2,14 +2,13 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after } from "node:test";
 import { gunzipSync } from "node:zlib";
 import type { Plot, PlotData } from "../../../src/harness/report/plot/model.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { writeRun } from "./partitioned-run.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-report-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+process.once("exit", () => rmSync(root, { recursive: true, force: true }));
 
 type Run = Parameters<typeof writeRun>[1];
 type Logs = Parameters<typeof writeRun>[2];

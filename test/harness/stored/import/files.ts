@@ -3,11 +3,10 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { after } from "node:test";
 import { check, type HistoryFormat, RunError, type Verdict } from "../../../../src/index.ts";
 
 export const folder = mkdtempSync(join(tmpdir(), "import-"));
-after(() => rmSync(folder, { recursive: true }));
+process.once("exit", () => rmSync(folder, { recursive: true }));
 
 export function write(name: string, content: string | Uint8Array): string {
   const path = join(folder, name);

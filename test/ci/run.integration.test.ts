@@ -1,0 +1,108 @@
+/** test/run.ts on small projects: which files share a process, and what it reports however they end. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { test } from "node:test";
+import { removeOnExit } from "../support/resources.ts";
+
+const IMPORTS = `
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { after, before, beforeEach, describe, test } from "node:test";
+import { log } from "./log.js";
+`;
+const PASSES = 'test("passes", () => {});';
+
+/** Runs a project with a file test/NAME.test.ts for each entry. Files in one process see the same array `log`. */
+function run(files: Readonly<Record<string, string>>, args = ["unit"], env = {}) {
+  const cwd = mkdtempSync(join(tmpdir(), "faultline-tests-"));
+  removeOnExit(cwd);
+  for (const folder of ["test", "dist/test"]) mkdirSync(join(cwd, folder), { recursive: true });
+  writeFileSync(join(cwd, "package.json"), '{ "type": "module" }');
+  writeFileSync(join(cwd, "dist/test/log.js"), "export const log = [];");
+  for (const [name, text] of Object.entries(files))
+    for (const path of [`test/${name}.test.ts`, `dist/test/${name}.test.js`])
+      writeFileSync(join(cwd, path), IMPORTS + text);
+  const { status, stdout } = spawnSync(process.execPath, [resolve("dist/test/run.js"), ...args], {
+    cwd,
+    env: { PATH: process.env["PATH"], ...env },
+    encoding: "utf8",
+  });
+  const failed = [...stdout.matchAll(/^again: .* test\/(.*)\.test\.ts$/gm)].map(([, name]) => name);
+  return { status, stdout, failed, totals: stdout.trimEnd().split("\n").at(-1) };
+}
+
+test("files share a process and keep their own hooks, unless they change a global", () => {
+  const { status, stdout, totals } = run({
+    a: `before(() => log.push("before"));
+        await new Promise((resolve) => setTimeout(resolve, 1));
+        beforeEach(() => log.push("each"));
+        after(() => log.push("after"));
+        test("first", () => console.log("noise"));`,
+    b: 'process.env.CHANGED = "yes"; test("alone", () => assert.deepEqual(log, []));',
+    c: `log.push("loaded");
+        test("second", () => assert.deepEqual(log, ["before", "each", "after", "loaded"]));
+        test("third", { skip: "no Go" }, () => {});`,
+  });
+  assert.deepEqual([status, totals], [0, "3 passed, 0 failed, 1 skipped"], stdout);
+  assert.match(stdout, /^﹣ third # no Go$/m);
+  assert.doesNotMatch(stdout, /noise|first/);
+});
+
+test("a failure is reported once, with its suite, file and error", () => {
+  const { status, stdout, totals } = run({
+    a: PASSES,
+    b: 'describe("sums", () => { test("adds", () => { throw new Error("off by one"); }); });',
+    c: PASSES,
+  });
+  assert.deepEqual([status, totals], [1, "2 passed, 1 failed, 0 skipped"]);
+  assert.match(stdout, /failing tests:\n\n✖ sums > adds \(test\/b\.test\.ts\)\n {2}Error: off by one$/m);
+});
+
+const BREAKS = {
+  "exits with 0": 'test("x", () => process.exit(0));',
+  "is killed": 'test("x", () => process.kill(process.pid, "SIGKILL"));',
+  "starts a process": 'test("x", () => execFileSync("true"));',
+  "cannot be loaded": 'import "./missing.js";',
+  "never finishes loading": "await new Promise(() => {});",
+  "has a failing hook": `after(() => { throw new Error("hook"); }); ${PASSES}`,
+};
+for (const [how, text] of Object.entries(BREAKS))
+  test(`a file that ${how} fails, shared or alone, and the other files run`, () => {
+    const files = { a: PASSES, b: text, c: 'test("later", () => {});', d: `// Needs its own process\n${text}` };
+    const { status, stdout, failed } = run(files, ["unit", "--verbose"]);
+    assert.deepEqual([status, failed.sort()], [1, ["b", "d"]], stdout);
+    assert.match(stdout, /^✔ later$/m);
+  });
+
+test("a test that can never finish fails, and the other files of its process run", () => {
+  const { status, totals, failed } = run({ a: 'test("x", () => new Promise(() => {}));', b: PASSES });
+  assert.deepEqual([status, failed], [1, ["a"]]);
+  assert.match(totals, /^1 passed/);
+});
+
+test("an error after the end of its test fails the run", () => {
+  const leaks = 'test("leaks", () => { setTimeout(() => { throw new Error("too late"); }, 20); });';
+  const { status, stdout } = run({ a: leaks, b: PASSES });
+  assert.equal(status, 1);
+  assert.match(stdout, /leaks.*too late/s);
+});
+
+test("a name pattern selects tests in a shared process, and does not match paths", () => {
+  const files = {
+    a: PASSES,
+    b: `${PASSES} test("wal", () => assert.fail());`,
+    c: 'test("wal", () => {});',
+    wal: PASSES,
+  };
+  const { stdout, totals, failed } = run(files, ["unit", "--test-name-pattern=wal"]);
+  assert.deepEqual([totals, failed], ["1 passed, 1 failed, 0 skipped", ["b"]], stdout);
+});
+
+test("an interrupted run fails, and names the file that was running", () => {
+  const hangs = 'test("x", () => new Promise(() => { setInterval(() => {}, 1000); process.kill(process.ppid); }));';
+  const { status, failed } = run({ a: PASSES, b: hangs, c: PASSES });
+  assert.deepEqual([status, failed], [1, ["b"]]);
+});

@@ -1,0 +1,34 @@
+/** What a test process tells test/run.ts: lines of JSON on a descriptor of their own, apart from what tests print. */
+import { writeSync } from "node:fs";
+
+export const MESSAGES_FD = 3;
+
+/** The name of the suite around each file of a shared process. A path in its place would match name patterns. */
+export const FILE_SUITE = "§";
+
+/**
+ * The name of an empty suite inside each file's suite, which is selected along with any name pattern. Newer releases of
+ * Node drop a suite in which nothing matches, and do not wait for its file to load.
+ */
+export const ALWAYS_SELECTED = "¶";
+
+export type Result =
+  | { readonly kind: "passed"; readonly name: string }
+  | { readonly kind: "failed"; readonly name: string; readonly error: string }
+  | { readonly kind: "skipped"; readonly name: string; readonly reason: string };
+
+export type Message =
+  | Result
+  | { readonly kind: "diagnostic"; readonly text: string }
+  /** A shared process has finished one file, and begins the next. */
+  | { readonly kind: "next-file" }
+  /** Node's test runner has reported every test that it was given. */
+  | { readonly kind: "end" };
+
+/** Writes synchronously, so that the message arrives even if the process dies next. */
+export function send(message: Message): void {
+  // Newer releases of readline also end a line at these two characters, which JSON leaves unescaped.
+  const json = JSON.stringify(message).replaceAll("\u2028", "\\u2028").replaceAll("\u2029", "\\u2029");
+  const line = Buffer.from(`${json}\n`);
+  for (let written = 0; written < line.length; ) written += writeSync(MESSAGES_FD, line, written);
+}

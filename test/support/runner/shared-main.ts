@@ -1,0 +1,31 @@
+/**
+ * Runs the test files in its arguments one after the other, so that the modules which they share are loaded once. Each
+ * file is loaded inside a suite, which confines its hooks to its own tests.
+ */
+import { describe } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
+import { ALWAYS_SELECTED, FILE_SUITE, send } from "./messages.ts";
+
+// If a test waits for something that can no longer happen, Node 20 cancels it and reports no later test, and newer
+// releases wait for ever. Either way, the remaining files need another process.
+let isStuck = false;
+async function giveUp(): Promise<void> {
+  isStuck = true;
+  console.error("A test or hook awaits a promise that nothing can settle.");
+  await setImmediate();
+  process.exit(1);
+}
+process.once("beforeExit", giveUp);
+
+for (const [index, file] of process.argv.splice(2).entries()) {
+  if (isStuck) break;
+  if (index > 0) send({ kind: "next-file" });
+  await describe(FILE_SUITE, async () => {
+    describe(ALWAYS_SELECTED, () => {});
+    await import(pathToFileURL(file).href);
+  });
+  // The reporter gets the file's last results through a stream.
+  await setImmediate();
+}
+process.off("beforeExit", giveUp);

@@ -1,0 +1,48 @@
+/** Decides from the source of unit tests which of them share a process. */
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+/** Enough to spread the cost of loading the harness, and few enough to keep several cores busy until the end. */
+const FILES_PER_PROCESS = 40;
+
+/** Changes that can outlast a test, and measurements of a whole process. Node itself undoes what `t.mock` changes. */
+const NEEDS_OWN_PROCESS: readonly RegExp[] = [
+  /^(?:\/\/| \*) Needs its own process\b/m,
+  /\b(?:process\.env|globalThis|prototype)(?:\.\w+|\[[^\]]+\]) (?:\?\?)?= /,
+  /\bdelete (?:process\.env|globalThis)\b/,
+  /\b(?:Object|Reflect)\.(?:assign|set|defineProperty)\((?:process|globalThis)\b/,
+  /\b(?:syncBuiltinESMExports|setFlagsFromString|process\.(?:chdir|umask|memoryUsage))\(/,
+  /^import .*\bmock\b.* from "node:test"/m,
+];
+
+/** A helper is loaded once in a process, so its hooks would apply to only the first file that imports it. */
+const TOP_LEVEL_HOOK = /^(?:before|after)(?:Each)?\(/m;
+const RELATIVE_IMPORT = /^import (?!type )[^;]*?"(\.[^"]+\.ts)";/gm;
+
+/** The text of a test file and of the helpers that it imports, directly or not, by path. */
+function sourcesOf(file: string, sources = new Map<string, string>()): ReadonlyMap<string, string> {
+  if (sources.has(file) || !file.startsWith("test/") || !existsSync(file)) return sources;
+  const text = readFileSync(file, "utf8");
+  sources.set(file, text);
+  for (const [, specifier = ""] of text.matchAll(RELATIVE_IMPORT)) sourcesOf(join(dirname(file), specifier), sources);
+  return sources;
+}
+
+function needsOwnProcess(file: string): boolean {
+  return [...sourcesOf(file)].some(
+    ([path, text]) =>
+      NEEDS_OWN_PROCESS.some((pattern) => pattern.test(text)) || (path !== file && TOP_LEVEL_HOOK.test(text)),
+  );
+}
+
+/**
+ * Divides unit tests among processes. Neighbours stay together, because they import the same modules. The groups do not
+ * depend on the machine, so a file that disturbs another does so everywhere.
+ */
+export function groupsOf(files: readonly string[]): readonly (readonly string[])[] {
+  const alone = files.filter(needsOwnProcess);
+  const sharing = files.filter((file) => !alone.includes(file));
+  const groups: string[][] = [];
+  while (sharing.length > 0) groups.push(sharing.splice(0, FILES_PER_PROCESS));
+  return [...groups, ...alone.map((file) => [file])];
+}

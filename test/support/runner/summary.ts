@@ -1,0 +1,81 @@
+/** Collects results, and prints progress, skips, failures and totals. .ci/runner quotes the skips and failures. */
+import type { Result } from "./messages.ts";
+
+/** How much is kept of the end of a file's output, in characters. */
+const OUTPUT_MAX = 20_000;
+const SLOW_MS = 5000;
+const SLOW_FILES_MAX = 10;
+
+interface FileRun {
+  readonly path: string;
+  readonly startedMs: number;
+  readonly results: Result[];
+  /** Null while the file runs. */
+  durationMs: number | null;
+  output: string;
+}
+
+const seconds = (ms: number): string => `${(ms / 1000).toFixed().padStart(3)} s`;
+const indented = (text: string): string => text.trimEnd().replace(/^(?=.)/gm, "  ");
+
+export class Summary {
+  readonly #files: FileRun[] = [];
+  readonly #fileCount: number;
+  readonly #isVerbose: boolean;
+
+  /** If `isVerbose`, passed tests and all output are printed too, as they come. */
+  constructor(fileCount: number, isVerbose: boolean) {
+    this.#fileCount = fileCount;
+    this.#isVerbose = isVerbose;
+  }
+
+  begin(path: string): FileRun {
+    const file = { path, startedMs: performance.now(), results: [], durationMs: null, output: "" };
+    this.#files.push(file);
+    return file;
+  }
+
+  addResult(file: FileRun, result: Result): void {
+    file.results.push(result);
+    if (result.kind === "failed") console.log(`✖ ${result.name} (${file.path})`);
+    else if (result.kind === "skipped") console.log(`﹣ ${result.name} # ${result.reason}`);
+    else if (this.#isVerbose) console.log(`✔ ${result.name}`);
+  }
+
+  addOutput(file: FileRun, text: string): void {
+    file.output = (file.output + text).slice(-OUTPUT_MAX);
+    if (this.#isVerbose) process.stdout.write(text);
+  }
+
+  end(file: FileRun): void {
+    file.durationMs = performance.now() - file.startedMs;
+  }
+
+  count(kind: Result["kind"]): number {
+    return this.#files.flatMap(({ results }) => results).filter((result) => result.kind === kind).length;
+  }
+
+  /** Names the file that has been running longest, which is the one to look at if the run hangs. */
+  printProgress(): void {
+    const running = this.#files.filter(({ durationMs }) => durationMs === null);
+    const done = `${this.#files.length - running.length} of ${this.#fileCount} files`;
+    console.log(`${seconds(performance.now())}  ${done}  ${running[0]?.path ?? ""}`);
+  }
+
+  printEnd(): void {
+    const slow = this.#files.filter(({ durationMs }) => durationMs! >= SLOW_MS);
+    slow.sort((first, second) => second.durationMs! - first.durationMs!);
+    for (const { path, durationMs } of slow.slice(0, SLOW_FILES_MAX))
+      console.log(`slow: ${seconds(durationMs!)}  ${path}`);
+
+    const failed = this.#files.filter(({ results }) => results.some(({ kind }) => kind === "failed"));
+    if (failed.length > 0) console.log("\n✖ failing tests:\n");
+    for (const { path, results, output } of failed) {
+      for (const result of results)
+        if (result.kind === "failed") console.log(`✖ ${result.name} (${path})\n${indented(result.error)}\n`);
+      if (output !== "") console.log(`output of ${path}:\n${indented(output)}\n`);
+    }
+    for (const { path } of failed) console.log(`again: npm run test:only -- ${path}`);
+    console.log(`${this.count("passed")} passed, ${this.count("failed")} failed, ${this.count("skipped")} skipped`);
+  }
+}
