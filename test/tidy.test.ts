@@ -587,6 +587,18 @@ test("no layer of the checker imports a higher one", () => {
   assert.deepEqual(wrong, []);
 });
 
+test("the evaluator imports no layout of a history, and neither layout imports the other", () => {
+  const forbidden = { evaluate: ["whole/", "epochs/", "layout"], whole: ["epochs/"], epochs: ["whole/"] };
+  const wrong = Object.entries(forbidden).flatMap(([folder, others]) =>
+    sourceFiles(`src/harness/run/${folder}`).flatMap((file) =>
+      file.imports
+        .filter((specifier) => others.some((other) => target(file, specifier).startsWith(`src/harness/run/${other}`)))
+        .map((specifier) => `${file.path} imports ${specifier}`),
+    ),
+  );
+  assert.deepEqual(wrong, []);
+});
+
 /** Restricts imports of npm packages and Node built-ins, which keeps the server's core and the checks free of I/O. */
 const EXTERNAL_IMPORTS: readonly { readonly modules: RegExp; readonly allowed: RegExp }[] = [
   { modules: /^src\/(base|proto|client|grpc)$/, allowed: /^$/ },

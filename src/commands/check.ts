@@ -1,6 +1,6 @@
 /** `faultline check`: checks a run folder (rewriting its verdict.json) or a history file, also another tool's. */
 
-import { checkPath } from "../harness/run/evaluate/check-path.ts";
+import { checkPath } from "../harness/run/check-path.ts";
 import { redact } from "../harness/secrets/known.ts";
 import { HISTORY_FORMATS } from "../harness/stored/import/formats.ts";
 import { verdictLines } from "./run/summary.ts";

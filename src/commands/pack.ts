@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { EXIT } from "../harness/model/exit.ts";
 import { packRun } from "../harness/reproduce/pack/pack.ts";
-import { concludeIfKilled } from "../harness/run/evaluate/killed-run.ts";
+import { concludeIfKilled } from "../harness/run/layouts.ts";
 import { RUN_FILES } from "../harness/stored/run-files.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError, cannotWrite } from "./shared/exit.ts";

@@ -55,7 +55,7 @@ async function isReportsFolder(folder: string): Promise<boolean> {
 }
 
 async function requireFinishedRun(folder: string): Promise<void> {
-  const { concludeIfKilled } = await import("../harness/run/evaluate/killed-run.ts");
+  const { concludeIfKilled } = await import("../harness/run/layouts.ts");
   await concludeIfKilled(folder);
   for (const name of [RUN_FILES.plan, RUN_FILES.events, RUN_FILES.samples, RUN_FILES.verdict])
     if (!existsSync(join(folder, name)))

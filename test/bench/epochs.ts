@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { checkEpoch } from "../../src/harness/checks/epochs/step.ts";
-import { ArchiveFiles } from "../../src/harness/run/evaluate/archive-files.ts";
+import { ArchiveFiles } from "../../src/harness/run/epochs/archive-files.ts";
 import { MODEL_OPTIONS } from "../harness/checks/epochs/equivalence.ts";
 import { streamOf } from "../harness/checks/epochs/stream.ts";
 

@@ -8,7 +8,8 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { BUILT_IN } from "../../src/harness/registry.ts";
-import { checkHistory, checkRunFolder } from "../../src/harness/run/evaluate/evaluate.ts";
+import { checkHistory } from "../../src/harness/run/evaluate/evaluate.ts";
+import { checkRunFolder } from "../../src/harness/run/layouts.ts";
 import { FAULTLINE } from "../support/faultline.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-check-"));

@@ -7,7 +7,6 @@ import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { identifyStore } from "../cluster/implementation.ts";
-import type { Recorder } from "../history/recorder.ts";
 import { inspectEnvironment } from "../host/environment.ts";
 import { thisProcess } from "../host/owner.ts";
 import { faultlineVersion } from "../host/package.ts";
@@ -17,7 +16,6 @@ import { sweep } from "../host/sweep.ts";
 import type { RunEvent } from "../model/events.ts";
 import { EXIT, isFullDisk } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
-import type { HistoryHeader } from "../model/history.ts";
 import { isExternal, type LaunchedTarget } from "../model/plan.ts";
 import type { MemberProfile } from "../model/profile.ts";
 import type { Verdict } from "../model/verdict.ts";
@@ -38,18 +36,8 @@ import {
   writeVerdict,
 } from "../stored/run-files.ts";
 import { markFinished, markUnfinished } from "../stored/unfinished.ts";
-import { LiveEpochs } from "./epochs/live.ts";
-import { epochsOf, lengthWarnings } from "./epochs/mode.ts";
-import { CheckerThread } from "./epochs/thread.ts";
-import { checkRecorded } from "./evaluate/evaluate.ts";
-import {
-  environmentOf,
-  headerOf,
-  type Measurements,
-  measurementsOf,
-  type Recorded,
-  samplesOfRun,
-} from "./evaluate/samples.ts";
+import { lengthWarnings } from "./epochs/mode.ts";
+import { environmentOf, headerOf, measurementsOf, type Recorded } from "./evaluate/samples.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { throwIfInterrupted, unlessForced } from "./hooks.ts";
 import { Journal } from "./journal.ts";
@@ -59,7 +47,8 @@ import { refuseImpossible } from "./launch/possible.ts";
 import { runtimeOfPlan } from "./launch/prepare.ts";
 import { partsRequiring } from "./launch/requirements.ts";
 import { withCluster } from "./launch/with-cluster.ts";
-import { HistoryLog } from "./observe/history-log.ts";
+import type { Recording } from "./layout.ts";
+import { startRecording } from "./layouts.ts";
 import { type LoadResult, runLoad } from "./observe/load.ts";
 import { Profiler, requireProfiledPhase } from "./observe/profiler.ts";
 import type { RunOptions, RunResult } from "./options.ts";
@@ -80,10 +69,8 @@ class Run {
   /** Ends a trial as an interrupt would, once its result is certain. */
   readonly #decided = new AbortController();
   #folder = "";
-  /** Once the load has begun, a run has either a whole history, or epochs and their checker. */
-  #history: HistoryLog | null = null;
-  #epochs: LiveEpochs | null = null;
-  #checker: CheckerThread | null = null;
+  /** Null until the load begins. */
+  #recording: Recording | null = null;
   readonly #quotedSecrets = new QuotedSecrets();
   /** Appends to the events that outlive a kill. Null before the load and after the verdict. */
   #storeEvent: ((event: RunEvent) => void) | null = null;
@@ -103,7 +90,7 @@ class Run {
     try {
       return await this.#launchAndConclude();
     } finally {
-      await this.#checker?.close();
+      await this.#recording?.close();
       // After a forced stop, members may still be writing.
       if (this.#folder !== "" && !ProcessRegistry.isOpen(this.#folder))
         await makeSparse(join(this.#folder, RUN_FILES.data));
@@ -140,13 +127,13 @@ class Run {
       );
     } catch (error) {
       // Ignore errors from closing the history, so that the original error is reported.
-      await (this.#history?.end() ?? this.#epochs?.abandon())?.catch(() => undefined);
+      await this.#recording?.abandon().catch(() => undefined);
       throw this.#toRunError(error);
     }
     if (interruption.by !== null)
       journal.record({ atNs: journal.nowNs(), kind: "interrupted", signal: interruption.by });
     progress.log("checking the history and writing the report");
-    return await this.#conclude(run, subject, load);
+    return await this.#conclude(subject, load);
   }
 
   async #load(run: string, subject: SystemUnderTest, prng: Prng): Promise<LoadResult> {
@@ -182,49 +169,30 @@ class Run {
           profiler?.happened(event);
           this.#options.onEvent?.(event, cluster);
         },
-        healthyPeriod: () => this.#epochs?.healthyPeriod,
+        healthyPeriod: () => this.#recording?.healthyPeriod(),
         opened: (driver, meter, readings) => {
           this.#options.onLoad?.({ run, plan, meter });
           this.#startStoringEvents(run, subject);
           const header = { ...headerOf(run, plan, registry, driver, subject), implementation };
           const soFar = () => ({ ...readings(), unsent: 0, realTimeNs: 0, saturated: [] });
           const recorded = this.#recorded(subject);
-          this.#startHistory(header, driver.recorder, () => measurementsOf(run, { ...recorded, load: soFar() }));
+          this.#recording = startRecording({
+            folder: this.#folder,
+            plan,
+            registry,
+            header,
+            recorder: driver.recorder,
+            journal,
+            noPage: this.#options.noPage,
+            measure: () => measurementsOf(run, { ...recorded, load: soFar() }),
+            onCustom: (records) => this.#quotedSecrets.addOutput(this.#folder, records),
+          });
         },
       });
     } finally {
-      this.#epochs?.endLoad();
+      this.#recording?.endLoad();
       this.#profiles = (await profiler?.stop()) ?? [];
     }
-  }
-
-  #startHistory(header: HistoryHeader, recorder: Recorder, measure: () => Measurements): void {
-    const { plan, registry } = this.#options;
-    const folder = this.#folder;
-    const journal = this.#journal;
-    const epochs = epochsOf(plan, registry);
-    if (epochs === null) {
-      this.#history = new HistoryLog(folder, header, recorder, ({ message }) =>
-        journal.note(`cannot write the history (${message}); the run continues and will be checked from memory`),
-      );
-      return;
-    }
-    const { everyMs, keepMegabytes } = epochs;
-    journal.note(`checking in epochs of ${everyMs / 1000} s`);
-    this.#checker = new CheckerThread({ folder, header, keepMegabytes, noPage: this.#options.noPage });
-    this.#epochs = new LiveEpochs({
-      folder,
-      plan,
-      registry,
-      header,
-      everyMs,
-      recorder,
-      journal,
-      measure,
-      clock: nodeClock,
-      checker: this.#checker,
-      onCustom: (records) => this.#quotedSecrets.addOutput(folder, records),
-    });
   }
 
   #recorded(subject: SystemUnderTest): Omit<Recorded, "load"> {
@@ -262,24 +230,21 @@ class Run {
     return { access, keyPrefix, log: (text) => this.#journal.note(text) };
   }
 
-  async #conclude(run: string, subject: SystemUnderTest, load: LoadResult): Promise<RunResult> {
-    const { plan, registry } = this.#options;
+  async #conclude(subject: SystemUnderTest, load: LoadResult): Promise<RunResult> {
     const { recorder } = load.driver;
     const folder = this.#folder;
     let verdict: Verdict | null = null;
     try {
-      const history = this.#history;
+      assert(this.#recording !== null, "a run's history begins with its load");
+      const finished = await this.#recording.finish({ ...this.#recorded(subject), load });
+      const { samples, account, records } = finished;
       // Defer write errors until the verdict, which is computed from memory, can be reported with them.
-      const writeErrors: unknown[] = [];
-      await history?.end().catch((error: unknown) => writeErrors.push(error));
-      const recorded = { ...this.#recorded(subject), load };
-      const ofEpochs = await this.#epochs?.finish(() => measurementsOf(run, recorded));
-      const samples = ofEpochs?.samples ?? samplesOfRun(run, recorded);
+      const writeErrors = [...finished.writeErrors];
       const { events } = this.#journal;
       this.#quotedSecrets.addOutput(folder, [load.appRecords, recorder.lists().custom, events, samples]);
       try {
         writeEvents(folder, events);
-        if (history !== null) writeAccount(folder, recorder.account.entries);
+        if (account !== undefined) writeAccount(folder, account);
         writeAppRecords(folder, load.appRecords);
         writeSamples(folder, samples);
         writeServer(folder, load.server);
@@ -287,16 +252,13 @@ class Run {
       } catch (error) {
         writeErrors.push(error);
       }
-      const facts = { plan, registry, events, samples, appRecords: load.appRecords };
-      verdict = ofEpochs?.verdict ?? (history && checkRecorded(facts, history.header, recorder));
-      assert(verdict !== null, "a run's history begins with its load");
+      verdict = finished.check();
       if (writeErrors.length > 0) throw writeErrors[0];
       await this.#quotedSecrets.finish(folder, verdict);
       writeVerdict(folder, verdict);
       this.#storeEvent = null;
       markFinished(folder);
-      const inMemory = history === null ? undefined : { ...history.header, ...recorder.lists() };
-      const leases = await readLeaseEvidence(folder, inMemory);
+      const leases = await readLeaseEvidence(folder, records);
       const { noPage = false, noPageOfPass = false } = this.#options;
       const needsReport = !noPage && (verdict.exitCode !== EXIT.pass || !noPageOfPass);
       const reportPath = needsReport ? await this.#writeReport(leases) : join(folder, RUN_FILES.report);
@@ -343,7 +305,7 @@ class Run {
   #toRunError(error: unknown): unknown {
     const { interruption } = this.#options;
     // Before the load starts, a signal ends every wait early. Report the interrupt, not the timeout that it caused.
-    if (interruption.by !== null && this.#history === null && this.#epochs === null) {
+    if (interruption.by !== null && this.#recording === null) {
       if (this.#folder !== "") this.#removeData();
       throwIfInterrupted(interruption, "the load started");
     }

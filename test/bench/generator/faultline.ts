@@ -5,7 +5,7 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { LoadDriver } from "../../../src/harness/load/driver.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";
-import { HistoryLog } from "../../../src/harness/run/observe/history-log.ts";
+import { HistoryLog } from "../../../src/harness/run/whole/log.ts";
 import {
   CLIENTS,
   CONNECTIONS,

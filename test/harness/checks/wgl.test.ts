@@ -11,7 +11,7 @@ import {
   type SearchHistory,
 } from "../../../src/harness/checks/wgl/search.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { checkPath } from "../../../src/harness/run/evaluate/check-path.ts";
+import { checkPath } from "../../../src/harness/run/check-path.ts";
 import fc from "../../support/fast-check.ts";
 import { linearizableByTryingAll } from "./brute.ts";
 import { RECORDED_ABSENT, recorded } from "./recorded.ts";

@@ -4,7 +4,7 @@ import { cpSync } from "node:fs";
 import { test } from "node:test";
 import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { checkRunFolder } from "../../../src/harness/run/evaluate/evaluate.ts";
+import { checkRunFolder } from "../../../src/harness/run/layouts.ts";
 import { readEvents, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
 

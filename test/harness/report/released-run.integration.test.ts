@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
-import { checkRunFolder } from "../../../src/harness/run/evaluate/evaluate.ts";
+import { checkRunFolder } from "../../../src/harness/run/layouts.ts";
 import { readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { legendOf, textOf } from "./pages.ts";
 

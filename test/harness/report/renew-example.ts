@@ -11,7 +11,7 @@ import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
-import { checkRunFolder } from "../../../src/harness/run/evaluate/evaluate.ts";
+import { checkRunFolder } from "../../../src/harness/run/layouts.ts";
 import { readVerdict, writeVerdict } from "../../../src/harness/stored/run-files.ts";
 import { chromiumPath, Page } from "../../support/chromium.ts";
 

@@ -14,7 +14,7 @@ import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import type { OperationRecord } from "../../../src/harness/model/history.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { checkRunFolder } from "../../../src/harness/run/evaluate/evaluate.ts";
+import { checkRunFolder } from "../../../src/harness/run/layouts.ts";
 import { type Simulated, simulate } from "../checks/simulated.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-killed-"));

@@ -8,7 +8,7 @@ import type { Checked } from "../../model/verdict.ts";
 import { archiveFolder, epochFolder, readCarry } from "../../stored/epochs/files.ts";
 import { HistoryError } from "../../stored/reader.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
-import { ArchiveFiles } from "../evaluate/archive-files.ts";
+import { ArchiveFiles } from "./archive-files.ts";
 import { checkStoredEpoch, type EpochInput } from "./step.ts";
 
 /**

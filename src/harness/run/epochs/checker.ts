@@ -14,8 +14,8 @@ import { appendToEpochResults, archiveFolder, deleteEpoch, epochBytes, writeCarr
 import { LogTrimmer } from "../../stored/epochs/log-trimmer.ts";
 import { EpochRetention } from "../../stored/epochs/retention.ts";
 import { readPlan, writeEvents, writeSamples, writeServer } from "../../stored/run-files.ts";
-import { ArchiveFiles } from "../evaluate/archive-files.ts";
 import { type Measurements, samplesSettingsOf, samplesWith } from "../evaluate/samples.ts";
+import { ArchiveFiles } from "./archive-files.ts";
 import { checkStoredEpoch, type EpochInput, verdictOfEpochs } from "./step.ts";
 
 const MEBIBYTE = 2 ** 20;

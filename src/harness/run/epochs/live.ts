@@ -2,24 +2,20 @@
 
 import { assert } from "../../../base/assert.ts";
 import type { Clock, Timer } from "../../../env/clock.ts";
-import type { Recorder } from "../../history/recorder.ts";
 import { type HealthyPeriod, healthyPeriodOf } from "../../metrics/degradation.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { EpochFacts, EpochSpan } from "../../model/epochs.ts";
 import type { EarlyEnd } from "../../model/events.ts";
 import { EXIT } from "../../model/exit.ts";
 import { formatCount } from "../../model/format.ts";
-import type { CustomRecord, HistoryHeader } from "../../model/history.ts";
 import { statusOf } from "../../model/outcome.ts";
-import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import type { Registry } from "../../registry.ts";
 import { knownSecrets } from "../../secrets/known.ts";
 import { appendToEpochResults, completeEpoch } from "../../stored/epochs/files.ts";
 import { RunError } from "../error.ts";
 import type { Measurements } from "../evaluate/samples.ts";
-import type { Journal } from "../journal.ts";
+import type { RecordingOptions } from "../layout.ts";
 import type { RunSoFar } from "./checker.ts";
 import { EpochLog } from "./log.ts";
 import { epochInputOf } from "./step.ts";
@@ -34,20 +30,10 @@ const STALL_REACH_NS = 15 * 60e9;
 const STALLS_MAX = 100_000;
 const STOP_REASONS = { violation: "a check found a violation", threshold: "a threshold can no longer be met" } as const;
 
-interface LiveEpochsOptions {
-  readonly folder: string;
-  readonly plan: Plan;
-  readonly registry: Registry;
-  readonly header: HistoryHeader;
+interface LiveEpochsOptions extends RecordingOptions {
   readonly everyMs: number;
-  readonly recorder: Recorder;
-  readonly journal: Journal;
   readonly clock: Clock;
   readonly checker: Pick<CheckerThread, "check">;
-  /** Returns what has been measured so far. */
-  readonly measure: () => Measurements;
-  /** Receives the custom entries before they leave memory. */
-  readonly onCustom: (records: readonly CustomRecord[]) => void;
 }
 
 /** The creator must call `finish` or `abandon`. */

@@ -1,41 +1,21 @@
-/** Computes a run's verdict from its history, events and metrics, either in memory or from stored files. */
+/** Computes a run's verdict from its history, events and metrics. */
 
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { displayName } from "../../../env/node/text-files.ts";
 import type { AppRecord } from "../../apps/model/checks.ts";
 import type { LivenessOptions } from "../../checks/liveness/liveness.ts";
 import { runChecks } from "../../checks/run-checks.ts";
-import { amendVerdict } from "../../checks/verdict.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { HistoryHeader } from "../../model/history.ts";
-import { ABOUT_RUN } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import { isContention } from "../../model/starvation.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
-import { isInEpochs } from "../../stored/epochs/files.ts";
 import { HistoryError } from "../../stored/reader.ts";
-import {
-  historyOf,
-  isUnfinished,
-  RUN_FILES,
-  readAccount,
-  readAppRecords,
-  readEvents,
-  readPlan,
-  readSamples,
-  writeVerdict,
-} from "../../stored/run-files.ts";
-import { checkRunInEpochs } from "../epochs/stored.ts";
-import { toWriteError } from "../write-error.ts";
 import { checkSettingsOf } from "./check-settings.ts";
-import { checkKilledRun, isFullyRecorded } from "./killed-run.ts";
-import { type ReadTables, readRunTables, readTables } from "./read-tables.ts";
+import { type ReadTables, readTables } from "./read-tables.ts";
 import { currentSamples, starvationOf } from "./released-samples.ts";
-import { KILLED } from "./remains.ts";
 import { withMetrics } from "./with-metrics.ts";
 
 /** The inputs of a run's verdict other than its history. */
@@ -45,45 +25,6 @@ interface RunFacts {
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
   readonly appRecords?: readonly AppRecord[];
-}
-
-/**
- * Checks a run from the files in its folder and writes verdict.json there. A killed run cannot pass. If it left
- * only its history, as up to release 4da1c54c, nothing is written. Rejects with `HistoryError` or a file system error.
- */
-export async function checkRunFolder(folder: string, registry: Registry): Promise<Verdict> {
-  if (isInEpochs(folder)) return await checkRunInEpochs(folder, registry);
-  const wasKilled = isUnfinished(folder);
-  if (wasKilled && !isFullyRecorded(folder)) return await checkKilledRun(folder, registry);
-  if (!existsSync(join(folder, RUN_FILES.samples))) return await checkWithoutSamples(folder, registry);
-  const plan = readPlan(folder);
-  const run = {
-    plan,
-    registry,
-    events: readEvents(folder),
-    samples: readSamples(folder),
-    appRecords: readAppRecords(folder, plan),
-  };
-  const tables = await readRunTables(folder, plan, registry, run.events);
-  const doubts = [...(tables.doubts ?? []), ...(wasKilled ? [KILLED] : [])];
-  const verdict = checkTables(run, { ...tables, doubts }, readAccount(folder, run.samples));
-  try {
-    writeVerdict(folder, verdict);
-  } catch (error) {
-    throw toWriteError(error, folder, verdict);
-  }
-  return verdict;
-}
-
-/**
- * Checks a run that has no samples.json. It can fail but not pass, because a history alone cannot verify all that a
- * plan requires.
- */
-async function checkWithoutSamples(folder: string, registry: Registry): Promise<Verdict> {
-  const verdict = await checkHistory(historyOf(folder), registry);
-  if (verdict.outcome.status !== "PASS" || !existsSync(join(folder, RUN_FILES.plan))) return verdict;
-  const summary = `Inconclusive: ${join(folder, RUN_FILES.samples)} is missing, so crashes, liveness and thresholds were not checked`;
-  return amendVerdict(verdict, [{ ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary }]);
 }
 
 /** Checks a run that has just ended from its in-memory recording, so the verdict does not depend on its files. */
@@ -96,7 +37,8 @@ export function checkRecorded(run: RunFacts, header: HistoryHeader, recorder: Re
   );
 }
 
-function checkTables(
+/** Runs the plan's checks, liveness and thresholds on a whole history. */
+export function checkTables(
   { plan, registry, events, samples, appRecords = [] }: RunFacts,
   tables: ReadTables,
   account: LivenessOptions["account"],

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type ArchiveEntry, archiveBefore } from "../../../../src/harness/checks/epochs/archive.ts";
-import { ArchiveFiles } from "../../../../src/harness/run/evaluate/archive-files.ts";
+import { ArchiveFiles } from "../../../../src/harness/run/epochs/archive-files.ts";
 
 function entryOf(partition: number, epoch: number): ArchiveEntry {
   const request = { kind: "put", key: "x", value: "a" } as const;

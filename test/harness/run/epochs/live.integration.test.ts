@@ -21,6 +21,7 @@ import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { readEvidence } from "../../../../src/harness/report/run/evidence.ts";
 import { writeReport } from "../../../../src/harness/report/run/write.ts";
+import { checkPath } from "../../../../src/harness/run/check-path.ts";
 import {
   type CheckerSetup,
   EpochChecker,
@@ -28,9 +29,8 @@ import {
   type RunSoFar,
 } from "../../../../src/harness/run/epochs/checker.ts";
 import { LiveEpochs } from "../../../../src/harness/run/epochs/live.ts";
-import { checkPath } from "../../../../src/harness/run/evaluate/check-path.ts";
-import { concludeIfKilled } from "../../../../src/harness/run/evaluate/killed-run.ts";
 import { Journal } from "../../../../src/harness/run/journal.ts";
+import { concludeIfKilled } from "../../../../src/harness/run/layouts.ts";
 import { deleteEpoch, epochFolder, keptEpochs } from "../../../../src/harness/stored/epochs/files.ts";
 import { readVerdict, writeEvents, writePlan, writeSamples } from "../../../../src/harness/stored/run-files.ts";
 import { markUnfinished, readUnfinished } from "../../../../src/harness/stored/unfinished.ts";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { checkRunFolder } from "../../../../src/harness/run/evaluate/evaluate.ts";
+import { checkRunFolder } from "../../../../src/harness/run/layouts.ts";
 import { readEvents, readPlan, writeEvents, writePlan } from "../../../../src/harness/stored/run-files.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));

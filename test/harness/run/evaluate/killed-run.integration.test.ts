@@ -8,9 +8,9 @@ import { thisProcess } from "../../../../src/harness/host/owner.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { readEvidence } from "../../../../src/harness/report/run/evidence.ts";
 import { writeReport } from "../../../../src/harness/report/run/write.ts";
-import { checkHistory, checkRunFolder } from "../../../../src/harness/run/evaluate/evaluate.ts";
-import { concludeIfKilled } from "../../../../src/harness/run/evaluate/killed-run.ts";
+import { checkHistory } from "../../../../src/harness/run/evaluate/evaluate.ts";
 import { readTables } from "../../../../src/harness/run/evaluate/read-tables.ts";
+import { checkRunFolder, concludeIfKilled } from "../../../../src/harness/run/layouts.ts";
 import {
   historyOf,
   jsonLines,

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { checkRunFolder } from "../../../../src/harness/run/evaluate/evaluate.ts";
+import { checkRunFolder } from "../../../../src/harness/run/layouts.ts";
 import { readPlan, writePlan } from "../../../../src/harness/stored/run-files.ts";
 
 const RELEASED = fileURLToPath(new URL("../../../../../test/harness/run/released-run", import.meta.url));

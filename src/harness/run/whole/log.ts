@@ -16,14 +16,12 @@ const FLUSH_INTERVAL_MS = 1000;
  * also makes `end` reject.
  */
 export class HistoryLog {
-  readonly header: HistoryHeader;
   readonly #cursor: HistoryCursor;
   readonly #writer: HistoryWriter;
   readonly #timer: NodeJS.Timeout;
   #writing: Promise<void> | null = null;
 
   constructor(folder: string, header: HistoryHeader, recorder: Recorder, onError: (error: Error) => void) {
-    this.header = header;
     this.#cursor = new HistoryCursor(recorder);
     this.#writer = new HistoryWriter(join(folder, RUN_FILES.history), header);
     void this.#writer.written.then((error) => {

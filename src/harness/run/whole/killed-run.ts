@@ -7,28 +7,11 @@ import { LEASES } from "../../load/kinds/leases/kind.ts";
 import { isIdle } from "../../model/plan.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { settingsOf } from "../../plan/workloads.ts";
-import { BUILT_IN, type Registry } from "../../registry.ts";
-import { isInEpochs } from "../../stored/epochs/files.ts";
-import {
-  isUnfinished,
-  RUN_FILES,
-  readPlan,
-  readSamples,
-  writeEvents,
-  writeSamples,
-  writeVerdict,
-} from "../../stored/run-files.ts";
-import { checkRunInEpochs } from "../epochs/stored.ts";
+import type { Registry } from "../../registry.ts";
+import { RUN_FILES, readPlan, readSamples, writeEvents, writeSamples, writeVerdict } from "../../stored/run-files.ts";
+import { readRunTables } from "../evaluate/read-tables.ts";
+import { KILLED, partialSamples, readKilled } from "../evaluate/remains.ts";
 import { sharesStore } from "../observe/load.ts";
-import { readRunTables } from "./read-tables.ts";
-import { KILLED, partialSamples, readKilled } from "./remains.ts";
-
-/** Gives a killed run a verdict if it has none, and leaves any other folder as it is. Loads no plugin. */
-export async function concludeIfKilled(folder: string): Promise<void> {
-  if (!isUnfinished(folder) || existsSync(join(folder, RUN_FILES.verdict))) return;
-  if (isInEpochs(folder)) await checkRunInEpochs(folder, BUILT_IN, { repeats: false });
-  else await checkKilledRun(folder, BUILT_IN);
-}
 
 /** Whether an unfinished run got as far as its checks. Only samples that it wrote itself have the account's totals. */
 export function isFullyRecorded(folder: string): boolean {

@@ -1,0 +1,62 @@
+/** Checks a run with a whole history again from its folder. */
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { amendVerdict } from "../../checks/verdict.ts";
+import { ABOUT_RUN } from "../../model/outcome.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import type { Registry } from "../../registry.ts";
+import {
+  historyOf,
+  isUnfinished,
+  RUN_FILES,
+  readAccount,
+  readAppRecords,
+  readEvents,
+  readPlan,
+  readSamples,
+  writeVerdict,
+} from "../../stored/run-files.ts";
+import { checkHistory, checkTables } from "../evaluate/evaluate.ts";
+import { readRunTables } from "../evaluate/read-tables.ts";
+import { KILLED } from "../evaluate/remains.ts";
+import { toWriteError } from "../write-error.ts";
+import { checkKilledRun, isFullyRecorded } from "./killed-run.ts";
+
+/**
+ * Checks a run from the files in its folder and writes verdict.json there. A killed run cannot pass. If it left
+ * only its history, nothing is written. Rejects with `HistoryError` or a file system error.
+ */
+export async function checkWholeRun(folder: string, registry: Registry): Promise<Verdict> {
+  const wasKilled = isUnfinished(folder);
+  if (wasKilled && !isFullyRecorded(folder)) return await checkKilledRun(folder, registry);
+  if (!existsSync(join(folder, RUN_FILES.samples))) return await checkWithoutSamples(folder, registry);
+  const plan = readPlan(folder);
+  const run = {
+    plan,
+    registry,
+    events: readEvents(folder),
+    samples: readSamples(folder),
+    appRecords: readAppRecords(folder, plan),
+  };
+  const tables = await readRunTables(folder, plan, registry, run.events);
+  const doubts = [...(tables.doubts ?? []), ...(wasKilled ? [KILLED] : [])];
+  const verdict = checkTables(run, { ...tables, doubts }, readAccount(folder, run.samples));
+  try {
+    writeVerdict(folder, verdict);
+  } catch (error) {
+    throw toWriteError(error, folder, verdict);
+  }
+  return verdict;
+}
+
+/**
+ * Checks a run that has no samples.json. It can fail but not pass, because a history alone cannot verify all that a
+ * plan requires.
+ */
+async function checkWithoutSamples(folder: string, registry: Registry): Promise<Verdict> {
+  const verdict = await checkHistory(historyOf(folder), registry);
+  if (verdict.outcome.status !== "PASS" || !existsSync(join(folder, RUN_FILES.plan))) return verdict;
+  const summary = `Inconclusive: ${join(folder, RUN_FILES.samples)} is missing, so crashes, liveness and thresholds were not checked`;
+  return amendVerdict(verdict, [{ ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary }]);
+}
