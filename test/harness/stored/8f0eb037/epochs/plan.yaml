@@ -1,0 +1,14 @@
+# The plan of this run, including its seed. To repeat it, pass this file or its folder to `faultline run`.
+
+name: faults
+target: etcd
+keys: { count: 3 }
+compactions: { every: 5s }
+phases:
+  - { name: steady, open: { ratePerSecond: 6 }, duration: 100s, mix: { put: 2, get-linearizable: 1 } }
+thresholds: [ put.steady.errors < 50% ]
+epochs: { every: 25s }
+faults:
+  - { partition: { isolate: leader }, phase: steady, at: 2s, duration: 6s }
+  - { kill: { member: n3 }, phase: steady, at: 73s, duration: 4s }
+seed: 1
