@@ -7,8 +7,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import type { FaultKind } from "../../src/harness/faults/fault.ts";
 import { NEMESIS } from "../../src/harness/faults/kinds/nemesis.ts";
+import { MEASURES, type Measure } from "../../src/harness/metrics/measures.ts";
 import { DOUBTS } from "../../src/harness/model/doubts.ts";
-import { MEASURES, type Measure } from "../../src/harness/model/measures.ts";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
 import { ETCD_DEVIATIONS } from "../../src/harness/policy/known-issues.ts";
 import { WAIVERS, type Waiver } from "../../src/harness/policy/waivers.ts";
@@ -170,8 +170,6 @@ const OWN_LIMITS: Readonly<Record<string, string>> = {
 const RESTRICTIONS = {
   comparisons: " Only for the limits of `compare`.",
   run: " Only for `run`.",
-  "open loops": " Open loops only.",
-  "phases with reads": " Only for phases with reads.",
 } as const;
 
 function measureRow([name, { subjects, byPlace, definition, only, aggregation, better, unit }]: [

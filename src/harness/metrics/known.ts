@@ -1,39 +1,22 @@
 /** Lists the metrics that a plan's run can produce, so that thresholds are validated before it starts. */
 
+import { groupBy } from "../../base/group-by.ts";
 import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
-import { GROWTH_METRICS } from "../model/growth.ts";
-import { MEASURES, type MeasureSubject } from "../model/measures.ts";
 import {
   aliasName,
-  DEGRADATION_METRIC,
-  failoverMetric,
   joinMetricName,
-  type MetricName,
   type MetricUnit,
-  measureOf,
   percentileOf,
-  RECOVERY_METRIC,
-  STANDARD_PERCENTILES,
   splitMetricName,
   standardName,
-  UNPROVOKED_METRIC,
   WHOLE_RUN,
 } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
-import {
-  isIdle,
-  memberCount,
-  memberNames,
-  OCCURRENCES_MAX,
-  occurrencesOf,
-  type Phase,
-  type Plan,
-} from "../model/plan.ts";
-import { canShowGrowth } from "./growth.ts";
+import { memberCount, memberNames, OCCURRENCES_MAX, occurrencesOf, type Phase, type Plan } from "../model/plan.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
+import { type Measure, measureOf, measuresOf, type PlannedScope } from "./measures.ts";
 import { placesOf } from "./places.ts";
-import { hasWarmTime } from "./warm-up.ts";
 
 /** The parts of a plan that decide its metrics. Without a target and members, there are none by member or site. */
 export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology"> &
@@ -41,45 +24,46 @@ export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology">
 
 /** The standard names of the plan's metrics over all members, with their units: the list to show to users. */
 export function planMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): ReadonlyMap<string, MetricUnit> {
-  const known = new Map<string, MetricUnit>();
-  const intervals = [...new Map(plannedIntervals(plan).map((interval) => [interval.name, interval])).values()];
-  const phases = [...new Set(intervals.map(({ phase }) => phase))];
-  for (const { name: where, phase } of [...intervals, ...phases.map((phase) => ({ name: WHOLE_RUN, phase }))]) {
-    for (const [what, subject] of subjectsOf(phase))
-      for (const [measure, unit] of measuresOf(subject, phase)) known.set(`${what}.${where}.${measure}`, unit);
-  }
-  if (intervals.length > 0) known.set(UNPROVOKED_METRIC, MEASURES["elections-without-fault"].unit);
-  if (plan.faults.length > 0) known.set(RECOVERY_METRIC, MEASURES.recovery.unit);
-  if (hasLoadBeforeFaults(plan)) known.set(DEGRADATION_METRIC, MEASURES.degradation.unit);
-  if (phases.some(canShowGrowth)) for (const [name, unit] of GROWTH_METRICS) known.set(name, unit);
-  for (const { name, leads } of plan.apps ?? [])
-    if (leads !== undefined) known.set(failoverMetric(name), MEASURES.failover.unit);
-  return known;
+  return metricsIn(plannedScopes(plan), isPlanned);
 }
 
-/** The first parts of the names of a phase's metrics, each with its subject in the table of measures. */
-function* subjectsOf({ mix, loop }: Phase): Iterable<readonly [string, MeasureSubject]> {
-  yield ["request", "request"];
-  for (const name of OPERATION_CLASSES.filter((each) => (mix[each] ?? 0) > 0)) {
-    yield [name, "class"];
-    if (OPERATIONS[name].serializable) yield [name, "get-serializable"];
-    if (loop.kind === "open" && OPERATIONS[name].request === "put")
-      for (const what of ["watch", "watch-lag"]) yield [what, "watch"];
-  }
-  yield ["member", "member"];
-  yield ["cluster", "cluster"];
+function isPlanned(row: Measure, scope: PlannedScope): boolean {
+  return row.isPlanned?.(scope) ?? scope.phases.length > 0;
 }
 
-/** The measures that a subject has in each interval of a phase, with their units. */
-function measuresOf(subject: MeasureSubject, { loop, mix }: Phase): readonly (readonly [string, MetricUnit])[] {
-  const hasReads = OPERATION_CLASSES.some((name) => OPERATIONS[name].request === "get" && (mix[name] ?? 0) > 0);
-  return Object.entries(MEASURES).flatMap(([name, { subjects, only, unit }]) => {
-    if (!subjects.includes(subject) || only === "run" || only === "comparisons") return [];
-    if (only === "open loops" && loop.kind !== "open") return [];
-    if (only === "phases with reads" && !hasReads) return [];
-    const names = name === "percentile" ? STANDARD_PERCENTILES.map((percentile) => `p${percentile}`) : [name];
-    return names.map((measure) => [measure, unit] as const);
+function metricsIn(scopes: readonly PlannedScope[], isIncluded: typeof isPlanned): Map<string, MetricUnit> {
+  const metrics = new Map<string, MetricUnit>();
+  for (const scope of scopes)
+    for (const [measure, row] of measuresOf(scope))
+      if (isIncluded(row, scope)) metrics.set(joinMetricName({ ...scope, measure }), row.unit);
+  return metrics;
+}
+
+function plannedScopes(plan: Pick<Plan, "phases" | "faults" | "apps">): readonly PlannedScope[] {
+  const intervals = plannedIntervals(plan);
+  const named = [...groupBy(intervals, ({ name }) => name), [WHOLE_RUN, intervals] as const];
+  return named.flatMap(([where, own]) => {
+    const phases = [...new Set(own.map(({ phase }) => phase))];
+    return [...subjectsIn(phases, plan)].map((subject) => ({ ...subject, where, plan }));
   });
+}
+
+function* subjectsIn(
+  phases: readonly Phase[],
+  { apps = [] }: Pick<Plan, "apps">,
+): Iterable<Pick<PlannedScope, "what" | "subject" | "phases">> {
+  yield { what: "request", subject: "request", phases };
+  for (const name of OPERATION_CLASSES) {
+    const sending = phases.filter(({ mix }) => (mix[name] ?? 0) > 0);
+    if (sending.length === 0) continue;
+    yield { what: name, subject: "class", phases: sending };
+    if (OPERATIONS[name].serializable) yield { what: name, subject: "get-serializable", phases: sending };
+    if (OPERATIONS[name].request !== "put") continue;
+    const open = sending.filter(({ loop }) => loop.kind === "open");
+    for (const what of ["watch", "watch-lag"]) yield { what, subject: "watch", phases: open };
+  }
+  for (const subject of ["member", "cluster", "harness"] as const) yield { what: subject, subject, phases };
+  for (const { name, leads } of apps) if (leads !== undefined) yield { what: name, subject: "application", phases };
 }
 
 /** The members and sites that the plan's metrics can name. */
@@ -91,14 +75,15 @@ function planPlaces({ target, members, topology }: MeasuredPlan): ReadonlySet<st
 
 /** `planMetrics`, their forms for each member and site, and the older spellings: every name that a plan can use. */
 export function knownMetrics(plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {
-  // A soak that is shortened for a trial keeps its thresholds on growth, which are then inconclusive.
-  const known = new Map([...planMetrics(plan), ...GROWTH_METRICS]);
-  const places = planPlaces(plan);
-  for (const [name, unit] of [...known]) {
-    const parts = splitMetricName(name) as MetricName;
-    if (parts.what.startsWith("watch") || measureOf(name)?.byPlace !== true) continue;
-    for (const place of places) known.set(joinMetricName({ ...parts, place }), unit);
-  }
+  const pooled = plannedScopes(plan);
+  const places = [...planPlaces(plan)];
+  const byPlace = pooled
+    .filter(({ subject }) => subject !== "watch")
+    .flatMap((scope) => places.map((place) => ({ ...scope, place })));
+  const known = metricsIn(
+    [...pooled, ...byPlace],
+    (row, scope) => row.whyMissing !== undefined || isPlanned(row, scope),
+  );
   for (const [name, unit] of [...known]) known.set(aliasName(name) ?? name, unit);
   return known;
 }
@@ -111,24 +96,18 @@ export function unitOf(name: string, known: ReadonlyMap<string, MetricUnit>): Me
   return known.get(isPercentile ? joinMetricName({ ...parts, measure: "p50" }) : standard);
 }
 
-/** Whether the metric is a `warm-cpu` whose intervals are certain to be too early or too short for it. */
-export function isNeverWarm(name: string, plan: Pick<Plan, "phases" | "faults">): boolean {
-  const { where, measure } = splitMetricName(name) ?? {};
+/** Why the metric's intervals are certain to be too early or too short for it; null if they are not. */
+export function whyTooShort(name: string, plan: Pick<Plan, "phases" | "faults">): string | null {
+  const { where } = splitMetricName(name) ?? {};
+  const row = measureOf(name);
   const isOpenEnded =
     plan.phases.some(({ untilSteadyMs }) => untilSteadyMs !== undefined) ||
     plan.faults.some(({ until, after }) => until !== undefined || after !== undefined);
-  if (measure !== "warm-cpu" || isOpenEnded) return false;
-  return !hasWarmTime(plannedIntervals(plan).filter((interval) => where === WHOLE_RUN || interval.name === where));
-}
-
-/** Whether the plan has faults, and sends its operation mix before the first of them. */
-function hasLoadBeforeFaults({ phases, faults }: Pick<Plan, "phases" | "faults">): boolean {
-  for (const phase of faults.length === 0 ? [] : phases) {
-    const own = faults.filter((fault) => fault.phase === phase.name);
-    if (!isIdle(phase)) return own.every(({ atMs, after }) => atMs > 0 || after !== undefined);
-    if (own.length > 0) return false;
-  }
-  return false;
+  if (row?.whyTooShort === undefined || isOpenEnded) return null;
+  const reason = row.whyTooShort(
+    plannedIntervals(plan).filter((interval) => where === WHOLE_RUN || interval.name === where),
+  );
+  return reason === null ? null : `${name} ${reason}`;
 }
 
 /** The intervals of a run in which everything happens exactly on schedule. */

@@ -3,24 +3,27 @@
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { nearest } from "../../base/nearest.ts";
 import { formatCount } from "../model/format.ts";
-import { GROWTH_METRICS } from "../model/growth.ts";
-import { isSlopeUnit, SLOPE_UNITS, type SlopeUnit } from "../model/measures.ts";
 import {
+  isSlopeUnit,
   joinMetricName,
   type Metric,
   type MetricUnit,
   percentileOf,
+  SLOPE_UNITS,
+  type SlopeUnit,
   splitMetricName,
   standardName,
-  WHOLE_RUN,
 } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
-import type { LatencySummary, RequestSummary, Samples } from "../model/samples.ts";
+import type { Samples } from "../model/samples.ts";
 import type { Threshold, ThresholdResult } from "../model/threshold.ts";
-import { GROWTH_NEEDS } from "./growth.ts";
-import { isNeverWarm, knownMetrics, type MeasuredPlan, planMetrics, unitOf } from "./known.ts";
-import { metricsOf, type Staleness } from "./metrics.ts";
-import { latenciesOf, rankOf, samplesNeeded } from "./percentiles.ts";
+import { median } from "../stats/median.ts";
+import { knownMetrics, type MeasuredPlan, planMetrics, unitOf, whyTooShort } from "./known.ts";
+import { MEASURES, measureOf } from "./measures.ts";
+import { metricsOf } from "./metrics.ts";
+import { samplesNeeded } from "./percentiles.ts";
+import { type Population, populationOf, type Staleness, scopesOf, sentOf } from "./scopes.ts";
+import { latencyWithTimeouts } from "./timeouts.ts";
 
 const FORM = /^(\S+?)\s*(<=|>=|<|>)\s*(\S.*)$/u;
 const SHARE = /^(\d+(?:\.\d+)?)\s*%$/;
@@ -43,15 +46,12 @@ export function readThresholds(plan: MeasuredPlan & Pick<Plan, "thresholds">): {
   const overall = planMetrics(plan);
   const known = texts.some((text) => typeof parseThreshold(text, overall) === "string") ? knownMetrics(plan) : overall;
   const read = texts.map((text) => parseThreshold(text, known));
-  // A threshold that is never warm stays in the list: a derived plan is not validated, and must not pass without it.
-  const warmthError = ({ figure }: Threshold): string | null =>
-    isNeverWarm(figure, plan)
-      ? `${figure} needs 4s of its interval after the first 30s of load; lengthen the phases, or use cpu`
-      : null;
+  // A threshold whose interval is too short stays in the list: a derived plan is not validated, and must not pass
+  // without it.
   return {
     thresholds: read.filter((one) => typeof one !== "string"),
     errors: read.flatMap((threshold, index) => {
-      const message = typeof threshold === "string" ? threshold : warmthError(threshold);
+      const message = typeof threshold === "string" ? threshold : whyTooShort(threshold.figure, plan);
       return message === null ? [] : [{ index, message }];
     }),
   };
@@ -159,7 +159,7 @@ export function evaluateThresholds(
   const byName = new Map(metrics.map((metric) => [standardName(metric.name), metric]));
   return thresholds.map((threshold) => {
     const metric = byName.get(standardName(threshold.figure));
-    if (metric === undefined) return { ...threshold, verdict: "inconclusive", value: null, unit: null, samples: 0 };
+    if (metric === undefined) return notMeasured(threshold);
     const { value, unit, samples, interval } = metric;
     const measured = { value, unit, samples, ...(interval && { interval }) };
     if (meetsThreshold(threshold, value)) return { ...threshold, verdict: "met", ...measured };
@@ -176,87 +176,62 @@ export function evaluateRunThresholds(
   staleness: Staleness,
 ): readonly ThresholdResult[] {
   if (thresholds.length === 0) return [];
+  const scopes = scopesOf(samples);
   return evaluateThresholds(thresholds, metricsOf(samples, staleness)).map((plain, i) => {
-    if (plain.verdict === "missed" && isBeyondTiming(plain, samples)) return { ...plain, beyondTiming: true };
-    if (plain.value === null && GROWTH_METRICS.has(plain.figure)) return { ...plain, reason: GROWTH_NEEDS };
-    const latency = latencyNamed(plain.figure, samples);
-    return latency === null ? plain : evaluateLatency(thresholds[i] as Threshold, latency.measure, latency.population);
+    const { isLatency, whyMissing } = measureOf(plain.figure) ?? {};
+    const population = populationOf(plain.figure, scopes);
+    if (isLatency && population !== undefined) return evaluateLatency(thresholds[i] as Threshold, population);
+    if (plain.verdict === "missed" && isBeyondTiming(plain, population)) return { ...plain, beyondTiming: true };
+    return plain.value === null && whyMissing !== undefined ? { ...plain, reason: whyMissing } : plain;
   });
 }
 
+/** Evaluates a threshold on the median or the worst of the runs that decided it, as its measure says. */
+export function evaluateOverRuns(threshold: Threshold, runs: readonly ThresholdResult[]): ThresholdResult {
+  const decided = runs.filter(({ verdict }) => verdict !== "inconclusive");
+  const [first] = decided;
+  if (first === undefined) return runs[0] ?? notMeasured(threshold);
+  // A decided result has no value if the percentile fell on a request that timed out.
+  const values = decided.map(({ value }) => value ?? Number.POSITIVE_INFINITY);
+  const { overRuns, better } = measureOf(threshold.figure) ?? {};
+  const worst = better === "higher" ? Math.min(...values) : Math.max(...values);
+  const value = overRuns === "worst" ? worst : median(values);
+  if (!Number.isFinite(value)) return decided[values.indexOf(value)] as ThresholdResult;
+  const verdict = meetsThreshold(threshold, value) ? "met" : "missed";
+  return { ...threshold, verdict, value, unit: first.unit, samples: values.length };
+}
+
+function notMeasured(threshold: Threshold): ThresholdResult {
+  return { ...threshold, verdict: "inconclusive", value: null, unit: null, samples: 0 };
+}
+
 /** Whether a missed threshold is also missed without everything that depends on the host's speed. */
-function isBeyondTiming(result: ThresholdResult, samples: Samples): boolean {
-  const requests = standardName(result.figure).endsWith(".errors") ? populationOf(samples, result.figure) : undefined;
-  if (requests === undefined)
+function isBeyondTiming(result: ThresholdResult, requests: Population | undefined): boolean {
+  if (requests === undefined || measureOf(result.figure) !== MEASURES.errors)
     return result.unit === "bytes" || result.unit === "bytes-per-hour" || result.unit === "count-per-hour";
   const { ok, failed, unknown, timeouts = 0, backpressure = 0 } = requests;
   return !meetsThreshold(result, (failed + unknown - timeouts - backpressure) / (ok + failed + unknown));
 }
 
 /**
- * The value of a metric with each timeout counted as a request that took `deadlineNs`, for comparisons that need a
- * finite number. Any metric but a latency with timeouts keeps its value.
- */
-export function valueWithTimeouts(
-  { name, value }: Pick<Metric, "name" | "value">,
-  samples: Samples,
-  deadlineNs: number,
-): number {
-  const latency = latencyNamed(name, samples);
-  if (latency === null) return value;
-  const { measure } = latency;
-  const { ok, timeouts = 0, withTimeoutsNs } = latency.population;
-  if (timeouts === 0) return value;
-  const timeoutNs = Math.max(value, deadlineNs);
-  if (measure === "mean") return (value * ok + timeoutNs * timeouts) / (ok + timeouts);
-  return rankOf(percentileOf(measure) ?? 100, ok + timeouts) > ok ? timeoutNs : (withTimeoutsNs?.[measure] ?? value);
-}
-
-/**
- * Looks up the requests behind a latency metric. Returns null if the metric is not a latency, or if the run has no such
- * requests.
- */
-function latencyNamed(
-  name: string,
-  samples: Samples,
-): { readonly measure: string; readonly population: Population } | null {
-  const { measure } = splitMetricName(standardName(name)) ?? {};
-  if (measure === undefined || !(measure === "mean" || measure === "max" || percentileOf(measure) !== null))
-    return null;
-  const population = populationOf(samples, name);
-  return population === undefined ? null : { measure, population };
-}
-
-/** The requests, or watch events, that a latency is measured on. */
-type Population = Omit<RequestSummary, "perSecond">;
-
-function populationOf({ total, stretches }: Samples, metric: string): Population | undefined {
-  const { what, place, where } = splitMetricName(metric) ?? {};
-  const interval = where === WHOLE_RUN ? total : stretches?.find(({ name }) => name === where);
-  const events = (latency: LatencySummary | undefined): Population | undefined =>
-    latency && { ok: latency.count, failed: 0, unknown: 0, latency };
-  if (what === "watch") return events(interval?.watchDelivery);
-  if (what === "watch-lag") return events(interval?.watchLag);
-  const measured = place === undefined ? interval : interval?.places?.find(({ name }) => name === place);
-  return what === "request" ? measured?.requests : measured?.classes.find((one) => one.class === what);
-}
-
-/**
  * A timeout ranks above every success and is slower than any limit. Other errors have no latency and are left out, but
  * if most requests failed, the few successes cannot make the threshold pass.
  */
-function evaluateLatency(threshold: Threshold, measure: string, population: Population): ThresholdResult {
-  const { ok, failed, unknown, timeouts = 0, latency, withTimeoutsNs } = population;
-  const [samples, sent, needed] = [ok + timeouts, ok + failed + unknown, samplesNeeded(measure)];
+function evaluateLatency(threshold: Threshold, population: Population): ThresholdResult {
+  const { measure = "" } = splitMetricName(standardName(threshold.figure)) ?? {};
+  const { ok, timeouts = 0 } = population;
+  const samples = ok + timeouts;
+  const sent = sentOf(population);
+  const needed = samplesNeeded(measure);
   const result = { ...threshold, verdict: "inconclusive", value: null, unit: "ns", samples } as const;
   const share = (part: number, whole: number): string => `${formatCount(part)} of ${formatCount(whole)}`;
   const mostFailed = samples < sent / 2 ? `${share(sent - samples, sent)} requests failed` : null;
   if (samples < needed) return { ...result, reason: mostFailed ?? `too few samples (${share(samples, needed)})` };
-  if (rankOf(percentileOf(measure) ?? 100, samples) > ok) {
-    const verdict = meetsThreshold(threshold, Number.POSITIVE_INFINITY) ? "met" : "missed";
+  const value = latencyWithTimeouts(measure, population, Number.POSITIVE_INFINITY);
+  if (value === Number.POSITIVE_INFINITY) {
+    const verdict = meetsThreshold(threshold, value) ? "met" : "missed";
     return { ...result, verdict, reason: `${share(timeouts, sent)} requests timed out` };
   }
-  const value = timeouts > 0 ? withTimeoutsNs?.[measure] : latenciesOf(latency).get(measure);
   if (value === undefined) return result;
   if (!meetsThreshold(threshold, value)) return { ...result, verdict: "missed", value };
   return mostFailed === null ? { ...result, verdict: "met", value } : { ...result, value, reason: mostFailed };

@@ -1,6 +1,4 @@
 /** Growth: how fast a quantity of a member, or faultline's own memory, rose under a constant load. */
-import { MEASURES, type Unit } from "./measures.ts";
-import { WHOLE_RUN } from "./metric.ts";
 
 export const GROWTH_MEASURES = [
   "memory-growth",
@@ -26,15 +24,3 @@ export interface Growth {
   readonly durationNs: number;
   readonly samples: number;
 }
-
-/** The name of the metric that a growth counts towards. */
-export function growthMetric({ measure, member }: Pick<Growth, "measure" | "member">): string {
-  return `${member === null ? "harness" : "member"}.${WHOLE_RUN}.${measure}`;
-}
-
-export const GROWTH_METRICS: ReadonlyMap<string, Unit> = new Map(
-  GROWTH_MEASURES.flatMap((measure) => {
-    const { subjects, unit } = MEASURES[measure];
-    return subjects.map((subject) => [`${subject}.${WHOLE_RUN}.${measure}`, unit] as const);
-  }),
-);

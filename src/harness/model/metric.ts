@@ -1,5 +1,4 @@
 /** Metrics: the numbers of a run, and the grammar of their names. */
-import { MEASURES, type Measure, type MeasureName, type Unit } from "./measures.ts";
 
 /** One number of a run, under a stable name: thresholds, comparisons and trends refer to it. */
 export interface Metric {
@@ -23,14 +22,19 @@ export interface Metric {
   readonly caveat?: string;
 }
 
-/** The unit of a metric. A `share` is a fraction from 0 to 1. */
-export type MetricUnit = Unit;
+/** The units of slopes, each with the unit of the quantity that changes. */
+export const SLOPE_UNITS = { "bytes-per-hour": "bytes", "count-per-hour": "count", "ns-per-hour": "ns" } as const;
+export type SlopeUnit = keyof typeof SLOPE_UNITS;
+
+/** The unit of a metric. A `share` is a fraction from 0 to 1. Only a slope can be negative. */
+export type MetricUnit = "ns" | "share" | "per-second" | "bytes" | "count" | SlopeUnit;
+
+export function isSlopeUnit(unit: string): unit is SlopeUnit {
+  return Object.hasOwn(SLOPE_UNITS, unit);
+}
 
 /** The middle part of the names of metrics that cover all measured phases, as in `put.run.p99`. */
 export const WHOLE_RUN = "run";
-
-/** The time from the last heal until every shape of request succeeded again through every member. */
-export const RECOVERY_METRIC: string = `request.${WHOLE_RUN}.recovery`;
 
 /** The median latency that the faults added for good, or 0 if latency fell again within the recovery time. */
 export const DEGRADATION_METRIC: string = `request.${WHOLE_RUN}.degradation`;
@@ -38,17 +42,14 @@ export const DEGRADATION_METRIC: string = `request.${WHOLE_RUN}.degradation`;
 /** The elections that were not during a fault, or in the time to recover from one. */
 export const UNPROVOKED_METRIC: string = `cluster.${WHOLE_RUN}.elections-without-fault`;
 
-/** The longest time that an application took to get a new holder. */
-export function failoverMetric(app: string): string {
-  return `${app}.${WHOLE_RUN}.failover`;
-}
-
 /** Every run records these percentiles; any other is recorded when a threshold names it. */
 export const STANDARD_PERCENTILES: readonly number[] = [50, 90, 95, 99, 99.9];
 
 /** Pairs of a measure's standard name and the spelling that release 2d1094b used for it. */
 const ALIASES: readonly (readonly [string, string])[] = [
-  ...Object.entries(MEASURES).flatMap(([name, { alias }]) => (alias === undefined ? [] : [[name, alias] as const])),
+  ["throughput", "rate"],
+  ["errors", "unanswered"],
+  ["max", "longest"],
   ["p99.9", "p999"],
 ];
 
@@ -70,13 +71,6 @@ export function splitMetricName(name: string): MetricName | null {
 /** The inverse of `splitMetricName`. */
 export function joinMetricName({ what, place, where, measure }: MetricName): string {
   return `${what}${place === undefined ? "" : `@${place}`}.${where}.${measure}`;
-}
-
-/** The row of the table of measures for a metric's name in any spelling; undefined if there is none. */
-export function measureOf(name: string): Measure | undefined {
-  const { measure = "" } = splitMetricName(standardName(name)) ?? {};
-  if (percentileOf(measure) !== null) return MEASURES.percentile;
-  return Object.hasOwn(MEASURES, measure) ? MEASURES[measure as MeasureName] : undefined;
 }
 
 /**

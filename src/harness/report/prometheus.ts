@@ -4,7 +4,7 @@
  */
 
 import { LIVE_BOUNDS_NS, type LiveMeter, type LiveRequests } from "../metrics/live.ts";
-import { MEASURES } from "../model/measures.ts";
+import { MEASURES } from "../metrics/measures.ts";
 import type { Plan } from "../model/plan.ts";
 import { siteOf } from "../model/topology.ts";
 

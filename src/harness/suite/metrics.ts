@@ -1,9 +1,9 @@
 /** Selects and aggregates the metrics that a suite's history tracks. */
 
 import { knownMetrics } from "../metrics/known.ts";
-import { valueWithTimeouts } from "../metrics/thresholds.ts";
-import { MEASURES } from "../model/measures.ts";
-import { measureOf, splitMetricName } from "../model/metric.ts";
+import { MEASURES, measureOf } from "../metrics/measures.ts";
+import { withTimeouts } from "../metrics/metrics.ts";
+import { splitMetricName } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
@@ -26,21 +26,17 @@ export function trackedValues(
   entry: PlanSettings,
   { figures, samples }: Pick<RunReport, "figures" | "samples">,
 ): readonly SuiteMetric[] {
-  const [names, deadlineNs] = [trackedMetrics(entry), entry.plan.clients.deadlineMs * 1e6];
-  return figures.flatMap(({ name, value, unit, better, caveat }) =>
-    names.includes(name)
-      ? [
-          {
-            name,
-            value: valueWithTimeouts({ name, value }, samples, deadlineNs),
-            unit,
-            better,
-            ...revisionField(name, entry.plan, samples),
-            ...(caveat === undefined ? {} : { caveat }),
-          },
-        ]
-      : [],
-  );
+  const names = trackedMetrics(entry);
+  return withTimeouts(figures, samples, entry.plan)
+    .filter(({ name }) => names.includes(name))
+    .map(({ name, value, unit, better, caveat }) => ({
+      name,
+      value,
+      unit,
+      better,
+      ...revisionField(name, entry.plan, samples),
+      ...(caveat === undefined ? {} : { caveat }),
+    }));
 }
 
 function revisionField(metric: string, { phases }: Plan, { stretches = [] }: Samples): Pick<SuiteMetric, "revision"> {

@@ -2,17 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { BenchResult } from "../../../src/harness/bench/compare/bench.ts";
+import { pairedMetrics } from "../../../src/harness/bench/compare/metrics.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import { knownMetrics } from "../../../src/harness/metrics/known.ts";
-import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
+import { metricsOf, withTimeouts } from "../../../src/harness/metrics/metrics.ts";
 import { type SamplesInput, samplesOf as samplesOfTables } from "../../../src/harness/metrics/samples.ts";
-import {
-  evaluateRunThresholds,
-  percentilesIn,
-  readThresholds,
-  valueWithTimeouts,
-} from "../../../src/harness/metrics/thresholds.ts";
+import { evaluateRunThresholds, percentilesIn, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import {
   DEADLINE_REASON,
@@ -20,11 +17,13 @@ import {
   type OperationOutcome,
   type OperationRequest,
 } from "../../../src/harness/model/history.ts";
-import { IDLE, type Phase } from "../../../src/harness/model/plan.ts";
+import { IDLE, type Phase, type Plan } from "../../../src/harness/model/plan.ts";
 import type { Samples, TimeBucket } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { metricsSections } from "../../../src/harness/report/ci/run-result.ts";
 import { sectionsMarkdown } from "../../../src/harness/report/document/markdown.ts";
+import { comparedRows } from "../../../src/harness/report/pair/metrics.ts";
+import type { RunPair } from "../../../src/harness/report/pair/runs.ts";
 import { comparisonTexts } from "../../../src/harness/report/text/comparison.ts";
 import { indicativeText } from "../../../src/harness/report/text/indicative.ts";
 import { worstPlaceTexts } from "../../../src/harness/report/text/places.ts";
@@ -350,19 +349,26 @@ function evaluate(counts: Partial<Record<OperationOutcome["kind"] | "timeout", n
   );
 }
 
-test("in the suite history a timeout counts as a request that took the full deadline", () => {
+test("wherever runs are compared, a timeout counts as a request that took the full deadline", () => {
   const records = Array.from({ length: 1000 }, (_, i) =>
     i < 960
       ? operation("steady", 5 * SECOND, (i < 490 ? 1 : 10) * MS, put(`${i}`))
       : operation("steady", 5 * SECOND, 2 * SECOND, put(`${i}`), "timeout"),
   );
   const samples = samplesOf(input([]), records);
-  const ms = (measure: string, reportedMs: number): number =>
-    Math.round(valueWithTimeouts({ name: `put.steady.${measure}`, value: reportedMs * MS }, samples, 2 * SECOND) / MS);
-  assert.deepEqual(
-    [ms("p50", 1), ms("p99", 10), ms("longest", 10), ms("mean", 5), ms("outage", 7)],
-    [10, 2000, 2000, 85, 7],
-  );
+  const plan = { clients: { deadlineMs: 2000 } } as Plan;
+  const reported = metricsOf(samples, { staleness: [] });
+  const run = { samples, verdict: { staleness: [] }, plan, events: [], intervals: [], timeline: { buckets: [] } };
+  const onPage = comparedRows([run, run] as unknown as RunPair).find(({ what }) => what === "put");
+  assert.equal(onPage?.cells.get("p99")?.both[1]?.value, 2 * SECOND);
+  const paired = pairedMetrics(run as unknown as BenchResult, plan, steady);
+  for (const metrics of [withTimeouts(reported, samples, plan), paired]) {
+    const ms = (measure: string, among = metrics): number =>
+      Math.round((among.find(({ name }) => name === `put.steady.${measure}`)?.value ?? 0) / MS);
+    assert.deepEqual([ms("p50"), ms("p99"), ms("longest"), ms("mean")], [10, 2000, 2000, 85]);
+    assert.equal(ms("outage"), ms("outage", reported));
+    assert.deepEqual([ms("p50", reported), ms("max", reported)], [1, 10]);
+  }
 });
 
 test("in a threshold a timeout is slower than any limit", () => {

@@ -268,8 +268,8 @@ test("the throughput of a phase in slices keeps its series, because its values h
   const sliced = entry.plan.phases.find(({ slices }) => slices !== undefined);
   const samples = {
     stretches: [
-      { name: "steady", phase: "steady" },
-      { name: "sliced", phase: sliced?.name },
+      { name: "steady", phase: "steady", classes: [], outagesNs: {} },
+      { name: "sliced", phase: sliced?.name, classes: [], outagesNs: {} },
     ],
   } as unknown as Samples;
   const figures = names.map((name) => ({ name, value: 1, unit: "per-second", better: "higher", samples: 1 }) as const);

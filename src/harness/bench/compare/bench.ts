@@ -7,11 +7,9 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { checkLiveness } from "../../checks/liveness/liveness.ts";
 import type { ObservedPhase } from "../../metrics/difference/server.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
-import { metricsOf } from "../../metrics/metrics.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import { keysPerRange } from "../../model/data-set.ts";
 import type { RunEvent } from "../../model/events.ts";
-import type { Metric } from "../../model/metric.ts";
 import { ABOUT_RUN, type Evidence, statusOf } from "../../model/outcome.ts";
 import { memberCount, type Phase, type Plan } from "../../model/plan.ts";
 import type { MemberProfile } from "../../model/profile.ts";
@@ -28,11 +26,6 @@ import type { ClusterTarget } from "../../run/launch/with-cluster.ts";
 import { type LoadResult, runLoad } from "../../run/observe/load.ts";
 import { Profiler } from "../../run/observe/profiler.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
-
-/** The metrics of a run without checks, which therefore has no staleness. */
-export function uncheckedMetrics(samples: Samples): readonly Metric[] {
-  return metricsOf(samples, { staleness: [] });
-}
 
 export interface BenchResult {
   /** Why the run is not a valid measurement: a crash, a liveness failure, or something inconclusive. */

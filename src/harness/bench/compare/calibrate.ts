@@ -10,11 +10,12 @@ import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { Progress } from "../../run/hooks.ts";
 import { resultOf, Series } from "../../run/series/series.ts";
-import { type BenchResult, stopComparingIfInterrupted, uncheckedMetrics } from "./bench.ts";
+import { type BenchResult, stopComparingIfInterrupted } from "./bench.ts";
 import { type Calibration, calibrationOf, type Round } from "./calibration.ts";
 import { runDuet } from "./duet.ts";
 import { cpuMetric } from "./limits.ts";
 import { capacityPlan, fixedRate, MEASURED_MS, pairPlan } from "./load.ts";
+import { pairedMetrics } from "./metrics.ts";
 import type { CompareOptions } from "./options.ts";
 import { findBuild, type ResolvedBuild, runAlone } from "./qualify.ts";
 
@@ -66,8 +67,7 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
   progress.log(`running rounds of two pairs at ${rate} requests per second`);
   const prng = new Prng(seed);
   const valueIn = (run: BenchResult): number => {
-    const { samples } = unlessFailed(run);
-    const value = (samples === null ? [] : uncheckedMetrics(samples)).find(({ name }) => name === figure)?.value;
+    const value = pairedMetrics(unlessFailed(run), plan, phase).find(({ name }) => name === figure)?.value;
     if (value === undefined) throw new RunError(`${figure} cannot be measured on this host`, "environment");
     return value;
   };

@@ -3,25 +3,23 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
-import { metricOf, SATURATED_CAVEAT } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, percentilesIn } from "../../metrics/thresholds.ts";
 import { preloadMs } from "../../model/data-set.ts";
 import type { Metric, MetricUnit } from "../../model/metric.ts";
 import { type Evidence, interruptEvidence, isFailure } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
-import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { mergeEvidence, type SeriesRun } from "../../policy/series.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced } from "../../run/hooks.ts";
 import { resultOf, Series } from "../../run/series/series.ts";
-import { type BenchResult, stopComparingIfInterrupted, uncheckedMetrics } from "./bench.ts";
+import { type BenchResult, stopComparingIfInterrupted } from "./bench.ts";
 import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "./conclude.ts";
 import { diagnose, diagnoseAfter } from "./diagnose.ts";
 import { runDuet } from "./duet.ts";
-import { capacityMetric } from "./limits.ts";
 import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
+import { pairedMetrics } from "./metrics.ts";
 import type { CompareOptions } from "./options.ts";
 import {
   findBuild,
@@ -182,17 +180,16 @@ class ComparisonRunner {
       this.#discarded.push({ evidence });
       return "discarded";
     }
-    const ofA = this.#metrics(a.samples, a);
-    const ofB = this.#metrics(b.samples, b);
+    const ofA = this.#metrics(a);
+    const ofB = this.#metrics(b);
     const caveats = caveatsOf([...ofA, ...ofB], leadershipCaveat(a.observed, b.observed));
     this.#pairs.push({ first, seed, a: valuesOf(ofA), b: valuesOf(ofB), caveats });
     this.#thresholdRuns.push(evaluateRunThresholds(thresholds, b.samples, { staleness: [] }));
     return "measured";
   }
 
-  #metrics(samples: Samples, { capacityPerSecond, wasSaturated }: BenchResult): readonly Metric[] {
-    const capacity = metricOf(capacityMetric(this.#options.phase), capacityPerSecond, 1);
-    const metrics = [...uncheckedMetrics(samples), wasSaturated ? { ...capacity, caveat: SATURATED_CAVEAT } : capacity];
+  #metrics(run: BenchResult): readonly Metric[] {
+    const metrics = pairedMetrics(run, this.#options.plan, this.#options.phase);
     for (const { name, unit } of metrics) this.#units.set(name, unit);
     return metrics;
   }

@@ -1,13 +1,12 @@
 /** Turns a comparison's measurements into evidence and an outcome. It has no side effects. */
 
-import { evaluateThresholds } from "../../metrics/thresholds.ts";
+import { evaluateOverRuns } from "../../metrics/thresholds.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { evaluateSeries, type SeriesRun } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { thresholdEvidence } from "../../run/evaluate/gate.ts";
-import { median } from "../../stats/median.ts";
 import { changeOf, evaluateLimits, isLarge } from "./changes.ts";
 import type { Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
 import { safetySubject } from "./safety.ts";
@@ -58,7 +57,7 @@ export function conclude(findings: ComparisonFindings): Conclusion {
   const judged = evaluateLimits(pairs, limits, units, findings.looks);
   const resultsOf = (index: number): readonly ThresholdResult[] =>
     findings.thresholdRuns.flatMap((run) => run[index] ?? []);
-  const thresholds = findings.thresholds.map((threshold, i) => overRuns(threshold, resultsOf(i)));
+  const thresholds = findings.thresholds.map((threshold, i) => evaluateOverRuns(threshold, resultsOf(i)));
   const outcome = decideOutcome(
     [
       ...safety,
@@ -138,7 +137,7 @@ function othersOf({ pairs, units, limits }: ComparisonFindings): readonly Change
   });
 }
 
-/** The runs that `overRuns` left out, because they could not decide the threshold. */
+/** The runs that `evaluateOverRuns` left out, because they could not decide the threshold. */
 function undecidedRuns(runs: readonly ThresholdResult[]): readonly Evidence[] {
   const undecided = runs.filter(({ verdict }) => verdict === "inconclusive");
   const [first] = undecided;
@@ -149,24 +148,4 @@ function undecidedRuns(runs: readonly ThresholdResult[]): readonly Evidence[] {
     { evidence: [{ ...doubt, summary }], times: undecided.length },
     { evidence: [], times: runs.length - undecided.length },
   ]).runs.flatMap(({ evidence }) => evidence);
-}
-
-/** Evaluates a threshold over B's runs: on the worst for an outage, a maximum or a count, otherwise on the median. */
-function overRuns(threshold: Threshold, runs: readonly ThresholdResult[]): ThresholdResult {
-  const decided = runs.filter(({ verdict }) => verdict !== "inconclusive");
-  const [first] = decided;
-  if (first === undefined) return runs[0] ?? (evaluateThresholds([threshold], [])[0] as ThresholdResult);
-  // A decided result has no value if the percentile fell on a request that timed out.
-  const values = decided.map(({ value }) => value ?? Number.POSITIVE_INFINITY);
-  const value =
-    first.unit === "count" || /\.(outage|longest|max)$/.test(threshold.figure) ? Math.max(...values) : median(values);
-  if (!Number.isFinite(value)) return decided[values.indexOf(value)] as ThresholdResult;
-  const figure = {
-    name: threshold.figure,
-    value,
-    unit: first.unit ?? "ns",
-    samples: values.length,
-    better: "lower",
-  } as const;
-  return evaluateThresholds([threshold], [figure])[0] as ThresholdResult;
 }

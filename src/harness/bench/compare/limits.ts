@@ -1,8 +1,8 @@
 /** How much worse B may be than A: the default limits, and those of `--limit`. */
 import { nearest } from "../../../base/nearest.ts";
 import { knownMetrics, unitOf } from "../../metrics/known.ts";
-import { MEASURES } from "../../model/measures.ts";
-import { type MetricUnit, measureOf, standardName } from "../../model/metric.ts";
+import { MEASURES, measureOf } from "../../metrics/measures.ts";
+import { type MetricUnit, standardName } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Limit } from "./comparison.ts";

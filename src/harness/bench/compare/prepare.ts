@@ -1,9 +1,12 @@
 /** Loads and validates the plans, limits and thresholds of a comparison, before anything is launched. */
-import { readThresholds } from "../../metrics/thresholds.ts";
+
+import type { Phase } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { loadPlanFile, type PlanFileOptions, readThresholdFile } from "../../run/plan-file.ts";
+import type { Limit } from "./comparison.ts";
 import { readLimits, withDefaultLimits } from "./limits.ts";
-import { comparedPhase, NO_COMPARED_PHASE, steadyPlan } from "./load.ts";
+import { comparedPhase, measuredMs, NO_COMPARED_PHASE } from "./load.ts";
+import { readPairedThresholds } from "./metrics.ts";
 import type { CompareOptions } from "./options.ts";
 
 /** The inputs as named on the command line. Plans are named as `loadPlanFile` expects. */
@@ -15,6 +18,8 @@ interface ComparisonSources {
   readonly limit?: readonly string[];
   /** A file of thresholds. */
   readonly thresholds?: string;
+  /** The duration of each run's measured phase, in milliseconds. */
+  readonly duration?: number | undefined;
 }
 
 type LoadOptions = Pick<PlanFileOptions, "seed" | "registry" | "trust" | "set">;
@@ -41,7 +46,7 @@ export async function prepareComparison(
   refuse("--limit", errors);
   const file = sources.thresholds;
   const texts = file === undefined ? [] : await readThresholdFile(file);
-  const read = readThresholds({ ...steadyPlan(plan, phase, 1, phase.durationMs), thresholds: texts });
+  const read = readPairedThresholds(texts, plan, phase, sources.duration ?? longestMeasuredMs(phase, limits));
   refuse(String(file), read.errors);
   const safety = await loadPlanFile(sources.safetyPlan, { ...options, registry, target: { kind: "ts" } });
   return {
@@ -52,6 +57,15 @@ export async function prepareComparison(
     limits: withDefaultLimits(phase, limits),
     thresholds: read.thresholds,
   };
+}
+
+/** The rate is not known yet, and at a low one the phase is lengthened until the limits have their samples. */
+function longestMeasuredMs(phase: Phase, limits: readonly Limit[]): number {
+  return measuredMs(
+    phase,
+    1,
+    limits.map(({ figure }) => figure),
+  );
 }
 
 function refuse(source: string, errors: readonly { readonly message: string }[]): void {

@@ -1,8 +1,8 @@
 /** The result of the read-modes benchmark, as a document. */
 
 import { relative } from "node:path";
+import { MEASURES } from "../../metrics/measures.ts";
 import { formatCount, formatDuration, plural } from "../../model/format.ts";
-import { MEASURES } from "../../model/measures.ts";
 import { headlineOf } from "../../model/outcome.ts";
 import type { Chart } from "../../report/document/chart.ts";
 import type { Block, Fact, ResultDocument, ResultSection } from "../../report/document/result.ts";

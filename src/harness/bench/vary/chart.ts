@@ -2,8 +2,7 @@
 
 import type { TopLevelSpec } from "vega-lite";
 import { clip, formatMetric } from "../../model/format.ts";
-import { isSlopeUnit, SLOPE_UNITS } from "../../model/measures.ts";
-import type { MetricUnit } from "../../model/metric.ts";
+import { isSlopeUnit, type MetricUnit, SLOPE_UNITS } from "../../model/metric.ts";
 import type { Chart } from "../../report/document/chart.ts";
 import type { MetricSummary } from "./metrics.ts";
 

@@ -1,7 +1,8 @@
 /** Shows the result of `run --vary`, and the metrics of `run --repeat`. */
 
+import { measureOf } from "../../metrics/measures.ts";
 import { formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
-import { type MetricUnit, measureOf, standardName } from "../../model/metric.ts";
+import { type MetricUnit, standardName } from "../../model/metric.ts";
 import { headlineOf, statusOf } from "../../model/outcome.ts";
 import { type ResultDocument, statusText, type Text, type TextBlock } from "../../report/document/result.ts";
 import { MARK } from "../../report/text/indicative.ts";

@@ -2,8 +2,8 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { mean, sum } from "../../../base/sum.ts";
 import { knownMetrics, planMetrics } from "../../metrics/known.ts";
-import { metricsOf } from "../../metrics/metrics.ts";
-import { readThresholds, unknownMetricText, valueWithTimeouts } from "../../metrics/thresholds.ts";
+import { metricsOf, withTimeouts } from "../../metrics/metrics.ts";
+import { readThresholds, unknownMetricText } from "../../metrics/thresholds.ts";
 import { type Metric, type MetricUnit, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -88,17 +88,9 @@ function mainClasses({ phases }: Plan, sent: readonly OperationClass[]): readonl
  */
 export function measure({ samples, verdict }: RunResult, plan: Plan, names: readonly string[]): readonly Measured[] {
   if (verdict.interrupted) return [];
-  return metricsOf(samples, verdict)
+  return withTimeouts(metricsOf(samples, verdict), samples, plan)
     .filter(({ name }) => names.includes(name))
-    .map(({ name, value, unit, better, caveat }) => {
-      return {
-        name,
-        value: valueWithTimeouts({ name, value }, samples, plan.clients.deadlineMs * 1e6),
-        unit,
-        better,
-        ...(caveat === undefined ? {} : { caveat }),
-      };
-    });
+    .map(({ name, value, unit, better, caveat }) => ({ name, value, unit, better, ...(caveat && { caveat }) }));
 }
 
 /**

@@ -1,9 +1,9 @@
 /** The pair report's tables of metrics: the changes beyond the noise, and then all metrics. */
 
 import { type Leadership, leadershipIn, unlikeLeadership } from "../../metrics/difference/leadership.ts";
-import { metricsOf } from "../../metrics/metrics.ts";
+import { MEASURES, type MeasureName } from "../../metrics/measures.ts";
+import { metricsOf, withTimeouts } from "../../metrics/metrics.ts";
 import { formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
-import { MEASURES, type MeasureName } from "../../model/measures.ts";
 import { type Metric, type MetricName, percentileOf, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { type Html, html } from "../document/html.ts";
@@ -46,7 +46,10 @@ interface ComparedRow {
 
 /** Every displayed metric of either run, grouped by interval. */
 export function comparedRows(pair: RunPair): readonly ComparedRow[] {
-  const [a, b] = pair.map(({ samples, verdict }) => new Map(metricsOf(samples, verdict).map((one) => [one.name, one])));
+  const [a, b] = pair.map(({ samples, verdict, plan }) => {
+    const metrics = withTimeouts(metricsOf(samples, verdict), samples, plan);
+    return new Map(metrics.map((metric) => [metric.name, metric]));
+  });
   const rows = new Map<string, ComparedRow>();
   for (const name of new Set([...(a?.keys() ?? []), ...(b?.keys() ?? [])])) {
     const { what, place, where, measure } = splitMetricName(name) as MetricName;
@@ -156,7 +159,7 @@ export function metricsTable(rows: readonly ComparedRow[]): Html {
       [labelOf(what), ...measures.map((measure) => cellText(cells.get(measure)))],
     ]),
   );
-  return html`<p class="soft">Each cell shows the change from A to B, and both values. A change is called better or worse if it exceeds the noise. A maximum, a p99.9, an outage and staleness rest on a few events, and never are.</p>
+  return html`<p class="soft">Each cell shows the change from A to B, and both values. In a latency, a timeout counts as a request that took the deadline. A change is called better or worse if it exceeds the noise. A maximum, a p99.9, an outage and staleness rest on a few events, and never are.</p>
 <div class="pairs">${table}</div>`;
 }
 

@@ -1,7 +1,8 @@
 /** The report's table of how fast each member, and faultline itself, grew. */
 import { groupBy } from "../../../base/group-by.ts";
 import { formatCount } from "../../model/format.ts";
-import { type Growth, growthMetric } from "../../model/growth.ts";
+import type { Growth } from "../../model/growth.ts";
+import { WHOLE_RUN } from "../../model/metric.ts";
 import type { Samples } from "../../model/samples.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
@@ -10,7 +11,7 @@ import { growthTexts } from "../text/growth.ts";
 /** Null if the run was too short for any growth. */
 export function growthSection({ growth }: Samples): Html | null {
   if (growth === undefined) return null;
-  const rows = [...groupBy(growth, growthMetric)].flatMap(([name, fits]) => [
+  const rows = [...groupBy(growth, metricNameOf)].flatMap(([name, fits]) => [
     { heading: html`<code>${name}</code>` },
     ...fits.map(growthRow),
   ]);
@@ -23,4 +24,9 @@ function growthRow(growth: Growth): Row {
   const { slope, interval, from, to } = growthTexts(growth);
   const minutes = formatCount(Math.round(growth.durationNs / 60e9));
   return [growth.member ?? "faultline", growth.low > 0 ? html`<b>${slope}</b>` : slope, interval, from, to, minutes];
+}
+
+/** The name of the metric that a growth counts towards. */
+function metricNameOf({ measure, member }: Growth): string {
+  return `${member === null ? "harness" : "member"}.${WHOLE_RUN}.${measure}`;
 }

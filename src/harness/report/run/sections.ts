@@ -1,6 +1,7 @@
 /** The text and table sections of the run report. */
 
 import { lengthOf } from "../../metrics/intervals.ts";
+import { MEASURES } from "../../metrics/measures.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { ACCOUNT_OUTCOMES, shapeLabel } from "../../model/account.ts";
 import { labelledBuildText } from "../../model/build.ts";
@@ -13,7 +14,6 @@ import {
   formatTimestamp,
   NO_VALUE,
 } from "../../model/format.ts";
-import { MEASURES } from "../../model/measures.ts";
 import { standardName } from "../../model/metric.ts";
 import { memberNames, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";

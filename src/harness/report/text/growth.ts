@@ -1,7 +1,9 @@
 /** Formats a growth for the report and for warnings. */
+
+import { MEASURES } from "../../metrics/measures.ts";
 import { formatInterval, formatMetric } from "../../model/format.ts";
 import type { Growth } from "../../model/growth.ts";
-import { MEASURES, SLOPE_UNITS, type SlopeUnit } from "../../model/measures.ts";
+import { SLOPE_UNITS, type SlopeUnit } from "../../model/metric.ts";
 
 export function growthTexts(growth: Growth): Readonly<Record<"slope" | "interval" | "from" | "to", string>> {
   const unit = MEASURES[growth.measure].unit as SlopeUnit;

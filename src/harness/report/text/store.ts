@@ -1,6 +1,7 @@
 /** Describes the state of the store in an interval, for the report and the terminal. */
+
+import { MEASURES } from "../../metrics/measures.ts";
 import { formatBytes, formatMicros, formatShare } from "../../model/format.ts";
-import { MEASURES } from "../../model/measures.ts";
 import type { IntervalSummary } from "../../model/samples.ts";
 
 /** The warm CPU cost, the hit rate and the store's size, as far as they were measured. */

@@ -1,11 +1,11 @@
 /** Follows the regression of one metric through the builds of a bisection, with the paired runs of `compare`. */
 import { Prng } from "../../../base/prng.ts";
-import { type BenchResult, uncheckedMetrics } from "../../bench/compare/bench.ts";
+import type { BenchResult } from "../../bench/compare/bench.ts";
 import type { Limit } from "../../bench/compare/comparison.ts";
 import { diagnose, diagnoseAfter } from "../../bench/compare/diagnose.ts";
 import { type Duet, runDuet } from "../../bench/compare/duet.ts";
-import { capacityMetric } from "../../bench/compare/limits.ts";
 import { capacityPlan, fixedRate, MEASURED_MS, measuredMs, pairPlan } from "../../bench/compare/load.ts";
+import { pairedMetrics } from "../../bench/compare/metrics.ts";
 import { type FindOptions, type ResolvedBuild, runAlone } from "../../bench/compare/qualify.ts";
 import { percentilesIn } from "../../metrics/thresholds.ts";
 import { formatChange, plural } from "../../model/format.ts";
@@ -117,10 +117,9 @@ export class RegressionSymptom implements Symptom {
   }
 
   /** 0 if the run lacks the metric. */
-  #valueIn({ samples, capacityPerSecond }: BenchResult): number {
+  #valueIn(run: BenchResult): number {
     const { limit, phase } = this.#question;
-    if (limit.figure === capacityMetric(phase)) return capacityPerSecond;
-    return (samples && uncheckedMetrics(samples).find(({ name }) => name === limit.figure)?.value) ?? 0;
+    return pairedMetrics(run, this.#session.plan, phase).find(({ name }) => name === limit.figure)?.value ?? 0;
   }
 }
 

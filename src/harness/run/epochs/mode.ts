@@ -2,8 +2,8 @@
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
 import { type Amounts, amountText, HISTORY_LIMITS, OPERATION_IDS_MAX, RESOURCES } from "../../history/limits.ts";
 import { canShowGrowth, LIFE_MIN_NS } from "../../metrics/growth.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
-import { GROWTH_METRICS } from "../../model/growth.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import { asksForEpochs, DEFAULT_EPOCHS, type EpochPlan, isExternal, type Phase, type Plan } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
@@ -41,7 +41,7 @@ export function lengthWarnings(plan: Plan, registry: Registry): readonly string[
 
 function growthWarnings(plan: Plan): readonly string[] {
   if (plan.phases.some((phase) => phase.measured && canShowGrowth(phase))) return [];
-  if (!readThresholds(plan).thresholds.some(({ figure }) => GROWTH_METRICS.has(figure))) return [];
+  if (!readThresholds(plan).thresholds.some(({ figure }) => measureOf(figure)?.aggregation === "slope")) return [];
   return [
     `the run cannot pass: a threshold on growth needs a phase with ${LIFE_MIN_NS / 60e9} minutes of constant load`,
   ];

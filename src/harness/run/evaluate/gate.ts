@@ -2,8 +2,9 @@
 
 import { amendVerdict } from "../../checks/verdict.ts";
 import type { Interval } from "../../metrics/intervals.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { type Metric, measureOf, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { type Metric, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";

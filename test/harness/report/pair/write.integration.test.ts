@@ -56,7 +56,8 @@ test("a metric appears in the row of its interval and request type, with both va
     classes: interval.classes.map((one) => {
       const p50 = (one.latency.p50Ns ?? 0) * 1.5;
       const latency = { ...one.latency, p50Ns: p50, percentilesNs: { ...one.latency.percentilesNs, p50 } };
-      return one.class === "put" ? { ...one, latency } : one;
+      const withTimeoutsNs = one.withTimeoutsNs && { ...one.withTimeoutsNs, p50: one.withTimeoutsNs["p50"] * 1.5 };
+      return one.class === "put" ? { ...one, latency, withTimeoutsNs } : one;
     }),
   }));
   assert.ok(slower !== undefined);

@@ -1,0 +1,46 @@
+/** The metrics of one run of a pair, which `compare` and `bisect` share. */
+
+import { planMetrics, unitOf } from "../../metrics/known.ts";
+import { measureOf, SATURATED_CAVEAT } from "../../metrics/measures.ts";
+import { metricOf, metricsOf, withTimeouts } from "../../metrics/metrics.ts";
+import { readThresholds } from "../../metrics/thresholds.ts";
+import type { Metric } from "../../model/metric.ts";
+import type { Phase, Plan } from "../../model/plan.ts";
+import type { Threshold } from "../../model/threshold.ts";
+import type { BenchResult } from "./bench.ts";
+import { capacityMetric } from "./limits.ts";
+import { pairPlan } from "./load.ts";
+
+/** The metrics of the compared phase, with timeouts in their latencies, and its capacity. None if no load ran. */
+export function pairedMetrics(run: BenchResult, plan: Plan, phase: Phase): readonly Metric[] {
+  const { samples, capacityPerSecond, wasSaturated } = run;
+  if (samples === null) return [];
+  const capacity = metricOf(capacityMetric(phase), capacityPerSecond, 1);
+  return [
+    ...withTimeouts(metricsOf(samples, { staleness: [] }), samples, plan),
+    wasSaturated ? { ...capacity, caveat: SATURATED_CAVEAT } : capacity,
+  ];
+}
+
+/**
+ * Parses the thresholds on B's runs, whose measured phase lasts at most `durationMs`. One that no such run can decide
+ * is an error, because the comparison could never pass.
+ */
+export function readPairedThresholds(
+  texts: readonly string[],
+  plan: Plan,
+  phase: Phase,
+  durationMs: number,
+): { readonly thresholds: readonly Threshold[]; readonly errors: readonly { readonly message: string }[] } {
+  const paired = pairPlan(plan, phase, 1, durationMs);
+  const phases = paired.phases.map((each) => ({ ...each, measured: each.loop.kind === "open" }));
+  const { thresholds, errors } = readThresholds({ ...paired, phases, thresholds: texts });
+  const measured = planMetrics({ phases, faults: paired.faults });
+  const undecidable = thresholds
+    .filter(
+      ({ figure }) =>
+        unitOf(figure, measured) === undefined || measureOf(figure)?.subjects.includes("get-serializable"),
+    )
+    .map(({ figure }) => ({ message: `a comparison does not measure ${figure}; put this threshold on a run` }));
+  return { thresholds, errors: [...errors, ...undecidable] };
+}

@@ -1,0 +1,436 @@
+/**
+ * The table of measures: what the last part of a metric's name means, which plans have it, and how its value is read
+ * from a run's samples. A new measure needs its collector, a row here, and a case in the calibration test.
+ */
+import { sum } from "../../base/sum.ts";
+import {
+  type Metric,
+  type MetricName,
+  type MetricUnit,
+  percentileOf,
+  STANDARD_PERCENTILES,
+  splitMetricName,
+  standardName,
+  WHOLE_RUN,
+} from "../model/metric.ts";
+import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
+import { isIdle, type Phase, type Plan } from "../model/plan.ts";
+import { canShowGrowth, GROWTH_NEEDS } from "./growth.ts";
+import type { Span } from "./intervals.ts";
+import { latenciesOf } from "./percentiles.ts";
+import { type MeasureSubject, type Scope, sentOf } from "./scopes.ts";
+import { latencyWithTimeouts } from "./timeouts.ts";
+import { hasWarmTime } from "./warm-up.ts";
+
+const LATE_CAVEAT = "the load generator's scheduling delay may be 10 % or more of it";
+const WARMING_CAVEAT = "the members were still warming up";
+export const SATURATED_CAVEAT = "a lower bound, because the load generator was saturated";
+
+/** One subject in one interval of a plan. */
+export interface PlannedScope extends Omit<MetricName, "measure"> {
+  readonly subject: MeasureSubject;
+  readonly plan: Pick<Plan, "phases" | "faults">;
+  /** The measured phases of the interval in which the subject occurs. */
+  readonly phases: readonly Phase[];
+}
+
+/** A measure's value in one scope. `samples` is 1 by default. */
+interface Reading extends Partial<Pick<Metric, "samples" | "interval" | "caveat">> {
+  readonly value: number | undefined;
+}
+
+export interface Measure {
+  /** The heading of a column or a chart. */
+  readonly label: string;
+  /** Full sentences of plain text. */
+  readonly definition: string;
+  readonly unit: MetricUnit;
+  readonly better: "lower" | "higher";
+  /** How the observations of an interval become one value. A longer interval can only raise a maximum or a sum. */
+  readonly aggregation: "rate" | "ratio" | "percentile" | "mean" | "maximum" | "sum" | "slope" | "single value";
+  readonly subjects: readonly MeasureSubject[];
+  /** Set if only the whole run has the measure, or only a comparison. Default: every interval has it too. */
+  readonly only?: "run" | "comparisons";
+  /** Set if it is also measured for the requests to each member and site. */
+  readonly byPlace?: true;
+  /** Set if it summarizes the latencies of requests or events, so that timeouts count as the slowest ones. */
+  readonly isLatency?: true;
+  /**
+   * Reads the value, which is undefined if the run did not measure it. `measure` is the last part of the metric's name.
+   * With `timeoutNs`, a latency counts each timeout as a request that took this long.
+   */
+  readonly read: (scope: Scope, measure: string, timeoutNs?: number) => Reading | undefined;
+  /** Whether a plan has the measure. Default: if the subject occurs in a measured phase. */
+  readonly isPlanned?: (scope: PlannedScope) => boolean;
+  /** Why these spans, timed from the start of the load, cannot have a value; null if they can. */
+  readonly whyTooShort?: (spans: readonly Span[]) => string | null;
+  /** If set, any plan may have a threshold on it, which is inconclusive for this reason if there is no value. */
+  readonly whyMissing?: string;
+  /** Which of several runs decides a threshold: the worst, if a single event sets the value. Default: median. */
+  readonly overRuns?: "median" | "worst";
+  /** Raised when a correction changes the values, so that a suite does not compare them with older ones. Default: 1. */
+  readonly revision?: number;
+}
+
+export type MeasureName =
+  | "throughput"
+  | "capacity"
+  | "errors"
+  | "percentile"
+  | "mean"
+  | "max"
+  | "outage"
+  | "staleness"
+  | "outdated"
+  | "age"
+  | "cpu"
+  | "warm-cpu"
+  | "hit-rate"
+  | "db-size"
+  | "memory"
+  | "memory-growth"
+  | "open-files-growth"
+  | "watchers-growth"
+  | "db-size-growth"
+  | "latency-growth"
+  | "elections"
+  | "elections-without-fault"
+  | "recovery"
+  | "degradation"
+  | "failover";
+
+const TIME = { unit: "ns", better: "lower" } as const;
+const SHARE = { unit: "share", better: "lower", aggregation: "ratio" } as const;
+const OF_REQUESTS = { subjects: ["request", "class"], byPlace: true } as const;
+const OF_SERIALIZABLE_READS = { subjects: ["get-serializable"], byPlace: true } as const;
+const LATENCY = {
+  ...TIME,
+  subjects: ["request", "class", "watch"],
+  byPlace: true,
+  isLatency: true,
+  read: readLatency,
+} as const;
+const GROWTH = {
+  better: "lower",
+  aggregation: "slope",
+  subjects: ["member"],
+  only: "run",
+  read: readGrowth,
+  isPlanned: ({ phases }: PlannedScope) => phases.some(canShowGrowth),
+  // A soak that is shortened for a trial keeps its thresholds on growth.
+  whyMissing: GROWTH_NEEDS,
+} as const;
+const TERMS = { unit: "count", better: "lower", aggregation: "sum", subjects: ["cluster"], overRuns: "worst" } as const;
+
+/** The row `percentile` stands for `p50`, `p99.9` and every other percentile. */
+export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
+  throughput: {
+    ...OF_REQUESTS,
+    label: "throughput",
+    definition: "The requests that completed successfully in the interval, per second, whenever they were scheduled.",
+    unit: "per-second",
+    better: "higher",
+    aggregation: "rate",
+    revision: 2,
+    read: readThroughput,
+  },
+  capacity: {
+    label: "capacity",
+    definition:
+      "The successful requests per second of 60 concurrent clients with the phase's mix, while both builds share the host. More clients may reach more.",
+    unit: "per-second",
+    better: "higher",
+    aggregation: "rate",
+    subjects: ["request"],
+    only: "comparisons",
+    // A comparison measures it in a closed loop that is not part of the samples.
+    read: () => undefined,
+  },
+  errors: {
+    ...OF_REQUESTS,
+    ...SHARE,
+    label: "error rate",
+    definition: "The share of requests that failed, timed out, or were dropped because the store held up earlier ones.",
+    read: ({ population }) => population && shareOf(sentOf(population) - population.ok, sentOf(population)),
+  },
+  percentile: {
+    ...LATENCY,
+    label: "latency",
+    definition: "Latency of successful requests from their scheduled start.",
+    aggregation: "percentile",
+  },
+  mean: { ...LATENCY, label: "mean", definition: "The mean latency of successful requests.", aggregation: "mean" },
+  max: {
+    ...LATENCY,
+    label: "max",
+    definition: "The latency of the slowest successful request.",
+    aggregation: "maximum",
+    overRuns: "worst",
+  },
+  outage: {
+    ...OF_REQUESTS,
+    ...TIME,
+    label: "outage",
+    definition:
+      "The longest time in which none of the subject's requests succeeded. A success through any member ends it, unless the subject names a member or a site. It counts in full in every interval that it overlaps. Phases without such requests do not count. Open loops only.",
+    aggregation: "maximum",
+    overRuns: "worst",
+    isPlanned: ({ phases }) => phases.some(({ loop }) => loop.kind === "open"),
+    read: ({ outage }) => outage && { value: outage.ns, samples: outage.requests },
+  },
+  staleness: {
+    ...OF_SERIALIZABLE_READS,
+    ...TIME,
+    label: "revision staleness",
+    definition:
+      "The longest time for which a newer revision of the store had been acknowledged when a read started. The key that was read need not have changed.",
+    aggregation: "maximum",
+    overRuns: "worst",
+    read: (scope) => readStaleness(scope, "worstNs", (values) => Math.max(...values)),
+  },
+  outdated: {
+    ...OF_SERIALIZABLE_READS,
+    ...SHARE,
+    label: "outdated values",
+    definition:
+      "The share of successful reads that missed a write to their own key that was acknowledged before they started.",
+    read: (scope) => readStaleness(scope, "outdated", (values, reads) => sum(values) / reads),
+  },
+  age: {
+    ...OF_SERIALIZABLE_READS,
+    ...TIME,
+    label: "max value age",
+    definition: "The longest time for which a value had been outdated when a read that returned it started.",
+    aggregation: "maximum",
+    overRuns: "worst",
+    read: (scope) => readStaleness(scope, "worstAgeNs", (values) => Math.max(...values)),
+  },
+  cpu: {
+    ...TIME,
+    label: "CPU/request",
+    definition:
+      "The CPU time of all members in the whole interval, including any warming up, per successful request. It is not measured across a restart.",
+    aggregation: "ratio",
+    subjects: ["request"],
+    read: readCpu,
+  },
+  "warm-cpu": {
+    ...TIME,
+    label: "warm CPU/request",
+    definition:
+      "The CPU time of all members per successful request, without the first 30 s of the load or after a member's start. At least 4 s of the interval must remain.",
+    aggregation: "ratio",
+    subjects: ["request"],
+    whyTooShort: (spans) =>
+      hasWarmTime(spans)
+        ? null
+        : "needs 4s of its interval after the first 30s of load; lengthen the phases, or use cpu",
+    read: ({ interval }) =>
+      interval?.warmCpu && { value: interval.warmCpu.microsPerRequest * 1e3, samples: interval.warmCpu.requests },
+  },
+  "hit-rate": {
+    ...SHARE,
+    label: "hit rate",
+    definition:
+      "The share of successful reads that found their key. A range counts by the share of its keys that existed. Only for phases with reads.",
+    better: "higher",
+    subjects: ["request"],
+    isPlanned: ({ phases }) => phases.some(hasReads),
+    read: ({ interval }) => interval?.reads && shareOf(interval.reads.hits, interval.reads.count),
+  },
+  "db-size": {
+    label: "store size",
+    definition: "The largest database file that any member reported, which includes old revisions and free pages.",
+    unit: "bytes",
+    better: "lower",
+    aggregation: "maximum",
+    subjects: ["member"],
+    read: ({ interval }) => ({ value: interval?.dbBytes }),
+  },
+  memory: {
+    label: "memory",
+    definition: "The largest resident set of any member, sampled at both ends of the interval and every second.",
+    unit: "bytes",
+    better: "lower",
+    aggregation: "maximum",
+    subjects: ["member"],
+    read: ({ interval }) => interval?.memory && { value: interval.memory.peakBytes, samples: interval.memory.readings },
+  },
+  "memory-growth": {
+    ...GROWTH,
+    label: "memory growth",
+    definition:
+      "The rise per hour of the resident set of the member in which it is steepest, or of faultline itself. It is fitted between restarts, after a warm-up.",
+    unit: "bytes-per-hour",
+    subjects: ["member", "harness"],
+  },
+  "open-files-growth": {
+    ...GROWTH,
+    label: "growth of open files",
+    definition: "The steepest rise per hour of any member's open file descriptors, which include its sockets.",
+    unit: "count-per-hour",
+  },
+  "watchers-growth": {
+    ...GROWTH,
+    label: "growth of watchers",
+    definition: "The steepest rise per hour of the number of watchers that any member reported.",
+    unit: "count-per-hour",
+  },
+  "db-size-growth": {
+    ...GROWTH,
+    label: "database growth",
+    definition:
+      "The steepest rise per hour of the bytes in use in any member's database, at the lowest point of each compaction cycle. Without compactions, every reading counts.",
+    unit: "bytes-per-hour",
+  },
+  "latency-growth": {
+    ...GROWTH,
+    label: "latency growth",
+    definition: "The steepest rise per hour of the median latency of the requests to any one member.",
+    unit: "ns-per-hour",
+  },
+  elections: {
+    ...TERMS,
+    label: "elections",
+    definition: "The Raft terms that began on any member in the interval, whether or not they got a leader.",
+    revision: 2,
+    read: ({ interval }) => ({ value: interval?.elections }),
+  },
+  "elections-without-fault": {
+    ...TERMS,
+    label: "elections without a fault",
+    definition: "The Raft terms that began neither during a fault nor in the ten election timeouts after it.",
+    only: "run",
+    revision: 2,
+    read: ({ run }) => ({ value: run.electionsWithoutFault }),
+  },
+  recovery: {
+    ...TIME,
+    label: "recovery",
+    definition:
+      "The time from the last heal until every shape of request succeeded again through every member, which includes the clients' reconnection.",
+    aggregation: "single value",
+    subjects: ["request"],
+    only: "run",
+    isPlanned: ({ plan }) => plan.faults.length > 0,
+    read: ({ run }) => ({ value: run.recoveryNs }),
+  },
+  degradation: {
+    ...TIME,
+    label: "degradation",
+    definition:
+      "The median latency that the faults added for good, or 0 if latency fell again. It needs load before the first fault.",
+    aggregation: "single value",
+    subjects: ["request"],
+    only: "run",
+    isPlanned: hasLoadBeforeFaults,
+    read: ({ run }) => ({ value: run.degradationNs }),
+  },
+  failover: {
+    ...TIME,
+    label: "failover",
+    definition:
+      "The longest time that an application took to get a new holder of its lock or leadership. A lock that was idle between two holds had no failover.",
+    revision: 2,
+    aggregation: "maximum",
+    subjects: ["application"],
+    only: "run",
+    overRuns: "worst",
+    isPlanned: () => true,
+    read: ({ run, what }) => {
+      const failovers = run.failovers?.find(({ app }) => app === what);
+      return failovers && { value: failovers.maxNs, samples: failovers.count };
+    },
+  },
+};
+
+/** The row of the table of measures for a metric's name in any spelling; undefined if there is none. */
+export function measureOf(name: string): Measure | undefined {
+  const { measure = "" } = splitMetricName(standardName(name)) ?? {};
+  if (percentileOf(measure) !== null) return MEASURES.percentile;
+  return Object.hasOwn(MEASURES, measure) ? MEASURES[measure as MeasureName] : undefined;
+}
+
+/**
+ * The rows that apply to a scope, each with the last part of its metric's name. The row of percentiles is repeated for
+ * the standard ones and for `otherPercentiles`, such as "p75".
+ */
+export function measuresOf(
+  { subject, place, where }: Pick<Scope, "subject" | "place" | "where">,
+  otherPercentiles: readonly string[] = [],
+): readonly (readonly [string, Measure])[] {
+  return Object.entries(MEASURES).flatMap(([name, row]) => {
+    if (!row.subjects.includes(subject) || (place !== undefined && !row.byPlace)) return [];
+    if (row.only === "comparisons" || (row.only === "run" && where !== WHOLE_RUN)) return [];
+    if (row !== MEASURES.percentile) return [[name, row] as const];
+    const names = new Set([...otherPercentiles, ...STANDARD_PERCENTILES.map((percentile) => `p${percentile}`)]);
+    return [...names].map((percentile) => [percentile, row] as const);
+  });
+}
+
+function shareOf(part: number, whole: number): Reading {
+  return { value: part / whole, samples: whole };
+}
+
+function readThroughput({ population, run, where }: Scope): Reading | undefined {
+  if (population === undefined) return undefined;
+  const own = run.stretches?.find(({ name }) => name === where)?.phase;
+  const isSaturated = run.environment.saturated?.some(({ phase }) => where === WHOLE_RUN || phase === own);
+  return { value: population.perSecond, samples: population.ok, ...(isSaturated && { caveat: SATURATED_CAVEAT }) };
+}
+
+function readLatency({ population }: Scope, measure: string, timeoutNs?: number): Reading | undefined {
+  if (population === undefined) return undefined;
+  const { latency, timeouts = 0 } = population;
+  const caveat = latency.indicative?.includes(measure) ? { caveat: LATE_CAVEAT } : {};
+  if (timeoutNs === undefined) return { value: latenciesOf(latency).get(measure), samples: latency.count, ...caveat };
+  return { value: latencyWithTimeouts(measure, population, timeoutNs), samples: latency.count + timeouts, ...caveat };
+}
+
+/** Combines one field of each member's serializable reads. */
+function readStaleness(
+  { reads: rows = [] }: Scope,
+  field: "worstNs" | "outdated" | "worstAgeNs",
+  combine: (values: readonly number[], reads: number) => number,
+): Reading | undefined {
+  const values = rows.flatMap((row) => row[field] ?? []);
+  const samples = sum(rows.map(({ reads }) => reads));
+  return values.length < rows.length ? undefined : { value: combine(values, samples), samples };
+}
+
+function readCpu({ interval }: Scope): Reading | undefined {
+  if (interval === undefined || interval.serverCpuMicrosPerOperation === null) return undefined;
+  return {
+    value: interval.serverCpuMicrosPerOperation * 1e3,
+    samples: sum(interval.classes.map(({ ok }) => ok)),
+    ...(interval.warmingRatio !== undefined && { caveat: WARMING_CAVEAT }),
+  };
+}
+
+/** The steepest growth is at least as steep as any member's, which gives its confidence interval. */
+function readGrowth({ run: { growth = [] }, subject }: Scope, measure: string): Reading | undefined {
+  const fits = growth.filter(
+    (fit) => fit.measure === measure && subject === (fit.member === null ? "harness" : "member"),
+  );
+  if (fits.length === 0) return undefined;
+  const highest = (field: "perHour" | "low" | "high"): number => Math.max(...fits.map((fit) => fit[field]));
+  return {
+    value: highest("perHour"),
+    samples: sum(fits.map(({ samples }) => samples)),
+    interval: { low: highest("low"), high: highest("high") },
+  };
+}
+
+function hasReads({ mix }: Phase): boolean {
+  return OPERATION_CLASSES.some((name) => OPERATIONS[name].request === "get" && (mix[name] ?? 0) > 0);
+}
+
+/** Whether the plan has faults, and sends its operation mix before the first of them. */
+function hasLoadBeforeFaults({ plan: { phases, faults } }: PlannedScope): boolean {
+  for (const phase of faults.length === 0 ? [] : phases) {
+    const own = faults.filter((fault) => fault.phase === phase.name);
+    if (!isIdle(phase)) return own.every(({ atMs, after }) => atMs > 0 || after !== undefined);
+    if (own.length > 0) return false;
+  }
+  return false;
+}

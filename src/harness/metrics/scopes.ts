@@ -1,0 +1,123 @@
+/** Arranges a run's samples by subject, place and interval, which is how the table of measures reads them. */
+import { sum } from "../../base/sum.ts";
+import { type MetricName, splitMetricName, WHOLE_RUN } from "../model/metric.ts";
+import { OPERATION_CLASSES } from "../model/operations.ts";
+import type {
+  IntervalSummary,
+  LatencySummary,
+  RequestMeasurements,
+  RequestSummary,
+  Samples,
+} from "../model/samples.ts";
+import type { StalenessSummary, Verdict } from "../model/verdict.ts";
+
+/** What a measure is taken of. `class` stands for each operation class, and `watch` includes `watch-lag`. */
+export type MeasureSubject =
+  | "request"
+  | "class"
+  | "get-serializable"
+  | "watch"
+  | "member"
+  | "cluster"
+  | "application"
+  | "harness";
+
+/** The part of a verdict that metrics are computed from. */
+export type Staleness = Pick<Verdict, "staleness" | "stretchStaleness">;
+
+/** The requests, or watch events, that a latency is measured on. Events have no throughput. */
+export type Population = Omit<RequestSummary, "perSecond"> & { readonly perSecond?: number };
+
+/** What a run observed of one subject in one interval: a metric's name without its measure, and the data for it. */
+export interface Scope extends Omit<MetricName, "measure"> {
+  readonly subject: MeasureSubject;
+  readonly run: Samples;
+  readonly interval: IntervalSummary | undefined;
+  readonly population?: Population | undefined;
+  readonly outage?: { readonly ns: number | undefined; readonly requests: number };
+  /** The serializable reads of each member. */
+  readonly reads?: readonly StalenessSummary<string>[];
+}
+
+type SubjectData = Omit<Scope, "where" | "run" | "interval">;
+
+/** The subjects that have no requests of their own. */
+const PROCESSES = (["member", "cluster", "harness"] as const).map((subject) => ({ what: subject, subject }));
+
+/** Every scope of a run, interval by interval. Without a verdict, there is none for the staleness of reads. */
+export function scopesOf(run: Samples, { staleness, stretchStaleness = [] }: Staleness = { staleness: [] }): Scope[] {
+  const scopesIn = (where: string, interval: IntervalSummary | undefined, others: SubjectData[] = []): Scope[] => {
+    const reads = where === WHOLE_RUN ? staleness : stretchStaleness.filter(({ window }) => window === where);
+    const subjects = [...(interval === undefined ? outagesOfRun(run) : subjectsIn(interval)), ...readersOf(reads, run)];
+    return [...subjects, ...PROCESSES, ...others].map((data) => ({ ...data, where, run, interval }));
+  };
+  const applications = (run.failovers ?? []).map(({ app }): SubjectData => ({ what: app, subject: "application" }));
+  return [
+    ...(run.stretches ?? []).flatMap((interval) => scopesIn(interval.name, interval)),
+    ...scopesIn(WHOLE_RUN, run.total, applications),
+  ];
+}
+
+/** The requests or events behind a metric; undefined if the run had none. */
+export function populationOf(metric: string, scopes: readonly Scope[]): Population | undefined {
+  const { what, place, where } = splitMetricName(metric) ?? {};
+  return scopes.find((scope) => scope.what === what && scope.place === place && scope.where === where)?.population;
+}
+
+/** The number of requests, whatever their outcome. */
+export function sentOf(population: Population | undefined): number {
+  return population === undefined ? 0 : population.ok + population.failed + population.unknown;
+}
+
+function subjectsIn(interval: IntervalSummary): SubjectData[] {
+  return [
+    ...classesIn(interval),
+    watchersOf("watch", interval.watchDelivery),
+    watchersOf("watch-lag", interval.watchLag),
+    requestsIn(interval),
+    ...(interval.places ?? []).flatMap((place) =>
+      [...classesIn(place), requestsIn(place)].map((data) => ({ ...data, place: place.name })),
+    ),
+  ];
+}
+
+function classesIn({ classes, outagesNs }: RequestMeasurements): SubjectData[] {
+  return OPERATION_CLASSES.flatMap((what) => {
+    const population = classes.find((summary) => summary.class === what);
+    if (population === undefined && outagesNs[what] === undefined) return [];
+    return { what, subject: "class", population, outage: { ns: outagesNs[what], requests: sentOf(population) } };
+  });
+}
+
+function requestsIn({ requests, outageNs }: RequestMeasurements): SubjectData {
+  const sent = sentOf(requests);
+  const measured = { population: requests, outage: { ns: outageNs, requests: sent } };
+  return { what: "request", subject: "request", ...(sent > 0 && measured) };
+}
+
+function watchersOf(what: string, latency: LatencySummary | undefined): SubjectData {
+  return { what, subject: "watch", population: latency && { ok: latency.count, failed: 0, unknown: 0, latency } };
+}
+
+/** The serializable reads of all members, and of each place. */
+function readersOf(reads: readonly StalenessSummary<string>[], { total }: Samples): SubjectData[] {
+  const ofPlaces = (total?.places ?? []).map(({ name, members }) => ({
+    place: name,
+    reads: reads.filter(({ member }) => members.includes(member)),
+  }));
+  return [{ reads }, ...ofPlaces]
+    .filter((data) => data.reads.length > 0)
+    .map((data) => ({ what: "get-serializable", subject: "get-serializable", ...data }));
+}
+
+/** The whole run's outages for runs of earlier versions, which stored no total: the longest of any interval. */
+function outagesOfRun({ stretches = [] }: Samples): SubjectData[] {
+  const all = stretches.flatMap(classesIn);
+  return OPERATION_CLASSES.flatMap((what) => {
+    const own = all.filter((data) => data.what === what);
+    const lengthsNs = own.flatMap(({ outage }) => outage?.ns ?? []);
+    if (lengthsNs.length === 0) return [];
+    const requests = sum(own.map(({ population }) => sentOf(population)));
+    return { what, subject: "class", outage: { ns: Math.max(...lengthsNs), requests } };
+  });
+}
