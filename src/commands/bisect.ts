@@ -4,13 +4,13 @@ import { readLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../harness/bench/compare/load.ts";
 import type { Plan } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
-import type { Registry } from "../harness/registry.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
 import { bisect } from "../harness/reproduce/bisect/bisect.ts";
 import { saveBisection } from "../harness/reproduce/bisect/document.ts";
-import { type FailureQuestion, failureInRun, requireFollowable } from "../harness/reproduce/bisect/failure.ts";
+import { type FailureQuestion, failureInRun } from "../harness/reproduce/bisect/failure.ts";
 import type { RegressionQuestion } from "../harness/reproduce/bisect/regression.ts";
 import { recordedFailures } from "../harness/reproduce/trials/runner.ts";
+import { requireSelectable } from "../harness/reproduce/trials/selection.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { addQuotedSecrets } from "../harness/stored/quoted-secrets.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
@@ -60,9 +60,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     good,
     bad,
     question:
-      limit === undefined
-        ? failureQuestion(loaded.plan, options, plugins.registry)
-        : regressionQuestion(limit, loaded.plan, options),
+      limit === undefined ? failureQuestion(loaded.plan, options) : regressionQuestion(limit, loaded.plan, options),
     budgetMs: options.budget,
     reportsDir: options.out,
     resume,
@@ -73,10 +71,10 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   );
 }
 
-function failureQuestion({ checks }: Plan, { plan, check, duration }: Options, registry: Registry): FailureQuestion {
+function failureQuestion({ checks }: Plan, { plan, check, duration }: Options): FailureQuestion {
   if (duration !== undefined) throw new CommandError("faultline: --duration needs --limit; change a plan with --set");
   if (recordedFailures(plan) !== null) return { failure: failureInRun(plan, check), check };
-  if (check !== undefined) requireFollowable(check, checks, registry);
+  if (check !== undefined) requireSelectable(check, checks);
   return { failure: null, check };
 }
 

@@ -15,6 +15,7 @@ import {
 import type { CheckName } from "../model/plan.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
+import { withFailures } from "../policy/identify.ts";
 import { waive } from "../policy/waivers.ts";
 
 export interface VerdictInput extends HasTraits {
@@ -65,7 +66,7 @@ export function combine(input: VerdictInput): Verdict {
     run: input.run,
     ...traitsField(traitsOf(input)),
     verdict,
-    ...decided(outcome, checks),
+    ...decided(withFailures(outcome, { ...input, checks }), checks),
     interrupted,
     crashed: input.crashed,
     ...(reasons.length > 0 ? { crashReasons: reasons } : {}),
@@ -118,7 +119,8 @@ function inconclusive(check: CheckName, cause: DoubtCause, summary: string): Che
 
 /** Adds evidence to a verdict, and recomputes its outcome, headline and exit code. */
 export function amendVerdict(verdict: Verdict, more: readonly Evidence[]): Verdict {
-  return { ...verdict, ...decided(withEvidence(verdict.outcome, more), verdict.checks) };
+  const outcome = withFailures(withEvidence(verdict.outcome, more), verdict);
+  return { ...verdict, ...decided(outcome, verdict.checks) };
 }
 
 function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict, "outcome" | "headline" | "exitCode"> {

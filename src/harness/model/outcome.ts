@@ -6,6 +6,7 @@
 import type { DoubtCause } from "./doubts.ts";
 import type { StopSignal } from "./events.ts";
 import { EXIT, SIGNAL_EXITS } from "./exit.ts";
+import { distinctFailures, type Failure } from "./failure.ts";
 
 export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
 
@@ -71,6 +72,8 @@ export type Evidence = Classification & {
   /** Further lines: findings, or the command that reproduces it. */
   readonly details?: readonly string[];
   readonly durationMs?: number;
+  /** The identities of the violations, crashes or liveness failures that a run or a hunt has found. */
+  readonly failures?: readonly Failure[];
   /** For a liveness failure during the load: what the store left undone, such as "put" or "lease expiry". */
   readonly stuck?: string;
   /** Set by `waive`: the waiver, the kind that it lowered, and the number of occurrences (default: 1). */
@@ -190,6 +193,11 @@ function countWaivers(evidence: readonly Evidence[]): readonly WaiverCount[] {
 /** All evidence of an outcome, reasons first. */
 export function evidenceOf({ reasons, notes }: Outcome): readonly Evidence[] {
   return [...reasons, ...notes];
+}
+
+/** The distinct failures that the evidence carries, in its order. */
+export function failuresIn(evidence: readonly Evidence[]): readonly Failure[] {
+  return distinctFailures(evidence.flatMap(({ failures = [] }) => failures));
 }
 
 /** Adds evidence to an outcome. A subject that had no evidence before remains inconclusive. */

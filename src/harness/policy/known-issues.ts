@@ -5,6 +5,7 @@
  */
 
 import { type AnomalyClass, WRONG_STATE_CLASSES } from "./anomaly-classes.ts";
+import type { FailurePattern } from "./match.ts";
 
 /** What a target declares so that hunts draw it rarely or never: the `trigger` of a bug, or a limit of its design. */
 export type KnownIssue =
@@ -20,16 +21,11 @@ export type KnownIssue =
   /** The database has no checksums, so corrupted data is served. */
   | "no-checksums";
 
-/** How a bug shows: as a failed check or "liveness", or in a crash signature. An absent field stands for any value. */
-export type ListedSymptom =
-  | {
-      readonly check: string;
-      readonly rule?: string;
-      /** Null for a violation without a class, which the checker has traced to the finding of another check. */
-      readonly class?: AnomalyClass | null;
-      readonly shape?: string;
-    }
-  | { readonly crash: string };
+/** How a bug shows. */
+interface ListedSymptom extends FailurePattern {
+  /** Null for a violation without a class, which the checker has traced to the finding of another check. */
+  readonly class?: AnomalyClass | null;
+}
 
 interface Bug {
   /** The number in etcd-io/etcd, or a name if we found no report. */
@@ -81,7 +77,7 @@ export const BUGS: readonly Bug[] = [
     id: "12292",
     summary: "A lease does not expire after the wall clock was set back.",
     fixedIn: ["3.5.0-alpha.0"],
-    symptoms: [{ check: "liveness" }],
+    symptoms: [{ kind: "liveness", cause: "unavailable" }],
     plans: ["etcd-12292"],
     trigger: "lease-wall-clock",
   },
@@ -222,7 +218,7 @@ export const BUGS: readonly Bug[] = [
     id: "19710",
     summary: "grpc-proxy answers no watch progress request.",
     fixedIn: [],
-    symptoms: [{ check: "liveness" }],
+    symptoms: [{ kind: "liveness", cause: "unavailable" }],
     plans: ["etcd-19710"],
   },
   {
@@ -260,7 +256,7 @@ export const BUGS: readonly Bug[] = [
     id: "20716",
     summary: "After many waiting Campaign or Lock calls were cancelled at once, a member serves no waiter any more.",
     fixedIn: [],
-    symptoms: [{ check: "liveness" }],
+    symptoms: [{ kind: "liveness", cause: "unavailable" }],
     plans: ["etcd-20716"],
   },
   {
@@ -373,7 +369,7 @@ export function knownIssuesOf(version: string | undefined): readonly KnownIssue[
 /** The watch guarantees that the bug with this id violates. Undefined if the catalogue lists none. */
 export function watchRulesOf(id: string): readonly string[] | undefined {
   const rules = (findBug(id)?.symptoms ?? []).flatMap((symptom) =>
-    "check" in symptom && symptom.check === "watch" ? (symptom.rule ?? []) : [],
+    symptom.check === "watch" ? (symptom.rule ?? []) : [],
   );
   return rules.length === 0 ? undefined : rules;
 }

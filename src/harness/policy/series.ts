@@ -1,9 +1,12 @@
 /** The one rule for how many inconclusive runs a series may contain, and of which causes. */
-import { type Evidence, statusOf } from "../model/outcome.ts";
+import { type Evidence, failuresIn, statusOf } from "../model/outcome.ts";
 import { WAIVER_LIMITS, waive } from "./waivers.ts";
 
 /** The waivers that apply to a series. One without any, such as `run --repeat`, needs every run to be conclusive. */
 export type SeriesWaiver = keyof typeof WAIVER_LIMITS.inconclusiveRuns;
+
+/** Merged evidence keeps no more distinct failures than this. */
+const MERGED_FAILURES_MAX = 100;
 
 /** One run, or several that ended alike. */
 export interface SeriesRun {
@@ -56,17 +59,23 @@ export function evidenceKey({ subject, kind, cause, waived }: Evidence): string 
   return JSON.stringify([subject, kind, cause, waived?.by]);
 }
 
-/** The first piece of evidence with each key, which also counts what was waived in the others. */
+/** The first piece of evidence with each key, which also has the failures of the others and counts their waivers. */
 export function mergeEvidence(all: readonly Evidence[]): readonly Evidence[] {
   const merged = new Map<string, Evidence>();
   for (const evidence of all) {
     const key = evidenceKey(evidence);
     const first = merged.get(key);
-    if (first === undefined) merged.set(key, evidence);
-    else if (first.waived !== undefined) {
-      const count = (first.waived.count ?? 1) + (evidence.waived?.count ?? 1);
-      merged.set(key, { ...first, waived: { ...first.waived, count } });
-    }
+    merged.set(key, first === undefined ? evidence : mergePair(first, evidence));
   }
   return [...merged.values()];
+}
+
+function mergePair(first: Evidence, later: Evidence): Evidence {
+  const failures = failuresIn([first, later]).slice(0, MERGED_FAILURES_MAX);
+  const count = (first.waived?.count ?? 1) + (later.waived?.count ?? 1);
+  return {
+    ...first,
+    ...(failures.length > 0 && { failures }),
+    ...(first.waived && { waived: { ...first.waived, count } }),
+  };
 }

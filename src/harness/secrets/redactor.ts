@@ -1,6 +1,7 @@
 /** Replaces secrets in texts and in data, also where they are escaped, encoded or cut short. */
 
 import { escapeHtml } from "../../base/escape-html.ts";
+import { siteOf } from "../model/failure.ts";
 import { assignmentsIn, credentialsIn, isCode, namedWord, PRIVATE_KEY, REDACTED, secretOf } from "./find.ts";
 
 /** A shorter secret, such as "1", is replaced only beside its name. */
@@ -9,6 +10,8 @@ const WORD_MIN_LENGTH = 4;
 export const DISTINCT_MIN_LENGTH = 8;
 /** A text of this length may have been cut off without an ellipsis. */
 const CUT_TEXT_MIN_LENGTH = 200;
+/** Fewer letters, such as the "https" that a crash's site leaves of a URL, give nothing of a secret away. */
+const REMNANT_MIN_LENGTH = 6;
 const SECRETS_MAX = 100_000;
 
 /** The fields that quote users and their programs. In any other, a single word is an identifier or a path. */
@@ -117,11 +120,18 @@ function spellingsOf(secret: string): readonly string[] {
   return [
     ...quoted.flatMap((text) => [text, inJson(text), text.replaceAll("'", "'\\''")]),
     secret.trim(),
+    ...remnantInSite(secret),
     escapeHtml(secret),
     encodeURIComponent(bytes.toString()),
     secret.replace(/(%[\da-f]{2})+/gi, (escaped) => Buffer.from(escaped.replaceAll("%", ""), "hex").toString()),
     ...pieces.filter((piece) => piece.length >= DISTINCT_MIN_LENGTH),
   ].filter((spelling) => spelling.length >= WORD_MIN_LENGTH);
+}
+
+/** What the site of a crash, which masks numbers and paths, still shows of a secret in its signature. */
+function remnantInSite(secret: string): readonly string[] {
+  const site = siteOf(secret);
+  return site.replace(/PATH|\bN\b|\W/g, "").length >= REMNANT_MIN_LENGTH ? [site] : [];
 }
 
 /** Where the text has the secret, or what a limit on its length has left of the secret. */

@@ -13,11 +13,13 @@ import {
   type Evidence,
   kindOfExitCode,
   mapEvidence,
+  type Outcome,
 } from "../model/outcome.ts";
 import type { PlannedFault } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { SuiteRun } from "../model/suite-run.ts";
 import type { CheckResult, Verdict } from "../model/verdict.ts";
+import { violationsAndCrashes, withFailures, withRules } from "../policy/identify.ts";
 
 /** Releases up to 2d1094b stored no outcome. */
 export type StoredVerdict = Omit<Verdict, "outcome"> & Partial<Pick<Verdict, "outcome">>;
@@ -55,12 +57,16 @@ const DOUBT_PATTERNS: readonly (readonly [RegExp, DoubtCause])[] = [
   [/ (did not report a hash|had no final read|could not catch up)\.$|The hashes are not comparable: /, "missing-data"],
 ];
 
-/** The checks whose findings named their rules before their results did. */
-const UNLISTED_RULES: readonly string[] = ["lease", "lock"];
-
 export function typedVerdict(verdict: StoredVerdict): Verdict {
-  const outcome = verdict.outcome ?? decideOutcome([ABOUT_RUN.subject], [evidenceOfExitCode(verdict)]);
-  return { ...verdict, outcome: mapEvidence(outcome, typedEvidence), checks: verdict.checks.map(typedCheck) };
+  const outcome = mapEvidence(verdict.outcome ?? outcomeOfExitCode(verdict), typedEvidence);
+  return { ...verdict, outcome: withFailures(outcome, verdict), checks: verdict.checks.map(typedCheck) };
+}
+
+/** The exit code is the only evidence, so it carries all of the run's failures. */
+function outcomeOfExitCode(verdict: StoredVerdict): Outcome {
+  const failures = violationsAndCrashes(verdict);
+  const evidence = { ...evidenceOfExitCode(verdict), ...(failures.length > 0 && { failures }) };
+  return decideOutcome([ABOUT_RUN.subject], [evidence]);
 }
 
 /** The evidence of a run of release 2d1094b or earlier, which stored none. */
@@ -109,19 +115,9 @@ function withSource(evidence: Evidence): Evidence {
   return type === "check" || type === "threshold" ? { ...evidence, ...about(type, name) } : evidence;
 }
 
-/** A finding named its rule at the start of its text, "Ordered: watcher 3 ...", as a plugin's finding still may. */
 function typedCheck(result: CheckResult): CheckResult {
-  const findings = result.findings.map((finding) => {
-    const { text } = finding;
-    const rule =
-      finding.rule ?? result.rules?.find((one) => text.startsWith(one)) ?? /^([A-Z][A-Za-z]*): /.exec(text)?.[1];
-    return rule === undefined ? finding : { ...finding, rule };
-  });
-  const named = findings.flatMap(({ rule, text }) =>
-    rule !== undefined && (UNLISTED_RULES.includes(result.check) || text.startsWith(`${rule}: `)) ? [rule] : [],
-  );
   const doubt = result.verdict === "unknown" ? { cause: causeOfSummary(result.summary) } : {};
-  return { ...doubt, ...(named.length === 0 ? {} : { rules: [...new Set(named)] }), ...result, findings };
+  return { ...doubt, ...withRules(result) };
 }
 
 export function typedEvent(event: StoredEvent): RunEvent {

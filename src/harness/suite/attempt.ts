@@ -2,9 +2,10 @@
 
 import type { BuildIdentity } from "../model/build.ts";
 import type { DoubtCause } from "../model/doubts.ts";
+import type { Failure } from "../model/failure.ts";
 import { type Evidence, sourceName } from "../model/outcome.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
-import type { Anomaly, Failure } from "../reproduce/trials/failure.ts";
+import type { TrialProblem } from "../reproduce/trials/problems.ts";
 import type { Part } from "./suite.ts";
 
 /** The result of one run. It is stored in the suite run's journal, so the field names are part of that format. */
@@ -37,8 +38,8 @@ export interface Attempt {
   readonly crashes: readonly (string | null)[];
   /** The causes of doubt that the crashes do not explain. Absent without a crash, and in earlier releases. */
   readonly doubtsBesideCrashes?: readonly DoubtCause[];
-  /** Only for a hunt: each finding's symptoms, by the subject of its evidence. Up to 4da1c54c, it had one. */
-  readonly causes?: Readonly<Record<string, Failure | Anomaly | readonly (Failure | Anomaly)[]>>;
+  /** For other readers of the journal: the `failures` of a hunt's evidence, by subject. One each up to 4da1c54c. */
+  readonly causes?: Readonly<Record<string, TrialProblem | readonly TrialProblem[]>>;
   /** Missed thresholds, as they were written. */
   readonly missed: readonly string[];
   /** Those of `missed` that a slow host cannot explain. Absent if there are none. */

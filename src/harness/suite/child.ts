@@ -6,11 +6,12 @@ import type { Comparison } from "../bench/compare/comparison.ts";
 import { watchChild } from "../host/watchdog.ts";
 import type { StopSignal } from "../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
+import type { Failure } from "../model/failure.ts";
 import type { Metric } from "../model/metric.ts";
 import type { Outcome } from "../model/outcome.ts";
 import type { Samples } from "../model/samples.ts";
 import type { Verdict } from "../model/verdict.ts";
-import type { Anomaly, Failure } from "../reproduce/trials/failure.ts";
+import type { TrialProblem } from "../reproduce/trials/problems.ts";
 import type { Interruption } from "../run/hooks.ts";
 
 /** What `faultline run --json` prints. */
@@ -23,10 +24,10 @@ export interface RunReport {
 /** What a suite reads of the output of `faultline hunt --json`. */
 export interface HuntReport {
   readonly outcome: Outcome;
-  readonly kinds: readonly { readonly cause: Failure | Anomaly }[];
+  readonly kinds: readonly { readonly cause: TrialProblem }[];
   readonly groups: readonly {
     readonly cause: string;
-    readonly symptoms: readonly { readonly failure: Failure | Anomaly; readonly isWaived: boolean }[];
+    readonly symptoms: readonly { readonly failure: Failure; readonly isWaived: boolean }[];
   }[];
 }
 

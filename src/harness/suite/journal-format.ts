@@ -4,7 +4,7 @@ import type { OwnerProcess } from "../host/owner.ts";
 import { DOUBT_CAUSES } from "../model/doubts.ts";
 import type { SuiteHost } from "../model/suite-run.ts";
 import { type Format, fileName, format, number, text, texts, timestamp } from "../stored/formats/format.ts";
-import { BUILD, EVIDENCE } from "../stored/formats/shared.ts";
+import { BUILD, EVIDENCE, FAILURE } from "../stored/formats/shared.ts";
 import { HOST, SUITE_METRIC } from "../stored/formats/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
@@ -34,20 +34,8 @@ export type JournalLine =
   | { readonly type: "host"; readonly machine: JournalHeader["machine"] }
   | { readonly type: "probe"; readonly times: ProbeTimes };
 
-const failure = z.union([
-  z.object({
-    kind: z.literal("violation"),
-    check: text,
-    rule: text.optional(),
-    class: text.optional(),
-    shape: text.optional(),
-  }),
-  z.object({ kind: z.literal("crash"), site: text.nullable() }),
-]);
-
 const cause = z.union([
-  failure,
-  z.object({ kind: z.literal("liveness"), cause: z.enum(["restart-timeout", "membership-timeout", "unavailable"]) }),
+  FAILURE,
   z.object({ kind: z.literal("inconclusive"), cause: z.enum(["unresponsive", "no-verdict", "harness-failed"]) }),
   z.object({ kind: z.literal("inconclusive"), cause: z.literal("undecided"), check: text }),
 ]);
@@ -67,7 +55,7 @@ const attempt = z.object({
   evidence: z.array(EVIDENCE).optional(),
   broken: texts,
   rules: z.record(text, texts).optional(),
-  failures: z.array(failure).optional(),
+  failures: z.array(FAILURE).optional(),
   crashes: z.array(text.nullable()).optional(),
   doubtsBesideCrashes: z.array(z.enum(DOUBT_CAUSES)).optional(),
   causes: z.record(text, z.union([cause, z.array(cause)])).optional(),

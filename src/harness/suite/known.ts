@@ -1,11 +1,11 @@
-/** Matches a run's violations and crashes against the suite's `known` list. */
+/** Waives the failures of a run or a hunt that the suite's `known` list names. */
 
-import { about, type Evidence, isFailure, sourceName } from "../model/outcome.ts";
+import { type Failure, failureText, severestKind, siteOf, type Violation } from "../model/failure.ts";
+import { about, type Evidence, failuresIn, isFailure, sourceName } from "../model/outcome.ts";
 import { watchRulesOf } from "../policy/known-issues.ts";
+import { type FailurePattern, matchesAny } from "../policy/match.ts";
 import { waive } from "../policy/waivers.ts";
 import type { Registry } from "../registry.ts";
-import { isSymptom, type Symptom, severestKind } from "../reproduce/diagnosis/diagnosis.ts";
-import { type Anomaly, type Failure, failureText, siteOf, type Violation } from "../reproduce/trials/failure.ts";
 import type { Attempt } from "./attempt.ts";
 import type { KnownFailure } from "./suite.ts";
 
@@ -45,12 +45,10 @@ export function knownText({ check, crash, issue }: KnownFailure): string {
 /** The run's evidence, with each failure that the entries cover in full turned into a known one. */
 export function withKnown(attempt: Attempt, known: readonly KnownFailure[], registry: Registry): readonly Evidence[] {
   const entries = knownOf(known, attempt);
-  const { causes } = attempt;
-  if (causes !== undefined) {
-    const findings = attempt.evidence.map((evidence) =>
-      matchFinding(evidence, [causes[evidence.subject] ?? []].flat(), entries, registry),
-    );
-    return [...findings, ...classWarnings(entries, Object.values(causes).flat(), registry)];
+  if (attempt.part === "hunts") {
+    const findings = attempt.evidence.map((evidence) => matchFinding(evidence, entries, registry));
+    const found = failuresIn(attempt.evidence.filter(({ kind }) => isFailure(kind)));
+    return [...findings, ...classWarnings(entries, found, registry)];
   }
   const ofCrashes = knownCrashes(attempt, entries);
   return attempt.evidence.flatMap((evidence) => {
@@ -62,13 +60,8 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
 }
 
 /** A hunt's finding is known only if each of its symptoms is. Otherwise it is as severe as those that are not. */
-function matchFinding(
-  finding: Evidence,
-  found: readonly (Failure | Anomaly)[],
-  entries: readonly KnownFailure[],
-  registry: Registry,
-): Evidence {
-  const symptoms = found.filter(isSymptom);
+function matchFinding(finding: Evidence, entries: readonly KnownFailure[], registry: Registry): Evidence {
+  const symptoms = finding.failures ?? [];
   const matches = entries.filter((entry) => symptoms.some((symptom) => coversFailure(entry, symptom, registry)));
   if (matches.length === 0 || !isFailure(finding.kind)) return finding;
   const unlisted = symptoms.filter((symptom) => !matches.some((entry) => coversFailure(entry, symptom, registry)));
@@ -77,22 +70,43 @@ function matchFinding(
   return { ...finding, kind: severestKind(unlisted), summary };
 }
 
-/** Whether the entry names the failure. A hunt has no plan to correct, so its entries can name a stuck cluster too. */
-function coversFailure(entry: KnownFailure, found: Symptom, registry: Registry): boolean {
-  if (found.kind === "crash") return entry.crash !== null && found.site?.includes(siteOf(entry.crash)) === true;
-  if (found.kind === "liveness") return entry.check === LIVENESS;
-  if (entry.check !== found.check) return false;
-  const rules = rulesOfCheck(found.check, registry);
-  const possible = found.rule === undefined ? rules : [found.rule];
-  const hasRule = rules.length === 0 || possible.every((rule) => rulesCovered(entry, rules).includes(rule));
-  return hasRule && entry.class?.includes(found.class ?? "") !== false;
+/** Whether the entry names the failure, whichever rule that may be of. */
+function coversFailure(entry: KnownFailure, failure: Failure, registry: Registry): boolean {
+  const patterns = patternsOf(entry, registry);
+  const possible = failure.kind === "violation" ? perRule(failure, rulesOfCheck(failure.check, registry)) : [failure];
+  return possible.every((candidate) => matchesAny(candidate, patterns));
 }
 
-/** The entries that match the run's crashes, as logged or as a hunt prints them. Empty unless every crash is listed. */
+/**
+ * What an entry covers in a hunt, which keeps only the sites of crashes, and has no plan to correct if the cluster gets
+ * stuck. Of a plan's run, only the violations are matched with these patterns.
+ */
+function patternsOf(entry: KnownFailure, registry: Registry): readonly FailurePattern[] {
+  const { check, crash, class: classes = [undefined] } = entry;
+  if (check === null) return crash === null ? [] : [{ crash: siteOf(crash) }];
+  const declared = rulesOfCheck(check, registry);
+  const rules = declared.length === 0 ? [undefined] : rulesCovered(entry, declared);
+  const violations = rules.flatMap((rule) =>
+    classes.map((name) => ({ check, rule, class: name === "" ? null : name })),
+  );
+  return check === LIVENESS ? [{ kind: "liveness" }, ...violations] : violations;
+}
+
+/** A violation that names no rule may be of any of `rules`. */
+function perRule(violation: Violation, rules: readonly string[]): readonly Violation[] {
+  return violation.rule === undefined && rules.length > 0 ? rules.map((rule) => ({ ...violation, rule })) : [violation];
+}
+
+/**
+ * The entries that match the crashes of a plan's run, as logged or as a hunt prints them. An entry's own numbers and
+ * paths count here. Empty unless every crash is listed.
+ */
 function knownCrashes({ crashes }: Attempt, entries: readonly KnownFailure[]): readonly KnownFailure[] {
   const matches = crashes.flatMap((signature) => {
     const spellings = signature === null ? [] : [signature, siteOf(signature)];
-    return entries.find(({ crash }) => crash !== null && spellings.some((text) => text.includes(crash))) ?? [];
+    const isListed = ({ crash }: KnownFailure): boolean =>
+      crash !== null && spellings.some((site) => matchesAny({ kind: "crash", site }, [{ crash }]));
+    return entries.find(isListed) ?? [];
   });
   return matches.length === crashes.length ? matches : [];
 }
@@ -106,7 +120,7 @@ function matchViolation(
   const check = sourceName(violation, "check");
   const entries = all.filter((entry) => entry.check === check);
   if (check === null || entries.length === 0) return [violation];
-  const found = violationsOf(check, attempt, registry);
+  const found = violationsIn(violation, check, attempt.rules[check] ?? rulesOfCheck(check, registry));
   const unlisted = found.filter((failure) => !entries.some((entry) => coversFailure(entry, failure, registry)));
   if (unlisted.length > 0) {
     const isByClass = entries.some((entry) => entry.class !== undefined);
@@ -126,22 +140,17 @@ function matchViolation(
   ];
 }
 
-/** The violations that a failed check found. One that names no rule may be of any rule that the check violated. */
-function violationsOf(check: string, { failures = [], rules }: Attempt, registry: Registry): readonly Violation[] {
-  const recorded = failures
-    .filter((failure) => failure.kind === "violation")
-    .filter((failure) => failure.check === check);
+/** The violations that a failed check found. One that names no rule may be of any that the check `violated`. */
+function violationsIn({ failures = [] }: Evidence, check: string, violated: readonly string[]): readonly Violation[] {
+  const recorded = failures.filter((failure) => failure.kind === "violation");
   const found: readonly Violation[] = recorded.length > 0 ? recorded : [{ kind: "violation", check }];
-  const violated = rules[check] ?? rulesOfCheck(check, registry);
-  return found.flatMap((failure) =>
-    failure.rule === undefined && violated.length > 0 ? violated.map((rule) => ({ ...failure, rule })) : failure,
-  );
+  return found.flatMap((violation) => perRule(violation, violated));
 }
 
 /** Warns of each entry without `class` that covers several classes, which are probably several bugs. */
 function classWarnings(
   entries: readonly KnownFailure[],
-  found: readonly (Failure | Anomaly)[],
+  found: readonly Failure[],
   registry: Registry,
 ): readonly Evidence[] {
   const violations = found.filter((failure) => failure.kind === "violation");

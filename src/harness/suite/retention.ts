@@ -6,8 +6,8 @@ import { createGzip } from "node:zlib";
 import { groupBy } from "../../base/group-by.ts";
 import { leftAlone } from "../host/owner.ts";
 import { EXIT } from "../model/exit.ts";
+import { failureKey } from "../model/failure.ts";
 import { formatBytes } from "../model/format.ts";
-import { failureKey } from "../reproduce/trials/failure.ts";
 import {
   allocatedBytes,
   type ConfinedPath,

@@ -15,11 +15,10 @@ import {
   statusOf,
 } from "../model/outcome.ts";
 import { detailedOutcome } from "../report/ci/run-result.ts";
-import { failuresOf } from "../reproduce/trials/failure.ts";
+import { failuresOf, isSpecific } from "../reproduce/trials/problems.ts";
 import type { Interruption } from "../run/hooks.ts";
 import { requireConfined } from "../stored/confined-path.ts";
 import { readEvents } from "../stored/run-files.ts";
-import { typedVerdict } from "../stored/stored-causes.ts";
 import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type HuntReport, type RunReport, runChild } from "./child.ts";
 import { doubtsBesideCrashes } from "./crash-doubts.ts";
@@ -137,7 +136,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunR
     folder: verdict.run,
     broken: violated.map(({ check }) => check),
     rules: Object.fromEntries(violated.flatMap(({ check, rules }) => (rules === undefined ? [] : [[check, rules]]))),
-    failures: failuresOf(typedVerdict(verdict)),
+    failures: failuresOf(verdict).filter(isSpecific),
     ...((verdict.crashed ?? []).length === 0 ? {} : crashesIn(join(folder, verdict.run))),
     missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
     ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),

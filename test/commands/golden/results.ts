@@ -11,9 +11,9 @@ import { conclude } from "../../../src/harness/bench/compare/conclude.ts";
 import { comparisonDocument } from "../../../src/harness/bench/compare/document.ts";
 import { readModesDocument } from "../../../src/harness/bench/read-modes/document.ts";
 import { conformanceDocument } from "../../../src/harness/conformance/document.ts";
+import { type Failure, failureText } from "../../../src/harness/model/failure.ts";
 import type { ResultDocument } from "../../../src/harness/report/document/result.ts";
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
-import { type Failure, failureText } from "../../../src/harness/reproduce/trials/failure.ts";
 import type { RunResult } from "../../../src/harness/run/options.ts";
 import { saveResult } from "../../../src/harness/run/series/save-result.ts";
 import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
@@ -71,7 +71,7 @@ function hunt(failures: readonly Failure[]): ResultDocument {
       plan,
       status: "FAIL",
       failures: [failure],
-      anomalies: [],
+      doubts: [],
       unproven: [],
       idle: [],
       folder: "reports/run-3",

@@ -37,7 +37,7 @@ test("a prerelease has only the fixes that were made before it", () => {
 
 test("symptoms name existing checks and rules, and conformance rows name bugs that a target can declare", () => {
   for (const symptom of BUGS.flatMap(({ symptoms }) => symptoms)) {
-    if ("crash" in symptom || symptom.check === "liveness") continue;
+    if (symptom.crash !== undefined || symptom.kind === "liveness") continue;
     const { rules = [] } = CHECK_KINDS.find(({ name }) => name === symptom.check) ?? assert.fail(symptom.check);
     assert.ok(symptom.rule === undefined || rules.includes(symptom.rule), symptom.rule);
   }

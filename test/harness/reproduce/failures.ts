@@ -1,16 +1,17 @@
 /** Failures and verdicts for scripted runs. */
 import { combine, guarded, type VerdictInput } from "../../../src/harness/checks/verdict.ts";
 import type { DoubtCause } from "../../../src/harness/model/doubts.ts";
+import type { Failure } from "../../../src/harness/model/failure.ts";
 import { ABOUT_RUN, type Evidence } from "../../../src/harness/model/outcome.ts";
 import type { CheckResult, Verdict } from "../../../src/harness/model/verdict.ts";
-import type { Anomaly, Failure } from "../../../src/harness/reproduce/trials/failure.ts";
+import type { TrialDoubt } from "../../../src/harness/reproduce/trials/problems.ts";
 
 export const EXPIRY: Failure = { kind: "violation", check: "lease", rule: "Expiry" };
 export const WRONG_TTL: Failure = { kind: "violation", check: "lease", rule: "TTL" };
 export const UNORDERED: Failure = { kind: "violation", check: "watch", rule: "Ordered" };
 export const CRASH: Failure = { kind: "crash", site: "no room" };
-export const UNDECIDED: Anomaly = { kind: "inconclusive", cause: "undecided", check: "watch" };
-export const UNRESPONSIVE: Anomaly = { kind: "inconclusive", cause: "unresponsive" };
+export const UNDECIDED: TrialDoubt = { kind: "inconclusive", cause: "undecided", check: "watch" };
+export const UNRESPONSIVE: TrialDoubt = { kind: "inconclusive", cause: "unresponsive" };
 
 export const VALID: CheckResult = {
   check: "watch",

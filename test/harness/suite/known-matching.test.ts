@@ -29,15 +29,24 @@ function kindsOf(entries: readonly object[], attempt: object): string {
 function runWith(...failures) {
   const checks = [...new Set(failures.map(({ check }) => check))];
   return {
-    failures,
-    evidence: checks.map((check) => ({ ...about("check", check), kind: "violation", summary: check })),
+    evidence: checks.map((check) => ({
+      ...about("check", check),
+      kind: "violation",
+      summary: check,
+      failures: failures.filter((failure) => failure.check === check),
+    })),
   };
 }
 
 function huntWith(...failures) {
   return {
-    causes: { ...failures },
-    evidence: failures.map(({ kind }, i) => ({ subject: String(i), kind, summary: "" })),
+    part: "hunts",
+    evidence: failures.map((failure, i) => ({
+      subject: String(i),
+      kind: failure.kind,
+      summary: "",
+      failures: [failure],
+    })),
   };
 }
 
@@ -72,7 +81,7 @@ test("several entries share a check's violations, and only those that match are 
 });
 
 test("a violation without a recorded rule may be of any rule", () => {
-  const { evidence } = runWith(UNORDERED);
+  const { evidence } = runWith({ kind: "violation", check: "watch" });
   assert.equal(kindsOf([ORDER_BUG], { evidence }), "violation");
   assert.equal(kindsOf([ORDER_BUG], { evidence, rules: { watch: ["Ordered"] } }), "known");
 });
@@ -89,7 +98,7 @@ test("a hunt's crash or outage needs an entry of its own", () => {
   const hunt = huntWith(CRASH, { ...CRASH, site: "other" }, { ...CRASH, site: null }, { kind: "liveness" });
   assert.equal(kindsOf([{ crash: "no room" }, ORDER_BUG], hunt), "known,crash,crash,liveness");
   assert.equal(kindsOf([{ check: "liveness" }], hunt), "crash,crash,crash,known");
-  assert.equal(kindsOf([{ check: "liveness" }], { causes: {}, evidence: [OUTAGE] }), "liveness");
+  assert.equal(kindsOf([{ check: "liveness" }], { part: "hunts", evidence: [OUTAGE] }), "liveness");
   assert.deepEqual(match([{ check: "watch" }], huntWith(UNDECIDED)), huntWith(UNDECIDED).evidence);
 });
 
@@ -134,7 +143,7 @@ test("a class that no check of a store reports gets a warning", () => {
 });
 
 test("a hunt's finding is known only if all of its symptoms are, and is otherwise as severe as the rest", () => {
-  const hunt = { ...huntWith(UNORDERED), causes: { 0: [UNORDERED, { kind: "crash", site: "no room" }] } };
+  const hunt = { part: "hunts", evidence: [{ kind: "violation", failures: [UNORDERED, CRASH] }] };
   assert.equal(kindsOf([ORDER_BUG], hunt), "crash");
   assert.equal(kindsOf([{ crash: "no room" }], hunt), "violation");
   assert.equal(kindsOf([ORDER_BUG, { crash: "no room" }], hunt), "known");

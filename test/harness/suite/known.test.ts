@@ -5,7 +5,6 @@ import { type TestContext, test } from "node:test";
 import { FINDINGS_SHOWN_MAX, Findings } from "../../../src/harness/checks/findings.ts";
 import { ABOUT_RUN, about, evidenceOf } from "../../../src/harness/model/outcome.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
-import { failuresOf } from "../../../src/harness/reproduce/trials/failure.ts";
 import type { DecidedSuiteRun } from "../../../src/harness/suite/outcome.ts";
 import { THREW, VALID, verdictOf } from "../reproduce/failures.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
@@ -120,8 +119,7 @@ test("each finding of a hunt fails the suite until an entry names it", async (t)
     const text = `{ name: own, budget: 1h, mustFail: null, hunts: [{ budget: 5m }], known: [{ target: ts, plan: hunt, ${entry} }] }`;
     const { outcome, runs } = await fakeSuiteRunner(t).run(await suiteOf(text), () => ({
       exitCode: 2,
-      evidence: found.map(({ kind }, i) => ({ subject: `finding ${i}`, kind, summary: "" })),
-      causes: Object.fromEntries(found.map((one, i) => [`finding ${i}`, one])),
+      evidence: found.map((failure) => ({ subject: "finding", kind: failure.kind, summary: "", failures: [failure] })),
     }));
     assert.equal(outcome.exitCode, exitCode, entry);
     assert.match(runs[0]?.command ?? "", /^faultline hunt --target ts --budget 5m --seed \d+$/);
@@ -131,7 +129,7 @@ test("each finding of a hunt fails the suite until an entry names it", async (t)
 
 function resultOf(verdict: Verdict): ScriptedResult {
   const evidence = evidenceOf(verdict.outcome).filter(({ kind }) => kind !== "pass");
-  return { exitCode: verdict.exitCode, evidence, failures: failuresOf(verdict), crashes: verdict.crashReasons ?? [] };
+  return { exitCode: verdict.exitCode, evidence, crashes: verdict.crashReasons ?? [] };
 }
 
 /** A run whose check `linearizable` has findings of these classes, in this order. */

@@ -1,7 +1,8 @@
 /** Traces the symptoms of one run to their causes. This is a pure function of the run's stored records. */
 import { groupBy } from "../../../base/group-by.ts";
+import type { Failure } from "../../model/failure.ts";
 import { causeName, explains, isAlike } from "./causes.ts";
-import type { BugMatch, Diagnosis, Symptom } from "./diagnosis.ts";
+import type { BugMatch, Diagnosis } from "./diagnosis.ts";
 import type { RunFacts } from "./facts.ts";
 import { type EtcdBuild, matchOf } from "./match.ts";
 import { type Onset, onsetsOf } from "./onsets.ts";
@@ -15,7 +16,7 @@ interface Chain {
 
 /** Puts each of `symptoms` into exactly one diagnosis. `builds` is empty for any store but Go etcd. */
 export function diagnose(
-  symptoms: readonly Symptom[],
+  symptoms: readonly Failure[],
   facts: RunFacts,
   builds: readonly EtcdBuild[],
 ): readonly Diagnosis[] {

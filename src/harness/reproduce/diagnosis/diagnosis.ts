@@ -1,9 +1,7 @@
 /** What a hunt concludes about one failed run: its causes, each with its symptoms and the known bug that it matches. */
-import type { Counterexample } from "../../model/verdict.ts";
-import type { Anomaly, Failure } from "../trials/failure.ts";
 
-/** A violation, a crash or a stuck cluster. */
-export type Symptom = Failure | Extract<Anomaly, { kind: "liveness" }>;
+import type { Failure } from "../../model/failure.ts";
+import type { Counterexample } from "../../model/verdict.ts";
 
 /**
  * How well a run ties a symptom to a bug's trigger, the strongest first.
@@ -34,25 +32,15 @@ export interface Diagnosis {
   /** Names the cause, in the same words in every run that has it. Files of findings store it. */
   readonly cause: string;
   /** The earliest first. */
-  readonly symptoms: readonly Symptom[];
+  readonly symptoms: readonly Failure[];
   /** The earliest symptom in a sentence. Empty if the run's records were not read. */
   readonly text: string;
   readonly counterexample: Counterexample | null;
   readonly match: BugMatch | null;
 }
 
-export function isSymptom(found: Failure | Anomaly): found is Symptom {
-  return found.kind !== "inconclusive";
-}
-
 /** "matches etcd 18667, fixed in 3.7.0", or "resembles etcd 18667". */
 export function matchText({ bug, isAffected, fixedIn }: BugMatch): string {
   if (!isAffected) return `resembles etcd ${bug}`;
   return `matches etcd ${bug}, ${fixedIn === null ? "not fixed in any release" : `fixed in ${fixedIn}`}`;
-}
-
-/** The kind of evidence that these symptoms are together: that of the most severe. */
-export function severestKind(symptoms: readonly Symptom[]): Symptom["kind"] {
-  const kinds = symptoms.map(({ kind }) => kind);
-  return (["violation", "crash"] as const).find((kind) => kinds.includes(kind)) ?? "liveness";
 }

@@ -1,8 +1,9 @@
 /** Matches a symptom of a run with the catalogue of Go etcd's bugs. */
-import { affects, BUGS, firstFixAfter, type ListedSymptom } from "../../policy/known-issues.ts";
+import { affects, BUGS, firstFixAfter } from "../../policy/known-issues.ts";
+import { matchesAny } from "../../policy/match.ts";
 import { GO_ETCD_FORMAT } from "../../targets/go-etcd.ts";
 import type { ServerBuild } from "../../targets/target.ts";
-import { type BugMatch, STRENGTHS, type Symptom } from "./diagnosis.ts";
+import { type BugMatch, STRENGTHS } from "./diagnosis.ts";
 import type { RunFacts } from "./facts.ts";
 import type { Onset } from "./onsets.ts";
 import { TRIGGERS } from "./triggers.ts";
@@ -21,17 +22,6 @@ export function etcdBuildsOf(builds: readonly ServerBuild[]): readonly EtcdBuild
   );
 }
 
-export function isListed(symptom: Symptom, list: readonly ListedSymptom[]): boolean {
-  return list.some((listed) => {
-    if ("crash" in listed) return symptom.kind === "crash" && symptom.site?.includes(listed.crash) === true;
-    if (symptom.kind === "liveness") return listed.check === "liveness" && symptom.cause === "unavailable";
-    if (symptom.kind === "crash") return false;
-    return (["check", "rule", "class", "shape"] as const).every(
-      (field) => listed[field] === undefined || listed[field] === (symptom[field] ?? null),
-    );
-  });
-}
-
 /**
  * The bug that lists the symptom and has the strongest evidence of its trigger; null if there is none, or if the
  * evidence does not tell several apart. `all` are the onsets of the run.
@@ -44,7 +34,7 @@ export function matchOf(
 ): BugMatch | null {
   if (builds.length === 0) return null;
   const candidates = BUGS.flatMap((bug) => {
-    const evidence = isListed(onset.symptom, bug.symptoms) ? TRIGGERS[bug.id]?.(onset, facts, all) : undefined;
+    const evidence = matchesAny(onset.symptom, bug.symptoms) ? TRIGGERS[bug.id]?.(onset, facts, all) : undefined;
     if (evidence === undefined) return [];
     return { bug, evidence, build: builds.find(({ version }) => affects(bug, version)) };
   });

@@ -1,13 +1,14 @@
 /** Finds when and where each symptom of a run first showed. */
 import type { RunEvent } from "../../model/events.ts";
+import { type Failure, failureKey, failureText, type Violation } from "../../model/failure.ts";
 import type { Counterexample, CounterexampleStep } from "../../model/verdict.ts";
-import { failureKey, failureText, siteOf, type Violation, violationOf } from "../trials/failure.ts";
-import type { Symptom } from "./diagnosis.ts";
+import { crashWith, violationOf } from "../../policy/identify.ts";
+import { matches } from "../../policy/match.ts";
 import type { RunFacts } from "./facts.ts";
 
 /** The first occurrence of a symptom. */
 export interface Onset {
-  readonly symptom: Symptom;
+  readonly symptom: Failure;
   /** When a client or the harness saw it. Infinity if the run does not say. */
   readonly atNs: number;
   readonly text: string;
@@ -24,19 +25,19 @@ export interface Onset {
 }
 
 /** The onset of each of `symptoms`, the earliest first. */
-export function onsetsOf(symptoms: readonly Symptom[], facts: RunFacts): readonly Onset[] {
+export function onsetsOf(symptoms: readonly Failure[], facts: RunFacts): readonly Onset[] {
   return symptoms
     .map((symptom) => ({ symptom, atNs: Infinity, text: failureText(symptom), ...detailsOf(symptom, facts) }))
     .sort((a, b) => (a.atNs === b.atNs ? 0 : a.atNs - b.atNs));
 }
 
-function detailsOf(symptom: Symptom, facts: RunFacts): Partial<Onset> {
+function detailsOf(symptom: Failure, facts: RunFacts): Partial<Onset> {
   const { events, verdict, frames } = facts;
   if (symptom.kind === "violation") return violationDetails(symptom, facts);
   if (symptom.kind === "crash") {
     const exit = events
       .filter((event) => event.kind === "member-exited")
-      .find(({ crashed, reason }) => crashed && (reason === undefined ? null : siteOf(reason)) === symptom.site);
+      .find(({ crashed, reason }) => crashed && matches(crashWith(reason), symptom));
     if (exit === undefined) return {};
     const { atNs, member, reason = "it logged no cause" } = exit;
     return { atNs, member, text: `${member} crashed: ${reason}`, frames: frames.get(reason) };

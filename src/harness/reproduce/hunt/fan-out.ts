@@ -4,6 +4,7 @@ import { rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import type { Failure } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { isFileTarget } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
@@ -20,7 +21,6 @@ import type { RemoteShard } from "../../worker/remote-shard.ts";
 import { SeedShare } from "../../worker/split.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE } from "../shrink/shrink-run.ts";
-import type { Failure } from "../trials/failure.ts";
 import type { TrialOptions } from "../trials/runner.ts";
 import { HuntMemory } from "./findings.ts";
 import type { DiagnosedRun } from "./groups.ts";
@@ -69,7 +69,7 @@ export const HUNT_TASK: Task<HuntInput, HuntReport> = {
         upgrade: upgradeTo === undefined ? undefined : { text: upgradeTo, target: read(upgradeTo) },
         observer: {
           ran(run, states) {
-            const hasFailed = run.failures.length + run.anomalies.length > 0;
+            const hasFailed = run.failures.length + run.doubts.length > 0;
             // The replacement pod repeats a run that was cut short before it found anything.
             if (context.interruption.by !== null && !hasFailed) return;
             context.report({ run: located(run), text: hasFailed ? planText(run.plan, registry) : null, states });

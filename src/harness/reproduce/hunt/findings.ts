@@ -10,13 +10,14 @@ import { makeDirectories } from "../../../env/node/directories.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { lockSite } from "../../faults/members/instrumented.ts";
 import { isSystemError } from "../../model/exit.ts";
+import { failureKey } from "../../model/failure.ts";
 import type { Plan } from "../../model/plan.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { redact } from "../../secrets/known.ts";
 import type { Diagnosis } from "../diagnosis/diagnosis.ts";
-import { type Anomaly, type Failure, failureKey } from "../trials/failure.ts";
+import { problemKey, type TrialProblem } from "../trials/problems.ts";
 import { mergeSites, type SiteRecord, type SweepProgress, sweepProgress } from "./site-sweep.ts";
 
 /** A plan is run with at least this probability, since a frequent bug's ingredients may also cause a rare one. */
@@ -33,7 +34,7 @@ interface Counts {
 /** The file's content. */
 export interface StoredFindings extends Counts {
   readonly format: 1;
-  /** By `failureKey`. */
+  /** By `problemKey`. */
   readonly failures: Readonly<Record<string, Counts>>;
   /** The causes of the hunts' groups. Absent in the files of releases up to 4da1c54c. */
   readonly causes?: readonly string[] | undefined;
@@ -114,9 +115,9 @@ export class HuntMemory {
     if (Object.keys(sites).length > 0) this.#now = { ...this.#now, lockSites: mergeSites(this.lockSites, sites) };
   }
 
-  /** Whether no earlier hunt had this failure. */
-  isNew(failure: Failure | Anomaly): boolean {
-    return !Object.hasOwn(this.#earlier.failures, failureKey(failure));
+  /** Whether no earlier hunt had this failure or doubt. */
+  isNew(problem: TrialProblem): boolean {
+    return !Object.hasOwn(this.#earlier.failures, problemKey(problem));
   }
 
   /** Whether no earlier hunt had this cause or, if it recorded no causes, its earliest symptom. */
@@ -130,14 +131,14 @@ export class HuntMemory {
     this.#now = { ...this.#now, causes: [...causes].slice(-FAILURES_MAX), undiagnosed: this.#undiagnosed };
   }
 
-  add(plan: Plan, found: readonly (Failure | Anomaly)[]): void {
+  add(plan: Plan, found: readonly TrialProblem[]): void {
     const own = this.#ingredientsOf(plan);
     const counted = ({ runs, ingredients }: Counts = NO_RUNS): Counts => ({
       runs: runs + 1,
       ingredients: { ...ingredients, ...Object.fromEntries(own.map((one) => [one, (ingredients[one] ?? 0) + 1])) },
     });
     const failures = { ...this.#now.failures };
-    for (const key of found.map(failureKey)) failures[key] = counted(failures[key]);
+    for (const key of found.map(problemKey)) failures[key] = counted(failures[key]);
     const kept = Object.fromEntries(Object.entries(failures).slice(-FAILURES_MAX));
     this.#now = { ...this.#now, ...counted(this.#now), failures: kept };
   }

@@ -1,10 +1,10 @@
 /** Groups the failed runs of a hunt by their causes, and decides which symptoms a known bug waives. */
 
+import { type Failure, failureKey, failureText } from "../../model/failure.ts";
 import { findBug } from "../../policy/known-issues.ts";
-import { type Diagnosis, isSymptom, type Symptom } from "../diagnosis/diagnosis.ts";
-import { isListed } from "../diagnosis/match.ts";
+import { matchesAny } from "../../policy/match.ts";
+import type { Diagnosis } from "../diagnosis/diagnosis.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
-import { type Failure, failureKey, failureText } from "../trials/failure.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { HuntMemory } from "./findings.ts";
 import type { SiteRecord } from "./site-sweep.ts";
@@ -16,7 +16,7 @@ export interface DiagnosedRun extends TrialRecord {
 }
 
 export interface GroupSymptom {
-  readonly failure: Symptom;
+  readonly failure: Failure;
   /** The number of the group's runs that had it, and the first of them. */
   readonly count: number;
   readonly first: DiagnosedRun;
@@ -116,7 +116,7 @@ export class CauseGroups {
     const byKey = new Map(earlier.map((symptom) => [failureKey(symptom.failure), symptom]));
     for (const failure of symptoms) {
       const { count = 0, first = run } = byKey.get(failureKey(failure)) ?? {};
-      const isOfBug = bug !== undefined && isListed(failure, [...bug.symptoms, ...(bug.consequences ?? [])]);
+      const isOfBug = bug !== undefined && matchesAny(failure, [...bug.symptoms, ...(bug.consequences ?? [])]);
       const symptom = { failure, count: count + 1, first, isListed: isOfBug, isWaived: isOfBug && mayWaive };
       byKey.set(failureKey(failure), symptom);
     }
@@ -130,9 +130,9 @@ export function isUnknown({ match, symptoms }: CauseGroup): boolean {
 }
 
 /** Without a diagnosis, each symptom is its own cause. */
-function diagnosesOf({ diagnoses, failures, anomalies }: DiagnosedRun): readonly Diagnosis[] {
+function diagnosesOf({ diagnoses, failures }: DiagnosedRun): readonly Diagnosis[] {
   if (diagnoses !== undefined) return diagnoses;
-  return [...failures, ...anomalies].filter(isSymptom).map((symptom) => ({
+  return failures.map((symptom) => ({
     cause: failureText(symptom),
     symptoms: [symptom],
     text: "",

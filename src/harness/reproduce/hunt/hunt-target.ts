@@ -9,6 +9,7 @@ import { whyNoDiskFault, whyNoRoleDiskFault } from "../../cluster/disks/process-
 import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { isSystemError } from "../../model/exit.ts";
+import { type Failure, failureText } from "../../model/failure.ts";
 import { isFileTarget, type LaunchedTarget, type Plan } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
@@ -21,13 +22,11 @@ import { readAppRecords } from "../../stored/run-files.ts";
 import { describeTarget, findProgram } from "../../targets/resolve.ts";
 import type { Program } from "../../targets/target.ts";
 import { diagnose } from "../diagnosis/diagnose.ts";
-import { isSymptom } from "../diagnosis/diagnosis.ts";
 import { etcdBuildsOf } from "../diagnosis/match.ts";
 import { readFacts } from "../diagnosis/read-facts.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
-import { type Failure, failureText } from "../trials/failure.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { baselinePlan, trafficIn } from "./baseline.ts";
@@ -158,11 +157,11 @@ export async function huntTarget(
       });
       const confirmed = await diagnosed(await controls.confirm(ran, failedBaseline));
       const record = { ...confirmed, lockSites: sitesOfRun(drawn, events) };
-      const { plan, folder, anomalies } = record;
+      const { plan, folder, doubts } = record;
       const fresh = [...statesOf(plan, events)].filter((state) => !states.has(state));
       for (const state of fresh) states.add(state);
       observer?.ran(record, fresh);
-      if (folder === "" && anomalies.length > 0 && !isRepeatedBySeed(plan))
+      if (folder === "" && doubts.length > 0 && !isRepeatedBySeed(plan))
         replaceFile(savedPlanFile(options.reportsDir, plan), planText(plan, registry));
       return record;
     },
@@ -182,13 +181,12 @@ export async function huntTarget(
 /** A run whose records cannot be read still counts, with each symptom as a finding of its own. */
 async function withDiagnoses(run: TrialRecord, ground: Ground, { progress }: SeriesContext): Promise<DiagnosedRun> {
   const { builds, other, registry } = ground;
-  const symptoms = [...run.failures, ...run.anomalies].filter(isSymptom);
-  if (symptoms.length === 0) return run;
+  if (run.failures.length === 0) return run;
   const upgrades = registry.faults.filter(({ programs }) => programs !== undefined).map(({ name }) => name);
   const isMixed = other !== undefined && run.plan.faults.some(({ fault }) => upgrades.includes(fault.kind));
   const used = etcdBuildsOf(isMixed ? [builds.initial, other.build] : [builds.initial]);
   try {
-    return { ...run, diagnoses: diagnose(symptoms, await readFacts(run.folder), used) };
+    return { ...run, diagnoses: diagnose(run.failures, await readFacts(run.folder), used) };
   } catch (error) {
     if (!(error instanceof RunFileError) && !isSystemError(error)) throw error;
     progress.log(`${run.plan.name} cannot be diagnosed: ${error.message}`);

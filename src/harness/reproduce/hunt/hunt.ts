@@ -1,13 +1,20 @@
 /** The strategy of `faultline hunt`: how the budget is split between running random plans and shrinking failures. */
 
+import type { Failure } from "../../model/failure.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { SeriesRun } from "../../policy/series.ts";
 import { WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
 import type { Series } from "../../run/series/series.ts";
-import { isSymptom } from "../diagnosis/diagnosis.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { type Coverage, mergeCoverage } from "../trials/coverage.ts";
-import { type Anomaly, type Failure, failureKey, failureText } from "../trials/failure.ts";
+import {
+  isDoubt,
+  isSpecific,
+  problemKey,
+  problemText,
+  type TrialDoubt,
+  type TrialProblem,
+} from "../trials/problems.ts";
 import { RunTally } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { HuntMemory } from "./findings.ts";
@@ -39,7 +46,7 @@ interface HuntOptions {
 
 /** The runs that had one violation, crash or anomaly, whatever its cause. */
 export interface FailureGroup {
-  readonly failure: Failure | Anomaly;
+  readonly failure: TrialProblem;
   readonly count: number;
   readonly first: TrialRecord;
   /** Whether none of the earlier hunts that this one continues had the failure. */
@@ -79,7 +86,7 @@ const SHRINKING_SHARE = 0.3;
 /** Counts a hunt's runs, groups those that failed, and logs each result that needs attention. */
 export class HuntTally {
   readonly #counts = { plans: 0, passed: 0, partial: 0, failed: 0 };
-  /** By `failureKey`. */
+  /** By `problemKey`. */
   readonly #kinds = new Map<string, FailureGroup>();
   readonly #groups: CauseGroups;
   readonly #runs = new RunTally();
@@ -113,8 +120,8 @@ export class HuntTally {
 
   /** Whether the run has a cause or a doubt of which too few folders have been kept. */
   keepsFolderOf(run: DiagnosedRun): boolean {
-    const isRare = (doubt: Anomaly): boolean => (this.#kinds.get(failureKey(doubt))?.count ?? 0) < KEPT_PER_GROUP;
-    return this.#groups.needsFolderOf(run) || doubtsIn(run).some(isRare);
+    const isRare = (doubt: TrialDoubt): boolean => (this.#kinds.get(problemKey(doubt))?.count ?? 0) < KEPT_PER_GROUP;
+    return this.#groups.needsFolderOf(run) || run.doubts.some(isRare);
   }
 
   /** Counts a run that ended `elapsedMs` into the hunt, and returns whether its folder is to be kept. */
@@ -140,7 +147,7 @@ export class HuntTally {
     this.#runs.add(evidenceIn(one), groups.length > 0 && groups.every(({ isWaived }) => isWaived));
     const texts = [
       ...groups.map((group) => group.cause + (group.isWaived ? " (waived)" : noteIfNew(group))),
-      ...kinds.filter(({ failure }) => !isSymptom(failure)).map((kind) => failureText(kind.failure) + noteIfNew(kind)),
+      ...kinds.filter(({ failure }) => isDoubt(failure)).map((kind) => problemText(kind.failure) + noteIfNew(kind)),
     ];
     if (texts.length > 0)
       this.#log(`${name}: ${texts.join("; ")}${isKept && one.folder !== "" ? `: ${one.folder}` : ""}`);
@@ -155,13 +162,13 @@ export class HuntTally {
   /** Records that the folder of `run`, which has been counted, has a shrunk plan for this failure. */
   addShrunk(run: DiagnosedRun, failure: Failure, shrunk: ShrunkPlan): void {
     this.#groups.addShrunk(run, failure, shrunk);
-    const kind = this.#kinds.get(failureKey(failure));
-    if (kind?.shrunk === null) this.#kinds.set(failureKey(failure), { ...kind, first: run, shrunk });
+    const kind = this.#kinds.get(problemKey(failure));
+    if (kind?.shrunk === null) this.#kinds.set(problemKey(failure), { ...kind, first: run, shrunk });
   }
 
-  #addKind(failure: Failure | Anomaly, first: TrialRecord, foundAfterMs: number): FailureGroup {
+  #addKind(failure: TrialProblem, first: TrialRecord, foundAfterMs: number): FailureGroup {
     const isNew = this.#findings.isNew(failure);
-    const earlier = this.#kinds.get(failureKey(failure)) ?? {
+    const earlier = this.#kinds.get(problemKey(failure)) ?? {
       failure,
       count: 0,
       first,
@@ -170,7 +177,7 @@ export class HuntTally {
       shrunk: null,
     };
     const kind = { ...earlier, count: earlier.count + 1 };
-    this.#kinds.set(failureKey(failure), kind);
+    this.#kinds.set(problemKey(failure), kind);
     return kind;
   }
 }
@@ -179,17 +186,13 @@ function noteIfNew({ isNew, count }: FailureGroup | CauseGroup): string {
   return isNew && count === 1 ? " (new)" : "";
 }
 
-function doubtsIn({ anomalies }: TrialRecord): readonly Anomaly[] {
-  return anomalies.filter((anomaly) => !isSymptom(anomaly));
-}
-
 /** Overlapping faults can leave no time to serve requests. The recovery probe still finds a store that hangs. */
-function isExpected(one: Failure | Anomaly): boolean {
+function isExpected(one: TrialProblem): boolean {
   return one.kind === "inconclusive" && one.cause === "unresponsive";
 }
 
-function isMostlyExercised({ plan, unproven, anomalies }: TrialRecord): boolean {
-  return unproven.length <= plan.faults.length * WAIVER_LIMITS.partialShare && !anomalies.some(isExpected);
+function isMostlyExercised({ plan, unproven, doubts }: TrialRecord): boolean {
+  return unproven.length <= plan.faults.length * WAIVER_LIMITS.partialShare && !doubts.some(isExpected);
 }
 
 function evidenceIn(run: TrialRecord): readonly Evidence[] {
@@ -199,8 +202,8 @@ function evidenceIn(run: TrialRecord): readonly Evidence[] {
   }));
 }
 
-function foundIn({ failures, anomalies }: TrialRecord): readonly (Failure | Anomaly)[] {
-  return [...failures, ...anomalies];
+function foundIn({ failures, doubts }: TrialRecord): readonly TrialProblem[] {
+  return [...failures, ...doubts];
 }
 
 /** Runs random plans, groups the failed runs, and shrinks those with a new failure. Rejects as `options.run` does. */
@@ -250,7 +253,7 @@ function dueForShrinking(groups: readonly CauseGroup[]): readonly Shrinkable[] {
     .filter(({ isNew }) => isNew)
     .flatMap(({ symptoms }) =>
       symptoms
-        .flatMap(({ first, failure, isWaived }) => (isWaived || failure.kind === "liveness" ? [] : { first, failure }))
+        .flatMap(({ first, failure, isWaived }) => (isWaived || !isSpecific(failure) ? [] : { first, failure }))
         .slice(0, 1),
     );
   return due.filter(({ first }, i) => due.findIndex((earlier) => earlier.first === first) === i);

@@ -1,5 +1,6 @@
 /** The outcome of a hunt, and its JSON. Each group of failures is evidence, and a pass needs enough conclusive runs. */
 import type { StopSignal } from "../../model/events.ts";
+import { failureName, failureText, severestKind } from "../../model/failure.ts";
 import { formatDuration, plural } from "../../model/format.ts";
 import {
   classified,
@@ -12,8 +13,8 @@ import {
 } from "../../model/outcome.ts";
 import { type EvaluatedSeries, evaluateSeries } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
-import { isSymptom, matchText, severestKind } from "../diagnosis/diagnosis.ts";
-import { failureName, failureText } from "../trials/failure.ts";
+import { matchText } from "../diagnosis/diagnosis.ts";
+import { isDoubt, isSpecific, problemName, problemText } from "../trials/problems.ts";
 import { summarizeSeries } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { CauseGroup, GroupSymptom } from "./groups.ts";
@@ -34,12 +35,12 @@ export function outcomeOfHunt({ plans, passed, groups, kinds, idle, runs }: Hunt
   const failures = groups.flatMap((group) => evidenceOfGroup(group, plans, facts));
   // The runs' own doubts decide the outcome. These warnings only say how to repeat such a run.
   const doubts = kinds
-    .filter(({ failure }) => !isSymptom(failure))
+    .filter(({ failure }) => isDoubt(failure))
     .map(
       (kind): Evidence => ({
-        subject: failureText(kind.failure),
+        subject: problemText(kind.failure),
         kind: "warning",
-        summary: `${failureText(kind.failure)}: ${rateText(kind, plans)}`,
+        summary: `${problemText(kind.failure)}: ${rateText(kind, plans)}`,
         details: reproductionOf(kind, facts),
       }),
     );
@@ -84,6 +85,7 @@ function evidenceOfGroup(group: CauseGroup, plans: number, facts: HuntFacts): re
   const describe = (symptoms: readonly GroupSymptom[], summary: string): Evidence => ({
     subject: cause,
     kind: severestKind(symptoms.map(({ failure }) => failure)),
+    failures: symptoms.map(({ failure }) => failure),
     summary,
     details: [
       ...reproductionOf(group, facts),
@@ -135,15 +137,15 @@ export function huntJson({ runs: _runs, ...result }: HuntResult): object {
   }));
   const kinds = result.kinds.map((kind) => ({
     ...kind,
-    failure: failureName(kind.failure),
+    failure: problemName(kind.failure),
     first: runJson(kind.first),
     cause: kind.failure,
   }));
   return { ...result, groups, kinds };
 }
 
-function runJson({ plan, folder, status, failures, anomalies, unproven, idle }: TrialRecord): object {
-  const broken = failures.map(failureName);
-  const odd = anomalies.map(failureName);
+function runJson({ plan, folder, status, failures, doubts, unproven, idle }: TrialRecord): object {
+  const broken = failures.filter(isSpecific).map(failureName);
+  const odd = [...failures.filter((failure) => !isSpecific(failure)), ...doubts].map(problemName);
   return { plan, folder, broken, odd, unproven, idle, passed: status === "PASS" };
 }

@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { type Failure, failureName, failureText } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -10,6 +11,7 @@ import { workloadKey } from "../../model/workload-keys.ts";
 import { defaultChecks } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
 import { parsePlan, planText, validatePlan } from "../../plan/plan.ts";
+import { includesFailure } from "../../policy/match.ts";
 import { evaluateSeries, type SeriesRun } from "../../policy/series.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
@@ -17,8 +19,9 @@ import { makeFolder } from "../../run/folder.ts";
 import { refuseImpossible, whyImpossible } from "../../run/launch/possible.ts";
 import { addQuotedSecrets } from "../../stored/quoted-secrets.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
-import { type Failure, failureName, failureText, includesFailure } from "../trials/failure.ts";
+import { isSpecific } from "../trials/problems.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../trials/runner.ts";
+import { requireSelectable, selectFailure, selectRecorded } from "../trials/selection.ts";
 import { RunTally, summarizeSeries } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { rateText, type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "./shrink.ts";
@@ -51,8 +54,8 @@ type ShrinkResult = ShrunkPlan & { readonly failure: string; readonly text: stri
 
 /**
  * Shrinks the run in `source`, or else the first failed run of the plan in that file. `wanted` selects one of several
- * failures; see `isWanted`. Returns null if it is interrupted before any new run has failed. Rejects with `RunError` if
- * the plan does not fail in the wanted way.
+ * failures; see `selectFailure`. Returns null if it is interrupted before any new run has failed. Rejects with
+ * `RunError` if the plan does not fail in the wanted way.
  */
 export async function shrinkRun(
   request: Omit<ShrinkRequest, "failure"> & { readonly wanted?: string | undefined },
@@ -60,7 +63,6 @@ export async function shrinkRun(
 ): Promise<ShrinkResult | null> {
   const { source, plan, wanted } = request;
   const { series, options } = trials;
-  if (wanted !== undefined) validateWanted(wanted, options.registry);
   addQuotedSecrets(source);
   refuseImpossible({ plan, registry: options.registry });
   const original = recordedFailure(source, wanted) ?? (await firstFailure(plan, trials, wanted));
@@ -107,7 +109,7 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
       ...request,
       budgetMs: share * Math.min(request.budgetMs ?? Infinity, series.leftMs),
       ...searchOptionsOf(registry),
-      check: failure.kind === "crash" ? null : failure.check,
+      check: failure.kind === "violation" ? failure.check : null,
       seen,
       run: async (candidate, label) => (await run(candidate, label)).sighting,
     });
@@ -149,7 +151,9 @@ export class KeptRuns {
   }
 
   /** Returns the texts of the other failures that no earlier run had. */
-  add({ failures, folder }: TrialRecord): readonly string[] {
+  add(run: TrialRecord): readonly string[] {
+    const { folder } = run;
+    const failures = run.failures.filter(isSpecific);
     const before = this.folders;
     const others = failures.filter((one) => !includesFailure([one], this.#wanted)).map(failureText);
     const fresh = [...new Set(others)].filter((name) => !this.#folders.has(name));
@@ -189,11 +193,12 @@ type FailedRun = Pick<ShrinkRequest, "source" | "failure">;
 
 /** Runs the plan until it fails in the wanted way. Returns null if it does not within `FIRST_RUNS` runs. */
 async function firstFailure(plan: Plan, { series, options }: TrialRunner, wanted?: string): Promise<FailedRun | null> {
-  const trials = new TrialRunner(series, { ...options, endsAt: (crash) => isWanted(crash, wanted) });
+  if (wanted !== undefined) requireSelectable(wanted, plan.checks, isSpecific);
+  const trials = new TrialRunner(series, { ...options, endsAt: (crash) => selectFailure([crash], wanted) !== null });
   for (const _ of series.steps(FIRST_RUNS)) {
     const { failures, folder } = await trials.run(plan);
-    const failure = failures.find((each) => isWanted(each, wanted));
-    if (failure !== undefined) return { source: folder, failure };
+    const failure = selectFailure(failures.filter(isSpecific), wanted);
+    if (failure !== null) return { source: folder, failure };
   }
   return null;
 }
@@ -207,26 +212,7 @@ function recordedFailure(source: string, wanted: string | undefined): FailedRun 
   if (failures === null) return null;
   if (failures.length === 0)
     throw new RunError(`${source} has no consistency violation and no crash: there is nothing to shrink`, "usage");
-  const failure = failures.find((each) => isWanted(each, wanted));
-  if (failure !== undefined) return { source, failure };
-  throw new RunError(`${source} has no failure "${wanted}"; it has ${failures.map(failureName).join(", ")}`, "usage");
-}
-
-/**
- * Whether `wanted` names the failure: by its full name, by the check that found it, or by a prefix of a crash
- * signature.
- */
-function isWanted(failure: Failure, wanted: string | undefined): boolean {
-  if (wanted === undefined || wanted === failureName(failure)) return true;
-  if (failure.kind === "violation") return wanted === failure.check;
-  return failureName(failure).startsWith(wanted.replace(/(?:\.{3})?\)$/, ""));
-}
-
-/** Rejects a misspelt name at once, instead of after twenty runs that cannot match it. */
-function validateWanted(wanted: string, { checks }: Registry): void {
-  const names = checks.map(({ name }) => name);
-  if (![...names, "crash"].includes(wanted.split(" ")[0] as string))
-    throw new RunError(`--check ${wanted}: expected crash or one of the checks ${names.join(", ")}`, "usage");
+  return { source, failure: selectRecorded(source, failures, wanted) };
 }
 
 /** The shrunk plan as YAML, with its failure rates in a leading comment. */

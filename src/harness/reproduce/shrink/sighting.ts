@@ -1,11 +1,13 @@
 /** Reads from a run folder when a failure first showed, and what the faults chose at random. */
 
 import type { RunEvent } from "../../model/events.ts";
+import type { Failure } from "../../model/failure.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { violationOf } from "../../policy/identify.ts";
+import { includesFailure } from "../../policy/match.ts";
 import type { Registry } from "../../registry.ts";
 import { readEvents, readVerdict } from "../../stored/run-files.ts";
-import { type Failure, includesFailure, violationOf } from "../trials/failure.ts";
 import { crashOf } from "../trials/runner.ts";
 import type { Moment } from "./schedule.ts";
 import type { Sighting } from "./steps.ts";

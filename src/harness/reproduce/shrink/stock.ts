@@ -1,12 +1,14 @@
 /** Finds out whether a failure of an instrumented build also shows on the unmodified one. */
+
+import type { Failure } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
 import { formatTarget } from "../../plan/target.ts";
+import { includesFailure } from "../../policy/match.ts";
 import type { Registry } from "../../registry.ts";
 import type { Series } from "../../run/series/series.ts";
 import type { Rate } from "../../stats/binomial.ts";
 import { describeTarget } from "../../targets/resolve.ts";
-import { type Failure, includesFailure } from "../trials/failure.ts";
 import type { Trial } from "../trials/trial.ts";
 import { withFaults } from "./schedule.ts";
 

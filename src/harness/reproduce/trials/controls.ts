@@ -6,7 +6,7 @@ import { APP_VERIFY } from "../../apps/checks/verify.ts";
 import { isFailure, sourceName } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { waive } from "../../policy/waivers.ts";
-import type { Anomaly, Failure } from "./failure.ts";
+import type { TrialProblem } from "./problems.ts";
 import type { TrialRecord } from "./trial.ts";
 
 type ControlResult = "passed" | "failed" | "undecided";
@@ -18,7 +18,7 @@ export function hasVerify({ apps = [] }: Plan): boolean {
   return apps.some(({ verify }) => verify !== undefined);
 }
 
-export function isOfVerify(found: Failure | Anomaly): boolean {
+export function isOfVerify(found: TrialProblem): boolean {
   return "check" in found && found.check === APP_VERIFY.name;
 }
 
@@ -74,7 +74,7 @@ export class Controls {
 }
 
 function withVerifyWaived(record: TrialRecord): TrialRecord {
-  const { failures, anomalies } = record;
+  const { failures, doubts } = record;
   const summary = "`verify` failed, but the same plan did not pass without faults either";
   const evidence = record.evidence.map((piece) =>
     piece.kind === "violation" && sourceName(piece, "check") === APP_VERIFY.name
@@ -85,12 +85,12 @@ function withVerifyWaived(record: TrialRecord): TrialRecord {
     ...record,
     status: evidence.some(({ kind }) => isFailure(kind)) ? "FAIL" : "INCONCLUSIVE",
     failures: failures.filter((failure) => !isOfVerify(failure)),
-    anomalies: [...anomalies, { kind: "inconclusive", cause: "undecided", check: APP_VERIFY.name }],
+    doubts: [...doubts, { kind: "inconclusive", cause: "undecided", check: APP_VERIFY.name }],
     evidence,
   };
 }
 
-function resultIn({ folder, failures, anomalies, idle }: TrialRecord): ControlResult {
+function resultIn({ folder, failures, doubts, idle }: TrialRecord): ControlResult {
   if (failures.some(isOfVerify)) return "failed";
-  return folder === "" || idle.includes(APP_VERIFY.name) || anomalies.some(isOfVerify) ? "undecided" : "passed";
+  return folder === "" || idle.includes(APP_VERIFY.name) || doubts.some(isOfVerify) ? "undecided" : "passed";
 }

@@ -1,13 +1,15 @@
 /** The statistical test behind `faultline fixed`: whether a new build no longer shows a failure of an old one. */
 
 import type { DoubtCause } from "../../model/doubts.ts";
+import { type Failure, failureName } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { type Classification, decideOutcome, type Evidence, type Outcome } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import { includesFailure } from "../../policy/match.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
-import { type Failure, failureName, includesFailure } from "./failure.ts";
+import { isSpecific } from "./problems.ts";
 import type { TrialRunner } from "./runner.ts";
 import { RunTally, summarizeSeries } from "./tally.ts";
 import type { Trial } from "./trial.ts";
@@ -114,7 +116,7 @@ async function runOld(options: FixedOptions): Promise<Reproduction> {
   let rate = NO_RUNS;
   while (rate.runs < runsMax && (oldRate === null || rate.failed === 0)) {
     const { status, failures, evidence } = await options.old();
-    failure ??= failures[0] ?? null;
+    failure ??= failures.find(isSpecific) ?? null;
     const hasFailure = failure !== null && includesFailure(failures, failure);
     rate = { failed: rate.failed + Number(hasFailure), runs: rate.runs + 1 };
     const thrown = evidence.filter(({ cause }) => cause === "check-threw");
@@ -159,9 +161,9 @@ async function runNew(failure: Failure, needed: number, options: FixedOptions): 
     evidence: summarizeSeries(evaluateSeries("unlucky-seeds", tally.runs)),
   });
   for (let number = 1; clean < needed; number++) {
-    const { status, failures, anomalies, evidence } = await options.new();
+    const { status, failures, evidence } = await options.new();
     tally.add(evidence);
-    const first = failures[0] ?? anomalies.find(({ kind }) => kind === "liveness");
+    const [first] = failures;
     if (first !== undefined) {
       const what = includesFailure(failures, failure)
         ? `still fails (${name})`

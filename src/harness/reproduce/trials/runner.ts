@@ -5,15 +5,18 @@ import { dirname, join } from "node:path";
 import { shellLine } from "../../../base/shell-word.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { EnvironmentError } from "../../model/exit.ts";
+import { type Failure, failureText } from "../../model/failure.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import { crashWith } from "../../policy/identify.ts";
+import { includesFailure } from "../../policy/match.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import type { Series } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
 import { RUN_FILES, readEvents, readVerdict } from "../../stored/run-files.ts";
 import { coverageOfRun } from "./coverage.ts";
-import { type Failure, failuresOf, failureText, includesFailure } from "./failure.ts";
+import { failuresOf, isSpecific } from "./problems.ts";
 import { type TrialRecord, trialOf } from "./trial.ts";
 
 export interface TrialOptions {
@@ -30,7 +33,7 @@ export interface TrialOptions {
 
 type Observer = (events: readonly RunEvent[], folder: string) => void;
 
-/** Gives each run the next seed of the series, and keeps only the folders of runs with a failure or an anomaly. */
+/** Gives each run the next seed of the series, and keeps only the folders of runs with a failure or a doubt. */
 export class TrialRunner {
   readonly series: Series;
   readonly options: TrialOptions;
@@ -80,11 +83,11 @@ export class TrialRunner {
       const isExpected = error.cause instanceof RunError || error.cause instanceof EnvironmentError;
       if (!isExpected || series.runs === 1 || this.#isForced) throw error.cause;
       // An interrupted run is not a finding, and the results of the earlier runs must still be reported.
-      const anomalies = series.isInterrupted ? [] : [{ kind: "inconclusive", cause: "no-verdict" } as const];
+      const doubts = series.isInterrupted ? [] : [{ kind: "inconclusive", cause: "no-verdict" } as const];
       series.context.progress.log(`the run ended without a verdict: ${error.text}`);
       const summary = `The run ended without a verdict: ${error.text.split("\n")[0]}`;
       const evidence = [{ ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary } as const];
-      return { plan, folder: "", status: "INCONCLUSIVE", failures: [], anomalies, evidence, unproven: [], idle: [] };
+      return { plan, folder: "", status: "INCONCLUSIVE", failures: [], doubts, evidence, unproven: [], idle: [] };
     }
     const folder = dirname(result.reportPath);
     // Read as `recordedFailures` reads it, so that a new run and a recorded one name a failure alike.
@@ -92,16 +95,15 @@ export class TrialRunner {
     const events = readEvents(folder);
     observe?.(events, folder);
     const record = { plan, folder, ...trialOf(verdict, events, series.isInterrupted || events.some(trial.endsAt)) };
-    if (record.status !== "FAIL" && record.anomalies.length === 0) rmSync(folder, { recursive: true, force: true });
+    const isKept = record.status === "FAIL" || record.failures.length > 0 || record.doubts.length > 0;
+    if (!isKept) rmSync(folder, { recursive: true, force: true });
     return { ...record, coverage: coverageOfRun({ plan, events, verdict, samples: result.samples }, registry) };
   }
 }
 
 /** The crash that the event reports, or nothing. */
 export function crashOf(event: RunEvent): readonly Failure[] {
-  if (event.kind !== "member-exited" || !event.crashed) return [];
-  const { member, reason } = event;
-  return failuresOf({ checks: [], crashed: [member], crashReasons: reason === undefined ? [] : [reason] });
+  return event.kind === "member-exited" && event.crashed ? [crashWith(event.reason)] : [];
 }
 
 /** Ends a trial only at this failure: after another crash, it may still show. Without one, at any crash. */
@@ -109,7 +111,7 @@ export function endingAt(wanted: Failure | null): NonNullable<TrialOptions["ends
   return (crash) => wanted === null || includesFailure([crash], wanted);
 }
 
-/** The failures in a run folder's verdict. Returns null if `path` has no verdict, as a plan file has none. */
+/** The violations and crashes in a run folder's verdict. Null if `path` has no verdict, as a plan file has none. */
 export function recordedFailures(path: string): readonly Failure[] | null {
-  return existsSync(join(path, RUN_FILES.verdict)) ? failuresOf(readVerdict(path)) : null;
+  return existsSync(join(path, RUN_FILES.verdict)) ? failuresOf(readVerdict(path)).filter(isSpecific) : null;
 }

@@ -2,18 +2,19 @@
 
 import type { RunEvent } from "../../model/events.ts";
 import { SIGNAL_EXITS } from "../../model/exit.ts";
+import type { Failure } from "../../model/failure.ts";
 import { type Evidence, evidenceOf, type Status } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { waive } from "../../policy/waivers.ts";
 import type { Coverage } from "./coverage.ts";
-import { type Anomaly, anomaliesOf, type Failure, failuresOf, idleChecksOf } from "./failure.ts";
+import { doubtsOf, failuresOf, idleChecksOf, type TrialDoubt } from "./problems.ts";
 
 /** The result of one run. */
 export interface Trial {
   readonly status: Status;
   readonly failures: readonly Failure[];
-  readonly anomalies: readonly Anomaly[];
+  readonly doubts: readonly TrialDoubt[];
   /** The run's evidence other than passes, and other than a signal that the series reports itself. */
   readonly evidence: readonly Evidence[];
 }
@@ -27,7 +28,7 @@ export interface TrialRecord extends Trial {
   readonly idle: readonly string[];
   /** What the run exercised. Absent if it ended without a verdict. */
   readonly coverage?: readonly Coverage[];
-  /** The run's folder, or "" if it ended without one. It is deleted if the run has no failure or anomaly. */
+  /** The run's folder, or "" if it ended without one. It is deleted if the run has no failure or doubt. */
   readonly folder: string;
 }
 
@@ -38,14 +39,13 @@ export function trialOf(
   hasEndedEarly = false,
 ): Omit<TrialRecord, "plan" | "folder"> {
   const unverified = events.filter((event) => event.kind === "fault-unproven");
-  const anomalies = anomaliesOf(verdict, unverified);
   const evidence = evidenceOf(verdict.outcome).filter(
     ({ kind }) => kind !== "pass" && !(hasEndedEarly && kind in SIGNAL_EXITS),
   );
   return {
     status: verdict.outcome.status,
-    failures: failuresOf(verdict),
-    anomalies: hasEndedEarly ? anomalies.filter(({ kind }) => kind === "liveness") : anomalies,
+    failures: failuresOf(verdict, unverified),
+    doubts: hasEndedEarly ? [] : doubtsOf(verdict),
     evidence: hasEndedEarly ? evidence.map((piece) => waive("ended-early", piece)) : evidence,
     unproven: unverified.map(({ fault, reason }) => `fault ${fault} could not be verified: ${reason}`),
     idle: idleChecksOf(verdict),

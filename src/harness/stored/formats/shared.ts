@@ -2,6 +2,7 @@
 import { z } from "zod";
 import type { BuildIdentity } from "../../model/build.ts";
 import { DOUBT_CAUSES, type DoubtCause } from "../../model/doubts.ts";
+import { type Failure, LIVENESS_CAUSES } from "../../model/failure.ts";
 import type { MetricUnit } from "../../model/metric.ts";
 import { EVIDENCE_KINDS, type Evidence, type Outcome } from "../../model/outcome.ts";
 import type { WindowSummary } from "../../model/samples.ts";
@@ -28,6 +29,20 @@ export const TRAITS: Format<StoreTraits> = format(
   z.object({ profile: z.enum(PROFILES), deviations: z.array(z.enum(DEVIATIONS)) }),
 );
 
+export const FAILURE: Format<Failure> = format(
+  z.discriminatedUnion("kind", [
+    z.object({
+      kind: z.literal("violation"),
+      check: text,
+      rule: text.optional(),
+      class: text.optional(),
+      shape: text.optional(),
+    }),
+    z.object({ kind: z.literal("crash"), site: text.nullable() }),
+    z.object({ kind: z.literal("liveness"), cause: z.enum(LIVENESS_CAUSES) }),
+  ]),
+);
+
 const source = z.discriminatedUnion("type", [
   z.object({ type: z.literal("run") }),
   z.object({ type: z.enum(["check", "threshold", "row"]), name: text }),
@@ -41,6 +56,7 @@ const evidence = z.object({
   summary: text,
   details: texts.optional(),
   durationMs: number.optional(),
+  failures: z.array(FAILURE).optional(),
   stuck: text.optional(),
   waived: z.object({ by: z.enum(WAIVER_NAMES), kind, count: number.optional() }).optional(),
 });

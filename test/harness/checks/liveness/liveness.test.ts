@@ -17,7 +17,7 @@ import {
 } from "../../../../src/harness/model/history.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { anomaliesOf } from "../../../../src/harness/reproduce/trials/failure.ts";
+import { failuresOf } from "../../../../src/harness/reproduce/trials/problems.ts";
 import { hasQuota } from "../../../../src/harness/run/observe/recovery.ts";
 import { checkOne } from "../check-one.ts";
 import { leaseRecord } from "../simulated-leases.ts";
@@ -492,7 +492,7 @@ test("a fault that timed out shows a stuck cluster, unless the host stalled mean
       { header: HEADER, operations: records, events, watchEvents: [], watchers: [], leases: [] },
       { checks: [], windows: [], interruptedBy: null, nowMs: () => 0, liveness },
     );
-    const isStuck = anomaliesOf(verdict, [unverified]).some(({ kind }) => kind === "liveness");
+    const isStuck = failuresOf(verdict, [unverified]).some(({ kind }) => kind === "liveness");
     return [verdict.outcome.reasons[0].cause, isStuck];
   };
   assert.deepEqual(resultOf("restart-timeout", stalled("freeze", 10, 30)), ["host-stall", false]);

@@ -1,9 +1,9 @@
 /** What a run says about the failure that a bisection follows. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Failure } from "../../../../src/harness/model/failure.ts";
 import type { Evidence } from "../../../../src/harness/model/outcome.ts";
-import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { type Followed, observationOf, requireFollowable } from "../../../../src/harness/reproduce/bisect/failure.ts";
+import { observationOf } from "../../../../src/harness/reproduce/bisect/failure.ts";
 import type { Trial } from "../../../../src/harness/reproduce/trials/trial.ts";
 
 const STALE = { kind: "violation", check: "linearizable", class: "stale read" } as const;
@@ -14,42 +14,28 @@ const evidence = (kind: Evidence["kind"], type = "run", name = ""): readonly Evi
   { kind, source: { type, name }, subject: "", summary: "" } as Evidence,
 ];
 
-test("--check must name a failure that the plan can have", () => {
-  for (const check of ["watch", "watch (Ordered)", "crash (no room)", "liveness", "a member did not come back"])
-    requireFollowable(check, ["watch"], BUILT_IN);
-  for (const check of ["wat", "watches", "linearizable", ""])
-    assert.throws(() => requireFollowable(check, ["watch"], BUILT_IN), /expected one of watch, crash, liveness$/);
-});
-
 test("only the same failure counts, and a run is clean only if nothing could have hidden it", () => {
   const ownViolation = evidence("violation", "check", "linearizable");
-  const cases: readonly (readonly [string, Followed, Partial<Trial>])[] = [
+  const cases: readonly (readonly [string, Failure, Partial<Trial>])[] = [
     ["failed", STALE, { failures: [CRASH, { ...STALE, shape: "txn" }], evidence: evidence("crash") }],
-    ["failed", STUCK, { anomalies: [STUCK], evidence: evidence("liveness") }],
+    ["failed", STUCK, { failures: [STUCK], evidence: evidence("liveness") }],
     ["clean", STALE, { evidence: evidence("warning") }],
     ["clean", STALE, { evidence: evidence("violation", "check", "watch") }],
     ["clean", STALE, { evidence: evidence("threshold", "threshold") }],
     ["inconclusive", STALE, { failures: [{ ...STALE, class: "lost write" }], evidence: ownViolation }],
     ["inconclusive", STALE, { evidence: evidence("inconclusive", "check", "linearizable") }],
     ["inconclusive", STALE, { evidence: evidence("inconclusive") }],
-    ["inconclusive", STALE, { anomalies: [STUCK], evidence: evidence("liveness") }],
+    ["inconclusive", STALE, { failures: [STUCK], evidence: evidence("liveness") }],
     ["inconclusive", CRASH, { failures: [{ kind: "crash", site: "nil pointer" }], evidence: evidence("crash") }],
   ];
   for (const [kind, wanted, parts] of cases) {
-    const trial: Trial = { status: "FAIL", failures: [], anomalies: [], evidence: [], ...parts };
+    const trial: Trial = { status: "FAIL", failures: [], doubts: [], evidence: [], ...parts };
     assert.equal(observationOf(trial, wanted).kind, kind, JSON.stringify(parts));
   }
 });
 
-test("--check must name a rule that its check has", () => {
-  const follow = (check: string) => () => requireFollowable(check, ["watch", "linearizable"], BUILT_IN);
-  assert.throws(follow("watch (Orderd)"), /expected one of watch, watch \(Filter\), watch \(Ordered\)/);
-  assert.throws(follow("linearizable (Ordered)"), /expected one of linearizable$/);
-  assert.throws(follow("lease (Expiry)"), /expected one of watch, linearizable, crash, liveness$/);
-});
-
 test("before the failure is known, any inconclusive check that --check allows could have hidden it", () => {
-  const trial: Trial = { failures: [], anomalies: [], evidence: evidence("inconclusive", "check", "watch") };
+  const trial: Trial = { failures: [], doubts: [], evidence: evidence("inconclusive", "check", "watch") };
   for (const check of [undefined, "watch", "watch (Ordered)"])
     assert.equal(observationOf(trial, null, check).kind, "inconclusive");
   for (const check of ["lease", "crash"]) assert.equal(observationOf(trial, null, check).kind, "clean");

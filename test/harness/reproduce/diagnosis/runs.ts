@@ -2,7 +2,6 @@
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { diagnose } from "../../../../src/harness/reproduce/diagnosis/diagnose.ts";
-import { isSymptom } from "../../../../src/harness/reproduce/diagnosis/diagnosis.ts";
 import { RequestFacts } from "../../../../src/harness/reproduce/diagnosis/facts.ts";
 import { logParser } from "../../../../src/harness/reproduce/diagnosis/timeline.ts";
 import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
@@ -69,14 +68,14 @@ export function diagnosedRun(parts: readonly Part[], version?: string, isRelease
   });
   const events = all("event");
   const crashReasons = events.flatMap(({ crashed, reason }) => (crashed ? reason : []));
-  const verdict = { ...verdictOf({ checks: [VALID, ...checks], liveness: all("outage") }), checks, crashReasons };
+  const crashed = events.flatMap(({ crashed, member }) => (crashed ? member : []));
+  const verdict = verdictOf({ checks: [...checks, VALID], liveness: all("outage"), crashed, crashReasons });
   const requests = new RequestFacts();
   for (const record of all("record")) requests.add(record);
   const plan = { ...PLAN, ...all("plan")[0] };
   const frames = new Map(all("frames").flatMap(Object.entries));
   const trial = trialOf(verdict, events);
-  const symptoms = [...trial.failures, ...trial.anomalies].filter(isSymptom);
   const builds = version === undefined ? [] : [{ version, isRelease }];
-  const diagnoses = diagnose(symptoms, { plan, verdict, events, log: all("entry"), frames, requests }, builds);
+  const diagnoses = diagnose(trial.failures, { plan, verdict, events, log: all("entry"), frames, requests }, builds);
   return { ...trial, plan, folder: "run", diagnoses };
 }

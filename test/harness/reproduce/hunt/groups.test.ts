@@ -17,7 +17,7 @@ const EXPIRED = found(6, "lease/premature expiry/Expiry");
 const PAUSED = [...pause(1), EXPIRED];
 const KNOWN = diagnosedRun(PAUSED, "3.7.5");
 const UNKNOWN = diagnosedRun([EXPIRED], "3.7.5");
-const PASSED = { ...KNOWN, status: "PASS", failures: [], anomalies: [], evidence: [], diagnoses: [] };
+const PASSED = { ...KNOWN, status: "PASS", failures: [], doubts: [], evidence: [], diagnoses: [] };
 
 function huntOf(runs: readonly DiagnosedRun[], { includeKnownBugs = false, findings = new HuntMemory(BUILT_IN) } = {}) {
   const tally = new HuntTally(findings, () => undefined, includeKnownBugs);

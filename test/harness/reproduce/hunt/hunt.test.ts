@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decideOutcome, type Outcome } from "../../../../src/harness/model/outcome.ts";
+import type { Outcome } from "../../../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { HuntMemory } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { type HuntResult, hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { huntJson, outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/outcome.ts";
-import { anomaliesOf } from "../../../../src/harness/reproduce/trials/failure.ts";
+import { failuresOf } from "../../../../src/harness/reproduce/trials/problems.ts";
 import { type TrialRecord, trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
 import { Series } from "../../../../src/harness/run/series/series.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
@@ -38,7 +38,7 @@ type Ends = Readonly<Record<number, Partial<TrialRecord>>>;
 /** Plans 3, 5 and 6 have a violation, and plan 4 has an inconclusive check. */
 const SOME: Ends = {
   3: { failures: [UNORDERED, EXPIRY] },
-  4: { anomalies: [UNDECIDED] },
+  4: { doubts: [UNDECIDED] },
   5: { failures: [UNORDERED] },
   6: { failures: [EXPIRY] },
 };
@@ -61,7 +61,7 @@ async function runHunt(
       return {
         plan,
         failures: [],
-        anomalies: [],
+        doubts: [],
         evidence: [],
         unproven: [],
         idle: [],
@@ -95,7 +95,7 @@ test("equal failures form one group, and the remaining budget goes to shrinking 
 });
 
 test("a hunt with nothing to shrink spends its whole budget on plans", async () => {
-  assert.equal((await runHunt(20_000, { 4: { anomalies: [UNRESPONSIVE] } })).plans, 20);
+  assert.equal((await runHunt(20_000, { 4: { doubts: [UNRESPONSIVE] } })).plans, 20);
   assert.deepEqual(huntJson(await runHunt(3000)), {
     plans: 3,
     passed: 3,
@@ -163,7 +163,7 @@ test("a check with nothing to check is reported, and counts as idle if that happ
 
 test("only three runs of a group keep their folders, but all are counted", async () => {
   const log: string[] = [];
-  const ends = Array.from({ length: 5 }, () => ({ anomalies: [UNDECIDED] }));
+  const ends = Array.from({ length: 5 }, () => ({ doubts: [UNDECIDED] }));
   assert.equal((await runHunt(5000, ends, [], log)).kinds[0]?.count, 5);
   assert.deepEqual(
     log.filter((text) => text.endsWith("removed")),
@@ -189,14 +189,13 @@ test("a hunt passes only if no run failed and at least half were conclusive", as
     outcomeOfHunt(await runHunt(10_000, ends), { interruptedBy, durationMs: 0, detailsOf: () => [] }).exitCode;
   const undecided = (count: number): Ends =>
     Object.fromEntries(Array.from({ length: count }, (_, i) => [i, { evidence: [doubt("missing-data")] }]));
-  const outcome = decideOutcome(["run"], [{ subject: "liveness", kind: "liveness", summary: "every put failed" }]);
-  const stuck = { anomalies: anomaliesOf({ checks: [], outcome }) };
+  const stuck = { failures: failuresOf(verdictOf({ liveness: [OUTAGE] })) };
   assert.equal(await exitCodeOf({}), 0);
   assert.equal(await exitCodeOf(undecided(5)), 0);
   assert.equal(await exitCodeOf(undecided(6)), 3);
   assert.equal(await exitCodeOf({ 1: trialOf(verdictOf({ checks: [THREW] }), []) }), 3);
   const unresponsive = (length: number): Ends =>
-    Array.from({ length }, () => ({ anomalies: [UNRESPONSIVE], evidence: [doubt("nothing-to-check")] }));
+    Array.from({ length }, () => ({ doubts: [UNRESPONSIVE], evidence: [doubt("nothing-to-check")] }));
   assert.deepEqual([await exitCodeOf(unresponsive(5)), await exitCodeOf(unresponsive(6))], [0, 3]);
   assert.equal(await exitCodeOf({ 1: stuck }), 1);
   assert.equal(await exitCodeOf({ 1: { failures: [CRASH] } }), 1);
@@ -206,7 +205,7 @@ test("a hunt passes only if no run failed and at least half were conclusive", as
 
 test("two rules of one check form two groups, and the JSON keeps its released fields", async () => {
   const result = await runHunt(20_000, {
-    0: { failures: [EXPIRY], anomalies: [UNRESPONSIVE] },
+    0: { failures: [EXPIRY], doubts: [UNRESPONSIVE] },
     1: { failures: [WRONG_TTL] },
   });
   const first = { plan, unproven: [], idle: [], passed: false };
@@ -338,5 +337,5 @@ test("a hunt counts what was waived in all of its runs", async () => {
 
 test("a failure without a group still fails the hunt, and a group of doubts is no result", async () => {
   assert.deepEqual(reasonsOf(await outcomeOf([{ evidence: [{ ...OUTAGE, kind: "threshold" }] }])), ["threshold"]);
-  assert.deepEqual(reasonsOf(await outcomeOf(Array(10).fill({ anomalies: [UNDECIDED] }))), ["too-few-runs"]);
+  assert.deepEqual(reasonsOf(await outcomeOf(Array(10).fill({ doubts: [UNDECIDED] }))), ["too-few-runs"]);
 });

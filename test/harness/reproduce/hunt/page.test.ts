@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { huntResult } from "../../../../src/commands/hunt.ts";
 import type { StopSignal } from "../../../../src/harness/model/events.ts";
+import type { Failure } from "../../../../src/harness/model/failure.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
@@ -17,7 +18,6 @@ import type { TargetHuntResult } from "../../../../src/harness/reproduce/hunt/hu
 import { outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/outcome.ts";
 import { CARDS_MAX } from "../../../../src/harness/reproduce/hunt/page/findings.ts";
 import { HuntPage } from "../../../../src/harness/reproduce/hunt/page/page.ts";
-import type { Failure } from "../../../../src/harness/reproduce/trials/failure.ts";
 import { addSecretsOfPlan } from "../../../../src/harness/secrets/known.ts";
 import { newestHuntPage, readHuntSummary } from "../../../../src/harness/stored/hunt-files.ts";
 
@@ -30,7 +30,7 @@ const PASSED: DiagnosedRun = {
   folder: "",
   status: "PASS",
   failures: [],
-  anomalies: [],
+  doubts: [],
   evidence: [],
   unproven: [],
   idle: [],

@@ -1,11 +1,11 @@
 /** The runs that tell whether the stock build has a failure of the instrumented one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Failure } from "../../../../src/harness/model/failure.ts";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { stockPlan, tryOnStock } from "../../../../src/harness/reproduce/shrink/stock.ts";
-import type { Failure } from "../../../../src/harness/reproduce/trials/failure.ts";
 import type { Trial } from "../../../../src/harness/reproduce/trials/trial.ts";
 
 const FAULTS = [

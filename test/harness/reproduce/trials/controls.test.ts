@@ -1,6 +1,7 @@
 /** When a failure of `verify` on a generated plan counts, with scripted control runs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { failureName } from "../../../../src/harness/model/failure.ts";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
@@ -8,7 +9,7 @@ import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { HuntMemory } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { Controls } from "../../../../src/harness/reproduce/trials/controls.ts";
-import { failureName } from "../../../../src/harness/reproduce/trials/failure.ts";
+import { problemName } from "../../../../src/harness/reproduce/trials/problems.ts";
 import { type TrialRecord, trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
 import { Series } from "../../../../src/harness/run/series/series.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
@@ -49,8 +50,8 @@ test("a failure is inconclusive if its control fails, is undecided, or has no ve
     { ...runWith(), folder: "" },
   ];
   for (const end of ends) {
-    const { status, failures, anomalies, evidence } = await scripted(end).confirm(runWith(FAILED));
-    assert.deepEqual([status, failures, anomalies.map(failureName)], ["INCONCLUSIVE", [], ["app-verify undecided"]]);
+    const { status, failures, doubts, evidence } = await scripted(end).confirm(runWith(FAILED));
+    assert.deepEqual([status, failures, doubts.map(problemName)], ["INCONCLUSIVE", [], ["app-verify undecided"]]);
     assert.deepEqual(
       evidence.map(({ waived }) => waived?.by),
       ["failed-control"],

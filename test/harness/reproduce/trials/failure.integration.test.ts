@@ -1,23 +1,18 @@
-/** How a run's verdict is reduced to named failures and anomalies. */
+/** How a run's verdict is reduced to named failures and doubts. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkLease } from "../../../../src/harness/checks/lease.ts";
 import type { UnverifiedError } from "../../../../src/harness/faults/fault.ts";
 import { waitUntilServing } from "../../../../src/harness/faults/members/rolling.ts";
+import { type Failure, failureName } from "../../../../src/harness/model/failure.ts";
 import type { LeaseRecord } from "../../../../src/harness/model/history.ts";
 import type { CheckResult, Finding } from "../../../../src/harness/model/verdict.ts";
-import {
-  anomaliesOf,
-  type Failure,
-  failureName,
-  failuresOf,
-  idleChecksOf,
-  includesFailure,
-} from "../../../../src/harness/reproduce/trials/failure.ts";
+import { includesFailure } from "../../../../src/harness/policy/match.ts";
+import { doubtsOf, failuresOf, idleChecksOf } from "../../../../src/harness/reproduce/trials/problems.ts";
 import { leaseRecord } from "../../checks/simulated-leases.ts";
 import { begin, fakeCluster } from "../../faults/support.ts";
-import { EXPIRY, UNDECIDED, UNRESPONSIVE, WRONG_TTL } from "../failures.ts";
+import { EXPIRY, UNDECIDED, UNRESPONSIVE, verdictOf, WRONG_TTL } from "../failures.ts";
 
 const result = (
   check: string,
@@ -34,13 +29,9 @@ const result = (
 
 test("a premature expiry and a wrong TTL are different failures, with their class", () => {
   const failuresAfter = (record: LeaseRecord): readonly Failure[] =>
-    failuresOf({ checks: [checkLease([leaseRecord("grant", 0, 0.1, 4), record], { planned: 1 })] });
-  assert.deepEqual(failuresAfter(leaseRecord("keepalive", 1, 1.1, 0)), [
-    { ...EXPIRY, class: "premature expiry", shape: undefined },
-  ]);
-  assert.deepEqual(failuresAfter(leaseRecord("keepalive", 1, 1.1, 5)), [
-    { ...WRONG_TTL, class: "wrong TTL", shape: undefined },
-  ]);
+    failuresOf(verdictOf({ checks: [checkLease([leaseRecord("grant", 0, 0.1, 4), record], { planned: 1 })] }));
+  assert.deepEqual(failuresAfter(leaseRecord("keepalive", 1, 1.1, 0)), [{ ...EXPIRY, class: "premature expiry" }]);
+  assert.deepEqual(failuresAfter(leaseRecord("keepalive", 1, 1.1, 5)), [{ ...WRONG_TTL, class: "wrong TTL" }]);
 });
 
 test("a violation without a rule, from an old verdict, is the same as one of any rule of its check", () => {
@@ -55,7 +46,7 @@ test("a violation of another class does not reproduce a failure, and one of anot
   assert.ok(includesFailure([{ ...stale, shape: "txn" }], stale));
 });
 
-test("each violation counts once, and an inconclusive check is an anomaly rather than a failure", () => {
+test("each violation counts once, and an inconclusive check is a doubt rather than a failure", () => {
   const checks = [
     result(
       "linearizable",
@@ -66,15 +57,17 @@ test("each violation counts once, and an inconclusive check is an anomaly rather
     result("watch", "unknown"),
     result("lease", "valid"),
   ];
-  assert.deepEqual(failuresOf({ checks }), [
-    { kind: "violation", check: "linearizable", rule: undefined, class: "stale read", shape: undefined },
+  assert.deepEqual(failuresOf(verdictOf({ checks })), [
+    { kind: "violation", check: "linearizable", class: "stale read" },
   ]);
-  assert.deepEqual(anomaliesOf({ checks }), [UNDECIDED]);
+  assert.deepEqual(doubtsOf(verdictOf({ checks })), [UNDECIDED]);
 });
 
 test("crashes with the same signature are one failure, whatever numbers, ids and paths they contain", () => {
   const crash = (...crashReasons: readonly string[]): readonly string[] =>
-    failuresOf({ checks: [result("watch", "invalid")], crashed: ["n1", "n2"], crashReasons }).map(failureName);
+    failuresOf(verdictOf({ checks: [result("watch", "invalid")], crashed: ["n1", "n2"], crashReasons })).map(
+      failureName,
+    );
   const applied = (index: number): string =>
     `applied ${index} of member 8e9e05c52164694d is past /run/${index}/data/n1`;
   assert.deepEqual(crash(applied(7), applied(1024)), ["watch", "crash (applied N of member N is past PATH)"]);
@@ -82,7 +75,7 @@ test("crashes with the same signature are one failure, whatever numbers, ids and
   assert.deepEqual(crash(), ["watch", "crash"]);
 });
 
-test("checks with nothing to check are an anomaly if all of them are, or if a phase was unresponsive", () => {
+test("checks with nothing to check are a doubt if all of them are, or if a phase was unresponsive", () => {
   const checks = [
     { ...result("linearizable", "unknown"), judged: 0 },
     { ...result("watch", "unknown"), judged: 12 },
@@ -90,14 +83,14 @@ test("checks with nothing to check are an anomaly if all of them are, or if a ph
   ];
   const silentPhases = [{ phase: "steady", requests: 100, answered: 2, reason: "no leader" }];
   assert.deepEqual(idleChecksOf({ checks }), ["linearizable", "lists"]);
-  assert.deepEqual(anomaliesOf({ checks, silentPhases }), [UNDECIDED, UNRESPONSIVE]);
-  assert.deepEqual(anomaliesOf({ checks }), [UNDECIDED]);
+  assert.deepEqual(doubtsOf(verdictOf({ checks, silentPhases })), [UNDECIDED, UNRESPONSIVE]);
+  assert.deepEqual(doubtsOf(verdictOf({ checks })), [UNDECIDED]);
   const quiet = [{ phase: "quiet", requests: 1, answered: 0, reason: "no leader" }];
-  assert.deepEqual(anomaliesOf({ checks, silentPhases: quiet }), [UNDECIDED]);
-  assert.deepEqual(anomaliesOf({ checks: checks.filter(({ judged }) => judged === 0) }), [UNRESPONSIVE]);
+  assert.deepEqual(doubtsOf(verdictOf({ checks, silentPhases: quiet })), [UNDECIDED]);
+  assert.deepEqual(doubtsOf(verdictOf({ checks: checks.filter(({ judged }) => judged === 0) })), [UNRESPONSIVE]);
 });
 
-test("a member that never serves again is an anomaly; faults that interfere with each other are not", async (t) => {
+test("a member that never serves again is a failure; faults that interfere with each other are not", async (t) => {
   const { cluster } = await fakeCluster(t);
   let nowMs = 0;
   t.mock.method(performance, "now", () => (nowMs += 40_000));
@@ -105,11 +98,11 @@ test("a member that never serves again is an anomaly; faults that interfere with
     () => [],
     (error: UnverifiedError) => [error.unverified],
   );
-  assert.deepEqual(anomaliesOf({ checks: [] }, unverified), [{ kind: "liveness", cause: "restart-timeout" }]);
-  assert.deepEqual(anomaliesOf({ checks: [] }, [{ cause: "no-effect", reason: "n2 runs" }]), []);
+  assert.deepEqual(failuresOf(verdictOf({}), unverified), [{ kind: "liveness", cause: "restart-timeout" }]);
+  assert.deepEqual(failuresOf(verdictOf({}), [{ cause: "no-effect", reason: "n2 runs" }]), []);
 });
 
-test("a membership change that times out is an anomaly", async (t) => {
+test("a membership change that times out is a failure", async (t) => {
   const { cluster } = await fakeCluster(t);
   const { effect, heal } = begin({ kind: "replace-member", member: "leader", learner: false }, cluster);
   const { sustain } = await effect;
@@ -120,5 +113,5 @@ test("a membership change that times out is an anomaly", async (t) => {
     (error: UnverifiedError) => [error.unverified],
   );
   await heal();
-  assert.deepEqual(anomaliesOf({ checks: [] }, unverified), [{ kind: "liveness", cause: "membership-timeout" }]);
+  assert.deepEqual(failuresOf(verdictOf({}), unverified), [{ kind: "liveness", cause: "membership-timeout" }]);
 });

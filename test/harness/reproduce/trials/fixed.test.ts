@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Failure } from "../../../../src/harness/model/failure.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import type { Failure } from "../../../../src/harness/reproduce/trials/failure.ts";
 import { type FixedResult, testFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
 import { changedTest } from "../../../../src/harness/reproduce/trials/same-test.ts";
 import { type Trial, trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
@@ -17,8 +17,8 @@ function runs(...results: readonly (Failure | "PASS" | "INCONCLUSIVE")[]): () =>
   return async () => {
     const result = results[made++ % results.length]!;
     return typeof result === "string"
-      ? { status: result, failures: [], anomalies: [], evidence: result === "PASS" ? [] : [doubt("fault-unverified")] }
-      : { status: "FAIL", failures: [result], anomalies: [], evidence: [] };
+      ? { status: result, failures: [], doubts: [], evidence: result === "PASS" ? [] : [doubt("fault-unverified")] }
+      : { status: "FAIL", failures: [result], doubts: [], evidence: [] };
   };
 }
 

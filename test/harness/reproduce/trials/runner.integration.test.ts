@@ -36,10 +36,10 @@ test("a trial ends at its first crash, which is all that it reports", { timeout:
   const trials = new TrialRunner(series, { registry, reportsDir: temporaryDirectory(t), noPage: true });
   const plan = parsePlan(PLAN, "long", () => 1, registry);
   let events: readonly RunEvent[] = [];
-  const { status, failures, anomalies, evidence } = await trials.run(plan, "trial", (all) => {
+  const { status, failures, doubts, evidence } = await trials.run(plan, "trial", (all) => {
     events = all;
   });
-  assert.deepEqual([status, failures, anomalies], ["FAIL", [{ kind: "crash", site: null }], []]);
+  assert.deepEqual([status, failures, doubts], ["FAIL", [{ kind: "crash", site: null }], []]);
   assert.deepEqual(
     evidence.filter(({ kind }) => kind === "inconclusive"),
     [],

@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
+import { failureText } from "../../../model/failure.ts";
 import { clip, formatCount, formatDuration, formatShare, plural } from "../../../model/format.ts";
 import { evidenceOf, type Outcome } from "../../../model/outcome.ts";
 import { planText } from "../../../plan/plan.ts";
@@ -15,7 +16,6 @@ import { redact } from "../../../secrets/known.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
 import { type BugMatch, matchText } from "../../diagnosis/diagnosis.ts";
 import { rateText, type ShrunkPlan } from "../../shrink/shrink.ts";
-import { failureText } from "../../trials/failure.ts";
 import type { TrialRecord } from "../../trials/trial.ts";
 import { type CauseGroup, isUnknown } from "../groups.ts";
 import type { HuntResult } from "../hunt.ts";

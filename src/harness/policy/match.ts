@@ -1,0 +1,42 @@
+/**
+ * The one matcher of failures. A suite's `known` entry, a bug of the catalogue, `--check` and a failure to reproduce
+ * are each written as patterns.
+ */
+import { type Failure, failureName, type LivenessCause } from "../model/failure.ts";
+
+/** A set of failures. An absent field stands for any value, and null for none. */
+export interface FailurePattern {
+  readonly kind?: Failure["kind"];
+  readonly check?: string;
+  readonly rule?: string | undefined;
+  readonly class?: string | null | undefined;
+  readonly shape?: string | undefined;
+  readonly site?: string | null;
+  readonly cause?: LivenessCause;
+  /** A substring of a crash's site. */
+  readonly crash?: string;
+  /** The start of the failure's name. With a space at its end, it matches only whole words. */
+  readonly prefix?: string;
+}
+
+const EXACT_FIELDS = ["kind", "check", "rule", "class", "shape", "site", "cause"] as const;
+
+export function matches(failure: Failure, pattern: FailurePattern): boolean {
+  const fields: FailurePattern = failure;
+  const { crash, prefix } = pattern;
+  if (crash !== undefined && fields.site?.includes(crash) !== true) return false;
+  if (prefix !== undefined && !`${failureName(failure)} `.startsWith(prefix)) return false;
+  return EXACT_FIELDS.every((field) => pattern[field] === undefined || pattern[field] === (fields[field] ?? null));
+}
+
+export function matchesAny(failure: Failure, patterns: readonly FailurePattern[]): boolean {
+  return patterns.some((pattern) => matches(failure, pattern));
+}
+
+/**
+ * Whether one of `failures` reproduces `wanted`. A violation without a rule or a class stands for any. Shapes are not
+ * compared, because a simpler plan may expose the same bug through another request.
+ */
+export function includesFailure(failures: readonly Failure[], wanted: Failure): boolean {
+  return failures.some((failure) => matches(failure, { ...wanted, shape: undefined }));
+}

@@ -1,0 +1,81 @@
+/** What needs attention in a trial: its failures, and the ways in which it proves too little. */
+import type { Unverified } from "../../model/events.ts";
+import { type Failure, failureKey, failureName, failureText } from "../../model/failure.ts";
+import { failuresIn } from "../../model/outcome.ts";
+import type { Verdict } from "../../model/verdict.ts";
+
+/** Why a run that proves too little is worth keeping and repeating. */
+export type TrialDoubt =
+  /** `unresponsive`: too few requests succeeded to check anything, because the store hung or the host is overloaded. */
+  | { readonly kind: "inconclusive"; readonly cause: "unresponsive" | "no-verdict" | "harness-failed" }
+  | { readonly kind: "inconclusive"; readonly cause: "undecided"; readonly check: string };
+
+/** What a hunt counts as one of its `kinds`. */
+export type TrialProblem = Failure | TrialDoubt;
+
+/** The few requests of a quiet phase may all fall into one restart. */
+const SILENT_REQUESTS_MIN = 5;
+
+/** These names are values in `hunt --json`, and must stay as they are. */
+const DOUBT_NAMES = {
+  unresponsive: "too little was answered",
+  "no-verdict": "no verdict",
+  "harness-failed": "faultline or a plugin failed",
+} as const;
+
+/** Whether `shrink` and `fixed` can follow the failure. Any two outages look alike, whatever caused them. */
+export function isSpecific({ kind }: Failure): boolean {
+  return kind !== "liveness";
+}
+
+/**
+ * The failures of a run's evidence, the most severe first. For a trial, a fault that timed out waiting for the cluster
+ * is one too, unless the host stalled.
+ */
+export function failuresOf({ outcome }: Verdict, unverified: readonly Unverified[] = []): readonly Failure[] {
+  const doubts = outcome.reasons.filter(({ source }) => source?.type === "run").map(({ cause }) => cause);
+  const hasHostStalledFaults = doubts.includes("host-stall") && !doubts.includes("fault-unverified");
+  const timeouts = (["restart-timeout", "membership-timeout"] as const)
+    .filter((cause) => !hasHostStalledFaults && unverified.some((fault) => fault.cause === cause))
+    .map((cause): Failure => ({ kind: "liveness", cause }));
+  const shown = failuresIn(outcome.reasons);
+  return [...shown.filter(isSpecific), ...timeouts, ...shown.filter((failure) => !isSpecific(failure))];
+}
+
+export function doubtsOf({ checks, silentPhases = [], outcome }: Verdict): readonly TrialDoubt[] {
+  const doubts: TrialDoubt[] = [];
+  if (outcome.reasons.some(({ cause }) => cause === "harness-failed"))
+    doubts.push({ kind: "inconclusive", cause: "harness-failed" });
+  for (const { check, verdict, judged } of checks)
+    if (verdict === "unknown" && judged !== 0) doubts.push({ kind: "inconclusive", cause: "undecided", check });
+  const idle = idleChecksOf({ checks }).length;
+  if (idle > 0 && (idle === checks.length || silentPhases.some(({ requests }) => requests >= SILENT_REQUESTS_MIN)))
+    doubts.push({ kind: "inconclusive", cause: "unresponsive" });
+  return doubts;
+}
+
+/** The checks that had nothing to check. That is normal for a short random plan, which may not exercise every check. */
+export function idleChecksOf({ checks }: Pick<Verdict, "checks">): readonly string[] {
+  return checks.filter(({ verdict, judged }) => verdict === "unknown" && judged === 0).map(({ check }) => check);
+}
+
+export function isDoubt(problem: TrialProblem): problem is TrialDoubt {
+  return problem.kind === "inconclusive";
+}
+
+/** The name in JSON. */
+export function problemName(problem: TrialProblem): string {
+  if (!isDoubt(problem)) return failureName(problem);
+  return problem.cause === "undecided" ? `${problem.check} undecided` : DOUBT_NAMES[problem.cause];
+}
+
+/** The key in the findings of hunts. */
+export function problemKey(problem: TrialProblem): string {
+  return isDoubt(problem) ? problemName(problem) : failureKey(problem);
+}
+
+/** The name as it is shown to the user. */
+export function problemText(problem: TrialProblem): string {
+  if (!isDoubt(problem)) return failureText(problem);
+  return problem.cause === "unresponsive" ? "too few successful requests" : problemName(problem);
+}

@@ -1,0 +1,61 @@
+/** Reads `--check`, by which `shrink` and `bisect` choose one of a run's failures. */
+import { CHECK_KINDS } from "../../checks/catalogue.ts";
+import { type Failure, failureName, LIVENESS_CAUSES } from "../../model/failure.ts";
+import { type FailurePattern, matches } from "../../policy/match.ts";
+import { RunError } from "../../run/error.ts";
+
+/**
+ * The first failure whose name is `name` or starts with its words, or else the first crash whose signature starts as
+ * `name` says; null if there is none. Without a name, it is the first of all.
+ */
+export function selectFailure(failures: readonly Failure[], name: string | undefined): Failure | null {
+  return patternsOf(name).flatMap((pattern) => failures.filter((failure) => matches(failure, pattern)))[0] ?? null;
+}
+
+function patternsOf(name: string | undefined): readonly FailurePattern[] {
+  if (name === undefined) return [{}];
+  const words = { prefix: `${name} ` };
+  return name.startsWith("crash ") ? [words, { prefix: name.replace(/(?:\.{3})?\)$/, "") }] : [words];
+}
+
+/** Selects one of the failures of the run in `folder`, which has some. Throws `RunError` if `name` matches none. */
+export function selectRecorded(folder: string, failures: readonly Failure[], name: string | undefined): Failure {
+  const failure = selectFailure(failures, name);
+  if (failure !== null) return failure;
+  const names = [...new Set(failures.map(failureName))];
+  throw new RunError(`${folder} has no failure "${name}"; it has ${names.join(", ")}`, "usage");
+}
+
+/**
+ * Throws `RunError` if `name` can match no failure of a plan with these checks, so that every run would seem clean.
+ * `isSupported` tells the failures that the command can follow.
+ */
+export function requireSelectable(
+  name: string,
+  checks: readonly string[],
+  isSupported: (failure: Failure) => boolean = () => true,
+): void {
+  if (name.startsWith("crash (")) return;
+  const check = checks.find((planned) => name.startsWith(`${planned} (`));
+  const kind = CHECK_KINDS.find((builtIn) => builtIn.name === check);
+  // A plugin's findings may name rules that it does not declare.
+  if (check !== undefined && kind === undefined) return;
+  const possible: readonly Failure[] =
+    kind === undefined
+      ? broadFailures(checks).filter(isSupported)
+      : [undefined, ...(kind.rules ?? [])].map((rule) => ({ kind: "violation", check: kind.name, rule }));
+  if (selectFailure(possible, name) !== null) return;
+  const expected = new Set(
+    possible.map((failure) => (failure.kind === "liveness" ? "liveness" : failureName(failure))),
+  );
+  throw new RunError(`--check ${name}: expected one of ${[...expected].join(", ")}`, "usage");
+}
+
+/** The failures that a plan with these checks can have, without their rules and signatures. */
+function broadFailures(checks: readonly string[]): readonly Failure[] {
+  return [
+    ...checks.map((check): Failure => ({ kind: "violation", check })),
+    { kind: "crash", site: null },
+    ...LIVENESS_CAUSES.map((cause): Failure => ({ kind: "liveness", cause })),
+  ];
+}
