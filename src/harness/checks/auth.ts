@@ -1,6 +1,7 @@
 /** Checks that authorized users are never rejected and that unauthenticated clients always are. */
 
 import { Operations } from "../history/operations.ts";
+import { ETCD_MESSAGES } from "../model/etcd-errors.ts";
 import { plural } from "../model/format.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { isIdle } from "../model/plan.ts";
@@ -12,10 +13,7 @@ import type { CheckKind } from "./kind.ts";
 /**
  * etcd's authorization and authentication errors. Every user of a plan is authorized, so these are always violations.
  */
-const AUTH_ERRORS = [
-  "etcdserver: permission denied",
-  "etcdserver: authentication failed, invalid user ID or password",
-] as const;
+const AUTH_ERRORS = [ETCD_MESSAGES.permissionDenied, ETCD_MESSAGES.authFailed] as const;
 /** The results of the unauthenticated read, as an `observed` event stores them for each member. */
 const SERVED = "served";
 const REFUSED = "refused";

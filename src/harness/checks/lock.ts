@@ -2,6 +2,7 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
+import { classifyError, isLeaseNotFound } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatTimestamp, plural } from "../model/format.ts";
 import { type LeaseRecord, type LockRecord, NOT_CONNECTED_REASON, type QueueHead } from "../model/history.ts";
@@ -275,7 +276,9 @@ function* holderStatus(attempts: Attempts, queue: readonly LockRecord[]): Iterab
       yield anomaly("Release", "ineffective release")(`${told(record)}, after ${told(release)}`, record, release);
     const { acquire, untilNs = 0 } = attempts.get(lease) ?? {};
     const isDenied =
-      outcome.kind === "ok" ? action === "leader" && holder !== lease : outcome.reason.endsWith("election: not leader");
+      outcome.kind === "ok"
+        ? action === "leader" && holder !== lease
+        : classifyError(outcome.reason) === "not-election-leader";
     if (isDenied && isOk(acquire) && acquire.endNs <= startNs && endNs < untilNs) {
       const text = `${told(record)}, while lease ${lease} held it and was alive until at least ${formatTimestamp(untilNs)}`;
       yield anomaly("MutualExclusion", "deposed leader")(text, record, acquire);
@@ -313,11 +316,7 @@ function* proclaimedValues(attempts: Attempts, queue: readonly LockRecord[]): It
  */
 function mayHaveWritten({ action, outcome }: LockRecord): boolean {
   if (outcome.kind !== "failed") return true;
-  return (
-    action === "campaign" &&
-    outcome.reason !== NOT_CONNECTED_REASON &&
-    !outcome.reason.endsWith("requested lease not found")
-  );
+  return action === "campaign" && outcome.reason !== NOT_CONNECTED_REASON && !isLeaseNotFound(outcome.reason);
 }
 
 /**

@@ -12,6 +12,7 @@ import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
 import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
+import { classifyError } from "../model/etcd-errors.ts";
 import { declares, type HasTraits, traitsOf } from "../model/store-traits.ts";
 import { TargetError } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
@@ -107,7 +108,7 @@ async function fetchStatus(
     return await client.maintenance.status();
   } catch (error) {
     const { message } = error as Error;
-    const advice = message.includes("user name is empty") ? "; it has authentication enabled, so pass --user" : "";
+    const advice = classifyError(message) === "no-user" ? "; it has authentication enabled, so pass --user" : "";
     throw new TargetError(`${endpoint} does not respond: ${message}${advice}`);
   } finally {
     client.close();

@@ -6,7 +6,7 @@ import type { Login } from "../../client/login.ts";
 import { compare, op } from "../../client/txn.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { HashKVResponse, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
-import { isCompacted } from "../model/history.ts";
+import { classifyError, isCompacted } from "../model/etcd-errors.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { MemberStatus } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
@@ -23,8 +23,6 @@ const TERM_TIMEOUT_MS = 250;
 const HASH_TIMEOUT_MS = 30_000;
 const HASHED_BYTES_PER_MS = 4000;
 const UNAUTHENTICATED_TIMEOUT_MS = 5000;
-/** etcd's error for an unauthenticated request while authentication is enabled. */
-const USER_EMPTY_ERROR = "etcdserver: user name is empty";
 const PROBE_READ = { key: new TextEncoder().encode("faultline/probe"), serializable: false };
 
 /**
@@ -132,7 +130,7 @@ export class MemberProbe {
       await anonymous.kv.range(PROBE_READ, { timeoutMs: UNAUTHENTICATED_TIMEOUT_MS });
       return true;
     } catch (error) {
-      return (error as Error).message.includes(USER_EMPTY_ERROR) ? false : null;
+      return classifyError((error as Error).message) === "no-user" ? false : null;
     } finally {
       anonymous.close();
     }

@@ -3,6 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Method } from "../../base/codec.ts";
 import type { Input } from "../../client/request.ts";
 import { GrpcError } from "../../grpc/status.ts";
+import { classifyError } from "../model/etcd-errors.ts";
 import { type EtcdError, type Expectation, endingOf, exchangeOf } from "./exchange.ts";
 import type { Pattern } from "./pattern.ts";
 import { type Exchange, RowEnded } from "./result.ts";
@@ -163,6 +164,6 @@ export class Probe {
 
 /** Whether an error or a watch response says that a revision has been compacted. */
 function isCompacted(actual: unknown): boolean {
-  if (actual instanceof GrpcError) return actual.message.endsWith("has been compacted");
+  if (actual instanceof GrpcError) return classifyError(actual.message) === "compacted";
   return ((actual as { readonly compactRevision?: number }).compactRevision ?? 0) > 0;
 }

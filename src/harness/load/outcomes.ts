@@ -1,9 +1,8 @@
 /** Classifies a gRPC error as a definite failure or an unknown outcome (Jepsen's :fail and :info). */
 import { hadNoEffect, textOf } from "../../client/errors.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
+import { ETCD_MESSAGES } from "../model/etcd-errors.ts";
 import { CANCELLED_REASON } from "../model/history.ts";
-
-export const NO_SPACE_MESSAGE = "etcdserver: mvcc: database space exceeded";
 
 /**
  * The error of a request that `clients.cancel` cancelled. Its sender did not ask for that, so it has the code of a lost
@@ -17,7 +16,7 @@ export class CancelledInFlight extends GrpcError {
 
 /** Whether the error is "database space exceeded". Such a write may still have taken effect: see `NoSpaceTracker`. */
 export function lacksSpace({ code, message }: GrpcError): boolean {
-  return code === StatusCode.RESOURCE_EXHAUSTED && message === NO_SPACE_MESSAGE;
+  return code === StatusCode.RESOURCE_EXHAUSTED && message === ETCD_MESSAGES.noSpace;
 }
 
 /** Returns "failed" if a call with this error certainly had no effect, otherwise "unknown". */

@@ -2,8 +2,9 @@
 import { groupBy } from "../../base/group-by.ts";
 import type { Operations } from "../history/operations.ts";
 import type { Slowdown } from "../model/account.ts";
+import { isTimeout } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
-import { FINAL_PHASE, isTimeout } from "../model/history.ts";
+import { FINAL_PHASE } from "../model/history.ts";
 import type { OperationClass } from "../model/operations.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import { median } from "../stats/median.ts";

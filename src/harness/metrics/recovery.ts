@@ -1,8 +1,9 @@
 /** Measures the time to recover: from the last heal until each shape of request succeeds again through each member. */
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { type AccountEntry, MIX, RECOVERY_STREAK, shapeLabel } from "../model/account.ts";
+import { isCompacted } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
-import { FINAL_PHASE, isCompacted } from "../model/history.ts";
+import { FINAL_PHASE } from "../model/history.ts";
 import type { MeasuredRequest } from "./tally.ts";
 
 /** Follows the requests since the latest heal. Operations and entries must each be added in order of start time. */

@@ -3,7 +3,8 @@
 import { assert } from "../../base/assert.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Operations } from "../history/operations.ts";
-import { isBackpressure, isTimeout, type OperationOutcome } from "../model/history.ts";
+import { isBackpressure, isTimeout } from "../model/etcd-errors.ts";
+import type { OperationOutcome } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import { isIdle } from "../model/plan.ts";
 import type { ClassSummary, RequestMeasurements, RequestSummary } from "../model/samples.ts";

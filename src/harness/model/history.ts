@@ -118,21 +118,6 @@ export const NOT_CONNECTED_REASON = "not connected";
 /** The reason recorded for a request that `clients.cancel` cancelled. It counts as neither a success nor an error. */
 export const CANCELLED_REASON = "cancelled in flight by the client";
 
-/** Whether a recorded reason is a timeout: the client's deadline, gRPC's, or etcd's own "request timed out". */
-export function isTimeout(reason: string): boolean {
-  return reason === DEADLINE_REASON || /deadline exceeded|request timed out/.test(reason);
-}
-
-/** Whether a recorded reason says that the store is overloaded, and that the client should slow down. */
-export function isBackpressure(reason: string): boolean {
-  return reason.includes("too many requests");
-}
-
-/** Whether a recorded reason says that a revision has been compacted. */
-export function isCompacted(reason: string): boolean {
-  return reason.includes("has been compacted");
-}
-
 /** The extra phase before the load of a plan with `keys.preload`. Other plans may have a phase of this name. */
 export const PRELOAD_PHASE = "preload";
 

@@ -5,10 +5,10 @@ import { setImmediate } from "node:timers/promises";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { finalReadsMaxMs } from "../../../src/harness/load/final-reads.ts";
 import { Keys } from "../../../src/harness/load/keys.ts";
-import { NO_SPACE_MESSAGE } from "../../../src/harness/load/outcomes.ts";
 import { preloadKeys, preloadPace } from "../../../src/harness/load/preload.ts";
 import { batchOf } from "../../../src/harness/load/preload-batch.ts";
 import { Values } from "../../../src/harness/load/values.ts";
+import { ETCD_MESSAGES } from "../../../src/harness/model/etcd-errors.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { missWarnings } from "../../../src/harness/run/evaluate/misses.ts";
@@ -72,8 +72,8 @@ test("a preload repeats errors and timeouts until each key is created once, but 
 });
 
 test("a preload gives up at once on a full store, and in time on a silent one", async () => {
-  const full = await preload(() => new GrpcError(StatusCode.RESOURCE_EXHAUSTED, NO_SPACE_MESSAGE));
-  assert.deepEqual([full.failure, full.requests], [`n1: resource exhausted: ${NO_SPACE_MESSAGE}`, 4]);
+  const full = await preload(() => new GrpcError(StatusCode.RESOURCE_EXHAUSTED, ETCD_MESSAGES.noSpace));
+  assert.deepEqual([full.failure, full.requests], [`n1: resource exhausted: ${ETCD_MESSAGES.noSpace}`, 4]);
   assert.equal((await preload(() => "silence")).failure, "n1: no answer by the deadline");
 });
 

@@ -9,10 +9,18 @@ import type { Interval, Span } from "../../metrics/intervals.ts";
 import type { SpanSet } from "../../metrics/span-set.ts";
 import { classesOf } from "../../metrics/tally.ts";
 import { type AccountEntry, MIX } from "../../model/account.ts";
-import { CANCELLED_REASON, isBackpressure, isCompacted, isTimeout } from "../../model/history.ts";
+import {
+  classifyError,
+  isBackpressure,
+  isCompacted,
+  isRefusal,
+  isTimeout,
+  isUnavailable,
+} from "../../model/etcd-errors.ts";
+import { CANCELLED_REASON } from "../../model/history.ts";
 import type { EpochTimes } from "../epochs/epoch.ts";
 import type { Disruptions } from "./disruptions.ts";
-import { isRefusal, type Stalls } from "./stalls.ts";
+import type { Stalls } from "./stalls.ts";
 
 /** The windows of a gap begin and end at multiples of this from its start, and no batch that they need crosses one. */
 export const STEP_NS = 30e9;
@@ -22,9 +30,6 @@ export const WINDOW_STEPS = 6;
 const UNSETTLED_SLOT_NS = 1e9;
 /** The limit on the distinct errors of one shape and member in a gap, whose texts the store supplies. */
 const REASONS_MAX = 100;
-/** The errors, besides timeouts and backpressure, that a correct cluster returns when starved of CPU or disk. */
-const UNAVAILABLE = /^(unavailable|cancell?ed):|^not connected$|^unknown: (raft proposal dropped|context canceled)$/;
-const NO_SPACE = /database space exceeded/;
 
 export interface ErrorContext {
   /** The measured intervals, sorted by time. */
@@ -148,10 +153,10 @@ function reclassified(batch: Batch, series: Series, context: ErrorContext): Resu
 }
 
 function causeOf(reason: string, isLost: boolean, { hasQuota }: ErrorContext): Cause {
-  if (hasQuota && NO_SPACE.test(reason)) return "quota";
+  if (hasQuota && classifyError(reason) === "no-space") return "quota";
   if (isTimeout(reason)) return isLost ? "defect" : "delay";
   if (isBackpressure(reason)) return "backpressure";
-  return UNAVAILABLE.test(reason) ? "unavailable" : "defect";
+  return isUnavailable(reason) ? "unavailable" : "defect";
 }
 
 function classified(reason: string, cause: Cause, { startNs, endNs }: Span, stalls: Stalls): ClassifiedError {

@@ -3,6 +3,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { MIX, shapeLabel } from "../../model/account.ts";
+import { isRefusal } from "../../model/etcd-errors.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import { standardName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -10,7 +11,7 @@ import type { Threshold } from "../../model/threshold.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type ErrorContext, type Gap, isClosed, WINDOW_STEPS } from "./batches.ts";
 import { type ErrorRate, gapRates, windowRates } from "./error-rates.ts";
-import { isRefusal, type Stalls } from "./stalls.ts";
+import type { Stalls } from "./stalls.ts";
 import { doubt, failure, oneLine, percent, SYMPTOMS_MAX, seconds } from "./texts.ts";
 
 const ERROR_RATE_MAX = 0.05;

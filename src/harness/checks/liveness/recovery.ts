@@ -2,13 +2,14 @@
 import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { RecoveryFailure } from "../../model/account.ts";
+import { isLeaseNotFound, isRefusal } from "../../model/etcd-errors.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { finalMembers } from "../../model/membership.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { exemptMembers } from "../../policy/exempt.ts";
 import type { Disruptions } from "./disruptions.ts";
 import type { LivenessHistory } from "./overdue.ts";
-import { isRefusal, type Stalls } from "./stalls.ts";
+import type { Stalls } from "./stalls.ts";
 import { type Excuse, failure, oneLine, seconds } from "./texts.ts";
 
 /** Returns a failure or inconclusive evidence if `step`, the event that ends one of the two, shows a problem. */
@@ -53,7 +54,7 @@ type Probed = Extract<RunEvent, { kind: "recovery-probed" }>;
 function isStalledProbe({ member, reason, successes }: RecoveryFailure, probe: Probed, stalls: Stalls): boolean {
   const wait: Span = { startNs: probe.startNs, endNs: probe.atNs };
   // The probe's own leases expire during a long halt.
-  if (stalls.interrupts(wait)) return !isRefusal(reason) || reason.includes("lease not found");
+  if (stalls.interrupts(wait)) return !isRefusal(reason) || isLeaseNotFound(reason);
   const hasPassed = (shape: string): boolean =>
     !probe.failures.some((failed) => failed.shape === shape && failed.member === member);
   // Shapes are probed in turn, so those that passed may have done so before a stall that began during the probe.

@@ -3,28 +3,12 @@ import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { faultSpans } from "../../model/fault-spans.ts";
-import { isBackpressure, isTimeout } from "../../model/history.ts";
 import type { Starvation } from "../../model/samples.ts";
 import { isContention, isHalt, starvationText } from "../../model/starvation.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import type { Excuse } from "./texts.ts";
 
-/** A reason that starts with the name of a gRPC status. Any other describes silence or a missing connection. */
-const STATUS = /^[a-z ]+:/;
-/** What a correct cluster reports when it has lost its leader or a connection. */
-const LOST_CONTACT: readonly RegExp[] = [
-  /^unavailable:.*(leader|lessor|connect|stream|transport|GOAWAY|no response)/,
-  /^cancell?ed:/,
-  // The status of these may be "unknown".
-  /etcdserver: (no leader|leader changed)|raft proposal dropped|context canceled/,
-];
 const WRITES: readonly string[] = ["put", "delete", "update", "remove"];
-
-/** Whether the store answered with an error that no delay can cause. */
-export function isRefusal(reason: string): boolean {
-  const hasLostContact = LOST_CONTACT.some((pattern) => pattern.test(reason));
-  return STATUS.test(reason) && !isTimeout(reason) && !isBackpressure(reason) && !hasLostContact;
-}
 
 /** The stalls of one run. The public sets include each stall's aftermath: the backlog and elections that can follow. */
 export class Stalls {

@@ -1,4 +1,6 @@
 /** Checks the errors that depend on the store's state, and that compactions take effect. */
+
+import { ETCD_MESSAGES } from "../../model/etcd-errors.ts";
 import { comparisons, executedCalls, isSerializable, rangesOf, type SimpleCall, simpleCalls } from "../index/calls.ts";
 import type { Entry, IndexedHistory } from "../index/history.ts";
 import type { Lease } from "../index/leases.ts";
@@ -9,18 +11,12 @@ import type { Compactions } from "./compactions.ts";
 import type { Replay } from "./replay.ts";
 import { checkOf } from "./responses.ts";
 
-/** etcd's error messages. In the history, the gRPC status precedes them. */
-const COMPACTED = "etcdserver: mvcc: required revision has been compacted";
-const FUTURE = "etcdserver: mvcc: required revision is a future revision";
-const KEY_NOT_FOUND = "etcdserver: key not found";
-export const LEASE_NOT_FOUND = "etcdserver: requested lease not found";
-
 /** Why each error can be wrong. */
 const REASONS: Readonly<Record<string, string>> = {
-  [COMPACTED]: "no compaction had reached that revision",
-  [FUTURE]: "that revision existed",
-  [KEY_NOT_FOUND]: "the key existed throughout the request",
-  [LEASE_NOT_FOUND]: "a grant or keepalive guaranteed the lease beyond that time",
+  [ETCD_MESSAGES.compacted]: "no compaction had reached that revision",
+  [ETCD_MESSAGES.futureRevision]: "that revision existed",
+  [ETCD_MESSAGES.keyNotFound]: "the key existed throughout the request",
+  [ETCD_MESSAGES.leaseNotFound]: "a grant or keepalive guaranteed the lease beyond that time",
 };
 const ERRORS = Object.keys(REASONS);
 
@@ -42,10 +38,10 @@ export function checkErrors(replay: Replay, compactions: Compactions): void {
     const check = record === undefined && operations.form(i) === "look-back" ? "lists" : checkOf(history, i);
     if (error !== undefined && check === "lists" && record?.type !== "compaction" && history.isNew(i))
       replay.exercise(check, "responses");
-    if (error === COMPACTED && record?.type !== "compaction") replay.exercise(check, "compacted errors");
+    if (error === ETCD_MESSAGES.compacted && record?.type !== "compaction") replay.exercise(check, "compacted errors");
     const wrong =
       error === undefined ? servedCompacted(history, compactions, i) : wrongError(replay, compactions, i, error);
-    if (wrong === null && error === COMPACTED) noteLoss(replay, check, i);
+    if (wrong === null && error === ETCD_MESSAGES.compacted) noteLoss(replay, check, i);
     if (wrong === null) continue;
     const { isProven = true } = wrong;
     const anomaly = { check, rule: "Errors", source: i, revision: history.revision(i), isProven, isOptional: true };
@@ -96,14 +92,17 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
   const [startNs, endNs] = [history.startNs(i), history.endNs(i)];
   const isLocal = call !== null && isSerializable(call);
   const first = isLocal ? history.recorded.header.initialRevision : gaps.clock.revisionBefore(startNs);
-  const against = error === FUTURE ? gaps.clock.newestBefore(startNs) : -1;
+  const against = error === ETCD_MESSAGES.futureRevision ? gaps.clock.newestBefore(startNs) : -1;
   const wrong: Explanation = {
-    class: error === LEASE_NOT_FOUND ? "premature expiry" : "wrong error",
+    class: error === ETCD_MESSAGES.leaseNotFound ? "premature expiry" : "wrong error",
     reason: REASONS[error] as string,
     against,
   };
   if (record?.type === "compaction") {
-    const isRight = error === FUTURE ? record.revision > first : compactions.mayHaveReached(record.revision, endNs);
+    const isRight =
+      error === ETCD_MESSAGES.futureRevision
+        ? record.revision > first
+        : compactions.mayHaveReached(record.revision, endNs);
     return isRight ? null : wrong;
   }
   if (record?.type === "lease") {
@@ -113,12 +112,14 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
   if (call === null) return null;
   const isCause = (step: SimpleCall, revision: number): boolean => {
     if (step.kind === "put")
-      return error === LEASE_NOT_FOUND && mayBeDead(history, gaps.leases.get(step.lease ?? ""), i, revision);
+      return (
+        error === ETCD_MESSAGES.leaseNotFound && mayBeDead(history, gaps.leases.get(step.lease ?? ""), i, revision)
+      );
     // A stream reads at the revision that was current when it began, and fails if that is compacted meanwhile.
     const read =
       step.kind === "range" && (step.revision || (record?.type === "list" && record.request.stream && revision));
     return (
-      error === COMPACTED &&
+      error === ETCD_MESSAGES.compacted &&
       typeof read === "number" &&
       compactions.mayHaveReached(
         read + 1,
@@ -133,7 +134,8 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
     const { errors, steps: taken } = new Execution(history.store, revision, i, call);
     return errors.some((one) => error.endsWith(one)) || taken.some((step) => isCause(step, revision));
   };
-  if ((error === COMPACTED || error === FUTURE) && comparisons(call).length === 0) return failsAt(first) ? null : wrong;
+  if ((error === ETCD_MESSAGES.compacted || error === ETCD_MESSAGES.futureRevision) && comparisons(call).length === 0)
+    return failsAt(first) ? null : wrong;
   const limit = isLocal ? Number.POSITIVE_INFINITY : gaps.clock.revisionAfter(endNs);
   const refutation = refuteError(replay, i, { keys, failsAt, first: Math.max(first, history.floor), limit });
   if (refutation === null) return null;

@@ -1,11 +1,12 @@
 /** Checks that a key can be put only on a live lease, and goes when its lease ends. */
 import { groupBy } from "../../../base/group-by.ts";
+import { ETCD_MESSAGES } from "../../model/etcd-errors.ts";
 import { simpleCalls } from "../index/calls.ts";
 import type { Lease } from "../index/leases.ts";
 import type { KeyChange } from "../model/store.ts";
 import { stateText } from "../steps.ts";
 import type { Explanation } from "./anomaly.ts";
-import { failureOf, LEASE_NOT_FOUND } from "./errors.ts";
+import { failureOf } from "./errors.ts";
 import type { Replay } from "./replay.ts";
 
 /** A request that shows that a lease had ended (-1 if released), and the highest revision that the store had then. */
@@ -114,7 +115,7 @@ export function endsOf({ history, gaps }: Replay): Map<string, End> {
     if (gone !== null && gaps.leases.get(id)?.grants === 1 && gone.revision < (ends.get(id)?.revision ?? Infinity))
       ends.set(id, { request: -1, ...gone });
   for (let request = 0; request < history.length; request++) {
-    if (!failureOf(history, request)?.endsWith(LEASE_NOT_FOUND)) continue;
+    if (!failureOf(history, request)?.endsWith(ETCD_MESSAGES.leaseNotFound)) continue;
     const [record, { call }] = [history.entry(request)?.record, history.call(request)];
     const named = call === null ? [] : simpleCalls(call).flatMap((step) => (step.kind === "put" && step.lease) || []);
     const [id = "", ...others] = new Set(record?.type === "lease" ? [record.lease] : named);

@@ -3,6 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { AlarmAction, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
+import { isCompacted } from "../../model/etcd-errors.ts";
 import { bytesPerSecond } from "../../plan/ranges.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
@@ -159,5 +160,5 @@ class QuotaRecovery {
 
 /** Ignores the error that another client has already compacted this revision. */
 function ignoreCompacted(error: Error): void {
-  if (!/has been compacted/.test(error.message)) throw error;
+  if (!isCompacted(error.message)) throw error;
 }

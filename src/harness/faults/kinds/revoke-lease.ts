@@ -4,6 +4,7 @@ import { messageOf } from "../../../client/errors.ts";
 import { waitFor } from "../../apps/faults/instances.ts";
 import { instanceFault } from "../../apps/faults/on-app.ts";
 import { drawSender, hasView, leads, PAST_A_LEASE } from "../../apps/faults/ranges.ts";
+import { isLeaseNotFound } from "../../model/etcd-errors.ts";
 import { plural } from "../../model/format.ts";
 import type { FaultKind } from "../fault.ts";
 import { Operator } from "../members/operator.ts";
@@ -31,7 +32,7 @@ export const REVOKE_LEASE: FaultKind = instanceFault({
         cluster.announceRevocation(instance, id, grantedTtl * 1000);
         await lease.revoke(id).then(
           () => revoked++,
-          (error: unknown) => (messageOf(error).endsWith("requested lease not found") ? null : Promise.reject(error)),
+          (error: unknown) => (isLeaseNotFound(messageOf(error)) ? null : Promise.reject(error)),
         );
       }
       return revoked === 0 ? null : revoked;

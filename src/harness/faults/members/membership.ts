@@ -6,6 +6,7 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { Member } from "../../../proto/gen/etcdserverpb.ts";
 import { isMember, mayHaveQuorum, memberOf, type Reconfiguration, type SpareMember } from "../../cluster/cluster.ts";
+import { classifyError } from "../../model/etcd-errors.ts";
 import { type FaultContext, UnverifiedError } from "../fault.ts";
 import type { Release } from "../holds.ts";
 import { keepDown } from "./down.ts";
@@ -288,7 +289,7 @@ async function membersOf({ cluster }: EtcdClient): Promise<readonly Member[]> {
 /** Removes a member. "Not found" counts as success: an earlier attempt may have succeeded without a response. */
 async function remove({ cluster }: EtcdClient, id: bigint): Promise<void> {
   await cluster.memberRemove(id).catch((error: Error) => {
-    if (!error.message.includes("member not found")) throw error;
+    if (classifyError(error.message) !== "member-not-found") throw error;
   });
 }
 

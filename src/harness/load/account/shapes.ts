@@ -1,5 +1,4 @@
 /** Tells the shape of a request from its message, and which errors a correct store may respond to it with. */
-import { isTooManyRequests } from "../../../client/errors.ts";
 import { type GrpcError, StatusCode } from "../../../grpc/status.ts";
 import type {
   DeleteRangeRequest,
@@ -11,6 +10,7 @@ import type {
 } from "../../../proto/gen/etcdserverpb.ts";
 import { Election, KV, Lease, Lock } from "../../../proto/gen/rpc.ts";
 import type { KnownShape } from "../../model/account.ts";
+import { classifyError, type ErrorClass, isBackpressure } from "../../model/etcd-errors.ts";
 
 const BY_METHOD: ReadonlyMap<string, KnownShape> = new Map([
   [KV.RangeStream.path, "range-stream"],
@@ -31,19 +31,18 @@ const BY_METHOD: ReadonlyMap<string, KnownShape> = new Map([
 /** The shapes that etcd may leave unanswered: waits in a queue, and progress requests on a stream that lags. */
 const MAY_BE_SILENT: ReadonlySet<string> = new Set<KnownShape>(["lock", "campaign", "observe", "watch-progress"]);
 
-const OUT_OF_HISTORY = /required revision (has been compacted|is a future revision)/;
-const NO_LEASE = /requested lease not found/;
+const OUT_OF_HISTORY: readonly ErrorClass[] = ["compacted", "future-revision"];
 /** A waiter watches the key ahead of it from a past revision, and etcd gives up if that has been compacted. */
-const WAIT_ENDED = /requested lease not found|session is expired|required revision has been compacted/;
+const WAIT_ENDED: readonly ErrorClass[] = ["lease-not-found", "session-expired", "compacted"];
 
 /** The errors that depend on the store's state, by the method whose requests can meet that state. */
-const STATE_ERRORS: ReadonlyMap<string, RegExp> = new Map([
+const STATE_ERRORS: ReadonlyMap<string, readonly ErrorClass[]> = new Map([
   [KV.Compact.path, OUT_OF_HISTORY],
-  [Lease.LeaseRevoke.path, NO_LEASE],
+  [Lease.LeaseRevoke.path, ["lease-not-found"]],
   [Lock.Lock.path, WAIT_ENDED],
   [Election.Campaign.path, WAIT_ENDED],
-  [Election.Proclaim.path, /election: not leader|requested lease not found/],
-  [Election.Leader.path, /election: no leader/],
+  [Election.Proclaim.path, ["not-election-leader", "lease-not-found"]],
+  [Election.Leader.path, ["no-election-leader"]],
 ]);
 
 /** The codes with which etcd rejects a request for what it asks, as opposed to failing to serve it. */
@@ -78,35 +77,37 @@ export function mayBeSilent(shape: string): boolean {
  * state justified it.
  */
 export function isExpectedError(path: string, request: unknown, error: GrpcError): boolean {
-  const { code, message } = error;
-  if (path === KV.Range.path) return canFail({ kind: "requestRange", value: request as RangeRequest }, message);
-  if (path === KV.Put.path) return canFail({ kind: "requestPut", value: request as PutRequest }, message);
-  if (path === KV.Txn.path) return canFail({ kind: "requestTxn", value: request as TxnRequest }, message);
+  const errorClass = classifyError(error.message);
+  if (path === KV.Range.path) return canFail({ kind: "requestRange", value: request as RangeRequest }, errorClass);
+  if (path === KV.Put.path) return canFail({ kind: "requestPut", value: request as PutRequest }, errorClass);
+  if (path === KV.Txn.path) return canFail({ kind: "requestTxn", value: request as TxnRequest }, errorClass);
   // RangeStream is new in etcd 3.7, and its clients fall back to Range.
   if (path === KV.RangeStream.path)
-    return code === StatusCode.UNIMPLEMENTED || isExpectedError(KV.Range.path, request, error);
-  if (path === Lease.LeaseGrant.path)
-    return (request as LeaseGrantRequest).id !== 0n && message.includes("lease already exists");
-  return STATE_ERRORS.get(path)?.test(message) ?? false;
+    return error.code === StatusCode.UNIMPLEMENTED || isExpectedError(KV.Range.path, request, error);
+  if (path === Lease.LeaseGrant.path) return (request as LeaseGrantRequest).id !== 0n && errorClass === "lease-exists";
+  return STATE_ERRORS.get(path)?.includes(errorClass) ?? false;
 }
 
 /** Whether the store refused the request itself. A plugin may send such a request on purpose. */
 export function isRejection(error: GrpcError): boolean {
-  return REJECTIONS.includes(error.code) && !isTooManyRequests(error);
+  return REJECTIONS.includes(error.code) && !isBackpressure(error.message);
 }
 
-function canFail(operation: RequestOp["request"], message: string): boolean {
+function canFail(operation: RequestOp["request"], errorClass: ErrorClass): boolean {
   switch (operation?.kind) {
     case "requestRange":
-      return operation.value.revision > 0 && OUT_OF_HISTORY.test(message);
+      return operation.value.revision > 0 && OUT_OF_HISTORY.includes(errorClass);
     case "requestPut": {
       const { lease, ignoreValue, ignoreLease } = operation.value;
       return (
-        (lease !== 0n && NO_LEASE.test(message)) || ((ignoreValue || ignoreLease) && message.includes("key not found"))
+        (lease !== 0n && errorClass === "lease-not-found") ||
+        ((ignoreValue || ignoreLease) && errorClass === "key-not-found")
       );
     }
     case "requestTxn":
-      return [...operation.value.success, ...operation.value.failure].some(({ request }) => canFail(request, message));
+      return [...operation.value.success, ...operation.value.failure].some(({ request }) =>
+        canFail(request, errorClass),
+      );
     default:
       return false;
   }

@@ -8,7 +8,7 @@ import type { Login } from "../../../client/login.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { GrpcError } from "../../../grpc/status.ts";
 import { RECOVERY_STREAK, type RecoveryFailure } from "../../model/account.ts";
-import { isBackpressure, isTimeout } from "../../model/history.ts";
+import { isBackpressure, isTimeout } from "../../model/etcd-errors.ts";
 import type { OperationClass } from "../../model/operations.ts";
 import type { ShapeProbes } from "../kind.ts";
 import { Link, type LinkOptions } from "../link.ts";

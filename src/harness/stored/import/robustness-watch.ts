@@ -2,6 +2,7 @@
 import { z } from "zod";
 import type { StoreRecord } from "../../history/imported.ts";
 import { UNRECORDED, UNRECORDED_LEASE } from "../../model/calls.ts";
+import { isCompacted } from "../../model/etcd-errors.ts";
 import { ANY_MEMBER, flag, key, list, natural, observed, parse, state, value } from "./robustness-fields.ts";
 
 const event = z.strictObject({
@@ -39,7 +40,7 @@ export function decodeWatch(json: string, watcher: number): StoreRecord[] {
     ({ Events, IsProgressNotify, Revision, Time: atNs, Error: error }, response): StoreRecord[] => {
       const notice = { type: "watcher", ...common, atNs, response, revision: Revision, reason: "" } as const;
       // A report omits the compaction's revision, so this is the lowest that can have cancelled the watch.
-      if (error.endsWith("has been compacted") && Request.Revision > 0)
+      if (isCompacted(error) && Request.Revision > 0)
         return [{ ...notice, what: "closed", compactRevision: Request.Revision + 1 }];
       if (IsProgressNotify && Events.length === 0) return [{ ...notice, what: "progress" }];
       const reason = malformation(Events, Revision);

@@ -1,5 +1,6 @@
 /** The leases of the `api` workload, to which its puts attach keys. */
 import { Prng } from "../../../../base/prng.ts";
+import { isLeaseNotFound } from "../../../model/etcd-errors.ts";
 import type { LeaseRecord } from "../../../model/history.ts";
 import type { Pauses } from "../../pause.ts";
 import { leaseName } from "../../values.ts";
@@ -111,5 +112,5 @@ export class ApiLeases {
 }
 
 function isRevoked(outcome: LeaseRecord["outcome"]): boolean {
-  return outcome.kind === "ok" || outcome.reason.endsWith("requested lease not found");
+  return outcome.kind === "ok" || isLeaseNotFound(outcome.reason);
 }

@@ -14,6 +14,7 @@ import {
 } from "../../../../proto/gen/etcdserverpb.ts";
 import { Lease } from "../../../../proto/gen/rpc.ts";
 import type { Recorder } from "../../../history/recorder.ts";
+import { isLeaseNotFound } from "../../../model/etcd-errors.ts";
 import type { LeaseRecord } from "../../../model/history.ts";
 import type { Accountant } from "../../account/accountant.ts";
 import type { Canceller } from "../../cancel/canceller.ts";
@@ -419,7 +420,7 @@ export class Leases {
         ...times,
         outcome,
       });
-      if (error === null || (error !== "not connected" && error.code === StatusCode.NOT_FOUND)) return true;
+      if (error === null || (error !== "not connected" && isLeaseNotFound(error.message))) return true;
     }
     return false;
   }

@@ -8,6 +8,7 @@ import {
   type ProclaimResponse,
   ResignRequest,
 } from "../../../../proto/gen/v3electionpb.ts";
+import { ETCD_MESSAGES } from "../../../model/etcd-errors.ts";
 import { Pauses } from "../../pause.ts";
 import { leaseName } from "../../values.ts";
 import { Contenders, type LockAttempt, type LockPlan, type LocksContext, RETRY_MS, showHead } from "./contenders.ts";
@@ -67,7 +68,7 @@ export class Campaigns extends Contenders {
     await this.send(other, Election.Leader, LeaderRequest.create({ name: encoder.encode(name) }), {
       action: "leader",
       show: (response) => showHead(response, response.kv),
-      whenEmpty: "election: no leader",
+      whenEmpty: ETCD_MESSAGES.noElectionLeader,
     });
   }
 

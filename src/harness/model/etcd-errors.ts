@@ -1,0 +1,114 @@
+/**
+ * Classifies the errors of an etcd-v3 store by their text, because histories store nothing else, and because etcd sends
+ * the same error with different gRPC codes, depending on its release and on the service.
+ */
+import { DEADLINE_REASON, NOT_CONNECTED_REASON } from "./history.ts";
+
+/** etcd's full messages, for the code that takes an error as proof of the store's state and so matches it exactly. */
+export const ETCD_MESSAGES = {
+  compacted: "etcdserver: mvcc: required revision has been compacted",
+  futureRevision: "etcdserver: mvcc: required revision is a future revision",
+  keyNotFound: "etcdserver: key not found",
+  leaseNotFound: "etcdserver: requested lease not found",
+  noSpace: "etcdserver: mvcc: database space exceeded",
+  permissionDenied: "etcdserver: permission denied",
+  authFailed: "etcdserver: authentication failed, invalid user ID or password",
+  noElectionLeader: "election: no leader",
+} as const;
+
+export type ErrorClass =
+  /** The client's deadline, gRPC's, or etcd's own "request timed out". */
+  | "timeout"
+  /** The store is overloaded, and the client should slow down. */
+  | "backpressure"
+  /** The backend's quota is exhausted. */
+  | "no-space"
+  /** The file system is full. This text also appears in the last lines of a member that exits for that reason. */
+  | "disk-full"
+  | "compacted"
+  | "future-revision"
+  | "key-not-found"
+  | "lease-not-found"
+  | "lease-exists"
+  | "member-not-found"
+  /** The key of a waiter for a lock was deleted. */
+  | "session-expired"
+  /** These two come from the Election service, and say nothing about Raft's leader. */
+  | "no-election-leader"
+  | "not-election-leader"
+  /** A request without credentials, while authentication is enabled. */
+  | "no-user"
+  /** The member has no Raft leader, or the leader changed during the request. */
+  | "lost-leader"
+  | "dropped-proposal"
+  /** There was no connection, or the connection or the stream ended before the response. */
+  | "lost-connection"
+  /** Any other error with the status Unavailable. */
+  | "unavailable"
+  | "other";
+
+/** The first match decides: "request timed out, possibly due to previous leader failure" is a timeout. */
+const PATTERNS: readonly (readonly [ErrorClass, RegExp])[] = [
+  ["timeout", /deadline exceeded|request timed out/],
+  ["backpressure", /too many requests/],
+  ["no-space", /database space exceeded/],
+  ["disk-full", /no space left on device|\bENOSPC\b/i],
+  ["compacted", /has been compacted/],
+  ["future-revision", /is a future revision/],
+  ["key-not-found", /key not found/],
+  ["lease-not-found", /lease not found/],
+  ["lease-exists", /lease already exists/],
+  ["member-not-found", /member not found/],
+  ["session-expired", /session is expired/],
+  ["no-election-leader", /election: no leader/],
+  ["not-election-leader", /election: not leader/],
+  ["no-user", /user name is empty/],
+  // The Lock and Election services pass etcd's errors on with the status Unknown.
+  ["lost-leader", /etcdserver: (no leader|leader changed)|^unavailable:.*(leader|lessor)/],
+  ["dropped-proposal", /raft proposal dropped/],
+  ["lost-connection", /^unavailable:.*(connect|stream|transport|GOAWAY|no response)|^cancell?ed:|context canceled/],
+  ["unavailable", /^unavailable:/],
+];
+
+const LOST_CONTACT: readonly ErrorClass[] = ["lost-leader", "dropped-proposal", "lost-connection"];
+/** A reason that starts with the name of a gRPC status. Any other describes silence or a missing connection. */
+const STATUS = /^[a-z ]+:/;
+
+/**
+ * The class of a recorded reason, which is the gRPC status in lower case, a colon and the message. A bare message
+ * serves too, except for the errors that only their status identifies.
+ */
+export function classifyError(reason: string): ErrorClass {
+  if (reason === DEADLINE_REASON) return "timeout";
+  if (reason === NOT_CONNECTED_REASON) return "lost-connection";
+  return PATTERNS.find(([, pattern]) => pattern.test(reason))?.[0] ?? "other";
+}
+
+export function isTimeout(reason: string): boolean {
+  return classifyError(reason) === "timeout";
+}
+
+export function isBackpressure(reason: string): boolean {
+  return classifyError(reason) === "backpressure";
+}
+
+export function isCompacted(reason: string): boolean {
+  return classifyError(reason) === "compacted";
+}
+
+export function isLeaseNotFound(reason: string): boolean {
+  return classifyError(reason) === "lease-not-found";
+}
+
+/** Whether a correct cluster returns this error while it cannot serve, besides timeouts and backpressure. */
+export function isUnavailable(reason: string): boolean {
+  const errorClass = classifyError(reason);
+  return errorClass === "unavailable" || LOST_CONTACT.includes(errorClass);
+}
+
+/** Whether the store responded with an error that no delay can cause. */
+export function isRefusal(reason: string): boolean {
+  const errorClass = classifyError(reason);
+  const followsDelay = errorClass === "timeout" || errorClass === "backpressure" || LOST_CONTACT.includes(errorClass);
+  return STATUS.test(reason) && !followsDelay;
+}
