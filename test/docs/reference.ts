@@ -237,6 +237,7 @@ function valuesOf(schema: Schema): string {
       .map((word) => `\`${word}\``)
       .join(", ")
       .replace(/`n1`, .*, (`n\d`)/, "`n1` to $1");
+  if (type === "boolean" && schema.anyOf?.some((other) => other.type === "integer")) return "boolean or integer";
   return type === "string" ? "duration" : type === "object" ? "map" : (type ?? "");
 }
 

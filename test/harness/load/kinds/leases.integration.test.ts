@@ -259,6 +259,15 @@ test("an abandoned lease gets no keepalives, and the load ends only once one has
   });
 });
 
+test("several leases can be abandoned at a time, and the clean-up revokes them all", async () => {
+  await withLeases({ plan: { count: 1, abandon: 4 } }, async ({ servers, leases, until }) => {
+    const queried = (all: readonly LeaseRecord[]) => all.filter(({ action }) => action === "time-to-live");
+    await until((all) => new Set(queried(all).map(({ lease }) => lease)).size === 4);
+    assert.equal(await leases.revoke(), 0);
+    assert.equal(servers.flatMap(({ revoked }) => revoked).length, 5);
+  });
+});
+
 test("a keepalive that times out has an unknown outcome, and a new stream takes over", async () => {
   await withLeases({ plan: { count: 1 }, deadlineMs: 30 }, async ({ servers, until }) => {
     const server = servers[0] as LeaseServer;

@@ -9,6 +9,7 @@ import { countedBetween, readLeaseCounters } from "./counters.ts";
 import { type LeasePlan, Leases } from "./workload.ts";
 
 const LEASES_MAX = 100_000;
+const ABANDONED_MAX = 100;
 const KEEPALIVE_MIN_MS = 10;
 /** The most keepalives that a plan without epochs may send. Each adds one record to the history. */
 const KEEPALIVES_MAX = 500_000;
@@ -30,8 +31,10 @@ const settings: z.ZodType<LeasePlan> = withKeyAliases(
       .describe("Revoke each lease after this long and grant a new one. Default: never.")
       .optional(),
     abandon: z
-      .boolean()
-      .describe("Also grant short leases, one at a time, that get no keepalives and must expire. Default: true.")
+      .union([z.boolean(), z.int().min(1).max(ABANDONED_MAX)])
+      .describe(
+        "Also grant short leases that get no keepalives and must expire: one at a time (`true`), or this many. Default: true.",
+      )
       .optional(),
   }),
   { via: "through" },

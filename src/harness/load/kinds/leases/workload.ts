@@ -51,8 +51,8 @@ export interface LeasePlan {
   readonly through: "any" | "followers" | "every";
   /** Each lease is revoked and replaced after this long, staggered evenly. Default: never. */
   readonly replaceEveryMs?: number;
-  /** Whether to grant extra leases, one at a time, that are left to expire. Default: true. */
-  readonly abandon?: boolean;
+  /** How many extra leases at a time are left to expire. `true`, the default, means one. */
+  readonly abandon?: boolean | number;
 }
 
 export interface LeasesOptions {
@@ -112,12 +112,12 @@ export class Leases {
   #oldest = 0;
   #replaceNs: number = Number.POSITIVE_INFINITY;
   readonly #replacing = new Set<Promise<void>>();
-  /** The lease that is left to expire. It is not in `#leases`. */
-  #abandoned: bigint | null = null;
+  /** The leases that are left to expire. They are not in `#leases`. */
+  readonly #abandoned = new Set<bigint>();
   #abandoning: Promise<void> = Promise.resolve();
   readonly #stopped = new AbortController();
   #hasSeenExpiry = false;
-  /** Whether the abandoned lease was alive at its last query, which came after its TTL. */
+  /** Whether the last query of an abandoned lease, which came after its TTL, found it alive. */
   #isExpiryPending = false;
   #timer: Timer | null = null;
   #closed = false;
@@ -131,7 +131,7 @@ export class Leases {
     try {
       await leases.#grantAll(options.openMs ?? 10_000 + options.plan.count);
       leases.#replaceNs = leases.#nowNs();
-      if (options.plan.abandon !== false) leases.#abandoning = leases.#abandonLeases();
+      leases.#abandoning = leases.#abandonLeases(Number(options.plan.abandon ?? true));
     } catch (error) {
       await leases.revoke();
       leases.close();
@@ -204,7 +204,7 @@ export class Leases {
     const untilMs = clock.monotonicMs() + REVOKE_TIMEOUT_MS;
     await Promise.all([...this.#replacing, this.#abandoning]);
     const left = this.#leases.filter((lease) => !this.#gone.has(lease));
-    if (this.#abandoned !== null) left.push(this.#abandoned);
+    left.push(...this.#abandoned);
     let kept = 0;
     const lane = async (): Promise<void> => {
       while (clock.monotonicMs() < untilMs) {
@@ -267,25 +267,32 @@ export class Leases {
     }
   }
 
-  /** Grants one short lease after another, never renews it, and queries it from the end of its TTL until it is gone. */
-  async #abandonLeases(): Promise<void> {
+  /** Keeps `count` leases waiting to expire. They are staggered, so that one is alive whenever the leader fails. */
+  async #abandonLeases(count: number): Promise<void> {
     const pauses = new Pauses(this.#options.clock, this.#stopped.signal);
-    for (let turn = 0; !pauses.over; turn++) {
-      const member = turn % this.#members.length;
-      if (this.#abandoned === null) {
-        const { error, lease, ttlSeconds } = await this.#requestLease(
-          member,
-          ABANDONED_TTL_SECONDS,
-          this.#options.deadlineMs,
-        );
-        if (error === null) this.#abandoned = lease;
-        await pauses.wait(Math.min(Math.max(ttlSeconds * 1000, ABANDONED_POLL_MS), 2 ** 31 - 1));
-        continue;
-      }
-      const left = await this.#queryTtl(member, this.#abandoned);
+    const lanes = Array.from({ length: count }, async (_, lane) => {
+      if (lane > 0) await pauses.wait((ABANDONED_TTL_SECONDS * 1000 * lane) / count);
+      for (let turn = lane; !pauses.over; turn++) await this.#abandonLease(turn % this.#members.length, pauses);
+    });
+    await Promise.all(lanes);
+  }
+
+  /** Grants a short lease, never renews it, and queries it from the end of its TTL until it is gone. */
+  async #abandonLease(member: number, pauses: Pauses): Promise<void> {
+    const { deadlineMs } = this.#options;
+    const { error, lease, ttlSeconds } = await this.#requestLease(member, ABANDONED_TTL_SECONDS, deadlineMs);
+    if (error === null) this.#abandoned.add(lease);
+    await pauses.wait(Math.min(Math.max(ttlSeconds * 1000, ABANDONED_POLL_MS), 2 ** 31 - 1));
+    if (error !== null) return;
+    for (let turn = member + 1; !pauses.over; turn++) {
+      const left = await this.#queryTtl(turn % this.#members.length, lease);
       this.#isExpiryPending = left !== null && left >= 0;
-      if (left === -1) [this.#abandoned, this.#hasSeenExpiry] = [null, true];
-      else await pauses.wait(ABANDONED_POLL_MS);
+      if (left === -1) {
+        this.#abandoned.delete(lease);
+        this.#hasSeenExpiry = true;
+        return;
+      }
+      await pauses.wait(ABANDONED_POLL_MS);
     }
   }
 
