@@ -37,6 +37,9 @@ plans:
   # Locks and historical reads. Old releases of Go etcd diverge on the latter (etcd issue 18667).
   - plan: locks
     targets: [ts, etcd@3.7.3]
+  # Two members must serve without the third. Old releases of Go etcd have known bugs in its locks and watches.
+  - plan: failover
+    targets: [ts, etcd@3.7.3]
   # The leader is paused for longer than the lease TTL.
   - bugs/etcd-15247
 

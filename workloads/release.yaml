@@ -9,6 +9,7 @@ upgrades: [upgrade]
 plans:
   - { plan: quickstart, rate: 1200 }
   - faults
+  - failover
   - { plan: kubernetes, rate: 300 }
   - api
   - locks

@@ -8,13 +8,18 @@ import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts"
 
 const MINUTE_MS = 60_000;
 const RELEASE = await loadSuite("release", { registry: BUILT_IN, against: "ts" });
-/** A slow runner, on which the comparison needs its whole budget and any other plan takes a minute. */
+/** A slow runner, on which the comparison needs its whole budget and any other plan 25 s more than its load. */
 const SLOW_RUNNER: Readonly<Record<string, ScriptedResult>> = {
   promises: { exitCode: 2 },
   "compare steady": { tookMs: 15 * MINUTE_MS },
   soak: { tookMs: 11 * MINUTE_MS },
   hunt: { tookMs: 9 * MINUTE_MS },
 };
+
+function loadMs(name: string): number {
+  const { plan } = RELEASE.entries.find((entry) => entry.name === name) ?? assert.fail(name);
+  return plan.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
+}
 
 async function release(t: TestContext, budgetMs: number, results: typeof SLOW_RUNNER = {}) {
   const fake = fakeSuiteRunner(t);
@@ -23,7 +28,7 @@ async function release(t: TestContext, budgetMs: number, results: typeof SLOW_RU
   const { outcome } = await fake.run({ ...RELEASE, budgetMs }, (run) => {
     const [plan] = run.split(" on ");
     plans.push(plan);
-    return { tookMs: MINUTE_MS, ...SLOW_RUNNER[plan], ...results[plan] };
+    return { tookMs: loadMs(plan) + 25_000, ...SLOW_RUNNER[plan], ...results[plan] };
   });
   return { outcome, afterComparison: plans.slice(plans.indexOf("compare steady") + 1), reports: fake.reports };
 }
@@ -36,7 +41,7 @@ test("the release suite has time for its search, its soak and its hunt on a slow
 });
 
 test("a smaller budget skips the soak and the hunt with warnings, and leaves the rest to the search", async (t) => {
-  const { outcome, afterComparison, reports } = await release(t, 26 * MINUTE_MS);
+  const { outcome, afterComparison, reports } = await release(t, 27 * MINUTE_MS);
   assert.deepEqual(afterComparison, ["faults again", "faults again"]);
   assert.equal(outcome.status, "PASS");
   assert.deepEqual(outcome.waived, [{ by: "optional-entry", count: 2 }]);
