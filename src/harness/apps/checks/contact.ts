@@ -36,11 +36,13 @@ function missedOwnContact(app: App, { planned, records: all, events }: RunOfApps
   if (!records.some(({ kind }) => kind === "tapped")) return [];
   const contacts = recordsOfKind(records, "contact");
   const connections = recordsOfKind(records, "connected");
-  // A program may ask for the members' status long before it begins its work.
+  // Up to 0.3.0, `other` included status requests, which a program may send long before it begins its work.
   const first = contacts.find(({ traffic }) => traffic !== "other") ?? contacts[0];
   if (first === undefined) {
     const seen =
-      connections.length === 0 ? "no instance connected" : "its connections had none: check TLS and credentials";
+      connections.length === 0
+        ? "no instance connected"
+        : "its connections had none, and status requests do not count: check TLS and credentials";
     const needs = `a request that is seen to succeed (${whyUnobserved(records) ?? seen})`;
     return [{ tests: "its use of the store", needs, arose: false }];
   }

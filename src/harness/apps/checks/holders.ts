@@ -12,6 +12,7 @@ import { endsUnseen, holdsByLock, isOpen } from "../metrics/holds.ts";
 import { type Lock, type LockHold, locksOf } from "../metrics/locks.ts";
 import type { AppRecord, Leads } from "../model/checks.ts";
 import { whyUnobserved } from "../model/traffic.ts";
+import { hasLost, Interruptions } from "./interruptions.ts";
 import { appCheck, endedAt, exceeds, holdCount, holdDoubts, holdStep, ledText, type NeededSituation } from "./kind.ts";
 import { REASON_TEXTS, type Reason, StepDownReasons, stepDownNs } from "./step-down.ts";
 
@@ -35,6 +36,7 @@ export const APP_EXCLUSION: CheckKind = appCheck({
     const leads = app.leads as Leads;
     const delayNs = leads.outputDelayMs * 1e6;
     const reasons = new StepDownReasons(history);
+    const interruptions = new Interruptions(history);
     const locks = locksOf(records, events);
     const holds = locks.flatMap((lock) => lock.holds);
     const doubts = holdDoubts(records, holds);
@@ -53,11 +55,16 @@ export const APP_EXCLUSION: CheckKind = appCheck({
         if (!isExplained(overlap, reason, allowedNs, lock)) unexplained.push(overlap);
         const isShort = endNs - startNs <= delayNs;
         const isLate = exceeds({ startNs: sinceNs, endNs }, allowedNs + delayNs, starvation);
-        if (isShort && isLate === "no") continue;
+        // Without a loss, a short overlap is only late output, which any fault on a busy lock may meet.
+        const isHandover = isShort && !hasLost(former, startNs) && !hasLost(next, startNs);
+        const fault = isHandover ? null : interruptions.find(overlap, former, next, sinceNs + allowedNs + delayNs);
+        if (isShort && isLate === "no" && fault === null) continue;
         const both = `${former.acquired.instance} and ${next.acquired.instance} both ${ledText(lock)} for ${formatRoughDuration(endNs - startNs)} from ${formatTimestamp(startNs)}`;
         const since = sinceNs < startNs ? ` from ${formatTimestamp(sinceNs)}` : "";
         const allowed = `the ${formatRoughDuration(allowedNs)} allowed to step down${since}`;
         if (isLate === "starved") starved.push(overlap);
+        else if (isLate === "no" && fault !== null)
+          doubts.push(`${both}, until fault ${fault} ended that within ${allowed}: start that fault later`);
         else if (isShort) doubts.push(`${both}, beyond ${allowed}, although no longer than \`leads.outputDelay\``);
         else if (isLate === "yes") {
           const text = `${both}, ${isOwedTime ? `beyond ${allowed}` : `although no fault, lost lease or lost key called for a new holder${hint}`}`;
@@ -121,7 +128,7 @@ function* overlapsOf(holds: readonly ClaimedHold[]): Generator<Overlap> {
           const endNs = Math.min(a.endNs, b.endNs);
           if (startNs >= endNs) continue;
           const sinceNs = Math.min(startNs, succeeded.get(a) ?? startNs);
-          if (former.losses.some((loss) => lossNs(loss) <= startNs)) succeeded.set(a, sinceNs);
+          if (hasLost(former, startNs)) succeeded.set(a, sinceNs);
           yield { startNs, endNs, sinceNs, former, next };
         }
     open.push(next);

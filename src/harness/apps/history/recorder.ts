@@ -1,7 +1,7 @@
 /** Turns what the instances of one application do and print into a bounded list of records. */
 
 import { clip } from "../../model/format.ts";
-import type { AppChecks, AppRecord } from "../model/checks.ts";
+import { type AppChecks, type AppRecord, RULES_REVISION } from "../model/checks.ts";
 import {
   type Fields,
   formatHinterOf,
@@ -229,7 +229,12 @@ export class AppRecorder {
         this.add({ kind: "not-probed", instance: name, reason: `answered no probe (the last ${failure})` });
     }
     const whyNoHold = this.#transitions === 0 ? this.#whyNoHold : undefined;
-    this.add({ kind: "ended", omitted: this.#omitted, ...(whyNoHold === undefined ? {} : { whyNoHold }) });
+    this.add({
+      kind: "ended",
+      omitted: this.#omitted,
+      revision: RULES_REVISION,
+      ...(whyNoHold === undefined ? {} : { whyNoHold }),
+    });
     this.#hasEnded = true;
   }
 

@@ -174,10 +174,14 @@ export type AppRecord = { readonly atNs: number; readonly app: string } & (
     }
   /**
    * The last record of an application. `omitted` counts the lines and key changes that the report lacks. `whyNoHold` is
-   * present if no hold began and the output suggests a cause.
+   * present if no hold began and the output suggests a cause. `revision` is that of the checks' rules, and absent up to
+   * 0.3.0.
    */
-  | { readonly kind: "ended"; readonly omitted: number; readonly whyNoHold?: string }
+  | { readonly kind: "ended"; readonly omitted: number; readonly whyNoHold?: string; readonly revision?: number }
 );
+
+/** A stored run keeps its verdict, so it records which rules apply. Since 2, a fault can leave an overlap undecided. */
+export const RULES_REVISION = 2;
 
 export type AppRecordOf<Kind extends AppRecord["kind"]> = AppRecord & { readonly kind: Kind };
 

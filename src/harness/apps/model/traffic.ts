@@ -3,7 +3,7 @@
  * Each record is a positive observation. The absence of one means something only if `whyUnobserved` returns null.
  */
 
-/** `lock` is what `asked` describes, and `other` is any other request to the API except a login. */
+/** `lock` is what `asked` describes, and `other` is any other request to the API except a login or a status request. */
 export const TRAFFIC_KINDS = ["read", "write", "lease", "watch", "lock", "other"] as const;
 export type TrafficKind = (typeof TRAFFIC_KINDS)[number];
 

@@ -157,6 +157,11 @@ export const APP_RECORD: Format<AppRecord> = format(
       output: text,
       of: text.optional(),
     }),
-    ofApp.extend({ kind: z.literal("ended"), omitted: number, whyNoHold: text.optional() }),
+    ofApp.extend({
+      kind: z.literal("ended"),
+      omitted: number,
+      whyNoHold: text.optional(),
+      revision: number.optional(),
+    }),
   ]),
 );

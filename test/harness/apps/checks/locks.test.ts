@@ -7,7 +7,7 @@ import { isSteppingDown } from "../../../../src/harness/apps/checks/holders.ts";
 import { failoversOf } from "../../../../src/harness/apps/metrics/locks.ts";
 import type { App } from "../../../../src/harness/apps/model/app.ts";
 import { checkSome } from "../../checks/check-one.ts";
-import { exit, fault, LEADS, recorded, resultOf, type Scenario, type Step } from "./scenario.ts";
+import { exit, fault, LEADS, PAUSED, recorded, resultOf, type Scenario, type Step } from "./scenario.ts";
 
 const A = "w-n1";
 const B = "w-n2";
@@ -352,4 +352,37 @@ test("an overlap names a key of `leads` that had no effect", () => {
   match(summary(unlocked), /`leads.until` never ended a hold/);
   match(summary([...unlocked, [8, A, "down"]]), /a new holder\.$/);
   match(summary(unlocked, { lock: "shrd" }), /no line had the "shrd"/);
+});
+
+/** A has lost its lease, and B leads beside it from 10 s on. */
+const STALE_HOLDER = [...takes(5, A), leaseEnds(9.9, A), ...takes(10, B)];
+const killed = (at: number, instance: string): Step => [at, instance, exit(null, true)];
+
+test("an overlap that a second fault ended within the time to step down is undecided", () => {
+  const cases: [name: string, at: number, members: string[], steps: Step[], expected: string][] = [
+    ["both are killed", 11, [A, B], [killed(11.01, B), killed(11.02, A)], "unknown"],
+    ["killed within the output delay", 10.2, [A], [killed(10.21, A)], "unknown"],
+    ["frozen", 11, [A], [[11.01, A, PAUSED]], "unknown"],
+    ["steps down when told to stop", 11, [A], [[11.01, A, "down"], killed(11.1, A)], "unknown"],
+    ["outlives its successor", 11, [B], [killed(11.01, B)], "unknown"],
+    ["steps down in time without a successor", 11, [B], [killed(11.01, B), [12, A, "down"]], "valid"],
+    ["steps down while cut off", 11, [A], [[12, A, "down"]], "valid"],
+    ["exits voluntarily", 11, [A], [[12, A, exit(1)]], "valid"],
+    ["is slow to stop in the first fault", 9, [A], [killed(11, A)], "valid"],
+    ["a standby is killed", 11, [C], [killed(11.01, C), [12, A, "down"]], "valid"],
+    ["killed too late", 13, [A], [killed(13.01, A)], "two holders"],
+  ];
+  for (const [name, at, members, steps, expected] of cases)
+    equal(exclusion([...STALE_HOLDER, ...steps], { events: fault(at, 20, ...members) }), expected, name);
+  const handover = [...takes(5, A), removed(9.9, A, "owner"), ...takes(10, B), killed(10.21, A)];
+  equal(exclusion(handover, { events: fault(10.2, 20, A) }), "valid");
+});
+
+test("an undecided overlap names the fault, and a run of 0.3.0 keeps its pass", () => {
+  const steps = tapped([...STALE_HOLDER, killed(11.01, A)]);
+  const events = fault(11, 20, A);
+  match(resultOf("app-exclusion", steps, { events }).summary, /until fault f11 ended that within the 2.0 s allowed/);
+  const apps = recorded(steps);
+  const records = apps.records.map((record) => (record.kind === "ended" ? { ...record, revision: undefined } : record));
+  equal(checkSome(["app-exclusion"], { events }, { apps: { ...apps, records } }).checks[0].verdict, "valid");
 });

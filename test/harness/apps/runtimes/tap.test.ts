@@ -166,11 +166,13 @@ test("a watch in JSON is open until it is cancelled or its connection ends", () 
   );
 });
 
-test("a login, a health check and a denied request are not contact", () => {
+test("a login, a health check, a status request and a denied request are not contact", () => {
   assert.deepEqual(posted("/v3/kv/range", {}, [{}]).events, [{ kind: "answered", traffic: "read" }]);
   assert.deepEqual(posted("/v3/kv/range", {}, [{ error: "permission denied" }], 403).events, []);
   assert.deepEqual(posted("/v3/auth/authenticate", { password: "secret" }, [{ token: "t" }]).events, []);
-  assert.deepEqual(posted("/health", {}, [{}]).events, []);
+  for (const path of ["/health", "/v3/maintenance/status", "/v3/auth/status", "/v3/cluster/member/list"])
+    assert.deepEqual(posted(path, {}, [{}]).events, [], path);
+  assert.deepEqual(posted("/v3/maintenance/defragment", {}, [{}]).events, [{ kind: "answered", traffic: "other" }]);
   assert.deepEqual(
     posted("/v3/watch", { create_request: {} }, [{ result: { created: true, canceled: true } }]).events,
     [],

@@ -1,6 +1,6 @@
 /** Turns the messages of one call to etcd's API into traffic events, whichever protocol has carried them. */
 import * as pb from "../../../../proto/gen/etcdserverpb.ts";
-import { Auth, Election, KV, Lease, Lock, Watch } from "../../../../proto/gen/rpc.ts";
+import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "../../../../proto/gen/rpc.ts";
 import { CampaignRequest, CampaignResponse, ResignRequest } from "../../../../proto/gen/v3electionpb.ts";
 import { LockRequest, LockResponse, UnlockRequest } from "../../../../proto/gen/v3lockpb.ts";
 import type { MessageCodec } from "../../../../proto/wire.ts";
@@ -71,7 +71,11 @@ export function openCall(path: string, emit: TrafficListener): Call | null {
       return releaseCall(emit, (decode) => decode(UnlockRequest).key);
     case Election.Resign.path:
       return releaseCall(emit, (decode) => decode(ResignRequest).leader?.key);
+    // Client libraries send these on their own, to log in, check the version or update their endpoints.
     case Auth.Authenticate.path:
+    case Auth.AuthStatus.path:
+    case Maintenance.Status.path:
+    case Cluster.MemberList.path:
       return null;
     default:
       if (path.startsWith("/v2/keys")) emit({ kind: "unreadable", reason: "the v2 API" });
