@@ -107,8 +107,8 @@ export interface Cluster {
   revisions(): Promise<Readonly<Record<string, number | null>>>;
   /** Each member's applied Raft index; null for a member that does not respond. */
   appliedIndexes(): Promise<Readonly<Record<string, number | null>>>;
-  /** Whether the member serves a linearizable read within the timeout. */
-  servesLinearizable(member: string, timeoutMs: number): Promise<boolean>;
+  /** Whether the member serves a linearizable read within the timeout. `onError` gets the error of that read. */
+  servesLinearizable(member: string, timeoutMs: number, onError?: (error: Error) => void): Promise<boolean>;
   /**
    * Whether each member serves a linearizable read without authentication; null if the read fails for another reason.
    */

@@ -195,8 +195,12 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     return this.#role.hasApi ? await super.revisions() : this.#unknown();
   }
 
-  override async servesLinearizable(member: string, timeoutMs: number): Promise<boolean> {
-    if (this.#role.hasApi) return await super.servesLinearizable(member, timeoutMs);
+  override async servesLinearizable(
+    member: string,
+    timeoutMs: number,
+    onError?: (error: Error) => void,
+  ): Promise<boolean> {
+    if (this.#role.hasApi) return await super.servesLinearizable(member, timeoutMs, onError);
     return (await this.#role.responds?.(this.member(member), timeoutMs)) ?? false;
   }
 

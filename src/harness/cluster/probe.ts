@@ -102,23 +102,17 @@ export class MemberProbe {
   }
 
   /** Whether the member serves a linearizable read in time. Unlike a write, this leaves the store unchanged. */
-  async servesLinearizable(timeoutMs: number): Promise<boolean> {
-    return await this.#client.kv.range(PROBE_READ, { timeoutMs }).then(
-      () => true,
-      () => false,
-    );
+  async servesLinearizable(timeoutMs: number, onError?: (error: Error) => void): Promise<boolean> {
+    return await succeeds(this.#client.kv.range(PROBE_READ, { timeoutMs }), onError);
   }
 
   /** Whether the member commits a write in time. The write has no effect, so the revision does not change. */
-  async servesWrites(timeoutMs: number, profile: Profile = "etcd"): Promise<boolean> {
+  async servesWrites(timeoutMs: number, profile: Profile = "etcd", onError?: (error: Error) => void): Promise<boolean> {
     const { kv } = this.#client;
     // Unlike a transaction with a put, a delete is accepted by a store that is over its quota.
     const write =
       profile === "etcd" ? kv.deleteRange({ key: PROBE_READ.key }, { timeoutMs }) : kv.txn(noOpTxn(0), { timeoutMs });
-    return await write.then(
-      () => true,
-      () => false,
-    );
+    return await succeeds(write, onError);
   }
 
   /**
@@ -190,5 +184,15 @@ export class MemberProbe {
 
   #connect(login: Login | undefined): EtcdClient {
     return clientOf([this.#endpoint], { tls: this.#tls, prng: this.#prng, pinned: true, user: login });
+  }
+}
+
+async function succeeds(request: Promise<unknown>, onError?: (error: Error) => void): Promise<boolean> {
+  try {
+    await request;
+    return true;
+  } catch (error) {
+    onError?.(error as Error);
+    return false;
   }
 }

@@ -46,8 +46,8 @@ export abstract class ProbedCluster {
     return this.#probeAll(async (probe, name) => (await this.#status(probe, name))?.applied ?? null);
   }
 
-  async servesLinearizable(member: string, timeoutMs: number): Promise<boolean> {
-    return await this.probeOf(member).servesLinearizable(timeoutMs);
+  async servesLinearizable(member: string, timeoutMs: number, onError?: (error: Error) => void): Promise<boolean> {
+    return await this.probeOf(member).servesLinearizable(timeoutMs, onError);
   }
 
   servesUnauthenticated(): Promise<ByMember<boolean | null>> {

@@ -456,6 +456,7 @@ export class LoadDriver {
       profile,
       operator: logins?.operator,
       prefix: `${this.#keys.prefix}recovery/`,
+      reads: [...settings.reads, ...this.#workloads.failedReads],
       otherProbes: this.#workloads.probes,
       nowNs: this.#nowNs,
     });

@@ -7,6 +7,7 @@ import { accountNameOf, type RecoveryFailure } from "../model/account.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { Accountant } from "./account/accountant.ts";
 import { accountedBy } from "./account/channel.ts";
+import type { FailedRead } from "./account/failed-reads.ts";
 import { WORKLOAD_KINDS } from "./catalogue.ts";
 import type { LoadMember, ShapeProbes, Workload, WorkloadContext, WorkloadKind } from "./kind.ts";
 
@@ -20,6 +21,7 @@ export function workloadPrefix(workload: string, runPrefix: string): string {
 
 export class Workloads {
   readonly #opened: Workload[] = [];
+  readonly #accountants: Accountant[] = [];
   readonly #clients: EtcdClient[] = [];
   /** The first client of each workload that asked for one, by that workload's key prefix. */
   readonly #prefixes = new Map<string, EtcdClient>();
@@ -40,6 +42,7 @@ export class Workloads {
         workload: accountNameOf(kind.name),
         mayProvokeErrors: !WORKLOAD_KINDS.includes(kind),
       });
+      this.#accountants.push(accountant);
       const shared = { ...given, accountant };
       const keyPrefix = workloadPrefix(kind.name, shared.keys.prefix);
       const clients = new Map<LoadMember, EtcdClient>();
@@ -68,6 +71,10 @@ export class Workloads {
 
   outstanding(): readonly RecoveryFailure[] {
     return this.#opened.flatMap((workload) => workload.outstanding?.() ?? []);
+  }
+
+  get failedReads(): readonly FailedRead[] {
+    return this.#accountants.flatMap(({ failedReads }) => failedReads);
   }
 
   get probes(): ShapeProbes {

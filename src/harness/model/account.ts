@@ -93,9 +93,11 @@ export interface RecoveryFailure {
   readonly member: string;
   /** The last error. */
   readonly reason: string;
+  /** The most frequent error. Absent for a stream, and up to 0.3.0. */
+  readonly frequentReason?: string;
   /** The attempts of the same probe on this member that succeeded. Absent for a stream, and in earlier releases. */
   readonly successes?: number;
-  /** The key of the load that could not be written again. Absent for a key of the probe's own. */
+  /** The key of the load that could not be read or written again. Absent for a key of the probe's own. */
   readonly key?: string;
 }
 

@@ -102,6 +102,8 @@ export type RunEvent = { readonly atNs: number } & (
       readonly needed?: number;
       /** Members that did not serve before the wait timed out, and what they did not serve. Absent in earlier runs. */
       readonly unserved?: Readonly<Record<string, "reads" | "writes">>;
+      /** The most frequent error of those members. Absent if there are none, and up to 0.3.0. */
+      readonly frequentReason?: string;
       readonly waitedNs?: number;
       /** The wait reached its overall timeout while members were still making progress. */
       readonly progressing?: true;

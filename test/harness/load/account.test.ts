@@ -6,6 +6,7 @@ import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { Account, shapeTotals } from "../../../src/harness/history/account.ts";
 import { Accountant } from "../../../src/harness/load/account/accountant.ts";
 import { AccountedChannel } from "../../../src/harness/load/account/channel.ts";
+import { CancelledInFlight } from "../../../src/harness/load/outcomes.ts";
 import { PutRequest, RangeRequest, TxnRequest, WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV, Lease, Lock, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
 
@@ -37,7 +38,14 @@ function setUp(mayProvokeErrors = false) {
     own.done(error, {});
     return outcomes().join();
   };
-  return { own, channel, outcomes, call, open: (method) => channel.stream(method, {}, { message() {}, closed() {} }) };
+  return {
+    own,
+    accountant,
+    channel,
+    outcomes,
+    call,
+    open: (method) => channel.stream(method, {}, { message() {}, closed() {} }),
+  };
 }
 
 const create = { requestUnion: { kind: "createRequest", value: { startRevision: 0 } } };
@@ -116,4 +124,19 @@ test("the account loses no request when it widens its slots and runs out of reas
     account.add({ ...entry, reason: `error ${Math.min(i, 1500)}`, startNs: i * 100e6, endNs: i * 100e6 });
   assert.ok(account.entries.length < 1200, `${account.entries.length} entries`);
   assert.equal(shapeTotals(account.entries)[0].outcomes.failed, 100_000);
+});
+
+test("the last read of each shape that the store failed is kept, and no write", () => {
+  const { accountant, call } = setUp();
+  const broken = new GrpcError(StatusCode.INTERNAL, "boom");
+  const page = (limit: number) => RangeRequest.create({ key, revision: 3, limit });
+  const errors = [broken, broken, null, COMPACTED, new CancelledInFlight(true)];
+  for (const [i, error] of errors.entries()) call(KV.Range, page(i + 1), error);
+  const txn = TxnRequest.create({ success: [op.range({ key })] });
+  call(KV.Txn, txn, broken);
+  call(KV.Txn, TxnRequest.create({ failure: [op.put({ key })] }), broken);
+  assert.deepEqual(
+    accountant.failedReads.map(({ request }) => request),
+    [page(2), txn],
+  );
 });

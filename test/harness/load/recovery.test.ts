@@ -2,10 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { op } from "../../../src/client/txn.ts";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
+import { Keys } from "../../../src/harness/load/keys.ts";
 import { probeRecovery } from "../../../src/harness/load/recovery/probe.ts";
+import { failedReadsOfMix } from "../../../src/harness/run/observe/failed-reads.ts";
 import { lastWrites } from "../../../src/harness/run/observe/written-keys.ts";
+import { RangeRequest, TxnRequest } from "../../../src/proto/gen/etcdserverpb.ts";
+import { KV } from "../../../src/proto/gen/rpc.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const DEADLINE_MS = 2000;
@@ -13,7 +18,7 @@ const TIMEOUT = new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded")
 const SHAPES = ["get-linearizable", "get-serializable", "put", "delete", "update", "remove", "range", "count"];
 
 /** Probes three members that share one queue, in which each request takes `serviceMs`, even after its deadline. */
-async function probe(serviceMs: number, options = {}, errorOf = (_key: string): GrpcError | null => null) {
+async function probe(serviceMs: number, options = {}, errorOf = (_key: string, _request): GrpcError | null => null) {
   const clock = new ManualClock();
   const seen = { requests: 0, timeouts: 0, mostInFlight: 0 };
   let inFlight = 0;
@@ -22,7 +27,8 @@ async function probe(serviceMs: number, options = {}, errorOf = (_key: string): 
     seen.requests++;
     seen.mostInFlight = Math.max(seen.mostInFlight, ++inFlight);
     idleAtMs = Math.max(idleAtMs, clock.nowMs) + serviceMs;
-    const error = idleAtMs - clock.nowMs > DEADLINE_MS ? TIMEOUT : errorOf(Buffer.from(request.key ?? "").toString());
+    const error =
+      idleAtMs - clock.nowMs > DEADLINE_MS ? TIMEOUT : errorOf(Buffer.from(request.key ?? "").toString(), request);
     if (error === TIMEOUT) seen.timeouts++;
     clock.after(error === TIMEOUT ? DEADLINE_MS : idleAtMs - clock.nowMs, () => {
       inFlight--;
@@ -32,6 +38,7 @@ async function probe(serviceMs: number, options = {}, errorOf = (_key: string): 
   const probing = probeRecovery({
     members: ["n1", "n2", "n3"].map((name) => ({ name, link: { connection: { unary } } })),
     shapes: SHAPES,
+    reads: [],
     writes: [],
     otherProbes: {},
     isThorough: true,
@@ -87,7 +94,16 @@ test("a store that accepts new keys but refuses one of the load's has not recove
   const writes = ["a", "b"].map((key) => ({ key, shape: "put", member: "n2" }));
   const locked = new GrpcError(StatusCode.INTERNAL, "locked");
   const { failures } = await probe(1, { shapes: ["put"], writes }, (key) => (key === "b" ? locked : null));
-  assert.deepEqual(failures, [{ shape: "put", member: "n2", reason: "internal: locked", successes: 0, key: "b" }]);
+  assert.deepEqual(failures, [
+    {
+      shape: "put",
+      member: "n2",
+      reason: "internal: locked",
+      frequentReason: "internal: locked",
+      successes: 0,
+      key: "b",
+    },
+  ]);
 });
 
 test("a watch that its member cancels fails with the member's reason, not as a missing event", async () => {
@@ -104,7 +120,13 @@ test("a watch that its member cancels fails with the member's reason, not as a m
   const members = [{ name: "n1", link: { connection } }];
   const { failures } = await probe(1, { members, shapes: ["put", "watch-from-revision"], timeoutMs: 0 });
   assert.deepEqual(failures, [
-    { shape: "watch-from-revision", member: "n1", reason: "canceled: too many watches", successes: 0 },
+    {
+      shape: "watch-from-revision",
+      member: "n1",
+      reason: "canceled: too many watches",
+      frequentReason: "canceled: too many watches",
+      successes: 0,
+    },
   ]);
 });
 
@@ -131,4 +153,82 @@ test("keys whose last write failed come first, and a key that was only read is n
     lastWrites(operations, count, (key) => key !== "reserved").map(({ shape, key }) => `${shape} ${key}`);
   assert.deepEqual(chosen(9), ["put late", "delete early", "put old", "put healed"]);
   assert.deepEqual(chosen(1), ["put late"]);
+});
+
+const TOO_LONG = new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "too long");
+const COMPACTED = new GrpcError(StatusCode.OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted");
+const PAGE = RangeRequest.create({ key: Buffer.from("k5\0"), rangeEnd: Buffer.from("l"), limit: 500, revision: 3 });
+const FAILED_PAGE = { member: "n2", method: KV.Range, request: PAGE, mayBeRejected: false };
+
+async function failuresOf(read: object, errorOf: (range: RangeRequest) => GrpcError | null): Promise<string[]> {
+  const { failures } = await probe(
+    1,
+    { shapes: ["later-page"], reads: [{ ...FAILED_PAGE, ...read }] },
+    (_, request) => {
+      const range = request.success?.[0].request.value ?? request;
+      return range.limit > 1 ? errorOf(range) : null;
+    },
+  );
+  return failures.map(({ shape, member, key }) => `${shape} ${member} ${key}`);
+}
+
+test("a store that serves short pages but not the load's long one has not recovered", async () => {
+  assert.deepEqual(await failuresOf({}, () => null), []);
+  assert.deepEqual(await failuresOf({}, () => TOO_LONG), ["later-page n2 k5"]);
+  assert.deepEqual(await failuresOf({ member: "removed" }, () => TOO_LONG), ["later-page n1 k5"]);
+});
+
+test("a read whose revision has been compacted is repeated at the current one", async () => {
+  const unlessCompacted =
+    (error: GrpcError | null) =>
+    ({ revision }) =>
+      revision < 7 ? COMPACTED : error;
+  const txn = { method: KV.Txn, request: TxnRequest.create({ success: [op.range(PAGE)] }) };
+  assert.deepEqual(await failuresOf({}, unlessCompacted(null)), []);
+  assert.deepEqual(await failuresOf({}, unlessCompacted(TOO_LONG)), ["later-page n2 k5"]);
+  assert.deepEqual(await failuresOf(txn, unlessCompacted(TOO_LONG)), ["read-only-txn n2 k5"]);
+});
+
+test("a plugin's read may be rejected, but must be answered", async () => {
+  assert.deepEqual(await failuresOf({ mayBeRejected: true }, () => TOO_LONG), []);
+  assert.deepEqual(await failuresOf({ mayBeRejected: true }, () => TIMEOUT), ["later-page n2 k5"]);
+});
+
+test("the load's reads are repeated one at a time, and may outlast the plan's deadline", async () => {
+  const options = { shapes: [], reads: [FAILED_PAGE, FAILED_PAGE] };
+  assert.equal((await probe(1, options)).mostInFlight, 1);
+  const unary = (_method, _request, { timeoutMs }, done) => done(timeoutMs < 15_000 ? TIMEOUT : null, {});
+  const members = [{ name: "n2", link: { connection: { unary } } }];
+  assert.deepEqual((await probe(1, { ...options, members })).failures, []);
+});
+
+test("a failure has the most frequent error as well as the last", async () => {
+  let requests = 0;
+  const { failures } = await probe(1, { shapes: [], reads: [FAILED_PAGE] }, () =>
+    ++requests < 50 ? TOO_LONG : TIMEOUT,
+  );
+  assert.match(failures[0].reason, /^deadline exceeded/);
+  assert.equal(failures[0].frequentReason, "resource exhausted: too long");
+});
+
+test("the last range of the mix that the store failed is rebuilt at its full size", () => {
+  const history = [
+    ["n1", "k10", "p", "internal: boom"],
+    ["n1", "k20", "p", "internal: boom"],
+    ["n2", "k95", "p", "internal: boom"],
+    ["n1", "k30", "p", "not connected"],
+    ["n1", "k40", "final", "internal: boom"],
+  ];
+  const operations = Operations.of(
+    history.map(([member, key, phase, reason], id) => {
+      const request = { kind: "get", key, form: "range" };
+      const times = { intendedNs: id, startNs: id, endNs: id };
+      return { id, client: 0, member, phase, request, ...times, outcome: { kind: "failed", reason } };
+    }),
+  );
+  const reads = failedReadsOfMix(operations, new Keys({ prefix: "k", count: 100 }), 50);
+  assert.deepEqual(
+    reads.map(({ member, request }) => `${member} ${Buffer.from(request.key)} ${Buffer.from(request.rangeEnd)}`),
+    ["n2 k50 l", "n1 k20 k70"],
+  );
 });

@@ -35,7 +35,16 @@ test("events keep a fault's effect and the details of the recovery probe", () =>
     startNs: 2,
     members: ["n1"],
     shapes: ["put"],
-    failures: [{ shape: "put", member: "n1", reason: "internal: locked", successes: 0, key: "k" }],
+    failures: [
+      {
+        shape: "put",
+        member: "n1",
+        reason: "internal: locked",
+        frequentReason: "internal: busy",
+        successes: 0,
+        key: "k",
+      },
+    ],
     finalRevision: 9,
     noSpaceErrors: 2,
     latency: { continuedNs: 1, slowdowns: [{ subject: "put", beforeNs: 1, afterNs: 5 }] },

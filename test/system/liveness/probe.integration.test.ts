@@ -56,6 +56,7 @@ async function probeAsItIs(options: Partial<RecoveryProbeOptions>) {
     members: [member],
     shapes: Object.keys(PROBES),
     otherProbes: {},
+    reads: [],
     writes: [],
     servedPerSecond: 1000,
     isPaced: false,

@@ -1,5 +1,6 @@
 /** Checks the end of a run: every member must serve again, and pass the recovery probe. */
 import { groupBy } from "../../../base/group-by.ts";
+import { mostFrequent } from "../../../base/most-frequent.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { RecoveryFailure } from "../../model/account.ts";
 import { isLeaseNotFound, isRefusal } from "../../model/etcd-errors.ts";
@@ -41,11 +42,18 @@ export function checkRecovery(
       const members = [...new Set(own.map(({ member }) => member))].sort().join(", ");
       const keys = own[0]?.key === undefined ? "" : ` of the load's keys, such as ${oneLine(own[0].key)},`;
       const what = `${shape}${keys} ${hadFaults ? "did not recover" : "failed"} on ${members}`;
-      return `${what} in ${seconds(endNs - startNs)} of probing after the load; last error: ${oneLine(own[0]?.reason ?? "")}`;
+      return `${what} in ${seconds(endNs - startNs)} of probing after the load; ${errorText(own)}`;
     });
     const isStalled = failures.every((failed) => isStalledProbe(failed, event, stalls));
     return symptoms.length === 0 ? [] : [failure(symptoms, excuse(isStalled))];
   });
+}
+
+function errorText(failures: readonly RecoveryFailure[]): string {
+  const frequent = mostFrequent(failures.flatMap(({ frequentReason }) => frequentReason ?? []));
+  return frequent === undefined
+    ? `last error: ${oneLine(failures[0]?.reason ?? "")}`
+    : `most frequent error: ${oneLine(frequent)}`;
 }
 
 type Probed = Extract<RunEvent, { kind: "recovery-probed" }>;
@@ -79,8 +87,9 @@ function unservedText({ header, events }: LivenessHistory, final: Converged, { l
     .map((what) => [unserved.flatMap(([member, lack]) => (lack === what ? [member] : [])), what] as const)
     .flatMap(([members, what]) => (members.length === 0 ? [] : [`${members.join(", ")} served no ${what}`]))
     .join(", and ");
-  const { waitedNs = 0 } = final;
-  return `${text} ${waitedNs > 0 ? `within ${seconds(waitedNs)} ` : ""}after the load`;
+  const { waitedNs = 0, frequentReason } = final;
+  const error = frequentReason === undefined ? "" : `; most frequent error: ${oneLine(frequentReason)}`;
+  return `${text} ${waitedNs > 0 ? `within ${seconds(waitedNs)} ` : ""}after the load${error}`;
 }
 
 /**

@@ -5,6 +5,7 @@ import type { Account } from "../../history/account.ts";
 import type { AccountOutcome } from "../../model/account.ts";
 import { DEADLINE_REASON, NOT_CONNECTED_REASON } from "../../model/history.ts";
 import { outcomeOf, reasonOf } from "../outcomes.ts";
+import { type FailedRead, isStoreFailure, readMethodOf } from "./failed-reads.ts";
 import { isExpectedError, isRejection, mayBeSilent, shapeOf } from "./shapes.ts";
 
 const ABANDONED_REASON = "the client stopped waiting";
@@ -32,9 +33,15 @@ export interface OpenRequest {
 
 export class Accountant {
   readonly #options: AccountantOptions;
+  readonly #failedReads = new Map<string, FailedRead>();
 
   constructor(options: AccountantOptions) {
     this.#options = options;
+  }
+
+  /** The last read of each shape that failed through each member. */
+  get failedReads(): readonly FailedRead[] {
+    return [...this.#failedReads.values()];
   }
 
   /** The name of the member at this address. One that is not among the members goes by the address. */
@@ -59,6 +66,7 @@ export class Accountant {
     const isExpected =
       isImpatient || isExpectedError(request.path, request.message, error) || (mayProvokeErrors && isRejection(error));
     this.record(request, isExpected ? "expected" : outcomeOf(error), reasonOf(error));
+    if (!isExpected && isStoreFailure(reasonOf(error))) this.#keepIfRead(request);
   }
 
   /** Ends a request that its client no longer waits for. It timed out if the store had its time to respond. */
@@ -68,6 +76,7 @@ export class Accountant {
     // A client's own timer may start before this request does, so it does not always wait for the whole timeout.
     const isTimeout = endNs - request.startNs >= deadlineMs * 0.9e6 && !mayBeSilent(request.shape);
     this.record(request, isTimeout ? "unknown" : "expected", isTimeout ? DEADLINE_REASON : ABANDONED_REASON, endNs);
+    if (isTimeout) this.#keepIfRead(request);
   }
 
   /** Whether the request timeout has passed since `request` was sent. */
@@ -90,5 +99,13 @@ export class Accountant {
     const { account, workload } = this.#options;
     const why = reason === undefined ? {} : { reason };
     account.add({ workload, shape, member, outcome, ...why, count: 1, startNs, endNs });
+  }
+
+  #keepIfRead({ member, shape, path, message }: OpenRequest): void {
+    const method = readMethodOf(path, shape);
+    if (method === null) return;
+    const request = message as FailedRead["request"];
+    const mayBeRejected = this.#options.mayProvokeErrors === true;
+    this.#failedReads.set(`${shape} ${member}`, { member, method, request, mayBeRejected });
   }
 }

@@ -77,7 +77,7 @@ export class ProbeAttempt {
     const start = new TextEncoder().encode(folder);
     this.options = options;
     this.range = { key: start, rangeEnd: prefixEnd(start) };
-    this.key = new TextEncoder().encode(options.key ?? `${folder}key`);
+    this.key = new TextEncoder().encode(options.key || `${folder}key`);
   }
 
   /** The connection for a request of this shape. */
@@ -102,12 +102,16 @@ export class ProbeAttempt {
     });
   }
 
-  /** Sends a request that may also get an error that is expected for it, and waits for its last response. */
-  async offer<Request>(method: Method<Request, unknown>, request: Request): Promise<void> {
+  /** Sends a request and waits for its last response. Resolves with false after an error that is expected for it. */
+  async offer<Request>(method: Method<Request, unknown>, request: Request): Promise<boolean> {
     const sent = method.responseStream ? this.stream(method, request, true) : this.send(method, request);
-    await sent.catch((error: ProbeError) => {
-      if (error.status === null || !isExpectedError(method.path, request, error.status)) throw error;
-    });
+    return await sent.then(
+      () => true,
+      (error: ProbeError) => {
+        if (error.status === null || !isExpectedError(method.path, request, error.status)) throw error;
+        return false;
+      },
+    );
   }
 
   /**

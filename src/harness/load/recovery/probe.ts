@@ -1,21 +1,24 @@
 /**
  * The recovery probe: shows that each shape of request that the load has sent succeeds again through each member, and
- * that the load's keys can be written again. It runs after the history has ended, so it can neither hide a lost write
- * nor enter a metric.
+ * that the load's keys can be read and written again. It runs after the history has ended, so it can neither hide a
+ * lost write nor enter a metric.
  */
 
+import { mostFrequent } from "../../../base/most-frequent.ts";
 import type { Login } from "../../../client/login.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { GrpcError } from "../../../grpc/status.ts";
 import { RECOVERY_STREAK, type RecoveryFailure } from "../../model/account.ts";
 import { isBackpressure, isTimeout } from "../../model/etcd-errors.ts";
 import type { OperationClass } from "../../model/operations.ts";
+import type { FailedRead } from "../account/failed-reads.ts";
 import type { ShapeProbes } from "../kind.ts";
 import { Link, type LinkOptions } from "../link.ts";
 import { lacksSpace } from "../outcomes.ts";
 import { Pauses } from "../pause.ts";
 import { type AttemptOptions, ProbeAttempt, type ProbedMember, ProbeError } from "./attempt.ts";
 import { PROBES, probeExpiry, type RecoveryProbe, WRITING_SHAPES } from "./probes.ts";
+import { firstKeyOf, repeatRead } from "./reads.ts";
 import { Throttle, type ThrottleSettings } from "./throttle.ts";
 
 /** The attempts of one probe that run at the same time. `ProbeWatches.create` has this many variants. */
@@ -37,6 +40,8 @@ export interface LastWrite {
 export interface ProbeSettings extends ThrottleSettings {
   /** The shapes to probe. One that has no probe is left out. */
   readonly shapes: readonly string[];
+  /** The reads of the load to repeat. */
+  readonly reads: readonly FailedRead[];
   /** The writes of the load to repeat, in this order. */
   readonly writes: readonly LastWrite[];
   /** Whether each shape needs a whole streak. If not, one attempt at a time shows that the store answers it at all. */
@@ -83,6 +88,8 @@ interface Streak {
   readonly length: number;
   /** The key of the load that it uses. Default: keys of its own. */
   readonly key?: string;
+  /** The timeout of its requests. Default: that of the probe. */
+  readonly deadlineMs?: number;
   /** Whether its attempts mostly wait, and so do not count as in flight. Default: false. */
   readonly isIdle?: boolean;
 }
@@ -110,6 +117,7 @@ export async function probeRecovery(options: RecoveryProbeOptions): Promise<Prob
     await prober.complete(
       probes.filter((probe) => probe !== PROBES.compaction).flatMap((probe) => onEachMember(probe)),
     );
+    await repeatReads(prober, options);
     // Compactions would take away the revisions that the probes above read and watch.
     if (shapes.includes("compaction"))
       await asOperator(options, (through) => prober.complete(onEachMember(PROBES.compaction, through)));
@@ -132,6 +140,20 @@ export async function probeRecovery(options: RecoveryProbeOptions): Promise<Prob
     ...(finalRevision === null ? {} : { finalRevision }),
     ...(noSpaceErrors === 0 ? {} : { noSpaceErrors }),
   };
+}
+
+/**
+ * A read may have failed only because it is too large for the plan's deadline, or for the store to serve many at once.
+ * So each is sent alone, and may take the whole time limit.
+ */
+async function repeatReads(prober: Prober, options: RecoveryProbeOptions): Promise<void> {
+  const deadlineMs = Math.max(options.deadlineMs, options.timeoutMs);
+  for (const read of options.reads) {
+    const member = options.members.find(({ name }) => name === read.member) ?? options.members[0];
+    if (member === undefined) return;
+    const probe: RecoveryProbe = (attempt) => repeatRead(attempt, read);
+    await prober.complete([{ probe, member, length: 1, key: firstKeyOf(read.request), deadlineMs }]);
+  }
 }
 
 /**
@@ -209,6 +231,7 @@ class Prober {
   async #untilStreak(streak: Streak): Promise<boolean> {
     const { clock, timeoutMs, nowNs, isThorough } = this.#options;
     const { member, length, key } = streak;
+    const errors: ProbeError[] = [];
     let untilMs: number | null = null;
     let lane = this.#lanes++;
     let successes = 0;
@@ -223,12 +246,15 @@ class Prober {
       successes += results.filter((result) => result === null).length;
       inARow = error === undefined ? inARow + width : 0;
       if (error === undefined) continue;
+      errors.push(error);
       untilMs ??= clock.monotonicMs() + timeoutMs;
       if (clock.monotonicMs() >= untilMs) {
+        const reasons = errors.filter(({ shape }) => shape === error.shape).map(({ message }) => message);
         this.#failed({
           shape: error.shape,
           member: member.name,
           reason: error.message,
+          frequentReason: mostFrequent(reasons) ?? error.message,
           successes,
           ...(key && { key }),
         });
@@ -247,8 +273,15 @@ class Prober {
    * throttle admits only after an error are left out.
    */
   async #runBatch(streak: Streak, lane: number, variants: readonly number[]): Promise<(ProbeError | null)[]> {
-    const { probe, member, key, isIdle } = streak;
-    const options = { ...this.#options, member, key, mayWrite: this.#mayWrite, pace: () => this.#throttle.pace() };
+    const { probe, member, key, isIdle, deadlineMs = this.#options.deadlineMs } = streak;
+    const options = {
+      ...this.#options,
+      member,
+      key,
+      deadlineMs,
+      mayWrite: this.#mayWrite,
+      pace: () => this.#throttle.pace(),
+    };
     const results: (ProbeError | null)[] = [];
     const attempt = async (variant: number): Promise<void> => {
       if (results.some((result) => result !== null) || this.#pauses.over) return;

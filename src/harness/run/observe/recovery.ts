@@ -8,6 +8,7 @@ import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
 import { mayBeSilent } from "../../load/account/shapes.ts";
 import { WORKLOAD_KINDS } from "../../load/catalogue.ts";
 import type { LoadDriver } from "../../load/driver.ts";
+import { Keys } from "../../load/keys.ts";
 import { lacksSpace } from "../../load/outcomes.ts";
 import type { ProbeResult, ProbeSettings } from "../../load/recovery/probe.ts";
 import { MIX, type RecoveryFailure, type ShapeTotal, WATCHERS } from "../../model/account.ts";
@@ -19,6 +20,7 @@ import { ELECTION_TIMEOUT_MS } from "../../targets/command-line.ts";
 import type { Journal } from "../journal.ts";
 import { memberFlags } from "../launch/extra-targets.ts";
 import { type DegradationContext, measureDegradation } from "./degradation.ts";
+import { failedReadsOfMix } from "./failed-reads.ts";
 import { lastWrites } from "./written-keys.ts";
 
 const RECOVERY_TIMEOUT_MIN_MS = 20_000;
@@ -154,6 +156,7 @@ async function probe(
       ...OPERATION_CLASSES.filter((name) => plan.phases.some(({ mix }) => (mix[name] ?? 0) > 0)),
       ...totals.filter((total) => isProbed(total, plan)).map(({ shape }) => shape),
     ],
+    reads: failedReadsOfMix(driver.recorder.operations, new Keys(plan.keys), plan.keys.perRange),
     writes: isDoubted ? lastWrites(driver.recorder.operations, keys, driver.isKeyOfMix) : [],
     // A cluster that others use gets no burst that its plan did not ask for.
     isThorough: isDoubted && !isExternal(plan.target),

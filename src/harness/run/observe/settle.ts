@@ -3,6 +3,7 @@
  * checks.
  */
 
+import { mostFrequent } from "../../../base/most-frequent.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { ProgressDeadline } from "../../../base/progress-deadline.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
@@ -153,6 +154,20 @@ interface Converged {
   readonly unserved: Readonly<Record<string, "reads" | "writes">>;
 }
 
+/** The errors of the reads and writes that probe the members. The polls' interval and timeout limit their number. */
+class ProbeErrors {
+  readonly #errors: { readonly member: string; readonly requests: "reads" | "writes"; readonly reason: string }[] = [];
+
+  listenerFor(member: string, requests: "reads" | "writes"): (error: Error) => void {
+    return (error) => this.#errors.push({ member, requests, reason: error.message });
+  }
+
+  mostFrequentOf(unserved: Converged["unserved"]): string | undefined {
+    const lasting = this.#errors.filter(({ member, requests }) => unserved[member] === requests);
+    return mostFrequent(lasting.map(({ reason }) => reason));
+  }
+}
+
 /**
  * Waits until every expected member serves requests and has reached revision `needed` (if null: until all report the
  * same revision), and records the result. The timeout extends while the slowest member makes progress.
@@ -165,6 +180,7 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
   const maxMs = Math.max(CONVERGE_TIMEOUT_MS, 2 * idleMs);
   const deadline = new ProgressDeadline({ startMs, idleMs, maxMs, gapMaxMs: idleMs / 2 });
   const served = new Set<string>();
+  const errors = new ProbeErrors();
   const standstill = new Standstill(cluster);
   const attempt = async (): Promise<Converged | null> => {
     // Require a linearizable read from each member: without a leader, equal revisions may still change.
@@ -172,7 +188,8 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
     const serving = expected
       .filter((name) => !served.has(name))
       .map(async (name) => {
-        if (await cluster.servesLinearizable(name, READ_TIMEOUT_MS)) served.add(name);
+        if (await cluster.servesLinearizable(name, READ_TIMEOUT_MS, errors.listenerFor(name, "reads")))
+          served.add(name);
       });
     await Promise.all(serving);
     const revisions = await cluster.revisions();
@@ -191,11 +208,12 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
     const isReady = agree && expected.every((name) => served.has(name));
     if (isReady || isOver || behind.length > 0 || !hasQuorum || signal.aborted) {
       const unread = isOver ? expected.filter((name) => !served.has(name)) : [];
-      const unwritten = isReady && hasQuorum ? await membersFailingWrites(context, idleMs) : [];
+      const unwritten = isReady && hasQuorum ? await membersFailingWrites(context, idleMs, errors) : [];
       const unserved = Object.fromEntries([
         ...unread.map((name) => [name, "reads"] as const),
         ...unwritten.map((name) => [name, "writes"] as const),
       ]);
+      const frequentReason = errors.mostFrequentOf(unserved);
       const atNs = nowNs();
       record({
         atNs,
@@ -205,6 +223,7 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
         revisions: Object.fromEntries(Object.entries(revisions).map(([name, revision]) => [name, revision ?? -1])),
         ...(needed === null ? {} : { needed }),
         unserved,
+        ...(frequentReason === undefined ? {} : { frequentReason }),
         waitedNs: atNs - startNs,
         ...(!isReady && nowMs - startMs > maxMs ? { progressing: true } : {}),
       });
@@ -220,7 +239,11 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
  * Returns the expected members that commit no write within `timeoutMs`. Reads alone would miss a write path that the
  * last fault left stuck. Skips external clusters, where a run writes only its own keys.
  */
-async function membersFailingWrites(context: Settling, timeoutMs: number): Promise<readonly string[]> {
+async function membersFailingWrites(
+  context: Settling,
+  timeoutMs: number,
+  errors: ProbeErrors,
+): Promise<readonly string[]> {
   const { cluster, prng, signal } = context;
   if (cluster.launched === null) return [];
   const { profile } = traitsOf(cluster.launched.builds.initial);
@@ -237,7 +260,11 @@ async function membersFailingWrites(context: Settling, timeoutMs: number): Promi
     };
     try {
       const polling = { clock: nodeClock, intervalMs: CONVERGE_POLL_MS, timeoutMs };
-      const commits = await pollUntil(() => isExcused() || probe.servesWrites(WRITE_TIMEOUT_MS, profile), polling);
+      const onError = errors.listenerFor(name, "writes");
+      const commits = await pollUntil(
+        () => isExcused() || probe.servesWrites(WRITE_TIMEOUT_MS, profile, onError),
+        polling,
+      );
       return commits || isExcused() ? [] : [name];
     } finally {
       probe.close();

@@ -54,6 +54,7 @@ export const EVENT: Format<StoredEvent> = format(
       revisions: z.record(text, number),
       needed: number.optional(),
       unserved: z.record(text, z.enum(["reads", "writes"])).optional(),
+      frequentReason: text.optional(),
       waitedNs: number.optional(),
       progressing,
     }),
@@ -72,7 +73,14 @@ export const EVENT: Format<StoredEvent> = format(
       members: texts,
       shapes: texts,
       failures: z.array(
-        z.object({ shape: text, member: text, reason: text, successes: number.optional(), key: text.optional() }),
+        z.object({
+          shape: text,
+          member: text,
+          reason: text,
+          frequentReason: text.optional(),
+          successes: number.optional(),
+          key: text.optional(),
+        }),
       ),
       lastErrorNs: number.optional(),
       finalRevision: number.optional(),

@@ -132,6 +132,26 @@ test("cancelled requests are no errors, and do not dilute the timeouts of the ot
   assert.equal(kindOf({ put: (_, __, i) => cancelled(i) || (i < 72 && DEADLINE_REASON) }), "liveness");
 });
 
+test("a failure after the load quotes the store's most frequent error", () => {
+  const end = { unserved: { n1: "reads" }, frequentReason: INTERNAL } as const;
+  assert.match(evidenceOf({ end })[0].summary, /after the load; most frequent error: internal: boom$/);
+  const failures = [NO_LEADER, INTERNAL, INTERNAL].map((frequentReason, i) => ({
+    shape: "put",
+    member: MEMBERS[i],
+    reason: DEADLINE_REASON,
+    frequentReason,
+  }));
+  const probe: RunEvent = {
+    atNs: 90 * S,
+    kind: "recovery-probed",
+    startNs: 70 * S,
+    members: MEMBERS,
+    shapes: ["put"],
+    failures,
+  };
+  assert.match(evidenceOf({ events: [probe] })[0].summary, /after the load; most frequent error: internal: boom$/);
+});
+
 test("a removed member excuses no later errors, and an added one must serve like any other", () => {
   const exit = { kind: "member-exited", code: 0, signal: null, planned: true, crashed: false } as const;
   const events: RunEvent[] = [
