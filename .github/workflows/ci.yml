@@ -3,36 +3,49 @@ on:
   push:
   pull_request:
 jobs:
-  linux:
-    runs-on: ubuntu-latest
+  step:
+    name: ${{ matrix.step }} on ${{ matrix.os }}
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest]
+        # The steps of `.ci/run --list`. Each job runs the step `build` first.
+        step:
+          - test
+          - thorough
+          - integration
+          - e2e
+          - gate
+          - plans
+          - knobs
+          - known-bug
+          - differential
+          - docker
+          - package
+          - simulator
+          - newest-node
+        include:
+          - { os: macos-latest, step: test }
+          - { os: macos-latest, step: thorough }
+          - { os: macos-latest, step: integration }
+          - { os: macos-latest, step: e2e }
+          - { os: macos-latest, step: plans }
+          - { os: macos-latest, step: differential }
+    runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 20
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           # The release whose standard library instrumented builds rewrite.
           go-version: "1.26"
           cache: false
-      - run: bash .ci/run
+      - run: bash .ci/run ${{ matrix.step }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
-          name: failed-steps
+          name: failed-${{ matrix.step }}-${{ matrix.os }}
           path: /tmp/faultline-ci-*
-  macos:
-    runs-on: macos-latest
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 20
-      - uses: actions/setup-go@v5
-        with:
-          # The release whose standard library instrumented builds rewrite.
-          go-version: "1.26"
-          cache: false
-      - run: bash .ci/run test integration e2e plans differential

@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
+import { parse } from "yaml";
 import { removeOnExit } from "../support/resources.ts";
 
 /** Writes a script whose steps are given as `"NAME LIMIT": BODY`. Its step `build` fails if `broken` exists. */
@@ -121,4 +122,10 @@ test("each step of the real scripts has a function, and each function is a step"
     assert.deepEqual(listed, ["build", ...functions.map((name) => name.replaceAll("_", "-"))]);
     assert.equal(spawnSync("bash", [path, "misspelt"]).status, 64);
   }
+});
+
+test("the GitHub workflow has a job for each step of .ci/run", () => {
+  const listed = spawnSync("bash", [".ci/run", "--list"], { encoding: "utf8" }).stdout.match(/^\S+/gm);
+  const { matrix } = parse(readFileSync(".github/workflows/ci.yml", "utf8")).jobs.step.strategy;
+  assert.deepEqual(["build", ...matrix.step], listed);
 });
