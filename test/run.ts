@@ -14,19 +14,24 @@ import { basename } from "node:path";
 import { runGroups } from "./support/runner/processes.ts";
 import { groupsOf } from "./support/runner/sources.ts";
 import { Summary } from "./support/runner/summary.ts";
-import { NONE_SELECTED, selectTests, TIERS, type Tier, tierOf } from "./support/tiers.ts";
+import { isInTier, isTier, NONE_SELECTED, selectTests, TIERS, type Tier, tierOf } from "./support/tiers.ts";
 
 /** Concurrency for tiers whose tests mostly wait for sockets and timers: even two cores can run three files at once. */
 const WAITING = Math.max(3, availableParallelism() - 1);
 
 /** How many processes run at once. The other tiers compare measurements or share an engine, and run one at a time. */
-const CONCURRENCY: Partial<Record<Tier, number>> = { unit: availableParallelism(), integration: WAITING, e2e: WAITING };
+const CONCURRENCY: Partial<Record<Tier, number>> = {
+  unit: availableParallelism(),
+  thorough: availableParallelism(),
+  integration: WAITING,
+  e2e: WAITING,
+};
 
 /**
  * Tiers that download nothing, and so run without NODE_EXTRA_CA_CERTS. With it, every Node process parses all root
  * certificates when it starts, which takes longer than the rest of Node's start.
  */
-const OFFLINE: readonly Tier[] = ["unit", "smoke", "integration"];
+const OFFLINE: readonly Tier[] = ["unit", "smoke", "thorough", "integration"];
 
 const UNIT_GUARD = new URL("./support/unit-guard.js", import.meta.url).href;
 const PROGRESS_MS = 10_000;
@@ -35,6 +40,7 @@ const OWN_OPTION = /^--(verbose|test-concurrency=[1-9]\d*)$/;
 const options = process.argv.slice(2).filter((word) => word.startsWith("-"));
 const nodeOptions = options.filter((option) => !OWN_OPTION.test(option));
 const words = process.argv.slice(2).filter((word) => !word.startsWith("-"));
+const namedTiers = words.filter(isTier);
 
 function selectedFiles(): readonly string[] {
   const files = readdirSync("test", { recursive: true, encoding: "utf8" })
@@ -49,14 +55,20 @@ function selectedFiles(): readonly string[] {
   }
 }
 
+/** If no tier is named, each file runs once, and in full. */
+function runsIn(file: string, tier: Tier): boolean {
+  return namedTiers.length === 0 ? tierOf(file) === tier : namedTiers.includes(tier) && isInTier(file, tier);
+}
+
 function runTier(tier: Tier, files: readonly string[], summary: Summary, signal: AbortSignal): Promise<void> {
-  const isUnit = tier === "unit";
+  const isUnit = tier === "unit" || tier === "thorough";
   const concurrency = /--test-concurrency=([1-9]\d*)/.exec(options.join(" "))?.[1];
   const launch = {
     nodeOptions: [...(isUnit ? ["--import", UNIT_GUARD] : []), "--enable-source-maps", ...nodeOptions],
     env: {
       ...process.env,
       ...(OFFLINE.includes(tier) && { NODE_EXTRA_CA_CERTS: undefined }),
+      FAULTLINE_TEST_QUICK: tier === "unit" && namedTiers.includes(tier) ? "1" : undefined,
       // Under another test runner, this would replace the reporter.
       NODE_TEST_CONTEXT: undefined,
     },
@@ -78,14 +90,15 @@ function runKubernetes(files: readonly string[], summary: Summary): void {
 }
 
 const selected = selectedFiles();
-const summary = new Summary(selected.length, selected.length === 1 || options.includes("--verbose"));
+const batches = TIERS.map((tier) => ({ tier, files: selected.filter((file) => runsIn(file, tier)) }));
+const fileCount = batches.flatMap(({ files }) => files).length;
+const summary = new Summary(fileCount, selected.length === 1 || options.includes("--verbose"));
 const interruption = new AbortController();
 setMaxListeners(0, interruption.signal);
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => interruption.abort());
 
 const progress = setInterval(() => summary.printProgress(), PROGRESS_MS);
-for (const tier of TIERS) {
-  const files = selected.filter((file) => tierOf(file) === tier);
+for (const { tier, files } of batches) {
   if (files.length === 0 || interruption.signal.aborted) continue;
   console.log(`${tier}: ${files.length} ${files.length === 1 ? "file" : "files"}`);
   if (tier === "kubernetes") runKubernetes(files, summary);

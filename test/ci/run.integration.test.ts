@@ -1,7 +1,7 @@
 /** test/run.ts on small projects: which files share a process, and what it reports however they end. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
@@ -22,9 +22,11 @@ function run(files: Readonly<Record<string, string>>, args = ["unit"], env = {})
   for (const folder of ["test", "dist/test"]) mkdirSync(join(cwd, folder), { recursive: true });
   writeFileSync(join(cwd, "package.json"), '{ "type": "module" }');
   writeFileSync(join(cwd, "dist/test/log.js"), "export const log = [];");
-  for (const [name, text] of Object.entries(files))
-    for (const path of [`test/${name}.test.ts`, `dist/test/${name}.test.js`])
-      writeFileSync(join(cwd, path), IMPORTS + text);
+  for (const path of ["test/support/effort.ts", "dist/test/support/effort.js"]) cpSync(path, join(cwd, path));
+  for (const [name, text] of Object.entries(files)) {
+    writeFileSync(join(cwd, `test/${name}.test.ts`), IMPORTS + text);
+    writeFileSync(join(cwd, `dist/test/${name}.test.js`), IMPORTS + text.replaceAll('.ts"', '.js"'));
+  }
   const { status, stdout } = spawnSync(process.execPath, [resolve("dist/test/run.js"), ...args], {
     cwd,
     env: { PATH: process.env["PATH"], ...env },
@@ -105,4 +107,30 @@ test("an interrupted run fails, and names the file that was running", () => {
   const hangs = 'test("x", () => new Promise(() => { setInterval(() => {}, 1000); process.kill(process.ppid); }));';
   const { status, failed } = run({ a: PASSES, b: hangs, c: PASSES });
   assert.deepEqual([status, failed], [1, ["b"]]);
+});
+
+test("what the tier unit leaves out runs in the tier thorough, and if no tier is named", () => {
+  const files = {
+    a: `import { runs, slowTest } from "./support/effort.ts";
+        test(runs(500) + " cases", () => {});
+        slowTest("slow", () => {});`,
+    b: PASSES,
+  };
+  const passed = (word: string) => run(files, [word, "--verbose"]).stdout.match(/(?<=^✔ ).*/gm);
+  assert.deepEqual(passed("unit"), ["50 cases", "passes"]);
+  assert.deepEqual(passed("thorough"), ["500 cases", "slow"]);
+  assert.deepEqual(passed("test"), ["500 cases", "slow", "passes"]);
+});
+
+test("a unit test may run ps only where there is no /proc, and no other program even there", {
+  skip: process.platform !== "linux" && "needs Linux",
+}, () => {
+  const files = {
+    a: 'test("ps", () => { execFileSync("ps", ["-p", String(process.pid)]); });',
+    b: 'test("true", () => { execFileSync("true"); });',
+    c: 'test("platform", () => assert.equal(process.platform, "darwin"));',
+  };
+  const asMacos = { NODE_OPTIONS: `--import ${new URL("../support/as-macos.js", import.meta.url)}` };
+  assert.deepEqual(run(files).failed, ["a", "b", "c"]);
+  assert.deepEqual(run(files, ["unit"], asMacos).failed, ["b"]);
 });

@@ -9,6 +9,7 @@ import { InternalRaftRequest, TxnRequest } from "../../src/proto/gen/etcdserverp
 import { NESTING_MAX } from "../../src/proto/reader.ts";
 import { fieldPrefix } from "../../src/proto/wire.ts";
 import { nested } from "../etcd/apply/txns.ts";
+import { runs } from "../support/effort.ts";
 import fc from "../support/fast-check.ts";
 import { subjects } from "./messages.ts";
 
@@ -62,7 +63,7 @@ test("what decodes can be encoded and decodes to the same, in memory proportiona
     }),
     { numRuns: 200 },
   );
-  assert.ok(decoded > 50 * codecs.length, "the input gets past the framing");
+  assert.ok(decoded > (runs(200) / 4) * codecs.length, "the input gets past the framing");
 });
 
 test("megabytes at the deepest level are read once, not once per level", () => {

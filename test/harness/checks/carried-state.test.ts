@@ -1,4 +1,5 @@
 /** The checks outside the reference model reach the same result whole and in epochs, with a bounded state. */
+
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -12,6 +13,7 @@ import {
   type OperationRecord,
 } from "../../../src/harness/model/history.ts";
 import type { Checked, CheckResult, Verdict } from "../../../src/harness/model/verdict.ts";
+import { slowTest } from "../../support/effort.ts";
 import { agreed, assertFlat, inEpochs } from "./carried-state.ts";
 import { toleranceOf } from "./check-one.ts";
 import { leaseRecord } from "./simulated-leases.ts";
@@ -89,7 +91,7 @@ test("lease: random requests get the same verdict", () => {
   equal(new Set(verdicts).size, 3);
 });
 
-test("lease: ended leases are forgotten, and one that is then seen alive prevents a pass", () => {
+slowTest("lease: ended leases are forgotten, and one that is then seen alive prevents a pass", () => {
   const leases = Array.from({ length: 3000 }, (_, i) => [
     leaseRecord("grant", i, i, 2, `${i}`),
     leaseRecord("keepalive", i + 0.1, i + 0.1, 2, `${i}`),
@@ -211,7 +213,7 @@ test("converged: a key of the first epoch needs a final read, and diverged membe
   equal(agreed(runOf("converged", converged(1), read), countsOf), "invalid, diverged members 1");
 });
 
-test("staleness: a member that stands still is measured exactly after its revisions were released", () => {
+slowTest("staleness: a member that stands still is measured exactly after its revisions were released", () => {
   const operations = Array.from({ length: 6000 }, (_, i) =>
     i % 100 === 50
       ? operation(i / 10, { kind: "get", key: `k${i % 7}`, serializable: true }, { revision: 1, kv: null })

@@ -1,8 +1,9 @@
 /** The search decides histories of one key that is mostly written, rarely read, and often changed by late writes. */
+
 import { equal } from "node:assert/strict";
-import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import type { ObservedKeyValue } from "../../../src/harness/model/history.ts";
+import { slowTest } from "../../support/effort.ts";
 import { HistoryBuilder } from "./builder.ts";
 import { checkOne } from "./check-one.ts";
 
@@ -32,7 +33,7 @@ function hotKey(prng: Prng): HistoryBuilder {
   return history;
 }
 
-test("correct histories of a hot key are decided", () => {
+slowTest("correct histories of a hot key are decided", () => {
   for (const seed of [1, 2, 3]) {
     const { verdict, summary } = checkOne("linearizable", { operations: hotKey(new Prng(seed)).operations });
     equal(verdict, "valid", `seed ${seed}: ${summary}`);

@@ -1,10 +1,12 @@
 /** The lease checks on an id that is granted more than once. */
+
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { checkLease } from "../../../src/harness/checks/lease.ts";
 import type { LeaseRecord } from "../../../src/harness/model/history.ts";
 import type { Profile } from "../../../src/harness/model/store-traits.ts";
+import { runs } from "../../support/effort.ts";
 import { HistoryBuilder } from "./builder.ts";
 import { checkOne } from "./check-one.ts";
 import { leaseRecord as record } from "./simulated-leases.ts";
@@ -59,7 +61,8 @@ function correctRequests(prng: Prng): LeaseRecord[] {
 }
 
 test("a correct store that grants an id many times causes no false positive", () => {
-  for (let seed = 1; seed <= 5000; seed++) deepEqual(classesOf(...correctRequests(new Prng(seed))), [], `seed ${seed}`);
+  for (let seed = 1; seed <= runs(5000); seed++)
+    deepEqual(classesOf(...correctRequests(new Prng(seed))), [], `seed ${seed}`);
 });
 
 test("the profile kubernetes lets grants share an id, but not its keys expire early", () => {

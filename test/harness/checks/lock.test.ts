@@ -1,9 +1,11 @@
 /** The lock check, on hand-written histories and on simulated correct and faulty stores. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkLocks } from "../../../src/harness/checks/lock.ts";
 import type { LeaseRecord, LockRecord, QueueHead } from "../../../src/harness/model/history.ts";
-import fc, { runs } from "../../support/fast-check.ts";
+import { runs } from "../../support/effort.ts";
+import fc from "../../support/fast-check.ts";
 import { checkOne, toleranceOf } from "./check-one.ts";
 import { leaseRecord } from "./simulated-leases.ts";
 

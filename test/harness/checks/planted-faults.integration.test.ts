@@ -1,4 +1,5 @@
 /** No false negatives: one anomaly planted in a correct store's history is found by the responsible check. */
+
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -11,7 +12,8 @@ import {
   type OperationResponse,
 } from "../../../src/harness/model/history.ts";
 import type { CheckName } from "../../../src/harness/model/plan.ts";
-import fc, { runs } from "../../support/fast-check.ts";
+import { runs } from "../../support/effort.ts";
+import fc from "../../support/fast-check.ts";
 import { type Simulated, simulate } from "./simulated.ts";
 
 const SHAPE = {

@@ -1,4 +1,5 @@
 /** One root cause is one finding, with its class, its counts and a counterexample. */
+
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -9,6 +10,7 @@ import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { CallRecord, CustomRecord, LeaseRecord } from "../../../src/harness/model/history.ts";
 import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
 import { synthesize } from "../../bench/checks/synthetic.ts";
+import { slowTest } from "../../support/effort.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 import { checkOne, checkSome, type PartialHistory } from "./check-one.ts";
 
@@ -199,7 +201,7 @@ test("a revision far beyond the history's writes is reported without visiting ev
   equal(checkOne("linearizable", { ...history, header: { exclusive: false } }).verdict, "valid");
 });
 
-test("hundreds of unobserved timeouts are decided, with and without a violation", () => {
+slowTest("hundreds of unobserved timeouts are decided, with and without a violation", () => {
   for (const keys of [1, 16])
     for (const outage of [false, true])
       for (const violation of [null, "lost write"] as const) {

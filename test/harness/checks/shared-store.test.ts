@@ -11,6 +11,7 @@ import type { RunRecords } from "../../../src/harness/history/run-history.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { CheckName } from "../../../src/harness/model/plan.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
+import { runs } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 import { simulate } from "./simulated.ts";
@@ -45,7 +46,7 @@ test("a correct shared store passes, but fails if its history claims to be exclu
     }),
     { numRuns: 60 },
   );
-  equal(failed > 50, true, `${failed} of 60 failed when marked exclusive`);
+  equal(failed > (runs(60) * 5) / 6, true, `${failed} of ${runs(60)} failed when marked exclusive`);
 });
 
 test("a history header is exclusive by default", () => {

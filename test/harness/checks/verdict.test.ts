@@ -11,6 +11,7 @@ import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { CheckName } from "../../../src/harness/model/plan.ts";
 import type { CheckResult, VerdictKind } from "../../../src/harness/model/verdict.ts";
 import { guardCheck } from "../../../src/harness/plugins/guard.ts";
+import { runs } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 import { type Anomaly, anomalyOf, CHECK_NAMES, checkOne, checkSome } from "./check-one.ts";
@@ -216,7 +217,7 @@ test("a whole run of a correct store is valid, although its stale reads are not 
     }),
     { numRuns: 40 },
   );
-  equal(seen.invalid > 20, true, JSON.stringify(seen));
+  equal(seen.invalid > runs(40) / 2, true, JSON.stringify(seen));
 });
 
 test("after a harness failure, diverged members are inconclusive, but a wrong response is still a violation", () => {

@@ -12,6 +12,7 @@ import {
 } from "../../../src/harness/checks/wgl/search.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { checkPath } from "../../../src/harness/run/check-path.ts";
+import { runs } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 import { linearizableByTryingAll } from "./brute.ts";
 import { RECORDED_ABSENT, recorded } from "./recorded.ts";
@@ -72,7 +73,7 @@ test("the search agrees with trying every order, unknown outcomes included", () 
     }),
     { numRuns: 8_000 },
   );
-  equal(Math.min(counts.valid, counts.invalid) > 1_000, true, JSON.stringify(counts));
+  equal(Math.min(counts.valid, counts.invalid) > runs(8_000) / 8, true, JSON.stringify(counts));
 });
 
 test("a search run in slices reaches the same verdict as an uninterrupted one", () => {

@@ -1,4 +1,5 @@
 /** How an accounted channel ends each request, on a scripted connection and a manual clock. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { op } from "../../../src/client/txn.ts";
@@ -9,6 +10,7 @@ import { AccountedChannel } from "../../../src/harness/load/account/channel.ts";
 import { CancelledInFlight } from "../../../src/harness/load/outcomes.ts";
 import { PutRequest, RangeRequest, TxnRequest, WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV, Lease, Lock, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
+import { slowTest } from "../../support/effort.ts";
 
 const ADDRESS = { host: "127.0.0.1", port: 1 };
 const COMPACTED = new GrpcError(StatusCode.OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted");
@@ -117,7 +119,7 @@ test("a keepalive that was overdue when a fault broke its stream ends at its tim
   assert.deepEqual(account.outcomes(), ["lease-keepalive ok", "lease-keepalive unknown", "lease-keepalive failed"]);
 });
 
-test("the account loses no request when it widens its slots and runs out of reasons", () => {
+slowTest("the account loses no request when it widens its slots and runs out of reasons", () => {
   const account = new Account(100);
   const entry = { workload: "w", shape: "put", member: "n1", outcome: "failed", count: 1 } as const;
   for (let i = 0; i < 100_000; i++)

@@ -16,6 +16,7 @@ import { PLUGIN_TIMEOUT_MS } from "../../../src/harness/plugins/guard.ts";
 import { withPlugin } from "../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadPlan } from "../../../src/index.ts";
+import { slowTest } from "../../support/effort.ts";
 
 const settings = z.strictObject({});
 const FAULT = { name: "mine", description: "Mine.", settings, inject: async () => ({ members: [], description: "" }) };
@@ -104,7 +105,7 @@ test("a check that modifies the list of entries does not hide them from the next
   );
 });
 
-test("a workload that never yields to the event loop is stopped, and one that yields is not", async () => {
+slowTest("a workload that never yields to the event loop is stopped, and one that yields is not", async () => {
   const reasonsOf = async (step: (turn: number) => Promise<unknown>) => {
     const reasons: string[] = [];
     const context = { nowNs: () => 0, onEvent: ({ reason }: { reason: string }) => reasons.push(reason) };

@@ -1,4 +1,5 @@
 /** Tests the plans that `faultline init` derives from two readings of /metrics. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Exposition } from "../../../src/base/exposition.ts";
@@ -11,6 +12,7 @@ import { MemberRates } from "../../../src/harness/starter/member-rates.ts";
 import { observedLoad } from "../../../src/harness/starter/observed-load.ts";
 import { starterPlan } from "../../../src/harness/starter/plan-text.ts";
 import { originOf } from "../../../src/harness/starter/sources.ts";
+import { runs } from "../../support/effort.ts";
 
 type Series = Readonly<Record<string, number>>;
 
@@ -181,7 +183,7 @@ test("whatever a cluster reports, the plan is valid", () => {
     Object.fromEntries(
       Object.keys(series).map((name) => [name, prng.below(4) === 0 ? 0 : 10 ** (prng.float() * 12 - 4)]),
     );
-  for (let i = 0; i < 200; i++) {
+  for (let i = 0; i < runs(200); i++) {
     const gauges = { ...random(GAUGES), 'etcd_server_version{server_version="3.7.5\\nplugins: [x]"}': 1 };
     const text = starterPlan("p", observedLoad([member("1", { ...random(RATES), [call("Range")]: 1 }, gauges)]));
     assert.doesNotMatch(text, /plugins/);

@@ -1,4 +1,4 @@
-/** Decides from the source of unit tests which of them share a process. */
+/** Decides from the source of unit tests which of them share a process, and which have more to do in `thorough`. */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
@@ -26,6 +26,11 @@ function sourcesOf(file: string, sources = new Map<string, string>()): ReadonlyM
   sources.set(file, text);
   for (const [, specifier = ""] of text.matchAll(RELATIVE_IMPORT)) sourcesOf(join(dirname(file), specifier), sources);
   return sources;
+}
+
+/** Whether the tier `unit` runs only a part of the file's tests or random cases. */
+export function hasQuickForm(file: string): boolean {
+  return sourcesOf(file).has("test/support/effort.ts");
 }
 
 function needsOwnProcess(file: string): boolean {

@@ -1,4 +1,5 @@
 /** Fuzzes the unary RPCs: a member must survive any request, valid or not, and restart from the data that it wrote. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
@@ -11,7 +12,8 @@ import { AlarmAction, AlarmRequest } from "../../../src/proto/gen/etcdserverpb.t
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance } from "../../../src/proto/gen/rpc.ts";
 import type { FieldInfo, MessageCodec } from "../../../src/proto/wire.ts";
 import { startWithFixedIds } from "../../etcdctl/fixed-ids.ts";
-import fc, { runs } from "../../support/fast-check.ts";
+import { runs } from "../../support/effort.ts";
+import fc from "../../support/fast-check.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 /** Small value pools, so that requests collide. They include boundary values. */

@@ -1,7 +1,9 @@
 /** The generator and the shrinker of `npm run test:differential`, which is a step of .ci/run. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
+import { slowTest } from "../../support/effort.ts";
 import { Generator, type Kind, WEIGHTS } from "./generate.ts";
 import { shrink } from "./shrink.ts";
 import { formatStep, near, resolve, type Step } from "./step.ts";
@@ -9,7 +11,7 @@ import { formatStep, near, resolve, type Step } from "./step.ts";
 const SEED = 20_261_123;
 const KINDS = Object.keys(WEIGHTS) as readonly Kind[];
 
-test("the same seed generates the same sequence, with requests of every kind", () => {
+slowTest("the same seed generates the same sequence, with requests of every kind", () => {
   const make = (): readonly Step[] => new Generator(new Prng(SEED), KINDS).sequence(20_000);
   const steps = make();
   assert.deepEqual(make().map(formatStep), steps.map(formatStep));

@@ -1,4 +1,5 @@
 /** The pruning of the searches over imported histories, against brute force on random histories. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
@@ -12,6 +13,7 @@ import {
 } from "../../../../src/harness/checks/imported/versioned.ts";
 import type { Model } from "../../../../src/harness/checks/wgl/search.ts";
 import type { ImportedOperation, RegisterAction, VersionedAction } from "../../../../src/harness/history/imported.ts";
+import { runs } from "../../../support/effort.ts";
 import { linearizableByTryingAll } from "../brute.ts";
 
 const BUDGET = { steps: 1e6, expired: () => false };
@@ -43,7 +45,7 @@ function randomOperations(prng: Prng): ImportedOperation<RegisterAction>[] {
 test("dropping unobserved writes of unknown outcome never changes a register's verdict", () => {
   const prng = new Prng(2);
   const seen = new Set<string>();
-  for (let run = 0; run < 2_000; run++) {
+  for (let run = 0; run < runs(2_000); run++) {
     const operations = randomOperations(prng);
     const problem = registerProblem("", operations);
     const expected = bruteForce(problem.model, operations);
@@ -56,7 +58,7 @@ test("dropping unobserved writes of unknown outcome never changes a register's v
 test("a violation is said to rest on the initial value exactly if another one removes it", () => {
   const prng = new Prng(3);
   const seen = new Set<boolean>();
-  for (let run = 0; run < 2_000; run++) {
+  for (let run = 0; run < runs(2_000); run++) {
     const operations = randomOperations(prng);
     const { results, assumption } = checkRegisters(new Map([["", operations]]), null, BUDGET);
     if (results[0]?.verdict !== "invalid") continue;
@@ -75,7 +77,7 @@ test("the shortcuts for versioned registers never change a verdict", () => {
   };
   const prng = new Prng(4);
   let valid = 0;
-  for (let run = 0; run < 10_000; run++) {
+  for (let run = 0; run < runs(10_000); run++) {
     const operations = randomOperations(prng).map(({ action, ...one }) => {
       const version = one.end === null || prng.below(4) === 0 ? null : 1 + prng.below(3);
       return { ...one, action: { ...action, version } };
@@ -85,7 +87,7 @@ test("the shortcuts for versioned registers never change a verdict", () => {
     if (expected === "valid") valid++;
     assert.equal(checkVersioned(new Map([["", operations]]), BUDGET)[0]?.verdict, expected, JSON.stringify(operations));
   }
-  assert.ok(valid > 200 && valid < 9_800, `${valid}`);
+  assert.ok(valid > runs(200) && valid < runs(9_800), `${valid}`);
 });
 
 test("a stale version is found although writes of unknown outcome can explain the versions before it in many ways", () => {

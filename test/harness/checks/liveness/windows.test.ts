@@ -1,4 +1,5 @@
 /** Liveness in long runs: errors do not average out, and epochs reach the verdict of the whole history. */
+
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import type { LivenessOptions } from "../../../../src/harness/checks/liveness/liveness.ts";
@@ -7,6 +8,7 @@ import type { AccountEntry } from "../../../../src/harness/model/account.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { DEADLINE_REASON, type OperationRecord } from "../../../../src/harness/model/history.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
+import { slowTest } from "../../../support/effort.ts";
 import { agreed, assertFlat, inEpochs } from "../carried-state.ts";
 import type { PartialHistory } from "../check-one.ts";
 import { leaseRecord } from "../simulated-leases.ts";
@@ -168,7 +170,7 @@ test("waived errors and dropped requests are counted once over the run", () => {
   match(livenessOf({ seconds: 600, puts: dropped }), /^inconclusive: .* 10,000 requests never sent, from 100\.0 s on/);
 });
 
-test("the state and the evidence stay bounded in one long gap and over many failing ones", () => {
+slowTest("the state and the evidence stay bounded in one long gap and over many failing ones", () => {
   assertFlat(runOf({ puts: (second) => second % 2 === 0 && { ...REFUSED, reason: `internal: ${second}` } }), 60);
   const failing = { seconds: 6000, events: faultsEvery(100, 6000), puts: () => REFUSED };
   assertFlat(runOf(failing), 100);

@@ -1,6 +1,8 @@
 /** The checks agree with brute force on a fixed subset of the cases of `npm run test:checker`. */
+
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { runs } from "../../../support/effort.ts";
 import type { Family } from "./cases.ts";
 import { compareCases, explain } from "./compare.ts";
 
@@ -12,7 +14,7 @@ function assertAgreement(family: Family, count: number): void {
 }
 
 test("the checks report a violation in a random history exactly if brute force does", () => {
-  assertAgreement("histories", 1500);
+  assertAgreement("histories", runs(1500));
 });
 
 test("a compaction excuses only what it can have removed", () => {
@@ -21,5 +23,5 @@ test("a compaction excuses only what it can have removed", () => {
 });
 
 test("the checks find every change of one field that is a violation, and report no other", () => {
-  assertAgreement("mutations", 1000);
+  assertAgreement("mutations", runs(1000));
 });

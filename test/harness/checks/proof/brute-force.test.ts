@@ -1,6 +1,8 @@
 /** Tests the evidence itself: brute force on histories with known verdicts, and what the generated cases cover. */
+
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { slowTest } from "../../../support/effort.ts";
 import { HistoryBuilder, kv, type Where } from "../builder.ts";
 import { isLegal } from "./brute-force.ts";
 import { FAMILIES, UNCHANGED } from "./cases.ts";
@@ -44,7 +46,7 @@ test("a watch may be behind, but leaves no gap before an event or a progress not
   ok(!legal(watched().event(0, "b", "2", 3, 1, 5, { createRevision: 3 })));
 });
 
-test("generated histories are legal, and cover the API", () => {
+slowTest("generated histories are legal, and cover the API", () => {
   const cases = Array.from({ length: 1000 }, (_, seed) => ({ seed, ...FAMILIES.histories(seed) }));
   const unchanged = cases.filter(({ change }) => change === UNCHANGED);
   for (const { seed, history } of unchanged) ok(isLegal(history), `seed ${seed}`);

@@ -1,8 +1,10 @@
 /** The search of `bisect`, on simulated runs. `.ci/nightly` measures its error rates with more seeds. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
 import type { Location } from "../../../../src/harness/reproduce/bisect/search.ts";
+import { slowTest } from "../../../support/effort.ts";
 import {
   atRate,
   CPU_LIMIT,
@@ -20,7 +22,7 @@ import {
 
 const idsOf = (result: unknown): readonly number[] => (result as Location).candidates.map(({ id }) => Number(id));
 
-test("at most 5 % of the answers are wrong or missing, and most name one commit", async () => {
+slowTest("at most 5 % of the answers are wrong or missing, and most name one commit", async () => {
   const scenarios = Object.entries(SCENARIOS);
   let errorRate = 0;
   for (const [name, scenario] of scenarios) {
