@@ -44,6 +44,8 @@ export type WaiverName =
   | "generated-plans"
   | "replaced-runs"
   | "rate-probe"
+  | "unrelated-result"
+  | "discarded-run"
   | "partial-run"
   | "failed-control"
   | "ended-early"

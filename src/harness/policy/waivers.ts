@@ -3,14 +3,21 @@
  * `WAIVERS`, and every output counts it. The caller establishes the fact that the row needs.
  */
 import { STEP_DOWN_MS } from "../apps/model/checks.ts";
-import type { DoubtCause } from "../model/doubts.ts";
+import { DOUBT_CAUSES, type DoubtCause } from "../model/doubts.ts";
 import type { Evidence, FailureKind, WaiverName } from "../model/outcome.ts";
 
 /**
  * A check that threw may have missed anything. So may the other two: a check whose `observe` threw is recorded as a
  * failure of the harness, and an unrecorded cause can be any.
  */
-type Waivable = FailureKind | Exclude<DoubtCause, "check-threw" | "harness-failed" | "unrecorded">;
+const NEVER_WAIVED = ["check-threw", "harness-failed", "unrecorded"] as const;
+
+type WaivableCause = Exclude<DoubtCause, (typeof NEVER_WAIVED)[number]>;
+type Waivable = FailureKind | WaivableCause;
+
+const WAIVABLE_CAUSES = DOUBT_CAUSES.filter((cause): cause is WaivableCause =>
+  NEVER_WAIVED.every((name) => name !== cause),
+);
 
 export interface Waiver {
   /** Where it applies. The reference has a section for each scope. */
@@ -41,6 +48,8 @@ export const WAIVER_LIMITS = {
     "generated-plans": { oneIn: 2 },
     "replaced-runs": { count: 2 },
   },
+  /** `bisect` skips a build after this many inconclusive runs, plus as many again for each conclusive one. */
+  discardedRuns: 4,
   /** How often a suite repeats a run that the host made inconclusive. */
   retries: 2,
 } as const;
@@ -211,6 +220,23 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs:
       "`bench capacity` or `compare` used the run only to find the store's highest rate, for which it has to overload the store.",
     limit: "The checks must pass at the capacity and just beyond it. In `compare`, some request must succeed.",
+  },
+  "unrelated-result": {
+    scope: "series",
+    covers: ["violation", "threshold", ...WAIVABLE_CAUSES],
+    becomes: "warning",
+    needs:
+      "`bisect` follows one failure, and the result is that of another check or of a threshold, so it cannot have hidden that failure.",
+    limit:
+      "A run is not clean if it has a crash, a liveness failure, a doubt about the run as a whole, a check that threw, or any other violation or doubt in the followed check.",
+  },
+  "discarded-run": {
+    scope: "series",
+    covers: ["no-result"],
+    becomes: "warning",
+    needs:
+      "A revision did not build, or its run neither showed nor ruled out what `bisect` follows, for whatever reason. Such a run counts as neither good nor bad.",
+    limit: `A build is skipped after ${WAIVER_LIMITS.discardedRuns} such runs, plus as many again for each conclusive one. The bisection cannot pass if it skips an end, or a build next to the change.`,
   },
   "retried-run": {
     scope: "series",

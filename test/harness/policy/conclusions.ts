@@ -1,4 +1,5 @@
 /** The real conclusion of each command, given one run's verdict. Any other run that the command needs passes. */
+import assert from "node:assert/strict";
 import { conclude as concludeCapacity } from "../../../src/harness/bench/capacity/conclude.ts";
 import { prepareCapacity } from "../../../src/harness/bench/capacity/prepare.ts";
 import { type RunStep, searchAll } from "../../../src/harness/bench/capacity/series.ts";
@@ -10,9 +11,11 @@ import { planOf } from "../../../src/harness/bench/read-modes/plan.ts";
 import { measureReadModes } from "../../../src/harness/bench/read-modes/series.ts";
 import { conclude as concludeVary } from "../../../src/harness/bench/vary/conclude.ts";
 import { runRounds } from "../../../src/harness/bench/vary/rounds.ts";
-import { type Evidence, evidenceOf, type Outcome } from "../../../src/harness/model/outcome.ts";
+import { type Evidence, evidenceOf, type Outcome, withEvidence } from "../../../src/harness/model/outcome.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { observationOf } from "../../../src/harness/reproduce/bisect/failure.ts";
+import { waivedInCleanRuns, waiveUnrelated } from "../../../src/harness/reproduce/bisect/waived.ts";
 import { HuntMemory } from "../../../src/harness/reproduce/hunt/findings.ts";
 import { HuntTally } from "../../../src/harness/reproduce/hunt/hunt.ts";
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
@@ -31,7 +34,7 @@ import { withShards } from "../../../src/harness/worker/fan-out.ts";
 import { PLAN as CAPACITY_PLAN, optionsOf, runOf as stepRunOf } from "../bench/capacity/simulated.ts";
 import { findingsOf, PLAN, pairOf } from "../bench/compare/simulated.ts";
 import { CONFIG, parsed, runOf as readModesRunOf } from "../bench/read-modes/fake-runs.ts";
-import { verdictOf } from "../reproduce/failures.ts";
+import { EXPIRY, verdictOf } from "../reproduce/failures.ts";
 import { FakeContext } from "../run/series/series-context.ts";
 import { suiteOf } from "../suite/fake-runner.ts";
 
@@ -133,6 +136,24 @@ export const fixed: Conclusion = async (verdict) => {
   const builds = { old: async () => REPRODUCED, new: async () => trialOf(next(), []) };
   return (await testFix({ ...builds, failure: null, oldRate: { failed: 15, runs: 15 }, log: () => undefined })).outcome;
 };
+
+/**
+ * Passes if a bisection that follows a failure of `lease` takes the run for clean, with what its result then reports.
+ * All of the run's evidence is attributed to `source`.
+ */
+export function bisectedRun(source: Evidence["source"]): Conclusion {
+  return (verdict) => {
+    const evidence = withoutPasses(verdict).map((piece) => ({ ...piece, source }));
+    const observation = observationOf({ ...trialOf(verdict, []), evidence }, EXPIRY);
+    const isClean = observation.kind === "clean";
+    const kept = isClean
+      ? waivedInCleanRuns([{ title: "", observations: [observation] }])
+      : waiveUnrelated(evidence, EXPIRY);
+    const outcome = withEvidence(CLEAN.outcome, kept);
+    assert.equal(outcome.status === "PASS", isClean);
+    return outcome;
+  };
+}
 
 export const fanOut: Conclusion = ({ outcome }) =>
   withShards(outcome, { expected: ["shard"], evidence: [{ subject: "shard", kind: "pass", summary: "" }] });

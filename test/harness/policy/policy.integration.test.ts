@@ -20,6 +20,7 @@ import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { WAIVER_NAMES, waive } from "../../../src/harness/policy/waivers.ts";
 import { THREW, VALID, verdictOf } from "../reproduce/failures.ts";
 import {
+  bisectedRun,
   type Conclusion,
   capacity,
   capacityRun,
@@ -45,6 +46,12 @@ const UNLUCKY: readonly Label[] = [...LACKED_DATA, "checker-budget", "too-few-sa
 const REPLACEABLE: readonly Label[] = [...UNLUCKY, "host-stall", "generator-behind"];
 const UNTUNED: readonly Label[] = [...REPLACEABLE, "unresponsive", "unsettled"];
 const RETRIED: readonly Label[] = ["host-stall", "generator-behind", "too-few-samples"];
+const HARNESS_ERRORS: readonly Label[] = ["check-threw", "harness-failed", "unrecorded"];
+const UNRELATED: readonly Label[] = [
+  "violation",
+  "threshold",
+  ...DOUBT_CAUSES.filter((cause) => !HARNESS_ERRORS.includes(cause)),
+];
 
 const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; readonly to: Label }>> = {
   deviation: { from: ["violation"], to: "warning" },
@@ -69,6 +76,8 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "retried-run": { from: RETRIED, to: "warning" },
   "optional-entry": { from: ["no-result"], to: "warning" },
   "rate-probe": { from: UNTUNED, to: "warning" },
+  "unrelated-result": { from: UNRELATED, to: "warning" },
+  "discarded-run": { from: ["no-result"], to: "warning" },
   "exempt-row": { from: ["violation", "threshold"], to: "known" },
   "outside-profile": { from: ["violation", "threshold", "no-result"], to: "warning" },
   "ungated-metric": { from: ["regression", "too-few-samples"], to: "warning" },
@@ -97,6 +106,10 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   "compare, in three pairs": { conclude: discardedPairs(3), forgives: [] },
   hunt: { conclude: hunt, forgives: UNTUNED },
   fixed: { conclude: fixed, forgives: UNLUCKY },
+  "bisect, in another check": { conclude: bisectedRun({ type: "check", name: "watch" }), forgives: UNRELATED },
+  "bisect, in a threshold": { conclude: bisectedRun({ type: "threshold", name: "errors" }), forgives: UNRELATED },
+  "bisect, in the followed check": { conclude: bisectedRun({ type: "check", name: "lease" }), forgives: [] },
+  "bisect, in the run as a whole": { conclude: bisectedRun({ type: "run" }), forgives: [] },
   "a fan-out": { conclude: fanOut, forgives: [] },
   suite: { conclude: await suiteWith({}), forgives: [] },
   "suite, in one of three search runs": {

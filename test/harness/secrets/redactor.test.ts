@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { shellLine } from "../../../src/base/shell-word.ts";
+import { siteOf } from "../../../src/harness/model/failure.ts";
 import { secretsInSetting } from "../../../src/harness/plan/secrets.ts";
 import { REDACTED, secretsIn } from "../../../src/harness/secrets/find.ts";
 import { Redactor } from "../../../src/harness/secrets/redactor.ts";
@@ -126,4 +127,10 @@ test("a record keeps the names that it is found by, but a quote or a plugin's ta
     target: `mine=${REDACTED}`,
     env: { plan: REDACTED },
   });
+});
+
+test("a secret is replaced in the site of a crash, where its numbers and paths are masked", () => {
+  const redactor = redactorOf({ password: "correct-horse-42", token: "battery/staple", secret: "0123456789abcdef" });
+  const site = siteOf("user 7 sent correct-horse-42 and battery/staple");
+  assert.equal(redactor.text(site), `user N sent ${REDACTED} and ${REDACTED}`);
 });

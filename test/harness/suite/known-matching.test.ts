@@ -7,7 +7,7 @@ import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { withKnown } from "../../../src/harness/suite/known.ts";
 import { attemptText } from "../../../src/harness/suite/text.ts";
 import { unknownClassWarnings } from "../../../src/harness/suite/validate.ts";
-import { CRASH, doubt, EXPIRY, OUTAGE, UNDECIDED, UNORDERED, WRONG_TTL } from "../reproduce/failures.ts";
+import { CRASH, doubt, EXPIRY, OUTAGE, UNDECIDED, UNORDERED, verdictOf, WRONG_TTL } from "../reproduce/failures.ts";
 
 const RUN = { plan: "steady", target: "ts" };
 const STALE = { kind: "violation", check: "linearizable", class: "stale read" };
@@ -147,4 +147,26 @@ test("a hunt's finding is known only if all of its symptoms are, and is otherwis
   assert.equal(kindsOf([ORDER_BUG], hunt), "crash");
   assert.equal(kindsOf([{ crash: "no room" }], hunt), "violation");
   assert.equal(kindsOf([ORDER_BUG, { crash: "no room" }], hunt), "known");
+});
+
+test("as in every release, only the entries of hunts ignore numbers and paths, or waive liveness", () => {
+  const signature = `entry 7 is not in /a/wal ${"of a member ".repeat(20)}at all`;
+  const evidence = verdictOf({ crashed: ["n1"], crashReasons: [signature], liveness: [OUTAGE] }).outcome.reasons;
+  for (const [entry, inRun, inHunt] of [
+    [{ crash: "entry 7 is not in /a/wal" }, "known,liveness", "known,liveness"],
+    [{ crash: "entry N is not in PATH" }, "known,liveness", "known,liveness"],
+    [{ crash: "entry 8" }, "crash,liveness", "known,liveness"],
+    [{ crash: "in /b/wal" }, "crash,liveness", "known,liveness"],
+    // A hunt keeps only the start of a signature.
+    [{ crash: "at all" }, "known,liveness", "crash,liveness"],
+    [{ check: "liveness" }, "crash,liveness", "crash,known"],
+  ] as const) {
+    assert.equal(kindsOf([entry], { evidence, crashes: [signature] }), inRun, JSON.stringify(entry));
+    assert.equal(kindsOf([entry], { evidence, part: "hunts" }), inHunt, JSON.stringify(entry));
+  }
+});
+
+test("a failure in one of a comparison's runs is not waived, although its evidence identifies it", () => {
+  const evidence = [UNORDERED, CRASH].map((failure) => ({ subject: "B", kind: failure.kind, failures: [failure] }));
+  assert.equal(kindsOf([ORDER_BUG, { crash: "no room" }], { evidence }), "violation,crash");
 });

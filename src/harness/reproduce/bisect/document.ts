@@ -14,6 +14,7 @@ import { isSkipped, type Tally } from "./policy.ts";
 import { type Observation, observationsOf } from "./record.ts";
 import type { Location, SearchResult } from "./search.ts";
 import { resultText, tallyOf } from "./symptom.ts";
+import { discardedRuns, waivedInCleanRuns } from "./waived.ts";
 
 const SUBJECT = "bisection";
 const TITLE_MAX_CHARACTERS = 72;
@@ -43,7 +44,10 @@ export async function saveBisection(bisection: Bisection, repeat: Repeat): Promi
   const headline = headlineOf(bisection);
   const answer: Classification =
     result.kind === "found" ? { kind: "pass" } : { kind: "inconclusive", cause: CAUSES[result.kind] };
-  const evidence = [...interruptEvidence(SUBJECT, series.context.interruption.by), ...skipWarnings(builds, bisection)];
+  const evidence = [
+    ...interruptEvidence(SUBJECT, series.context.interruption.by),
+    ...waivedEvidence(builds, bisection),
+  ];
   const outcome = decideOutcome([SUBJECT], [{ subject: SUBJECT, ...answer, summary: headline }, ...evidence]);
   // A branch may have moved by the time that the command is used.
   const ends = { good: targetText(session.good, bisection), bad: targetText(session.bad, bisection) };
@@ -149,13 +153,11 @@ function buildsSection(builds: readonly TriedBuild[], { lineage, symptom, result
   return { title: `${plural(builds.length, "build")} tried`, blocks: [{ columns, rows }] };
 }
 
-function skipWarnings(builds: readonly TriedBuild[], { symptom }: Bisection): readonly Evidence[] {
-  return builds
-    .filter(({ observations }) => isSkipped(tallyOf(observations, symptom)))
-    .map(({ title, observations }) => {
-      const reason = observations.findLast((observation) => "reason" in observation)?.reason;
-      return { subject: title, kind: "warning", summary: `Skipped ${title}: ${reason}` };
-    });
+function waivedEvidence(builds: readonly TriedBuild[], { symptom }: Bisection): readonly Evidence[] {
+  const discarded = builds.flatMap(({ title, observations }) =>
+    discardedRuns(title, observations, isSkipped(tallyOf(observations, symptom))),
+  );
+  return [...discarded, ...waivedInCleanRuns(builds)];
 }
 
 function jsonOf(bisection: Bisection, builds: readonly TriedBuild[], text: string): object {

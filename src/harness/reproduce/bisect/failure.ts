@@ -3,7 +3,7 @@ import { existsSync, rmSync } from "node:fs";
 import { basename } from "node:path";
 import { type Failure, failureText } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
-import { type Evidence, statusOf } from "../../model/outcome.ts";
+import { statusOf } from "../../model/outcome.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { includesFailure } from "../../policy/match.ts";
 import { RunError } from "../../run/error.ts";
@@ -15,6 +15,7 @@ import { selectFailure, selectRecorded } from "../trials/selection.ts";
 import { type Trial, trialOf } from "../trials/trial.ts";
 import { type Observation, observationsOf } from "./record.ts";
 import type { Session, Symptom } from "./symptom.ts";
+import { waiveUnrelated } from "./waived.ts";
 
 export interface FailureQuestion {
   /** Null to follow the first failure of the bad end. */
@@ -36,16 +37,11 @@ export function failureInRun(folder: string, check: string | undefined): Failure
  */
 export function observationOf(trial: Trial, wanted: Failure | null, check?: string): Observation {
   if (wanted !== null && includesFailure(trial.failures, wanted)) return { kind: "failed" };
-  const obstacle = trial.evidence.find((evidence) => couldHide(evidence, wanted, check));
-  return obstacle === undefined ? { kind: "clean" } : { kind: "inconclusive", reason: obstacle.summary };
-}
-
-/** Checks and thresholds are evaluated independently of each other, so only the followed check's result matters. */
-function couldHide({ kind, source }: Evidence, wanted: Failure | null, check: string | undefined): boolean {
-  if (statusOf(kind) === "PASS" || source?.type === "threshold") return false;
-  if (source?.type !== "check") return true;
-  if (wanted === null) return check === undefined || `${check} `.startsWith(`${source.name} `);
-  return wanted.kind === "violation" && wanted.check === source.name;
+  const evidence = waiveUnrelated(trial.evidence, wanted, check);
+  const obstacle = evidence.find(({ kind }) => statusOf(kind) !== "PASS");
+  if (obstacle !== undefined) return { kind: "inconclusive", reason: obstacle.summary };
+  const waived = evidence.filter((piece) => piece.waived !== undefined).map(({ details: _details, ...piece }) => piece);
+  return { kind: "clean", ...(waived.length > 0 && { waived }) };
 }
 
 export class FailureSymptom implements Symptom {

@@ -3,6 +3,7 @@
  * resume from its record. Builds are ordered from the good end to the bad one, also if that is backwards in time.
  */
 import { sum } from "../../../base/sum.ts";
+import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, runsToReproduce } from "../../stats/binomial.ts";
 import { type Belief, beliefOf, type Counts, informationGains, type RateModel, totalOf } from "./belief.ts";
 
@@ -53,14 +54,12 @@ const REPRODUCTION_RUNS_MAX = runsToReproduce({ failed: 1, runs: 10 }, ERROR_PRO
 const SIGHTINGS_MIN = 3;
 /** For a regression, the fewest pairs on each side of the boundary. */
 const PAIRS_MIN = 3;
-/** A build is skipped after this many inconclusive runs, plus as many again for each conclusive one. */
-const INCONCLUSIVE_RUNS_MAX = 4;
 /** A build that has yet to be compiled must promise this many times the information of one that has been. */
 const NEW_BUILD_COST = 2;
 
 /** Whether the search has given up on a build. */
 export function isSkipped({ shown, clean, inconclusive, isUnbuildable }: Tally): boolean {
-  return isUnbuildable || inconclusive >= INCONCLUSIVE_RUNS_MAX * (1 + shown + clean);
+  return isUnbuildable || inconclusive >= WAIVER_LIMITS.discardedRuns * (1 + shown + clean);
 }
 
 export function nextStep(line: readonly Tally[], symptom: SymptomKind): Step {

@@ -3,16 +3,19 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import type { Evidence } from "../../model/outcome.ts";
 import { RunError } from "../../run/error.ts";
 import { redact } from "../../secrets/known.ts";
 import { requireConfined } from "../../stored/confined-path.ts";
 import { type Format, fileName, format, parseStored, text } from "../../stored/formats/format.ts";
+import { EVIDENCE } from "../../stored/formats/shared.ts";
 
 const RECORD_FILE = "bisect-runs.json";
 
 /** What one run, or one pair of runs, showed. `run` names its folder, if that was kept. */
 export type Observation =
-  | { readonly kind: "clean" }
+  /** `waived` is the evidence that was forgiven in the run, if any. */
+  | { readonly kind: "clean"; readonly waived?: readonly Evidence[] }
   | { readonly kind: "failed"; readonly run?: string }
   /** The metric's value on the good end, `a`, and on the build that ran beside it, `b`. */
   | { readonly kind: "measured"; readonly a: number; readonly b: number }
@@ -31,7 +34,7 @@ export interface BisectionRecord {
 }
 
 const observation = z.discriminatedUnion("kind", [
-  z.object({ kind: z.literal("clean") }),
+  z.object({ kind: z.literal("clean"), waived: z.array(EVIDENCE).optional() }),
   z.object({ kind: z.literal("failed"), run: fileName.optional() }),
   z.object({ kind: z.literal("measured"), a: z.number().positive(), b: z.number().positive() }),
   z.object({ kind: z.literal("inconclusive"), reason: text, run: fileName.optional() }),

@@ -5,9 +5,12 @@ import { test } from "node:test";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import type { Bisection } from "../../../../src/harness/reproduce/bisect/bisect.ts";
 import { saveBisection } from "../../../../src/harness/reproduce/bisect/document.ts";
-import { FailureSymptom } from "../../../../src/harness/reproduce/bisect/failure.ts";
+import { FailureSymptom, observationOf } from "../../../../src/harness/reproduce/bisect/failure.ts";
+import { resumeRecord, saveRecord } from "../../../../src/harness/reproduce/bisect/record.ts";
+import { trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
 import type { Revision } from "../../../../src/harness/targets/lineage.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
+import { CRASH, OUTAGE, VALID, verdictOf } from "../failures.ts";
 
 const LINE = ["old", "<b>broken", "new"].map((title, index) => ({ id: `c${index}`, title }));
 const [GOOD, BROKEN, BAD] = LINE;
@@ -57,4 +60,27 @@ test("the headline says if the ends look swapped, or if the good end is only ass
     const document = await saveBisection(bisectionOf(folder, result, ends), () => "");
     assert.match(document.headline, headline);
   }
+});
+
+test("the result counts what was waived and discarded, also before the bisection was resumed", async (t) => {
+  const folder = temporaryDirectory(t);
+  const violated = verdictOf({ checks: [{ ...VALID, verdict: "invalid", summary: "out of order" }] });
+  const verdicts = [violated, violated, verdictOf({ liveness: [OUTAGE] })];
+  const observations = verdicts.map((verdict) => observationOf(trialOf(verdict, []), CRASH));
+  saveRecord(folder, { version: 1, question: "q", seed: 1, builds: { c0: { title: "old", observations } } });
+  const found = { kind: "found", good: GOOD, bad: BAD, confidence: 1, candidates: [BAD], merges: [] };
+  const { outcome } = await saveBisection(bisectionOf(folder, found, resumeRecord(folder, "q").builds), () => "");
+  assert.equal(outcome.status, "PASS");
+  assert.deepEqual(outcome.waived, [
+    { by: "discarded-run", count: 2 },
+    { by: "unrelated-result", count: 2 },
+  ]);
+  assert.deepEqual(
+    outcome.notes.flatMap(({ kind, summary }) => (kind === "warning" ? summary : [])),
+    [
+      "Discarded 1 run of old: every put failed",
+      "Skipped <b>broken: a syntax error",
+      "First on old: Consistency violation (watch): out of order",
+    ],
+  );
 });

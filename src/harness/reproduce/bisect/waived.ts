@@ -1,0 +1,51 @@
+/** What a bisection forgives: evidence that is unrelated to its failure, and runs that count for neither side. */
+import type { Failure } from "../../model/failure.ts";
+import { plural } from "../../model/format.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import { mergeEvidence } from "../../policy/series.ts";
+import { waive } from "../../policy/waivers.ts";
+import type { Observation } from "./record.ts";
+
+/**
+ * Waives the evidence of a run that cannot have hidden `wanted` or, while that is null, any failure that `check`
+ * allows. Checks and thresholds are independent of each other, so only the followed check's result matters.
+ */
+export function waiveUnrelated(
+  evidence: readonly Evidence[],
+  wanted: Failure | null,
+  check?: string,
+): readonly Evidence[] {
+  const isUnrelated = ({ source }: Evidence): boolean => {
+    if (source?.type !== "check") return source?.type === "threshold";
+    if (wanted === null) return check !== undefined && !`${check} `.startsWith(`${source.name} `);
+    return wanted.kind !== "violation" || wanted.check !== source.name;
+  };
+  return evidence.map((piece) => (isUnrelated(piece) ? waive("unrelated-result", piece) : piece));
+}
+
+/** What was waived in the clean runs of all builds: each kind of evidence once, in the words of its first run. */
+export function waivedInCleanRuns(
+  builds: readonly { readonly title: string; readonly observations: readonly Observation[] }[],
+): readonly Evidence[] {
+  const all = builds.flatMap(({ title, observations }) =>
+    observations
+      .flatMap((observation) => (observation.kind === "clean" ? (observation.waived ?? []) : []))
+      .map((piece) => ({ ...piece, summary: `First on ${title}: ${piece.summary}` })),
+  );
+  return mergeEvidence(all);
+}
+
+/** One warning for the runs of a build that gave no answer, with the reason of the last; nothing if all did. */
+export function discardedRuns(
+  title: string,
+  observations: readonly Observation[],
+  isSkipped: boolean,
+): readonly Evidence[] {
+  const reasons = observations.flatMap((observation) => ("reason" in observation ? observation.reason : []));
+  if (reasons.length === 0) return [];
+  const action = isSkipped ? "Skipped" : `Discarded ${plural(reasons.length, "run")} of`;
+  const summary = `${action} ${title}: ${reasons.at(-1)}`;
+  return [
+    waive("discarded-run", { subject: title, kind: "inconclusive", cause: "no-result", summary }, reasons.length),
+  ];
+}
