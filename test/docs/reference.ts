@@ -190,7 +190,7 @@ function measureRow([name, { subjects, byPlace, definition, only, aggregation, b
 }
 
 function waiverSection([name, { covers, becomes, needs, limit }]: [string, Waiver]): string {
-  const result = becomes === "known" || becomes === "warning" ? becomes : `INCONCLUSIVE (\`${becomes}\`)`;
+  const result = ["pass", "known", "warning"].includes(becomes) ? becomes : `INCONCLUSIVE (\`${becomes}\`)`;
   return [
     `### ${name}`,
     "",

@@ -21,7 +21,7 @@ import type { LeaseEvidence } from "../../harness/report/run/lease-evidence.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
-import { policyLines } from "../../harness/report/text/policy.ts";
+import { itemized, policyLines } from "../../harness/report/text/policy.ts";
 import { storeTexts } from "../../harness/report/text/store.ts";
 import { unresponsiveText } from "../../harness/report/text/unresponsive.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
@@ -50,7 +50,7 @@ export function verdictLines(verdict: Verdict, findingsMax = 3): string[] {
   return [
     `VERDICT ${statusLine(outcome, headline)}`,
     ...warnings,
-    ...evidenceLines(evidenceOf(outcome)),
+    ...evidenceLines(itemized(evidenceOf(outcome))),
     ...findings,
     ...policyLines(outcome).map((line) => `  ${line}`),
     ...otherTraits.map((note) => `  ${note}`),

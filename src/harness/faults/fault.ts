@@ -1,9 +1,11 @@
 /** The interface that every kind of fault implements, built in or from a plugin. */
+
 import type { Prng } from "../../base/prng.ts";
 import type { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import type { Applications } from "../apps/cluster/applications.ts";
 import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
+import type { Consequence } from "../model/consequence.ts";
 import type { FaultMetric, MembershipChange, RunEvent, Unverified } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
@@ -91,6 +93,8 @@ export interface FaultContext {
   recordDivergence(members: MemberHashes, text: string): void;
   /** @internal Records a lasting change of the members, which clients and checks then follow. */
   recordMembership(change: MembershipChange): void;
+  /** @internal Makes a maintenance call, and records when it was under way: see `Consequence.errorsDuringCalls`. */
+  maintain<Result>(call: () => Promise<Result>): Promise<Result>;
   /** Records the lock sites at which the fault has acted. */
   recordSites(sites: readonly string[]): void;
   /** Records round-trip times to the members, in nanoseconds. */
@@ -103,6 +107,8 @@ export interface ActiveFault {
   readonly members: readonly string[];
   /** One line for the terminal and the report. */
   readonly description: string;
+  /** @internal What it can explain, if its members are the voters that the clients talk to. Default: every error. */
+  readonly consequence?: Consequence | undefined;
   /**
    * Verifies that the fault took effect. Resolves with null if it did, or with what was observed instead, which makes
    * the run inconclusive. `ended` aborts when the fault's time is over. It must not rely on a guarantee under test.

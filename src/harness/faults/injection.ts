@@ -1,12 +1,16 @@
 /** The life cycle of one fault: inject it, verify its effect, heal it, and record each step. */
+
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { namedPrng } from "../../base/named-prng.ts";
+import { nodeClock } from "../../env/node/clock.ts";
+import { type Consequence, explainsNothing } from "../model/consequence.ts";
 import { NEW_LEADER_METRIC } from "../model/election-cause.ts";
 import type { FaultMetric, RunEvent, Unverified } from "../model/events.ts";
 import type { PlannedFault } from "../model/plan.ts";
 import { type ActiveFault, type FaultContext, type FaultKind, UnverifiedError } from "./fault.ts";
 import { ImpactMeter, type LoadProgressSource } from "./impact.ts";
+import { MaintenanceCalls } from "./maintenance-calls.ts";
 import { UndoList } from "./undo.ts";
 
 export interface InjectionOptions
@@ -55,6 +59,8 @@ export class Injection {
   readonly #undoSteps = new UndoList();
   readonly #metrics = new Map<string, FaultMetric>();
   readonly #ended = new AbortController();
+  readonly #calls: MaintenanceCalls;
+  readonly #beganNs: number;
   #context: FaultContext | null = null;
   #effect: ActiveFault | null = null;
   #impact: ImpactMeter | null = null;
@@ -69,6 +75,8 @@ export class Injection {
     this.#options = options;
     this.#fault = fault;
     this.#interrupted = interrupted;
+    this.#calls = new MaintenanceCalls({ ...options, fault, clock: nodeClock });
+    this.#beganNs = options.nowNs();
   }
 
   /**
@@ -105,8 +113,11 @@ export class Injection {
     this.#ended.abort();
     const unverified = (await this.#sustained) ?? (await this.#whyUnverified()) ?? this.#unmet;
     const isInterrupted = this.#interrupted.aborted;
-    if (unverified !== null && !isInterrupted) record({ atNs: nowNs(), kind: "fault-unproven", fault, ...unverified });
+    const attempt = this.#effect === null && { sinceNs: this.#beganNs };
+    if (unverified !== null && !isInterrupted)
+      record({ atNs: nowNs(), kind: "fault-unproven", fault, ...unverified, ...attempt });
     const failures = await this.#undoSteps.run();
+    this.#calls.end();
     for (const failure of failures)
       record({ atNs: nowNs(), kind: "note", text: `${fault}: could not be healed: ${failure}` });
     const healed = failures.length === 0;
@@ -166,6 +177,7 @@ export class Injection {
         },
         metric: (metric) => this.#metrics.set(metric.name, metric),
         injectNested: (planned, ended) => this.#injectNested(planned, ended),
+        maintain: (call) => this.#calls.during(call),
         log: (text) => record({ atNs: nowNs(), kind: "note", text }),
         recordRefusal: (member, reason) =>
           record({
@@ -189,7 +201,12 @@ export class Injection {
       return;
     }
     const { members, description } = this.#effect;
-    const effects = { onlyDelays: kind.onlyDelays === true, ...(kind.pauses && { pauses: kind.pauses }) };
+    const consequence = this.#consequenceOf(this.#effect);
+    const effects = {
+      onlyDelays: kind.onlyDelays === true,
+      ...(kind.pauses && { pauses: kind.pauses }),
+      ...(consequence && { consequence, placedNs: nowNs() }),
+    };
     record({ atNs: atNs ?? nowNs(), kind: "fault-injected", fault: name, members, description, ...effects });
     const { signal } = this.#ended;
     this.#sustained =
@@ -198,6 +215,14 @@ export class Injection {
         (error) => unverifiedBy(error, "no-effect"),
       ) ?? this.#sustained;
     void this.#verify(this.#effect);
+  }
+
+  /** Behind a proxy or on a shared database, faultline cannot tell which clients depend on which process. */
+  #consequenceOf({ consequence }: ActiveFault): Consequence | undefined {
+    const { roles, builds } = this.#options.cluster;
+    const { hasLeader = true, hasPeers = true } = builds.initial.role ?? {};
+    const clientsTalkToVoters = hasLeader && hasPeers && (roles?.size ?? 1) <= 1;
+    return clientsTalkToVoters || (consequence && explainsNothing(consequence)) ? consequence : undefined;
   }
 
   async #injectNested(planned: Injected, ended: AbortSignal): Promise<void> {

@@ -43,18 +43,18 @@ export class ReadBack {
     this.#client = options.recorder.addClient();
   }
 
-  /** Reads the next pages, at most up to the last key, for as long as `mayContinue` holds. Errors are recorded. */
-  async round(mayContinue: () => boolean): Promise<void> {
+  /** Reads the next pages, at most up to the last key, through the members that `mustServe`. Errors are recorded. */
+  async round(mustServe: (member: string) => boolean): Promise<void> {
     const { keys, keysPerPage, clients } = this.#options;
     for (let page = 0; page < PAGES_PER_ROUND; page++) {
       const end = Math.min(this.#nextKey + keysPerPage(), keys.count);
       const rangeEnd = end === keys.count ? decoder.decode(keys.rangeEnd()) : keys.text(end);
       const range = { kind: "range", key: keys.text(this.#nextKey), rangeEnd } as const;
       for (const { member, link } of clients()) {
-        if (!mayContinue()) return;
         // The operation mix reports a member that should be connected and is not.
-        if (link.connection !== null) await this.#read(range, member, link.connection);
+        if (mustServe(member) && link.connection !== null) await this.#read(range, member, link.connection);
       }
+      if (!clients().some(({ member }) => mustServe(member))) return;
       this.#nextKey = end % keys.count;
       if (this.#nextKey === 0) return;
     }

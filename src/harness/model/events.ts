@@ -1,5 +1,7 @@
 /** The timeline of a run (events.jsonl): phases, faults, leader changes and member processes. */
+
 import type { LatencyAfterFaults, RecoveryFailure } from "./account.ts";
+import type { Consequence } from "./consequence.ts";
 
 /** A signal that stops a run gracefully: faults are healed, members stopped and the results so far written. */
 export type StopSignal = "SIGHUP" | "SIGINT" | "SIGTERM";
@@ -74,9 +76,21 @@ export type RunEvent = { readonly atNs: number } & (
       readonly onlyDelays?: boolean;
       /** Set if its kind declares `pauses`. Absent in the runs of releases up to 4da1c54c. */
       readonly pauses?: true;
+      /** What it can explain. If absent, it explains every error of every member. */
+      readonly consequence?: Consequence;
+      /** For a fault with a consequence: when its injection, which began at `atNs`, was complete. */
+      readonly placedNs?: number;
     }
-  /** The fault had no observable effect, so surviving it proves nothing. */
-  | ({ readonly kind: "fault-unproven"; readonly fault: string } & Unverified)
+  /**
+   * The fault had no observable effect, so surviving it proves nothing. If injecting it failed, `sinceNs` is when the
+   * attempt began.
+   */
+  | ({ readonly kind: "fault-unproven"; readonly fault: string; readonly sinceNs?: number } & Unverified)
+  /** A period of a fault's maintenance calls. If one has failed or was abandoned, the member `mayContinue` its work. */
+  | { readonly kind: "calls-started"; readonly fault: string }
+  | { readonly kind: "calls-ended"; readonly fault: string; readonly mayContinue?: true }
+  /** After a fault, these members have applied what the others had. */
+  | { readonly kind: "caught-up"; readonly members: readonly string[] }
   | { readonly kind: "fault-healed"; readonly fault: string }
   /** Measurements of the fault's effect, recorded when it ends or some time later. */
   | { readonly kind: "fault-measured"; readonly fault: string; readonly figures: readonly FaultMetric[] }
@@ -165,9 +179,14 @@ export function wasCutShort(events: readonly RunEvent[]): boolean {
   return events.some(({ kind }) => kind === "interrupted" || kind === "ended-early");
 }
 
-/** Whether the event is a boundary of a slice. There are too many of those to list for a reader. */
+/** Whether the event is a boundary of a slice. */
 export function isSliceEvent({ kind }: RunEvent): boolean {
   return kind === "slice-started" || kind === "slice-ended";
+}
+
+/** Whether only the checks and the metrics need the event. There are too many of those to list for a reader. */
+export function isBookkeeping(event: RunEvent): boolean {
+  return isSliceEvent(event) || ["calls-started", "calls-ended", "caught-up"].includes(event.kind);
 }
 
 /** How the description of an injected fault says that its members lost their unsynced data. */

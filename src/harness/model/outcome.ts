@@ -3,6 +3,7 @@
  * INCONCLUSIVE. A pass needs evidence for everything that was expected; the absence of a failure is not enough.
  */
 
+import type { AvailabilityCoverage } from "./coverage.ts";
 import type { DoubtCause } from "./doubts.ts";
 import type { StopSignal } from "./events.ts";
 import { EXIT, SIGNAL_EXITS } from "./exit.ts";
@@ -35,6 +36,7 @@ export type WaiverName =
   | "stalled-host"
   | "stalled-metric"
   | "unsettled-cluster"
+  | "explained-by-fault"
   | "planned-errors"
   | "damaged-member"
   | "known-failure"
@@ -78,6 +80,8 @@ export type Evidence = Classification & {
   readonly failures?: readonly Failure[];
   /** For a liveness failure during the load: what the store left undone, such as "put" or "lease expiry". */
   readonly stuck?: string;
+  /** For the note of the waiver `explained-by-fault`: how much was left to check. */
+  readonly coverage?: AvailabilityCoverage;
   /** Set by `waive`: the waiver, the kind that it lowered, and the number of occurrences (default: 1). */
   readonly waived?: { readonly by: WaiverName; readonly kind: EvidenceKind; readonly count?: number };
 };
@@ -202,6 +206,11 @@ export function failuresIn(evidence: readonly Evidence[]): readonly Failure[] {
   return distinctFailures(evidence.flatMap(({ failures = [] }) => failures));
 }
 
+/** Whether a series must keep this evidence of one of its runs: anything but a pass that waived nothing. */
+export function isNotable({ kind, waived }: Evidence): boolean {
+  return kind !== "pass" || waived !== undefined;
+}
+
 /** Adds evidence to an outcome. A subject that had no evidence before remains inconclusive. */
 export function withEvidence(outcome: Outcome, more: readonly Evidence[]): Outcome {
   const all = [...evidenceOf(outcome), ...more];
@@ -229,15 +238,15 @@ export function headlineOf({ reasons: [first, ...rest] }: Outcome, ifPassed: str
 }
 
 /**
- * A part's outcome (one run of a series) as evidence for the whole, under the part's name. Every reason, known failure
- * and warning is kept; a pass becomes one entry with `summary`. The first entry carries the part's duration.
+ * A part's outcome (one run of a series) as evidence for the whole, under the part's name. Every reason, warning and
+ * waiver is kept; a pass becomes one entry with `summary`. The first entry carries the part's duration.
  */
 export function evidenceOfPart(
   part: Pick<Evidence, "subject" | "summary" | "details" | "durationMs">,
   { reasons, notes }: Outcome,
 ): readonly Evidence[] {
   const { subject, details = [], durationMs } = part;
-  const kept = [...reasons, ...notes.filter(({ kind }) => kind !== "pass")].map(
+  const kept = [...reasons, ...notes.filter(isNotable)].map(
     ({ source: _source, durationMs: _durationMs, ...evidence }): Evidence => ({
       ...evidence,
       subject,

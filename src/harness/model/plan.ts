@@ -249,6 +249,8 @@ interface ClientPlan {
   readonly workers?: number | undefined;
   /** Default: no request is cancelled before its deadline. */
   readonly cancel?: CancelPlan | undefined;
+  /** Whether the load may be more than the store can serve, which excuses the errors of overload. Default: false. */
+  readonly mayOverload?: boolean | undefined;
 }
 
 /** Which requests the clients cancel in flight. */

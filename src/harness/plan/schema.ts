@@ -229,6 +229,12 @@ const clientFields = z.strictObject({
     .describe("Threads that send the operation mix, each with a connection to every member. Default: 1.")
     .optional(),
   cancel: cancelSchema.describe("Cancels random requests of every workload in flight. Default: none.").optional(),
+  mayOverload: z
+    .boolean()
+    .describe(
+      "Accepts any rate of timeouts, backpressure, lost leaders and dropped proposals, but no other error. Hunts set it. Default: false.",
+    )
+    .optional(),
 });
 
 const clientsSchema = withKeyAliases(clientFields, { rewatchEvery: "watchAgainEvery" }).transform(

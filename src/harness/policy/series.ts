@@ -1,4 +1,5 @@
 /** The one rule for how many inconclusive runs a series may contain, and of which causes. */
+import { addCoverage, coverageText } from "../model/coverage.ts";
 import { type Evidence, failuresIn, statusOf } from "../model/outcome.ts";
 import { WAIVER_LIMITS, waive } from "./waivers.ts";
 
@@ -73,8 +74,10 @@ export function mergeEvidence(all: readonly Evidence[]): readonly Evidence[] {
 function mergePair(first: Evidence, later: Evidence): Evidence {
   const failures = failuresIn([first, later]).slice(0, MERGED_FAILURES_MAX);
   const count = (first.waived?.count ?? 1) + (later.waived?.count ?? 1);
+  const coverage = first.coverage && later.coverage && addCoverage(first.coverage, later.coverage);
   return {
     ...first,
+    ...(coverage && { coverage, summary: coverageText(coverage) }),
     ...(failures.length > 0 && { failures }),
     ...(first.waived && { waived: { ...first.waived, count } }),
   };

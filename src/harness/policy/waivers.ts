@@ -25,7 +25,7 @@ export interface Waiver {
   /** The kinds of failure and the causes of doubt that it can lower. */
   readonly covers: readonly Waivable[];
   /** What the evidence turns into: a note, which allows a pass, or a doubt of this cause, which does not. */
-  readonly becomes: "known" | "warning" | DoubtCause;
+  readonly becomes: "pass" | "known" | "warning" | DoubtCause;
   /** The observed fact that must be present, as Markdown. */
   readonly needs: string;
   /** Where it stops, as Markdown. */
@@ -34,6 +34,11 @@ export interface Waiver {
 
 /** The numbers in the waivers' limits. The code that applies a waiver reads them here. */
 export const WAIVER_LIMITS = {
+  /**
+   * The recovery time after a fault, in election timeouts. It has a minimum while a member is away, because Go etcd
+   * forwards a keepalive to a silent leader, and waits for it for a whole request timeout after the election.
+   */
+  recovery: { elections: 10, whileAway: { seconds: 5, elections: 4 } },
   /** A backlog may outlast the stall that caused it by this multiple of its length, up to the recovery time. */
   stallBacklogFactor: 5,
   /** The share of failed requests from which a shape counts as hanging. */
@@ -105,11 +110,20 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs: "A stall of the host was measured, which neither the store's own work nor the plan caused.",
     limit: `After a freeze or a stop, the waiver lasts for the recovery time. After any other stall, it lasts for at most ${WAIVER_LIMITS.stallBacklogFactor} times the stall's length. Errors that no delay can cause still fail the run. On a host that is only slow, so does a shape of request that fails ${WAIVER_LIMITS.hangingShare * 100} % of its requests while another is served.`,
   },
+  "explained-by-fault": {
+    scope: "run",
+    covers: ["liveness"],
+    becomes: "pass",
+    needs:
+      "A recorded fault [explains](liveness.md#what-a-fault-explains) the request's error or the absence of its member. Outputs show this waiver as the share of the requests that were checked.",
+    limit: `A connected quorum must serve ${WAIVER_LIMITS.recovery.elections} election timeouts after the last change, even if the fault lasts. While a member is away, it has at least ${WAIVER_LIMITS.recovery.whileAway.seconds} s plus ${WAIVER_LIMITS.recovery.whileAway.elections} election timeouts.`,
+  },
   "planned-errors": {
     scope: "run",
     covers: ["liveness"],
     becomes: "warning",
-    needs: "The plan sets a quota, has a threshold on `errors`, or deliberately overloads a store that still responds.",
+    needs:
+      "The plan sets a quota, has a threshold on `errors`, sets `clients.mayOverload`, or deliberately overloads a store that still responds.",
     limit:
       "It covers the errors of a full or overloaded store, and other errors only as far as the threshold allows. A store that is measured to be far below its quota is not full.",
   },
@@ -311,7 +325,7 @@ export function waive(name: WaiverName, evidence: Evidence, count?: number): Evi
   if (!covers(name, evidence)) return evidence;
   const { becomes } = WAIVERS[name];
   const waived = { by: name, kind: evidence.kind, ...(count === undefined ? {} : { count }) };
-  return becomes === "known" || becomes === "warning"
+  return becomes === "pass" || becomes === "known" || becomes === "warning"
     ? { ...evidence, kind: becomes, waived }
     : { ...evidence, kind: "inconclusive", cause: becomes, waived };
 }

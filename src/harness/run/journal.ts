@@ -1,12 +1,12 @@
 /** A run's clock and event log. */
 import { nodeClock } from "../../env/node/clock.ts";
-import { type EarlyEnd, isSliceEvent, type RunEvent } from "../model/events.ts";
+import { type EarlyEnd, isBookkeeping, type RunEvent } from "../model/events.ts";
 import { formatCount } from "../model/format.ts";
 import { eventText } from "../report/text/event.ts";
 import type { Progress } from "./hooks.ts";
 
 /** Room for the most faults that a plan can list. A nemesis, or a store that keeps electing, has no such limit. */
-const EVENTS_MAX = 500_000;
+const EVENTS_MAX = 750_000;
 
 /** Records a run's events and prints them as progress lines. */
 export class Journal {
@@ -41,7 +41,7 @@ export class Journal {
         `the run reached its limit of ${formatCount(EVENTS_MAX)} faults, elections and other events`,
       );
     if (event.kind === "member-started" && event.atNs === 0) return;
-    if (event.kind === "phase-ended" || event.kind === "interrupted" || isSliceEvent(event)) return;
+    if (event.kind === "phase-ended" || event.kind === "interrupted" || isBookkeeping(event)) return;
     this.#progress.log(eventText(event));
   };
 

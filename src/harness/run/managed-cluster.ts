@@ -11,6 +11,7 @@ import { watchLeaders } from "../faults/members/leaders.ts";
 import { watchSnapshots } from "../faults/members/snapshots.ts";
 import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
+import { isBookkeeping } from "../model/events.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
 import { topologyText } from "../model/topology.ts";
@@ -101,7 +102,7 @@ export class ManagedCluster implements Session {
     const nowNs = (): number => Math.round((performance.now() - this.#originMs) * 1e6);
     const record = (event: RunEvent): void => {
       this.#controller.onEvent(event);
-      log(eventText(event));
+      if (!isBookkeeping(event)) log(eventText(event));
     };
     const toxiproxy = new ToxiproxyClient(cluster.proxyUrl);
     const { putLarge } = this.#filler;

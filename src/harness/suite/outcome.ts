@@ -1,4 +1,5 @@
 /** Decides a suite run's outcome from its entries and from evidence about the whole run: shards, history, signals. */
+
 import { EXIT } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
 import {
@@ -8,6 +9,7 @@ import {
   type Evidence,
   evidenceOfPart,
   headlineOf,
+  isNotable,
   kindOfExitCode,
   type Outcome,
 } from "../model/outcome.ts";
@@ -40,7 +42,7 @@ export function decideSuiteRun(
   return { ...suiteRun, exitCode: outcome.exitCode, headline, outcome };
 }
 
-/** The outcome of an entry whose runs took place, given their evidence other than passes. */
+/** The outcome of an entry whose runs took place, given their notable evidence. */
 export function outcomeOfEntry(evidence: readonly Evidence[]): Outcome {
   return decideOutcome([ABOUT_RUN.subject], [{ ...ABOUT_RUN, kind: "pass", summary: "" }, ...evidence]);
 }
@@ -68,7 +70,7 @@ function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly
   const all = evidenceOfPart(part, outcomeOfEntry(evidence));
   if (run.outcome === "passed") return all;
   // Only an entry that passed is shown as a pass. Otherwise its duration moves to its first remaining evidence.
-  const [first, ...rest] = all.filter(({ kind }) => kind !== "pass");
+  const [first, ...rest] = all.filter(isNotable);
   return first === undefined ? [] : [{ ...first, durationMs: tookMs ?? 0 }, ...rest];
 }
 

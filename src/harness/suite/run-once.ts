@@ -10,6 +10,7 @@ import {
   type Evidence,
   evidenceOf,
   headlineOf,
+  isNotable,
   kindOfExitCode,
   type Outcome,
   statusOf,
@@ -104,11 +105,11 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
   return { ...base, headline: report.headline, version: report.b.label, build: report.b.build, folder: report.run };
 }
 
-/** The child's evidence other than passes. Its exit code counts even where its JSON is missing or says less. */
+/** The child's notable evidence. Its exit code counts even where its JSON is missing or says less. */
 export function evidenceOfChild({ exitCode, report, error }: ChildEnd): readonly Evidence[] {
   const outcome = outcomeIn(report);
   const evidence = (outcome === undefined ? [] : evidenceOf(outcome))
-    .filter(({ kind }) => kind !== "pass")
+    .filter(isNotable)
     .map(({ durationMs: _, details = [], ...kept }) => ({ ...kept, details: details.slice(0, DETAILS_MAX) }));
   if (outcome?.exitCode === exitCode) return evidence;
   // Without an outcome, exit code 0 proves nothing, and 1 is an uncaught error in Node rather than a missed threshold.

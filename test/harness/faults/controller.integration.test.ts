@@ -326,3 +326,23 @@ for (const [after, event, members] of [
     assert.deepEqual(result?.members, members);
     assert.equal(result?.unverified?.cause === "not-injected", members.length === 0);
   });
+
+test("an injection records its consequence, unless the clients may not be talking to voters", {
+  timeout,
+}, async (t) => {
+  const { run, events, cluster } = await control(t);
+  const consequenceOf = async (fault) => {
+    await run([{ ...partition(0, 1), fault }], new AbortController().signal);
+    return events.splice(0).find(({ kind }) => kind === "fault-injected").consequence;
+  };
+  const cut = { kind: "partition", isolate: "n2" };
+  assert.deepEqual(await consequenceOf(cut), { members: ["n2"] });
+  assert.deepEqual(await consequenceOf({ ...cut, isolate: ["n1", "n2"] }), { members: ["n3"] });
+  assert.equal((await consequenceOf({ ...cut, isolate: "majority" })).members.length, 2);
+  for (const unsteady of [{ way: "in" }, { everyMs: 1000 }, { as: "break" }])
+    assert.equal(await consequenceOf({ ...cut, ...unsteady }), undefined);
+  assert.deepEqual(await consequenceOf({ kind: "cut-clients", member: "n2", as: "refusal" }), { clients: ["n2"] });
+  Object.assign(cluster, { roles: new Map(["etcd", "proxy"].map((role) => [role, cluster])) });
+  assert.equal(await consequenceOf(cut), undefined);
+  assert.deepEqual(await consequenceOf({ kind: "nemesis", kinds: { "cut-clients": 1 }, eachMs: 1, restMs: 1000 }), {});
+});

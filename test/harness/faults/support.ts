@@ -141,6 +141,7 @@ export function begin(
   const sites: string[] = [];
   const { signal } = new AbortController();
   const context: FaultContext = {
+    maintain: (call) => call(),
     name,
     durationMs: 1000,
     interrupted,

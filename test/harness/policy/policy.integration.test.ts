@@ -59,6 +59,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "failed-store": { from: ["violation"], to: "store-failed" },
   "step-down": { from: ["violation"], to: "warning" },
   "stalled-host": { from: ["liveness"], to: "host-stall" },
+  "explained-by-fault": { from: ["liveness"], to: "pass" },
   "planned-errors": { from: ["liveness"], to: "warning" },
   "damaged-member": { from: ["liveness"], to: "warning" },
   "stalled-metric": { from: ["threshold", "too-few-samples"], to: "host-stall" },

@@ -1,4 +1,5 @@
 /** The hash comparisons and read-backs during a long run, on a manual clock and against a fake store. */
+
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
@@ -8,6 +9,7 @@ import { Keys } from "../../../src/harness/load/keys.ts";
 import { ReadBack } from "../../../src/harness/load/read-back.ts";
 import { HASH_AUDIT_ENTRY, type MemberHashes } from "../../../src/harness/model/hashes.ts";
 import type { CallRecord } from "../../../src/harness/model/history.ts";
+import { Availability } from "../../../src/harness/policy/availability.ts";
 import { runAudits } from "../../../src/harness/run/observe/audits.ts";
 import { HistoryBuilder } from "../checks/builder.ts";
 import { agreed } from "../checks/carried-state.ts";
@@ -17,19 +19,25 @@ import { Bench } from "../load/manual.ts";
 const EQUAL = { n1: "a, compacted at 3", n2: "a, compacted at 3", n3: null };
 
 /** What 25 seconds with an audit every 10 record, each with its time. n3 is down. */
-async function audit(hashesOf: (attempt: number) => MemberHashes, faultUntilMs = 0): Promise<string> {
+async function audit(
+  hashesOf: (attempt: number) => MemberHashes,
+  faultUntilMs = 0,
+  consequence = undefined,
+): Promise<string> {
   const { clock } = new Bench(5);
   const ended = new AbortController();
   const log: string[] = [];
   let nowMs = 0;
   let attempts = 0;
   const note = (what: string): void => void log.push(`${nowMs / 1000} ${what}`);
+  const availability = new Availability(["n1", "n2", "n3"]);
+  availability.advance({ atNs: 0, kind: "fault-injected", fault: "f", members: [], description: "", consequence });
   const audits = runAudits(
     {
       everyMs: 10_000,
       cluster: { revisions: async () => ({ n1: 9, n2: 8, n3: null }), hashes: async () => hashesOf(attempts++) },
-      readBack: { round: async (mayContinue) => void (mayContinue() && note("read")) },
-      isFaultActive: () => nowMs < faultUntilMs,
+      readBack: { round: async (mustServe) => void (mustServe("n1") && note(mustServe("n2") ? "read" : "read n1")) },
+      availability,
       record: ({ kind }) => note(kind),
       recordCustom: (_, data) => note(data.isComplete ? "equal" : "incomplete"),
       clock,
@@ -38,6 +46,7 @@ async function audit(hashesOf: (attempt: number) => MemberHashes, faultUntilMs =
     ended.signal,
   );
   for (nowMs = 250; nowMs <= 25_000; nowMs += 250) {
+    if (nowMs >= faultUntilMs) availability.advance({ atNs: nowMs * 1e6, kind: "fault-healed", fault: "f" });
     clock.advance(250);
     await setImmediate();
   }
@@ -50,6 +59,11 @@ test("audits recur, and wait until no fault is active", async () => {
   equal(await audit(() => EQUAL), "10 read, 10 equal, 20 read, 20 equal");
   equal(await audit(() => EQUAL, 17_000), "17 read, 17 equal");
   equal(await audit(() => EQUAL, 99_000), "");
+});
+
+test("a nemesis postpones no audit, and the quorum is read back while a member stays away", async () => {
+  equal(await audit(() => EQUAL, 99_000, {}), "10 read, 10 equal, 20 read, 20 equal");
+  equal(await audit(() => EQUAL, 22_000, { members: ["n2"] }), "19.75 read n1, 22 read, 22 equal");
 });
 
 test("a comparison that a compaction overtakes is repeated, five times at most", async () => {

@@ -47,7 +47,9 @@ export function alsoOnApps(kind: FaultKind, affects: "process" | "links", key = 
       // Killing all instances has no effect unless one is running.
       if (settings[key] === "all") await chooseInstance("random", cluster, prng, interrupted);
       const inject = (): Promise<ActiveFault> => kind.inject(settings, context);
-      return await (affects === "links" ? onUsedLinks(cluster, inject) : inject());
+      const effect = await (affects === "links" ? onUsedLinks(cluster, inject) : inject());
+      // The kind's consequence is that for members of the store.
+      return { ...effect, consequence: undefined };
     },
   };
 }

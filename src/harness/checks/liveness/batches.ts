@@ -1,14 +1,16 @@
 /**
- * Counts the requests of a run's fault-free gaps in batches, and classifies the errors by possible cause. The requests
+ * Counts the requests that no fault excuses in batches, and classifies their errors by possible cause. The requests
  * are the history's operations and the entries of the account. Batches grow coarser with age, so their number does not
  * depend on the length of a gap.
  */
+
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { Interval, Span } from "../../metrics/intervals.ts";
-import type { SpanSet } from "../../metrics/span-set.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
 import { classesOf } from "../../metrics/tally.ts";
 import { type AccountEntry, MIX } from "../../model/account.ts";
+import { EXPLAINABLE_ERRORS, type ExplainableError } from "../../model/consequence.ts";
 import {
   classifyError,
   isBackpressure,
@@ -19,7 +21,7 @@ import {
 } from "../../model/etcd-errors.ts";
 import { CANCELLED_REASON } from "../../model/history.ts";
 import type { EpochTimes } from "../epochs/epoch.ts";
-import type { Disruptions } from "./disruptions.ts";
+import { type Disruptions, isExcused } from "./disruptions.ts";
 import type { Stalls } from "./stalls.ts";
 
 /** The windows of a gap begin and end at multiples of this from its start, and no batch that they need crosses one. */
@@ -40,14 +42,16 @@ export interface ErrorContext {
   readonly deadlineNs: number;
   /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
   readonly hasQuota: boolean;
+  /** Whether the plan accepts the errors of an overloaded store. */
+  readonly mayOverload?: boolean | undefined;
   readonly stalls: Stalls;
   /** The periods around each leader change. */
   readonly elections: SpanSet;
   readonly epoch: EpochTimes;
 }
 
-/** The cause of an error. A correct store can produce all but `defect`. */
-export type Cause = "delay" | "drop" | "backpressure" | "unavailable" | "quota" | "defect";
+/** The cause of an error. A correct store can produce all but `defect`. `overload` needs `mayOverload`. */
+export type Cause = "delay" | "drop" | "backpressure" | "unavailable" | "overload" | "quota" | "defect";
 
 interface ClassifiedError {
   readonly reason: string;
@@ -69,7 +73,10 @@ export interface Batch extends Source {
   endNs: number;
 }
 
-/** A fault-free part of an interval. All slices of a phase that alternates are one gap, since one has few errors. */
+/**
+ * A part of an interval in which a quorum must serve. All slices of a phase that alternates are one gap, since one has
+ * few errors.
+ */
 export interface Gap extends Span {
   readonly interval: Interval;
   readonly batches: Batch[];
@@ -82,24 +89,27 @@ export function isClosed({ interval, endNs }: Gap, settledNs: number): boolean {
 
 /**
  * Adds a segment's requests to the `carried` batches in linear time, and returns the gaps that no earlier epoch has
- * closed. The operations must be sorted by start time.
+ * closed, and the number of the segment's measured requests, excused or not. The operations must be sorted by start.
  */
 export function countRequests(
   operations: Operations,
   account: readonly AccountEntry[],
   carried: readonly Batch[],
   context: ErrorContext,
-): readonly Gap[] {
+): { readonly gaps: readonly Gap[]; readonly requests: number } {
   const gaps = new Gaps(context);
-  countOperations(operations, gaps, context);
+  let requests = countOperations(operations, gaps, context);
+  const dropCause = context.mayOverload === true ? "overload" : "drop";
   for (const entry of account) {
     if (entry.reason === CANCELLED_REASON) continue;
     const { outcome, reason = "", heldUpBy, count, startNs, endNs } = entry;
-    const series = heldUpBy === "generator" ? null : gaps.seriesOf(entry, startNs, endNs);
+    if (heldUpBy === "generator" || !gaps.isMeasured(startNs)) continue;
+    requests += count;
+    const series = gaps.seriesOf(entry, startNs, endNs);
     if (series === null) continue;
     if (outcome === "ok" || outcome === "expected") series.add(outcome, count, startNs, endNs);
     else {
-      const cause = outcome === "not-sent" ? "drop" : causeOf(reason, false, context);
+      const cause = outcome === "not-sent" ? dropCause : causeOf(reason, false, context);
       series.add(classified(reason, cause, entry, context.stalls), count, startNs, endNs);
     }
   }
@@ -107,17 +117,22 @@ export function countRequests(
     const { result, count, startNs, endNs } = batch;
     const isSettled = startNs < context.epoch.previousSettledNs;
     const series = gaps.seriesOf(batch, startNs, isSettled ? startNs : endNs);
-    series?.add(isSettled ? result : reclassified(batch, series, context), count, startNs, endNs);
+    if (isSettled) series?.addChecked(result, count, startNs, endNs);
+    else series?.add(reclassified(batch, series, context), count, startNs, endNs);
   }
-  return gaps.distinct();
+  return { gaps: gaps.distinct(), requests };
 }
 
-function countOperations(operations: Operations, gaps: Gaps, context: ErrorContext): void {
+/** Returns the number of measured operations. */
+function countOperations(operations: Operations, gaps: Gaps, context: ErrorContext): number {
+  let measured = 0;
   const classOf = classesOf(operations);
   for (let row = operations.length - 1; row >= 0; row--) {
     // Counting a cancelled request even as a success would dilute the error rate of the others.
     if (!operations.isOk(row) && operations.reason(row) === CANCELLED_REASON) continue;
     const intendedNs = operations.intendedNs.get(row);
+    if (!gaps.isMeasured(intendedNs)) continue;
+    measured++;
     const startNs = operations.startNs.get(row);
     const endNs = operations.endNs.get(row);
     const shape = classOf(row);
@@ -140,6 +155,7 @@ function countOperations(operations: Operations, gaps: Gaps, context: ErrorConte
     const cause = causeOf(reason, isLost, context);
     series.add(classified(reason, cause, { startNs: intendedNs, endNs }, context.stalls), 1, intendedNs, endNs);
   }
+  return measured;
 }
 
 /** The result of an earlier segment's batch, given the successes, elections and stalls that have become known since. */
@@ -148,15 +164,31 @@ function reclassified(batch: Batch, series: Series, context: ErrorContext): Resu
   if (typeof result === "string") return result;
   const isOvertaken = result.cause === "defect" || series.overtakes(startNs, endNs);
   const isLost = isOvertaken && !context.elections.touches(startNs, endNs);
-  const cause = result.cause === "drop" ? "drop" : causeOf(result.reason, isLost, context);
+  const cause =
+    result.cause === "drop" || result.cause === "overload" ? result.cause : causeOf(result.reason, isLost, context);
   return classified(result.reason, cause, batch, context.stalls);
 }
 
-function causeOf(reason: string, isLost: boolean, { hasQuota }: ErrorContext): Cause {
+function causeOf(reason: string, isLost: boolean, { hasQuota, mayOverload }: ErrorContext): Cause {
+  if (mayOverload === true && !isRefusal(reason)) return "overload";
   if (hasQuota && classifyError(reason) === "no-space") return "quota";
   if (isTimeout(reason)) return isLost ? "defect" : "delay";
   if (isBackpressure(reason)) return "backpressure";
   return isUnavailable(reason) ? "unavailable" : "defect";
+}
+
+/** Whether a fault explains this error of a member that had to serve. */
+function isExplained({ reason, cause }: ClassifiedError, span: Span, disruptions: Disruptions): boolean {
+  // The requests that hang on an absent member fill the generator's limit, which then drops those to the others.
+  if (cause === "drop" && [...disruptions.excused.keys()].some((member) => isExcused(disruptions, member, span)))
+    return true;
+  const error = cause === "drop" ? "timeout" : explainableOf(reason);
+  return error !== null && disruptions.explained.get(error)?.touches(span.startNs, span.endNs) === true;
+}
+
+function explainableOf(reason: string): ExplainableError | null {
+  const errorClass = isUnavailable(reason) ? "unavailable" : classifyError(reason);
+  return EXPLAINABLE_ERRORS.find((error) => error === errorClass) ?? null;
 }
 
 function classified(reason: string, cause: Cause, { startNs, endNs }: Span, stalls: Stalls): ClassifiedError {
@@ -171,16 +203,26 @@ interface IndexedGap extends Gap {
   readonly series: Map<string, Map<string, Map<string, Series>>>;
 }
 
+/** The parts of an interval in which a quorum must serve. Those within a fault are apart, so as to dilute no other. */
+function servedParts(interval: Interval, { exempt, spans }: Disruptions): readonly Span[] {
+  return exempt.gapsIn(interval).flatMap((part) => {
+    const faultFree = spans.gapsIn(part);
+    return [...faultFree, ...new SpanSet(faultFree).gapsIn(part)].sort((a, b) => a.startNs - b.startNs);
+  });
+}
+
 class Gaps {
   readonly #context: ErrorContext;
-  /** The fault-free parts of the intervals, sorted by time. */
+  readonly #measured: SpanSet;
+  /** The parts of the gaps, sorted by time. */
   readonly #parts: readonly (Span & { readonly gap: IndexedGap })[];
 
   constructor(context: ErrorContext) {
     this.#context = context;
+    this.#measured = new SpanSet(context.intervals);
     const sliced = new Map<string, IndexedGap>();
     const parts = context.intervals.flatMap((interval) =>
-      context.disruptions.spans.gapsIn(interval).map((span) => {
+      servedParts(interval, context.disruptions).map((span) => {
         const gap = sliced.get(interval.name) ?? { ...span, interval, batches: [], series: new Map() };
         gap.endNs = span.endNs;
         if (interval.phase.slices !== undefined) sliced.set(interval.name, gap);
@@ -190,16 +232,21 @@ class Gaps {
     this.#parts = parts.filter(({ gap }) => !isClosed(gap, context.epoch.previousSettledNs));
   }
 
+  isMeasured(atNs: number): boolean {
+    return this.#measured.touches(atNs, atNs);
+  }
+
   /** The series that a request belongs to; null if it is not measured, or a fault or its member's loss excuses it. */
   seriesOf({ workload, shape, member }: Source, startNs: number, endNs: number): Series | null {
-    const { disruptions, members, epoch } = this.#context;
+    const { disruptions, members } = this.#context;
     const part = this.#parts[partitionPoint(this.#parts, (earlier) => earlier.endNs <= startNs)];
-    if (part === undefined || startNs < part.startNs || disruptions.spans.touches(startNs, endNs)) return null;
+    if (part === undefined || startNs < part.startNs || disruptions.exempt.touches(startNs, endNs)) return null;
+    if (isExcused(disruptions, member, { startNs, endNs })) return null;
     if (!members.includes(member) || endNs >= (disruptions.lostNs.get(member) ?? Number.POSITIVE_INFINITY)) return null;
     const { gap } = part;
     const shapes = gap.series.get(workload) ?? put(gap.series, workload, new Map<string, Map<string, Series>>());
     const byMember = shapes.get(shape) ?? put(shapes, shape, new Map<string, Series>());
-    return byMember.get(member) ?? put(byMember, member, new Series({ workload, shape, member }, gap, epoch));
+    return byMember.get(member) ?? put(byMember, member, new Series({ workload, shape, member }, gap, this.#context));
   }
 
   distinct(): readonly Gap[] {
@@ -219,11 +266,13 @@ class Series {
   readonly #source: Source;
   readonly #gap: Gap;
   readonly #epoch: EpochTimes;
+  readonly #disruptions: Disruptions;
   /** The batches by result and slot. */
   readonly #batches = new Map<string, Map<number, Batch>>();
   readonly #reasons = new Set<string>();
 
-  constructor(source: Source, gap: Gap, epoch: EpochTimes) {
+  constructor(source: Source, gap: Gap, { epoch, disruptions }: ErrorContext) {
+    this.#disruptions = disruptions;
     this.#source = source;
     this.#gap = gap;
     this.#epoch = epoch;
@@ -234,7 +283,13 @@ class Series {
     return this.firstSuccessNs < (startNs + endNs) / 2;
   }
 
-  add(exact: Result, count: number, startNs: number, endNs: number): void {
+  /** Adds requests, unless a fault explains their error. */
+  add(result: Result, count: number, startNs: number, endNs: number): void {
+    if (typeof result === "string" || !isExplained(result, { startNs, endNs }, this.#disruptions))
+      this.addChecked(result, count, startNs, endNs);
+  }
+
+  addChecked(exact: Result, count: number, startNs: number, endNs: number): void {
     const result = typeof exact === "string" || startNs >= this.#epoch.settledNs ? exact : this.#admit(exact);
     const key = typeof result === "string" ? result : `${result.cause} ${result.stall} ${result.reason}`;
     const slots = this.#batches.get(key) ?? put(this.#batches, key, new Map<number, Batch>());

@@ -1,6 +1,7 @@
 /** Compares error rates with their limits, and keeps what the verdict needs of them once their requests are gone. */
+
 import { groupBy } from "../../../base/group-by.ts";
-import type { Span } from "../../metrics/intervals.ts";
+import { type Span, slugOf } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { MIX, shapeLabel } from "../../model/account.ts";
 import { isRefusal } from "../../model/etcd-errors.ts";
@@ -10,15 +11,16 @@ import type { Evidence } from "../../model/outcome.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type ErrorContext, type Gap, isClosed, WINDOW_STEPS } from "./batches.ts";
+import { type Disruptions, excusedMembers } from "./disruptions.ts";
 import { type ErrorRate, gapRates, windowRates } from "./error-rates.ts";
 import type { Stalls } from "./stalls.ts";
-import { doubt, failure, oneLine, percent, SYMPTOMS_MAX, seconds } from "./texts.ts";
+import { doubt, failure, oneLine, percent, quorumText, SYMPTOMS_MAX, seconds } from "./texts.ts";
 
 const ERROR_RATE_MAX = 0.05;
 /** Minimum number of errors that can fail a run, whatever the error rate. */
 export const ERRORS_MIN = 10;
 /** A workload may send a shape only a few times, and one election can fail this many without a fault. */
-const STRAY_ERRORS_MAX = 2;
+export const STRAY_ERRORS_MAX = 2;
 /**
  * The length of the windows that look for outages. A closed loop sends so few requests to a hung store that seconds of
  * successes outweigh minutes of timeouts, so one window must lie entirely within any two minutes.
@@ -42,7 +44,7 @@ interface Excess {
   readonly remark: string;
 }
 
-/** The fault-free requests of one shape. */
+/** The checked requests of one shape. */
 export interface ShapeSum
   extends Pick<ErrorRate, "workload" | "shape" | "requests" | "errors" | "overload" | "overQuota"> {
   /** The errors of the gaps that were above the limit, however few, and how many of them a stall explains. */
@@ -72,7 +74,7 @@ const NONE_EVALUATED: EvaluatedRates = {
   delayed: [],
 };
 
-interface LimitContext extends Pick<ErrorContext, "disruptions" | "stalls" | "epoch"> {
+export interface LimitContext extends Pick<ErrorContext, "disruptions" | "stalls" | "epoch"> {
   readonly thresholds: readonly Threshold[];
   readonly cpuSaturation?: readonly Span[] | undefined;
 }
@@ -114,11 +116,14 @@ export function troubledSpans(
   );
   return {
     overloaded: new SpanSet([...earlier.overloaded, ...overloaded]).spans,
-    delayed: new SpanSet([...earlier.delayed, ...rates.filter(({ starved }) => starved > 0)]).spans,
+    delayed: new SpanSet([...earlier.delayed, ...rates.filter(({ isDelayed }) => isDelayed)]).spans,
   };
 }
 
-function* excessesIn(gap: Gap, { thresholds, cpuSaturation = [], stalls, epoch }: LimitContext): Iterable<Excess> {
+function* excessesIn(
+  gap: Gap,
+  { thresholds, cpuSaturation = [], stalls, epoch, disruptions }: LimitContext,
+): Iterable<Excess> {
   function* among(rates: readonly ErrorRate[], isWindow: boolean, shareMin = 0): Iterable<Excess> {
     for (const rate of rates) {
       const share = rate.errors / rate.requests;
@@ -134,7 +139,7 @@ function* excessesIn(gap: Gap, { thresholds, cpuSaturation = [], stalls, epoch }
         isOfMember: rate.member !== null,
         isExcused: !isOverLimit(rate, thresholds, rate.errors - explained),
         share,
-        text: rateText(rate, limit),
+        text: rateText(rate, limit, disruptions),
         remark: saturationText(rate, cpuSaturation),
       };
     }
@@ -170,7 +175,7 @@ export function checkRates({ excesses: [worst, ...rest] }: EvaluatedRates, stall
 function shapeSumOf(rate: ErrorRate, { thresholds, disruptions }: LimitContext): ShapeSum {
   const { workload, shape, requests, errors, overload, overQuota, starved, reason, endNs } = rate;
   // A fault takes effect a moment before it is recorded, so a few errors just before it prove nothing.
-  const isSuspect = errors / requests > limitOf(rate, thresholds) && !disruptions.spans.touches(endNs, endNs);
+  const isSuspect = errors / requests > limitOf(rate, thresholds) && !disruptions.exempt.touches(endNs, endNs);
   const suspect = isSuspect ? errors : 0;
   const suspectStarved = isSuspect ? starved : 0;
   return {
@@ -194,14 +199,14 @@ function addSums(earlier: ShapeSum, later: ShapeSum): ShapeSum {
 }
 
 /**
- * Prevents a pass if most of a shape's fault-free requests failed, even when the errors are too few to fail the run. A
+ * Prevents a pass if most of a shape's checked requests failed, even when the errors are too few to fail the run. A
  * hung store gets few requests from a closed loop, which sends the next one only after a timeout.
  */
 export function mostlyFailing({ shapes }: EvaluatedRates): Evidence[] {
   return shapes.flatMap((sum) => {
     const { workload, requests, suspect, suspectStarved, worst } = sum;
     if (suspect <= Math.max(requests / 2, workload === MIX ? 0 : STRAY_ERRORS_MAX)) return [];
-    const failed = `${formatCount(suspect)} of ${plural(requests, `${shapeLabel(sum)} request`)} failed with no fault active`;
+    const failed = `${formatCount(suspect)} of ${plural(requests, `${shapeLabel(sum)} request`)} failed without a fault to explain it`;
     return doubt(
       suspectStarved === suspect ? "host-stall" : "unresponsive",
       `Liveness is inconclusive: ${failed}, but fewer than ${ERRORS_MIN} in any interval; ${reasonText(worst)}`,
@@ -252,8 +257,10 @@ export function limitOf(
   { workload, shape, interval }: Pick<ErrorRate, "workload" | "shape" | "interval">,
   thresholds: readonly Threshold[],
 ): number {
+  // A load that is allowed to cause errors goes on causing them during a fault of its phase.
+  const phase = interval.faults.length > 0 ? [slugOf(interval.phase.name)] : [];
   const metrics = [...(workload === MIX ? [shape] : []), "request"].flatMap((what) =>
-    [interval.name, WHOLE_RUN].map((at) => `${what}.${at}.errors`),
+    [interval.name, ...phase, WHOLE_RUN].map((at) => `${what}.${at}.errors`),
   );
   const own = thresholds.filter(
     ({ figure, comparison }) => comparison.startsWith("<") && metrics.includes(standardName(figure)),
@@ -261,12 +268,18 @@ export function limitOf(
   return Math.max(ERROR_RATE_MAX, ...own.map(({ limit }) => limit));
 }
 
-function rateText(rate: ErrorRate, limit: number): string {
+function rateText(rate: ErrorRate, limit: number, disruptions: Disruptions): string {
   const { member, interval, startNs, endNs, errors, requests } = rate;
   const what = `${shapeLabel(rate)} requests${member === null ? "" : ` to ${member}`}`;
   const counts = `${formatCount(errors)} of ${formatCount(requests)}`;
   const where = `${interval.name} (${seconds(startNs)} to ${seconds(endNs)})`;
-  return `${percent(errors / requests)} of ${what} failed in ${where} with no fault active (${counts}, limit ${percent(limit)}); ${reasonText(rate)}`;
+  return `${percent(errors / requests)} of ${what} failed in ${where} ${conditionText(rate, disruptions)} (${counts}, limit ${percent(limit)}); ${reasonText(rate)}`;
+}
+
+function conditionText(span: Span, disruptions: Disruptions): string {
+  const excused = excusedMembers(disruptions, span);
+  if (excused.length > 0) return quorumText(excused);
+  return disruptions.spans.overlaps(span) ? "with errors that no fault explains" : "with no fault active";
 }
 
 function reasonText({ reason }: Pick<ErrorRate, "reason">): string {

@@ -1,4 +1,4 @@
-/** Computes the error rate of each shape of request in a fault-free gap of a run, and in the windows of a long gap. */
+/** Computes the error rate of each shape of request in a gap of a run, and in the windows of a long gap. */
 import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
@@ -28,6 +28,8 @@ export interface ErrorRate extends Span, Pick<AccountEntry, "workload" | "shape"
   readonly defects: number;
   /** Number of errors from deliberate overload. */
   readonly overload: number;
+  /** Whether a stall explains any error, other than those of a phase that seeks the store's capacity. */
+  readonly isDelayed: boolean;
   /** Number of writes that the plan's quota rejected. */
   readonly overQuota: number;
   /** The most frequent reason among `errors`; empty if there are none. */
@@ -135,7 +137,10 @@ function overloadOf(phase: Phase, load: readonly Batch[]): (cause: Cause) => boo
 function totalOf(
   all: readonly Batch[],
   isOverload: (cause: Cause) => boolean,
-): Pick<ErrorRate, "requests" | "errors" | "starved" | "halted" | "defects" | "overload" | "overQuota" | "reason"> {
+): Pick<
+  ErrorRate,
+  "requests" | "errors" | "starved" | "halted" | "defects" | "overload" | "overQuota" | "isDelayed" | "reason"
+> {
   const total = { requests: 0, errors: 0, starved: 0, halted: 0, defects: 0, overload: 0, overQuota: 0 };
   const reasons = new Map<string, number>();
   for (const { result, count } of all) {
@@ -143,7 +148,7 @@ function totalOf(
     if (typeof result === "string") continue;
     const { reason, cause, stall } = result;
     if (cause === "quota") total.overQuota += count;
-    else if (isOverload(cause)) total.overload += count;
+    else if (cause === "overload" || isOverload(cause)) total.overload += count;
     else {
       total.errors += count;
       if (stall !== null) total.starved += count;
@@ -153,5 +158,7 @@ function totalOf(
     }
   }
   const [reason = ""] = [...reasons].sort(([, a], [, b]) => b - a)[0] ?? [];
-  return { ...total, reason };
+  const isStalledOverload = ({ result }: Batch): boolean =>
+    typeof result !== "string" && result.cause === "overload" && result.stall !== null;
+  return { ...total, isDelayed: total.starved > 0 || all.some(isStalledOverload), reason };
 }

@@ -23,11 +23,11 @@ export interface Drops {
 /** Adds the drops in a segment's account to the `earlier` ones. */
 export function countDrops(
   account: readonly AccountEntry[],
-  { intervals, thresholds, stalls, epoch }: ErrorContext & { readonly thresholds: readonly Threshold[] },
+  { intervals, thresholds, stalls, epoch, mayOverload }: ErrorContext & { readonly thresholds: readonly Threshold[] },
   earlier: Drops = { first: null, count: 0, areHalted: true, unsettled: [] },
 ): Drops {
   const dropped = [...earlier.unsettled, ...account].filter(({ workload, shape, heldUpBy, startNs }) => {
-    if (heldUpBy !== "generator") return false;
+    if (heldUpBy !== "generator" || mayOverload === true) return false;
     const interval = intervals.find((span) => isWithin(startNs, span));
     if (interval === undefined || seeksCapacity(interval.phase)) return false;
     return limitOf({ workload, shape, interval }, thresholds) < 1;

@@ -1,7 +1,7 @@
 /**
- * Liveness: while no fault is active the store serves its requests and does what is due, and after the last fault every
- * member serves every shape of request again. Every run is checked; a failure is exit code 1, since no safety guarantee
- * was violated.
+ * Liveness: the store serves its requests and does what is due unless a fault explains why not, and after the last
+ * fault every member serves every shape of request again. Every run is checked; a failure is exit code 1, since no
+ * safety guarantee was violated.
  */
 
 import type { Interval, Span } from "../../metrics/intervals.ts";
@@ -14,10 +14,12 @@ import type { Evidence } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
 import type { Starvation } from "../../model/samples.ts";
 import type { Threshold } from "../../model/threshold.ts";
+import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Epoch, WHOLE_HISTORY } from "../epochs/epoch.ts";
 import { MemberClocks } from "../member-clocks.ts";
 import { type Batch, countRequests, isClosed } from "./batches.ts";
-import { type Disruptions, disruptionsOf } from "./disruptions.ts";
+import { type Coverage, coverageEvidence, NO_COVERAGE, unprovenFailover, withGaps } from "./coverage.ts";
+import { type Disruptions, disruptionsOf, ELECTION_REACH } from "./disruptions.ts";
 import {
   checkRates,
   ERRORS_MIN,
@@ -36,9 +38,7 @@ import { doubt, evidence, failure, oneLine, percent, tolerated } from "./texts.t
 import { evaluateWaits, type Wait } from "./waits.ts";
 
 /** Number of election timeouts for which errors after a fault are not counted. The recovery probe follows. */
-export const RECOVERY_ELECTIONS = 10;
-/** An election can lose requests within this many election timeouts of the time at which the new leader was seen. */
-const ELECTION_REACH = 3;
+export const RECOVERY_ELECTIONS: number = WAIVER_LIMITS.recovery.elections;
 /** What is due may take this long plus two election timeouts, which is etcd's own request timeout. */
 const GRACE_NS = 5e9;
 
@@ -54,6 +54,8 @@ export interface LivenessOptions {
   readonly deadlineMs: number;
   /** Whether the plan sets a quota that the store may have reached, so that it may reject writes. */
   readonly hasQuota: boolean;
+  /** Whether the plan accepts the errors of an overloaded store. Default: false. */
+  readonly mayOverload?: boolean | undefined;
   readonly starvation: readonly Starvation[];
   /** The periods in which the run itself used up the CPU. Default: none. */
   readonly cpuSaturation?: readonly Span[] | undefined;
@@ -66,6 +68,8 @@ interface LivenessState {
   readonly batches: readonly Batch[];
   readonly rates: EvaluatedRates;
   readonly classes: readonly ClassTotal[];
+  /** Of the closed gaps. Absent if the earlier epochs did not count it. */
+  readonly coverage?: Coverage | undefined;
   readonly drops: Drops;
   readonly duties: Duties;
   readonly waits: readonly Wait[];
@@ -91,7 +95,7 @@ export function checkLiveness(
         "Liveness was not checked: faultline, its runtime or a plugin failed and may have caused the errors",
       ),
     ];
-  const { state, disruptions, stalls, late } = advance(run, options, epoch);
+  const { state, disruptions, stalls, late, coverage } = advance(run, options, epoch);
   epoch.carry(state);
   const { rates } = state;
   const noSpaceErrors = events.find((event) => event.kind === "recovery-probed")?.noSpaceErrors ?? 0;
@@ -108,6 +112,7 @@ export function checkLiveness(
   const notes = [...plannedErrors(rates, late.whileOverloaded), ...refusedMembers(events)];
   if (noSpaceErrors > 0 && options.hasQuota)
     notes.push(...tolerated("planned-errors", [`${noSpace}, which the plan's quota allows`], noSpaceErrors));
+  if (!wasCutShort(events)) notes.push(...coverageEvidence(coverage, disruptions));
   if (found.length > 0 || wasCutShort(events)) return [...found, ...notes];
   const preload = events.find((event) => event.kind === "preloaded");
   if (preload?.failure !== undefined) {
@@ -117,7 +122,7 @@ export function checkLiveness(
   const lacksProbe = options.account !== undefined && has("fault-injected") && !has("recovery-probed");
   if (!has("converged") || lacksProbe)
     return [doubt("no-result", "Liveness is inconclusive: the members were not probed after the load"), ...notes];
-  const doubts = mostlyFailing(rates);
+  const doubts = [...mostlyFailing(rates), ...unprovenFailover(coverage)];
   if (doubts.length > 0) return [...doubts, ...notes];
   return [
     evidence("pass", passText(rates.shapes, events, [...disruptions.lostNs.keys()])),
@@ -156,11 +161,15 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
     elections: new SpanSet(elections),
     epoch,
   };
-  const gaps = countRequests(operations, account, carried?.batches ?? [], context);
+  const { gaps, requests } = countRequests(operations, account, carried?.batches ?? [], context);
   const open = gaps.filter((gap) => !isClosed(gap, epoch.settledNs));
   const rates = evaluateRates(gaps, context, carried?.rates);
-  const unhealthy = new SpanSet([...withoutDeadlines.spans.spans, ...elections]);
-  const health = { unhealthy, clocks, graceNs: GRACE_NS + 2 * electionNs, epoch };
+  const earlier = carried === undefined ? NO_COVERAGE : carried.coverage;
+  const closed = gaps.filter((gap) => isClosed(gap, epoch.settledNs));
+  const coverage = earlier && withGaps({ ...earlier, requests: earlier.requests + requests }, closed, context);
+  const slow = disruptions.explained.get("timeout")?.spans ?? [];
+  const unhealthy = new SpanSet([...withoutDeadlines.exempt.spans, ...slow, ...elections]);
+  const health = { unhealthy, disruptions, clocks, graceNs: GRACE_NS + 2 * electionNs, epoch };
   const { waits, duties } = findWaits(run, health, carried?.duties);
   const excuses = { ...troubledSpans(open.flatMap(gapRates), rates), stalls };
   const late = evaluateWaits([...(carried?.waits ?? []), ...waits], health, excuses);
@@ -169,12 +178,13 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
     batches: open.flatMap(({ batches }) => batches),
     rates,
     classes: classTotals(operations, options.intervals, carried?.classes),
+    coverage,
     drops: countDrops(account, context, carried?.drops),
     duties,
     waits: late.kept,
     starvation: starvation.filter(({ startNs, endNs }) => waiting.touches(startNs, endNs + recoveryNs)),
   };
-  return { state, disruptions, stalls, late };
+  return { state, disruptions, stalls, late, coverage: coverage ? withGaps(coverage, open, context) : NO_COVERAGE };
 }
 
 /** A stall that has gone on replaces its earlier entry. */
@@ -231,9 +241,7 @@ function passText(shapes: readonly ShapeSum[], events: readonly RunEvent[], lost
   const overload = overloaded === 0 ? "" : ` (and ${formatCount(overloaded)} from deliberate overload)`;
   const overQuota = total(shapes, "overQuota");
   const full = overQuota === 0 ? "" : ` (and ${formatCount(overQuota)} from a full store)`;
-  const when = events.some(({ kind }) => kind === "fault-injected")
-    ? "outside faults and their recovery time"
-    : "with no fault active";
+  const when = events.some(({ kind }) => kind === "fault-injected") ? "that no fault excused" : "with no fault active";
   const errors =
     shapes.length === 0
       ? "No measured request fell outside faults and their recovery time"

@@ -5,6 +5,7 @@ import type { Call, CallResult } from "../../model/calls.ts";
 import type { WatcherRecord } from "../../model/history.ts";
 import { EXPIRIES_PER_SECOND, isAlive, ttlOf } from "../lease.ts";
 import { headOf, isAcquire } from "../lock.ts";
+import { isExcused } from "./disruptions.ts";
 import { type Health, healthyParts, LEASE_EXPIRY, LOCK_HANDOVER, type Wait } from "./waits.ts";
 
 /** Go etcd drops a progress request that finds a watcher unsynced, so only repeated ones must be answered. */
@@ -65,7 +66,7 @@ interface HeldLease {
 /** Reports leases that were seen alive long after the last keepalive that may have reached the store. */
 function lateExpiries({ run, health, carried, report }: Search): Duties["leases"] {
   const { settledNs } = health.epoch;
-  const leases = heldLeases(run, carried.leases);
+  const leases = heldLeases(run, carried.leases, health);
   const backlogNs = (leases.filter(({ isRevoked }) => !isRevoked).length / EXPIRIES_PER_SECOND) * 1e9;
   const active: HeldLease[] = [];
   const ended: HeldLease[] = [];
@@ -89,7 +90,7 @@ function lateExpiries({ run, health, carried, report }: Search): Duties["leases"
 }
 
 /** The carried leases and those that the segment grants, with the segment's requests. */
-function heldLeases(run: LivenessHistory, carried: Duties["leases"]): HeldLease[] {
+function heldLeases(run: LivenessHistory, carried: Duties["leases"], { disruptions }: Health): HeldLease[] {
   const { leases: records = [] } = run;
   const leases = new Map(carried.map((held) => [held.lease, { ...held, requests: [...held.requests] }]));
   for (const record of records) {
@@ -111,7 +112,9 @@ function heldLeases(run: LivenessHistory, carried: Duties["leases"]): HeldLease[
     if (held === undefined) continue;
     if (action === "revoke" && outcome.kind === "ok") held.isRevoked = true;
     const mayRenew = action === "keepalive" && outcome.kind !== "failed";
-    held.requests.push({ atNs: startNs, isAlive: isAlive(record), renewedNs: mayRenew ? endNs : 0 });
+    // An isolated member does not learn that the others have let a lease expire.
+    const isSeen = isAlive(record) && !isExcused(disruptions, record.member, record);
+    held.requests.push({ atNs: startNs, isAlive: isSeen, renewedNs: mayRenew ? endNs : 0 });
   }
   for (const [lease, atNs] of lastSeenOnKeys(run))
     leases.get(lease)?.requests.push({ atNs, isAlive: true, renewedNs: 0 });
@@ -155,6 +158,7 @@ interface Stream {
   /** Null if it has only one watch. */
   readonly id: number | null;
   readonly name: string;
+  readonly member?: string | undefined;
   /** By watcher. */
   readonly watches: Map<number, Watch>;
 }
@@ -174,8 +178,8 @@ function unansweredProgress({ run, health, carried, report }: Search): Pick<Duti
   const streams = new Streams(carried.streams);
   let { known } = carried;
   let row = 0;
-  const endWait = ({ name, watches }: Stream): void => {
-    for (const wait of unanswered(name, [...watches.values()], health)) report(wait);
+  const endWait = ({ name, member, watches }: Stream): void => {
+    for (const wait of unanswered({ name, member }, [...watches.values()], health)) report(wait);
     for (const watch of watches.values()) watch.requests = [];
   };
   for (const record of watchers) {
@@ -211,12 +215,12 @@ class Streams {
   readonly #shared = new Map<number, Stream>();
 
   constructor(carried: readonly CarriedStream[]) {
-    for (const { id, name, watches, watchers } of carried) {
+    for (const { id, name, member, watches, watchers } of carried) {
       const copies = watches.map(([watcher, watch]): [number, Watch] => [
         watcher,
         { ...watch, requests: [...watch.requests] },
       ]);
-      const stream = { id, name, watches: new Map(copies) };
+      const stream = { id, name, member, watches: new Map(copies) };
       for (const watcher of watchers) this.#byWatcher.set(watcher, stream);
       if (id !== null) this.#shared.set(id, stream);
     }
@@ -228,6 +232,7 @@ class Streams {
     const stream = this.#shared.get(id ?? -1) ?? {
       id: id ?? null,
       name: `watcher ${watcher} on ${member}`,
+      member,
       watches: new Map(),
     };
     this.#byWatcher.set(watcher, stream);
@@ -252,9 +257,13 @@ class Streams {
   }
 }
 
-function* unanswered(name: string, watches: readonly Watch[], health: Health): Iterable<Wait> {
+function* unanswered(
+  { name, member }: Pick<Stream, "name" | "member">,
+  watches: readonly Watch[],
+  health: Health,
+): Iterable<Wait> {
   const requests = watches[0]?.requests ?? [];
-  const all = { startNs: requests[0]?.atNs ?? 0, endNs: requests.at(-1)?.atNs ?? 0 };
+  const all = { member, startNs: requests[0]?.atNs ?? 0, endNs: requests.at(-1)?.atNs ?? 0 };
   for (const part of healthyParts(health, all, health.graceNs)) {
     // A watch has caught up if it has delivered the known revision, or if it receives no events at all.
     const due = watches.map(({ startRevision, requests }) => {
@@ -269,6 +278,7 @@ function* unanswered(name: string, watches: readonly Watch[], health: Health): I
     if (number >= PROGRESS_REQUESTS_MIN && health.clocks.slowestNs(startNs, endNs) > health.graceNs)
       yield {
         duty: "progress requests",
+        member,
         startNs,
         endNs,
         limitNs: health.graceNs,
@@ -289,7 +299,7 @@ function lateHandovers({ run: { locks = [] }, health, carried, report }: Search)
     if (startNs === undefined) continue;
     heads.delete(lease);
     const what = `lease ${lease} was first in the wait queue of ${name}, but ${member} did not answer its ${action} call`;
-    report({ duty: LOCK_HANDOVER, startNs, endNs, limitNs: health.graceNs, what });
+    report({ duty: LOCK_HANDOVER, member, startNs, endNs, limitNs: health.graceNs, what });
   }
   return [...heads].slice(-ENDED_MAX);
 }

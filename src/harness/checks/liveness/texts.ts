@@ -40,6 +40,10 @@ export function oneLine(reason: string): string {
   return reason.replaceAll(/\s+/g, " ").slice(0, 200);
 }
 
+export function quorumText(excused: readonly string[]): string {
+  return `on the quorum that remained without ${excused.join(", ")}`;
+}
+
 export function seconds(ns: number): string {
   return `${(ns / 1e9).toFixed(1)} s`;
 }

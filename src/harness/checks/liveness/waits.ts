@@ -1,13 +1,15 @@
 /** Decides whether the cluster kept a client waiting for too long, given all that can excuse it. */
+
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { EpochTimes } from "../epochs/epoch.ts";
 import type { MemberClocks } from "../member-clocks.ts";
+import { type Disruptions, excusedMembers } from "./disruptions.ts";
 import type { EvaluatedRates } from "./error-limits.ts";
 import type { Stalls } from "./stalls.ts";
-import { failure } from "./texts.ts";
+import { failure, quorumText } from "./texts.ts";
 
 /** The most settled waits that are carried to the next epoch. */
 const KEPT_MAX = 1000;
@@ -19,13 +21,16 @@ export const LOCK_HANDOVER = "lock handover";
 export interface Wait extends Span {
   readonly duty: typeof LEASE_EXPIRY | "progress requests" | typeof LOCK_HANDOVER;
   readonly limitNs: number;
+  /** The member that the client waited for. Absent if the duty is the cluster's. */
+  readonly member?: string | undefined;
   /** What did not happen. */
   readonly what: string;
 }
 
 export interface Health {
-  /** Faults, recovery times, leader changes and overload. A deadline starts again after each. */
+  /** Faults that explain a wait, recovery times, leader changes and overload. A deadline starts again after each. */
   readonly unhealthy: SpanSet;
+  readonly disruptions: Pick<Disruptions, "excused">;
   /** How long the cluster may take for something that is due. */
   readonly graceNs: number;
   /** Deadlines are measured by the slowest of these. */
@@ -33,10 +38,19 @@ export interface Health {
   readonly epoch: EpochTimes;
 }
 
-/** The healthy parts of `span` that are longer than `limitNs`. */
-export function healthyParts({ unhealthy, clocks }: Health, span: Span, limitNs: number): readonly Span[] {
+/** The healthy parts of `span` that are longer than `limitNs`, without those in which its member was away. */
+export function healthyParts(
+  { unhealthy, disruptions, clocks }: Health,
+  span: Span & Pick<Wait, "member">,
+  limitNs: number,
+): readonly Span[] {
   const isLong = ({ startNs, endNs }: Span): boolean => clocks.slowestNs(startNs, endNs) > limitNs;
-  return isLong(span) ? unhealthy.gapsIn(span).filter(isLong) : [];
+  if (!isLong(span)) return [];
+  const away = span.member === undefined ? undefined : disruptions.excused.get(span.member);
+  return unhealthy
+    .gapsIn(span)
+    .flatMap((part) => away?.gapsIn(part) ?? part)
+    .filter(isLong);
 }
 
 interface EvaluatedWaits {
@@ -81,7 +95,7 @@ export function evaluateWaits(
       return { wait, part, dueNs: startNs + limitNs, fails: part !== undefined && isFailure(part) };
     })
     .sort((a, b) => Number(b.fails) - Number(a.fails) || Number(!a.part) - Number(!b.part) || a.dueNs - b.dueNs);
-  const symptoms = evaluated.flatMap(({ part }) => part ?? []).map(textOf);
+  const symptoms = evaluated.flatMap(({ part }) => part ?? []).map((part) => textOf(part, health));
   const [first] = evaluated;
   // Every failed duty is named, or a known bug that explains one would waive the others too.
   const duties = evaluated.filter(({ part, fails }) => part && fails === first?.fails).map(({ wait }) => wait.duty);
@@ -91,12 +105,14 @@ export function evaluateWaits(
     whileOverloaded: evaluated
       .flatMap(({ wait }) => overduePart(wait, health) ?? [])
       .filter(({ startNs, endNs }) => overloaded.touches(startNs, endNs))
-      .map(textOf),
+      .map((part) => textOf(part, health)),
     kept: [...evaluated.slice(0, KEPT_MAX).map(({ wait }) => wait), ...waits.filter(({ endNs }) => endNs >= settledNs)],
   };
 }
 
-function textOf({ startNs, endNs, limitNs, what }: Wait): string {
+function textOf({ startNs, endNs, limitNs, what }: Wait, { disruptions }: Health): string {
+  const excused = excusedMembers(disruptions, { startNs, endNs });
+  const condition = excused.length === 0 ? "with no fault or election" : quorumText(excused);
   const period = `${formatTimestamp(startNs)} to ${formatTimestamp(endNs)}, limit ${formatRoughDuration(limitNs)}`;
-  return `${what} in ${formatRoughDuration(endNs - startNs)} with no fault or election (${period})`;
+  return `${what} in ${formatRoughDuration(endNs - startNs)} ${condition} (${period})`;
 }

@@ -7,6 +7,7 @@ import type { EtcdClient } from "../../../client/client.ts";
 import type { CallOptions } from "../../../client/retry.ts";
 import { AlarmAction, DowngradeAction } from "../../../proto/gen/etcdserverpb.ts";
 import { allMemberNames, memberOf } from "../../cluster/cluster.ts";
+import { type Consequence, MAINTENANCE } from "../../model/consequence.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { lockMembership } from "../members/membership-lock.ts";
@@ -118,6 +119,7 @@ export const ADMIN: FaultKind<Admin> = {
     return {
       members: context.cluster.members.map(({ name }) => name),
       description: `each member gets an admin request every ${admin.everyMs} ms: ${admin.requests.join(", ")}`,
+      consequence: consequenceOf(admin, context),
       async sustain(ended) {
         const counts = await Promise.all(members.map((member) => keepSending(member, admin, operator, context, ended)));
         const value = sum(counts);
@@ -128,6 +130,16 @@ export const ADMIN: FaultKind<Admin> = {
   },
 };
 
+function consequenceOf({ requests }: Admin, { cluster }: FaultContext): Consequence | undefined {
+  // After a change of users or roles, etcd rejects the requests that were authorized before it.
+  if (requests.includes("auth") && cluster.logins !== undefined) return undefined;
+  return requests.every((group) => CHEAP.includes(group)) ? {} : MAINTENANCE;
+}
+
+function asMaintenance(send: Send): Send {
+  return (client, options, context) => context.maintain(() => send(client, options, context));
+}
+
 /** Resolves with the number of requests that succeeded or were abandoned on purpose. */
 async function keepSending(
   member: string,
@@ -137,7 +149,9 @@ async function keepSending(
   ended: AbortSignal,
 ): Promise<number> {
   const prng = context.prng.fork();
-  const all = requests.flatMap((group) => REQUESTS[group]);
+  const all = requests.flatMap((group) =>
+    CHEAP.includes(group) ? REQUESTS[group] : REQUESTS[group].map(asMaintenance),
+  );
   let count = 0;
   for (let turn = 0; !ended.aborted; turn++) {
     const timeoutMs = abandonAfterMs === undefined ? TIMEOUT_MS : 1 + prng.below(abandonAfterMs);

@@ -1,5 +1,7 @@
 /** The fault `compact`: compacts the MVCC history repeatedly. */
+
 import { z } from "zod";
+import { MAINTENANCE } from "../../model/consequence.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
@@ -44,15 +46,16 @@ export const COMPACT: FaultKind<Compact> = {
     const operator = new Operator(context);
     let compacted = 0;
     const description = `the store is compacted every ${everyMs} ms, keeping ${keep} revisions`;
-    return operator.repeating("compaction", everyMs, description, async (member) => {
+    const effect = operator.repeating("compaction", everyMs, description, async (member) => {
       const revisions = Object.values(await cluster.revisions()).filter((revision) => revision !== null);
       const revision = Math.max(0, ...revisions) - keep;
       if (revision <= compacted)
         throw new Error(`there was nothing to compact at revision ${revision + keep}, with keep: ${keep}`);
       // A physical compaction responds only after the old revisions have been deleted from the backend.
-      await operator.at(member).kv.compact({ revision, physical: true });
+      await context.maintain(() => operator.at(member).kv.compact({ revision, physical: true }));
       compacted = revision;
-      await compareHashes(context);
+      await context.maintain(() => compareHashes(context));
     });
+    return { ...effect, consequence: MAINTENANCE };
   },
 };

@@ -41,6 +41,7 @@ export const CUT_CLIENTS: FaultKind<CutClients> = {
     await cut.place();
     return {
       members: [member],
+      consequence: { clients: [member] },
       description: `${memberText(choice, member)} cut off from its clients${cutModeText(as)}${flapText(everyMs)}; its peers still reach it`,
       ...cut.effect(everyMs),
     };

@@ -1,6 +1,7 @@
 /** The fault `defragment`: defragments the members' backends repeatedly. */
 
 import { z } from "zod";
+import { MAINTENANCE } from "../../model/consequence.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultKind } from "../fault.ts";
@@ -57,11 +58,12 @@ export const DEFRAGMENT: FaultKind<Defragment> = {
       together === undefined
         ? `a member is defragmented every ${everyMs} ms, round-robin`
         : `all members are defragmented concurrently every ${everyMs} ms`;
-    return operator.repeating("defragmentation", everyMs, description, async (member) => {
+    const effect = operator.repeating("defragmentation", everyMs, description, async (member) => {
       const members = together === undefined ? [member] : votersOf(context.cluster).map(({ name }) => name);
-      await allOf(members.map(defragment));
-      await compareHashes(context);
+      await context.maintain(() => allOf(members.map(defragment)));
+      await context.maintain(() => compareHashes(context));
     });
+    return { ...effect, consequence: MAINTENANCE };
   },
 };
 

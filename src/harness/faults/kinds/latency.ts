@@ -5,6 +5,7 @@ import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import { isAppCluster } from "../../apps/cluster/applications.ts";
 import { optionalApp } from "../../apps/faults/instances.ts";
 import { drawInstance, withSettings } from "../../apps/faults/ranges.ts";
+import { DELAY } from "../../model/consequence.ts";
 import { MEMBER_ROLES } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { isSiteChoice } from "../../model/topology.ts";
@@ -158,6 +159,7 @@ export const LATENCY: FaultKind<Latency> = {
     });
     return {
       members,
+      consequence: DELAY,
       description: `${text}: ${effectText(latency)}${flapText(everyMs)}`,
       async verify(ended) {
         const trips = await measure(ended).finally(seen);

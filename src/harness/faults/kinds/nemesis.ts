@@ -89,6 +89,8 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
       return {
         members,
         description: `random faults, ${eachMs} ms each`,
+        // The faults that it injects state their own.
+        consequence: {},
         async sustain(ended) {
           for (let number = 1; !ended.aborted; number++) {
             const fault = randomFault(among(kinds), kinds, { members: members.length, builds: cluster.builds }, prng);

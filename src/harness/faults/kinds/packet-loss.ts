@@ -2,6 +2,7 @@
 
 import { z } from "zod";
 import { sum } from "../../../base/sum.ts";
+import { DELAY } from "../../model/consequence.ts";
 import { rttMsBetween } from "../../model/topology.ts";
 import type { FaultKind } from "../fault.ts";
 import { congestionWarning } from "../network/cubic.ts";
@@ -68,6 +69,7 @@ export const PACKET_LOSS: FaultKind<PacketLoss> = {
     await addToxics(context, toxics);
     return {
       members,
+      consequence: DELAY,
       description: `${text}: ${loss.percent} % packet loss`,
       async verifyAtEnd() {
         const value = sum(

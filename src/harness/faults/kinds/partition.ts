@@ -12,6 +12,7 @@ import type { FaultKind } from "../fault.ts";
 import { conditionsWithout, membersText, unknownMember, wordMemberOrSite } from "../members/choose.ts";
 import { cutMode } from "../network/cut.ts";
 import { drawCut, every, withEvery } from "../network/flap.ts";
+import type { Isolation } from "../network/isolate.ts";
 import { GROUP_CHOICES, type GroupChoice, isolate } from "../network/isolate.ts";
 import { isolateByCommand } from "../network/isolator.ts";
 import { injectPartition, type PartitionSettings } from "../network/separation.ts";
@@ -70,8 +71,7 @@ export const PARTITION: FaultKind<Partition> = {
       isolate: draw.pick(["leader", "leader", "follower", "follower", "minority", "majority"]),
       ...(draw.chance(0.25) ? { direction: draw.pick(["in", "out"]) } : drawCut(draw)),
     }),
-    until: ({ isolate, way, everyMs, as }) =>
-      (way ?? everyMs) === undefined && as !== "break" ? conditionsWithout(isolate) : [],
+    until: (partition) => (isSteady(partition) ? conditionsWithout(partition.isolate) : []),
   },
   // The remaining members must have a quorum.
   minMembers: () => 3,
@@ -94,9 +94,24 @@ export const PARTITION: FaultKind<Partition> = {
     const who = typeof choice === "string" || isSiteChoice(choice) ? membersText(choice, members) : choice.join(", ");
     const { isolator } = context.cluster;
     if (isolator !== undefined) return await isolateByCommand(isolator, members, `${who} ${apart}`, context);
-    return await injectPartition(isolation, how, `${who} ${apart} from ${others}, ${direction}`, context);
+    const effect = await injectPartition(isolation, how, `${who} ${apart} from ${others}, ${direction}`, context);
+    if (!isSteady(how)) return effect;
+    const takenOut = choice === "majority" ? members : smallerSide(isolation, context.cluster.members.length);
+    return { ...effect, consequence: { members: takenOut } };
   },
 };
+
+/** Whether no message crosses the cut. Any that does can depose the leader on the other side, again and again. */
+function isSteady({ way, everyMs, as }: PartitionSettings): boolean {
+  return (way ?? everyMs) === undefined && as !== "break";
+}
+
+/** The side of a partition that has no quorum, including the spares that would join there. */
+function smallerSide({ members, pairs }: Isolation, clusterSize: number): readonly string[] {
+  const across = (member: string | undefined): string[] => pairs.flatMap(([from, to]) => (from === member ? to : []));
+  const outside = across(members[0]);
+  return members.length > clusterSize / 2 ? outside : across(outside[0]);
+}
 
 function refuseRole({ isolate: choice, as = "silence", way, everyMs }: Partition, role: Role): string | null {
   if (role.actions === undefined) return whyNoLinks(role);

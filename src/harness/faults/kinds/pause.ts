@@ -38,6 +38,7 @@ export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
     await cluster.pause(member);
     return {
       members: [member],
+      consequence: { members: [member] },
       description: `${memberText(choice, member)} paused; its connections stay open`,
       verify: () => proveSilent(cluster, member),
       // Ask the OS whether the member is frozen. Silence is no proof: a member that has exited or is restarting does

@@ -3,6 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { AlarmAction, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
+import { MAINTENANCE } from "../../model/consequence.ts";
 import { isCompacted } from "../../model/etcd-errors.ts";
 import { bytesPerSecond } from "../../plan/ranges.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
@@ -53,12 +54,14 @@ export const QUOTA: FaultKind<Quota> = {
   memberFlags: ({ megabytes = MEGABYTES }) => ({ "--quota-backend-bytes": megabytes * 1024 * 1024 }),
   async inject({ megabytes }, context) {
     const recovery = new QuotaRecovery(context);
-    context.undo(() => recovery.recover());
+    context.undo(() => context.maintain(() => recovery.recover()));
     return {
       members: context.cluster.members.map(({ name }) => name),
       description: `the store is filled up to its quota of ${megabytes} MB: writes are rejected until space is freed`,
+      consequence: { ...MAINTENANCE, errors: ["no-space"] },
       async sustain(ended) {
-        await fill(recovery, context, ended);
+        // The large puts come as fast as the store takes them, and so hold up the plan's load as maintenance does.
+        await context.maintain(() => fill(recovery, context, ended));
         await compareHashes(context);
         await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
       },

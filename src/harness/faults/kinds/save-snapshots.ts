@@ -1,6 +1,7 @@
 /** The fault `save-snapshots`: streams backups from the members under load. */
 
 import { createHash } from "node:crypto";
+import { MAINTENANCE } from "../../model/consequence.ts";
 import type { FaultKind } from "../fault.ts";
 import { Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
 
@@ -18,10 +19,11 @@ export const SAVE_SNAPSHOTS: FaultKind<RepeatSettings> = {
     const operator = new Operator(context);
     let readBytes = 0;
     const description = `a snapshot is saved every ${everyMs} ms, from each member in turn`;
-    return operator.repeating("snapshot", everyMs, description, async (member) => {
-      readBytes += await readSnapshot(operator, member);
+    const effect = operator.repeating("snapshot", everyMs, description, async (member) => {
+      readBytes += await context.maintain(() => readSnapshot(operator, member));
       context.metric({ name: "saved", value: readBytes, unit: "bytes" });
     });
+    return { ...effect, consequence: MAINTENANCE };
   },
 };
 

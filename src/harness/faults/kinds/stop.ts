@@ -34,6 +34,7 @@ export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
     metric({ name: "ended after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
     return {
       members: [member],
+      consequence: { members: [member] },
       description: `${memberText(choice, member)} stopped`,
       verifyAtEnd: async () =>
         cluster.members.some(({ name, pid }) => name === member && pid !== null) ? `${member} is still running` : null,

@@ -37,7 +37,13 @@ export async function takeDown(
     const found = cluster.members.find(({ name, pid }) => members.includes(name) && pid !== null);
     return found === undefined ? null : `${found.name} is still running`;
   };
-  return { members, description: `${membersText(choice, members)} ${how}`, verify: running, verifyAtEnd: running };
+  return {
+    members,
+    description: `${membersText(choice, members)} ${how}`,
+    consequence: { members },
+    verify: running,
+    verifyAtEnd: running,
+  };
 }
 
 /** Keeps other faults from restarting members that the caller is about to stop. The last release restarts them. */

@@ -1,7 +1,7 @@
 /** Renders a result document as Markdown, for a pull request or a job summary. */
 
 import { type Evidence, evidenceOf, type Outcome, statusOf } from "../../model/outcome.ts";
-import { policyLines } from "../text/policy.ts";
+import { itemized, policyLines } from "../text/policy.ts";
 import { besideStatus } from "../text/status.ts";
 import { trimDetails } from "./details.ts";
 import { html } from "./html.ts";
@@ -58,7 +58,7 @@ function lineStart(text: string): string {
 
 /** Status and headline, a row for each piece of evidence (worst first), and the details of the first reasons. */
 export function markdownOf(headline: string, outcome: Outcome): string {
-  const evidence = evidenceOf(outcome);
+  const evidence = itemized(evidenceOf(outcome));
   const rows = evidence.slice(0, ROWS_MAX).map((one) => [markOf(one), one.subject, one.summary]);
   const explained = outcome.reasons.filter(({ details = [] }) => details.length > 0).slice(0, EXPLAINED_MAX);
   return [

@@ -6,6 +6,7 @@
  */
 
 import type { Evidence, Outcome, Status } from "../../model/outcome.ts";
+import { itemized } from "../text/policy.ts";
 import { TargetNames } from "../text/target-names.ts";
 import type { Chart } from "./chart.ts";
 import type { Html } from "./html.ts";
@@ -92,7 +93,7 @@ export function statusText(status: Status): Text {
 }
 
 export function listedEvidence({ outcome, evidence }: ResultDocument): readonly Evidence[] {
-  return evidence ?? [...outcome.reasons, ...outcome.notes.filter(({ kind }) => kind === "warning")];
+  return itemized(evidence ?? [...outcome.reasons, ...outcome.notes.filter(({ kind }) => kind === "warning")]);
 }
 
 /** The document as people read it: with short names for its targets, and a section that says what they stand for. */

@@ -2,7 +2,7 @@
  * Summarizes a run folder as plain text for `faultline pack`, so that a failure can be understood without the folder.
  */
 import { stepOf } from "../../checks/steps.ts";
-import { isSliceEvent } from "../../model/events.ts";
+import { isBookkeeping } from "../../model/events.ts";
 import { formatTimestamp } from "../../model/format.ts";
 import type { OperationRecord } from "../../model/history.ts";
 import { openRunHistory } from "../../stored/open-run.ts";
@@ -70,7 +70,7 @@ export async function readEvidence(folder: string): Promise<PackEvidence> {
       ]),
     ),
     events: nearest(
-      events.filter((event) => !isSliceEvent(event)),
+      events.filter((event) => !isBookkeeping(event)),
       atNs,
       EVENTS_MAX,
     ).map((event) => `${formatTimestamp(event.atNs)}  ${eventText(event)}`),

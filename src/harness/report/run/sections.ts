@@ -5,7 +5,7 @@ import { MEASURES } from "../../metrics/measures.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { ACCOUNT_OUTCOMES, shapeLabel } from "../../model/account.ts";
 import { labelledBuildText } from "../../model/build.ts";
-import { isSliceEvent, type RunEvent } from "../../model/events.ts";
+import { isBookkeeping, type RunEvent } from "../../model/events.ts";
 import {
   formatCount,
   formatDuration,
@@ -136,7 +136,9 @@ const EVENTS_MAX = 1500;
  * around the run's start, its failures and its end.
  */
 export function events(log: readonly RunEvent[], { from, to, marks = [], epochMs }: Axis): Html {
-  const listed = log.filter((one) => one.kind !== "fault-measured" && one.kind !== "round-trips" && !isSliceEvent(one));
+  const listed = log.filter(
+    (one) => one.kind !== "fault-measured" && one.kind !== "round-trips" && !isBookkeeping(one),
+  );
   const alertsNs = marks.filter(({ kind }) => kind === "alert").map(({ at }) => at);
   const shown = nearestTo([from, ...alertsNs, to], listed, ({ atNs }) => atNs, EVENTS_MAX);
   const rows = shown.map(

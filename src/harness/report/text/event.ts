@@ -43,22 +43,6 @@ export function eventText(event: RunEvent): string {
       return `${event.member} is in term ${event.term} without a leader`;
     case "snapshot-sent":
       return `${event.member} is sending a snapshot to ${event.to ?? "a peer"}`;
-    case "fault-injected":
-      return `fault ${event.fault}: ${event.description}`;
-    case "fault-unproven":
-      return `fault ${event.fault} could not be verified: ${event.reason}`;
-    case "fault-healed":
-      return `fault ${event.fault} healed`;
-    case "fault-measured":
-      return `fault ${event.fault}: ${event.figures.map((each) => `${faultMetricLabel(each.name)} ${formatFaultMetric(each)}`).join(", ")}`;
-    case "lock-sites":
-      return `fault ${event.fault} acted at ${sitesText(event.sites)}`;
-    case "round-trips": {
-      const trips = Object.entries(event.membersNs).map(
-        ([name, ns]) => `${name} ${ns === null ? "no response" : formatDuration(ns)}`,
-      );
-      return `round-trip times ${event.when} ${event.fault}: ${trips.join(", ")}`;
-    }
     case "interrupted":
       return `interrupted by ${event.signal}`;
     case "converged":
@@ -84,6 +68,35 @@ export function eventText(event: RunEvent): string {
       return event.reason;
     case "note":
       return event.text;
+    default:
+      return faultEventText(event);
+  }
+}
+
+function faultEventText(event: Extract<RunEvent, { fault: string } | { kind: "caught-up" }>): string {
+  switch (event.kind) {
+    case "fault-injected":
+      return `fault ${event.fault}: ${event.description}`;
+    case "fault-unproven":
+      return `fault ${event.fault} could not be verified: ${event.reason}`;
+    case "calls-started":
+      return `fault ${event.fault} begins maintenance calls`;
+    case "calls-ended":
+      return `fault ${event.fault} has no maintenance call under way`;
+    case "caught-up":
+      return `${event.members.join(", ")} caught up`;
+    case "fault-healed":
+      return `fault ${event.fault} healed`;
+    case "fault-measured":
+      return `fault ${event.fault}: ${event.figures.map((each) => `${faultMetricLabel(each.name)} ${formatFaultMetric(each)}`).join(", ")}`;
+    case "lock-sites":
+      return `fault ${event.fault} acted at ${sitesText(event.sites)}`;
+    case "round-trips": {
+      const trips = Object.entries(event.membersNs).map(
+        ([name, ns]) => `${name} ${ns === null ? "no response" : formatDuration(ns)}`,
+      );
+      return `round-trip times ${event.when} ${event.fault}: ${trips.join(", ")}`;
+    }
   }
 }
 

@@ -79,8 +79,7 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
   // A stream of its own leaves each seed the load and the workloads that it had without cancellations.
   const cancelDraw = new Draw(namedPrng(seed, "cancel"), { plan: start, members, scale, avoided });
   const load = randomLoad(draw, cancelDraw, phaseMs);
-  // Faults and short deadlines are meant to cause errors, so any rate of them is allowed. Members must still recover.
-  const drawn = { name, members, ...setup, ...load, thresholds: ["request.run.errors <= 100%"] };
+  const drawn = { name, members, ...setup, ...load };
   const bare = overridden(drawn, kept);
   const loaded = { ...randomWorkloads(drawFor(read(bare)), ground, prng), ...bare };
   const plan = read(loaded);
@@ -137,6 +136,8 @@ function randomLoad(draw: Draw, cancelDraw: Draw, phaseMs: number): Written & { 
       connectionsPerMember: draw.integer(1, 8),
       // A short deadline makes clients cancel requests that the members are working on.
       deadline: draw.chance(0.15) ? draw.duration(50, 300) : draw.duration(500, 2000),
+      // Neither the rate nor the deadline is tuned to the store and its host.
+      mayOverload: true,
       ...randomCancel(cancelDraw, ratePerSecond),
       ...randomWatchers(draw, count, bytes * ratePerSecond),
       // An application may not be able to log in.

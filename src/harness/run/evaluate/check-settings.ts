@@ -66,6 +66,7 @@ export function livenessOptionsOf(
     thresholds: readThresholds(plan).thresholds,
     electionTimeoutMs: electionTimeoutMsOf(plan, registry),
     deadlineMs: plan.clients.deadlineMs,
+    mayOverload: plan.clients.mayOverload,
     hasQuota: hasQuota(plan, registry),
     starvation,
     account,

@@ -2,6 +2,7 @@
  * Compares the members' hashes and reads the keys back at regular times of a long run. At its end, the load and the
  * compactions would long have erased what a member lost or corrupted hours before.
  */
+
 import type { Clock } from "../../../env/clock.ts";
 import { Pauses } from "../../load/pause.ts";
 import type { ReadBack } from "../../load/read-back.ts";
@@ -15,6 +16,7 @@ import {
   readHashes,
 } from "../../model/hashes.ts";
 import type { RecordCustom } from "../../model/history.ts";
+import type { Availability } from "../../policy/availability.ts";
 
 const POLL_MS = 250;
 /** A compaction that overtakes a comparison leaves hashes missing or incomparable, so it is tried this often. */
@@ -26,24 +28,31 @@ interface AuditOptions {
   readonly cluster: HashedMembers | null;
   /** Null if the plan does not check reads. */
   readonly readBack: Pick<ReadBack, "round"> | null;
-  readonly isFaultActive: () => boolean;
+  readonly availability: Pick<Availability, "isUndisturbed" | "mustServe">;
   readonly record: (event: RunEvent) => void;
   readonly recordCustom: RecordCustom;
   readonly clock: Clock;
   readonly nowNs: () => number;
 }
 
-/** Audits the cluster until `ended` aborts, and resolves after the last request. A fault postpones an audit. */
+/**
+ * Audits the cluster until `ended` aborts, and resolves after the last request. A fault that excuses anything postpones
+ * an audit. If it lasts, the keys are still read back through the members that must serve.
+ */
 export async function runAudits(options: AuditOptions, ended: AbortSignal): Promise<void> {
-  const { everyMs, cluster, readBack, isFaultActive, clock } = options;
+  const { everyMs, cluster, readBack, availability, clock } = options;
   const pauses = new Pauses(clock, ended);
-  const mayAudit = (): boolean => !pauses.over && !isFaultActive();
+  const mayAudit = (): boolean => !pauses.over && availability.isUndisturbed;
+  const mustServe = (member: string): boolean => !pauses.over && availability.mustServe(member);
   let hasDiverged = false;
   while (!pauses.over) {
     await pauses.wait(everyMs);
-    while (!pauses.over && isFaultActive()) await pauses.wait(POLL_MS);
+    for (let polls = 1; !pauses.over && !availability.isUndisturbed; polls++) {
+      if (polls % Math.ceil(everyMs / POLL_MS) === 0) await readBack?.round(mustServe);
+      await pauses.wait(POLL_MS);
+    }
     // The reads come first: a member serves them only once it has caught up after a fault.
-    await readBack?.round(mayAudit);
+    await readBack?.round(mustServe);
     // Members that have diverged mostly stay so, and one event proves it.
     if (cluster !== null && !hasDiverged) hasDiverged = await auditHashes(cluster, options, pauses, mayAudit);
   }

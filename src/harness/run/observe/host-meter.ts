@@ -48,7 +48,11 @@ export class HostMeter {
   readings(workerDelays: readonly Starvation[]): HostReadings {
     const { plan, cluster, journal } = this.#run;
     const members = initialMemberNames(cluster);
-    const faults = disruptionsOf(journal.events, members, plan.faults, 0).spans;
+    // A fault that states its consequence stops no process, unless it says so.
+    const events = journal.events.filter(
+      (event) => event.kind !== "fault-injected" || event.consequence === undefined || event.pauses === true,
+    );
+    const faults = disruptionsOf(events, members, plan.faults, 0).spans;
     return {
       starvation: this.#waits.starvation([...this.#delays.found, ...workerDelays], faults),
       cpuSaturation: this.#waits.saturated,

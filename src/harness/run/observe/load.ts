@@ -11,6 +11,7 @@ import type { Applications } from "../../apps/cluster/applications.ts";
 import type { AppRecord } from "../../apps/model/checks.ts";
 import { AppObserver } from "../../apps/run/observer.ts";
 import type { Cluster, ClusterMember, LaunchedCluster, SpareMember } from "../../cluster/cluster.ts";
+import { initialMemberNames } from "../../cluster/cluster.ts";
 import { FaultController } from "../../faults/controller.ts";
 import type { InjectionOptions } from "../../faults/injection.ts";
 import { watchLeaders } from "../../faults/members/leaders.ts";
@@ -27,11 +28,13 @@ import type { RunEvent } from "../../model/events.ts";
 import { formatCount, formatDuration, formatRate } from "../../model/format.ts";
 import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
+import { Availability } from "../../policy/availability.ts";
 import type { Registry } from "../../registry.ts";
 import { epochsOf } from "../epochs/mode.ts";
 import type { Progress } from "../hooks.ts";
 import type { Journal } from "../journal.ts";
 import { runAudits } from "./audits.ts";
+import { watchCatchUp } from "./catch-up.ts";
 import type { DegradationContext } from "./degradation.ts";
 import { HostMeter, type HostReadings } from "./host-meter.ts";
 import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
@@ -115,10 +118,12 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
   const { originMs, nowNs } = journal;
   const meter = new ServerMeter({ cluster, clock: nodeClock, nowNs, scrapeEveryMs: context.scrapeEveryMs });
   const live = new LiveMeter();
+  const availability = new Availability(initialMemberNames(cluster));
   const record = (event: RunEvent): void => {
     journal.record(event);
     meter.happened(event);
     live.happened(event);
+    availability.advance(event);
     context.onEvent?.(event, cluster);
     driver?.roster.onEvent(event);
     controller?.onEvent(event);
@@ -132,15 +137,8 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     recordCustom: (...entry) => driver?.recordCustom(...entry),
     putLarge: () => driver?.putLarge() ?? false,
   });
-  const leadersEnd = new AbortController();
-  const leaders = watchLeaders({ cluster, nowNs, record, signal: leadersEnd.signal });
-  const awaitsSnapshot = plan.faults.some(
-    ({ after, until }) => after === SNAPSHOT || until === SNAPSHOT || context.recordsSnapshots === true,
-  );
-  const snapshots =
-    awaitsSnapshot && cluster.launched !== null
-      ? watchSnapshots({ cluster: cluster.launched, nowNs, record, signal: leadersEnd.signal })
-      : null;
+  const watchingEnd = new AbortController();
+  const watching = watchMembers(context, availability, record, watchingEnd.signal);
   const runs: PhaseRun[] = [];
   const host = new HostMeter(context);
   let display: NodeJS.Timeout | undefined;
@@ -167,7 +165,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     context.opened?.(opened, live, () => ({ ...meter.readings(), ...host.readings(opened.workerStarvation) }));
     if (plan.keys.preload === true) await preload(context, opened, live);
     display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
-    const realTimeNs = await runPhases(context, opened, controller, observer, live, runs);
+    const realTimeNs = await runPhases(context, opened, controller, observer, availability, runs);
     await driver.finish();
     const appRecords = await afterLoad(context, driver, observer, runs);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
@@ -176,15 +174,31 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     return { driver, ...(await meter.stop()), ...hostReadings, appRecords, unsent, realTimeNs, saturated };
   } finally {
     clearInterval(display);
-    leadersEnd.abort();
+    watchingEnd.abort();
     await observer?.close();
     await host.stop();
     await meter.stop();
-    await leaders;
-    await snapshots;
+    await watching;
     driver?.close();
     context.progress.end();
   }
+}
+
+/** Records leaders, snapshot transfers and members that have caught up, until `signal` aborts. */
+async function watchMembers(
+  { plan, cluster, journal: { nowNs }, recordsSnapshots }: LoadContext,
+  availability: Availability,
+  record: (event: RunEvent) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const awaitsSnapshot = plan.faults.some(
+    ({ after, until }) => after === SNAPSHOT || until === SNAPSHOT || recordsSnapshots === true,
+  );
+  await Promise.all([
+    watchLeaders({ cluster, nowNs, record, signal }),
+    watchCatchUp({ cluster, availability, record, clock: nodeClock, nowNs }, signal),
+    awaitsSnapshot && cluster.launched !== null && watchSnapshots({ cluster: cluster.launched, nowNs, record, signal }),
+  ]);
 }
 
 /** Creates the plan's keys with a progress line, and keeps those writes out of the live metrics. */
@@ -207,7 +221,7 @@ async function preload(context: LoadContext, driver: LoadDriver, live: LiveMeter
 function startAudits(
   { plan, registry, cluster, journal, signal }: LoadContext,
   driver: LoadDriver,
-  live: LiveMeter,
+  availability: Availability,
 ): () => Promise<void> {
   const epochs = epochsOf(plan, registry);
   if (epochs === null) return async () => {};
@@ -217,7 +231,7 @@ function startAudits(
     everyMs: EPOCHS_PER_AUDIT * epochs.everyMs,
     cluster: plan.checks.includes("hashes") ? cluster : null,
     readBack: plan.checks.includes("linearizable") ? driver.newReadBack() : null,
-    isFaultActive: () => live.faults.size > 0,
+    availability,
     record,
     recordCustom: driver.recordCustom,
     clock: nodeClock,
@@ -238,7 +252,7 @@ async function runPhases(
   driver: LoadDriver,
   controller: FaultController | null,
   observer: AppObserver | undefined,
-  live: LiveMeter,
+  availability: Availability,
   runs: PhaseRun[],
 ): Promise<number> {
   if (hasFailedPreload(context.journal.events)) return 0;
@@ -247,7 +261,7 @@ async function runPhases(
   await observer?.start();
   // With workers, this thread does not send the operation mix.
   const priority = new GeneratorPriority(nodeClock, (plan.clients.workers ?? 1) === 1 ? hostScheduler() : null);
-  const endAudits = startAudits(context, driver, live);
+  const endAudits = startAudits(context, driver, availability);
   try {
     for (const group of phaseGroups(plan.phases)) {
       if (signal.aborted || driver.hasCrashed) break;

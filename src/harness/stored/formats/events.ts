@@ -1,7 +1,9 @@
 /** The formats of the lines of events.jsonl and apps.jsonl.gz. */
+
 import { z } from "zod";
 import type { AppRecord } from "../../apps/model/checks.ts";
 import { END_CAUSES, TRAFFIC_KINDS } from "../../apps/model/traffic.ts";
+import { EXPLAINABLE_ERRORS } from "../../model/consequence.ts";
 import type { FaultMetric } from "../../model/events.ts";
 import type { StoredEvent } from "../stored-causes.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
@@ -16,6 +18,8 @@ const unit = text.nullish() as z.ZodType<FaultMetric["unit"]>;
 /** It may also have logged or measured a value of any type, which `typedEvent` converts. */
 const anyValue: z.ZodType = z.unknown().optional();
 const progressing = z.literal(true).optional();
+const errors = z.array(z.enum(EXPLAINABLE_ERRORS));
+const consequence = z.object({ members: texts, clients: texts, errors, errorsDuringCalls: errors }).partial();
 
 export const EVENT: Format<StoredEvent> = format(
   z.discriminatedUnion("kind", [
@@ -34,9 +38,15 @@ export const EVENT: Format<StoredEvent> = format(
       description: text,
       onlyDelays: z.boolean().optional(),
       pauses: z.literal(true).optional(),
+      consequence: consequence.optional(),
+      placedNs: number.optional(),
     }),
+    ofFault.extend({ kind: z.literal("calls-started") }),
+    ofFault.extend({ kind: z.literal("calls-ended"), mayContinue: z.literal(true).optional() }),
+    event.extend({ kind: z.literal("caught-up"), members: texts }),
     ofFault.extend({
       kind: z.literal("fault-unproven"),
+      sinceNs: number.optional(),
       cause: z.enum(["not-injected", "no-effect", "no-data", "restart-timeout", "membership-timeout"]).optional(),
       reason: text,
     }),

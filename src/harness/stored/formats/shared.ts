@@ -50,6 +50,13 @@ const source = z.discriminatedUnion("type", [
 
 const kind = z.enum(EVIDENCE_KINDS);
 const cause = z.enum(DOUBT_CAUSES).optional();
+const coverage = z.object({
+  runs: number,
+  requests: number,
+  checkedRequests: number,
+  runsWithFailover: number,
+  runsWithLoadAfterFaults: number,
+});
 const evidence = z.object({
   subject: text,
   source: source.optional(),
@@ -58,6 +65,7 @@ const evidence = z.object({
   durationMs: number.optional(),
   failures: z.array(FAILURE).optional(),
   stuck: text.optional(),
+  coverage: coverage.optional(),
   waived: z.object({ by: z.enum(WAIVER_NAMES), kind, count: number.optional() }).optional(),
 });
 

@@ -236,3 +236,15 @@ test("a watch without a stream id is not excused by a watch on a numbered stream
     assert.equal(kindOf(watching(future, watcher("opened", 0, 5), ...requests())), "liveness");
   }
 });
+
+test("while a member is away, its own clients may wait, but not those of the quorum", () => {
+  const header = { ...HEADER, members: ["n1", "n2", "n3"] };
+  const [injected, healed] = fault(-20, 50);
+  for (const run of [{ leases: aliveAt(10) }, watching(watcher("opened", 0, 5), ...requests())]) {
+    const under = (consequence) => evidenceOf({ ...run, header, events: [{ ...injected, consequence }, healed] });
+    assert.equal(under({ members: ["n1"] }).kind, "pass");
+    assert.equal(under({ clients: ["n1"] }).kind, "pass");
+    assert.equal(under({ errors: ["timeout"] }).kind, "pass");
+    assert.match(under({ members: ["n2"] }).summary, /^Liveness failure: .* on the quorum that remained without n2/);
+  }
+});

@@ -57,7 +57,7 @@ function livenessOf(scenario: Scenario): string {
     run,
     ({ outcome }) =>
       [...outcome.reasons, ...outcome.notes]
-        .filter(({ subject }) => subject === "liveness")
+        .filter(({ subject, coverage }) => subject === "liveness" && coverage === undefined)
         .flatMap(({ kind, summary, details = [] }) => [`${kind}: ${summary}`, ...details])
         .join("\n"),
     [run.seconds > 1000 ? 149 : run.seconds > 200 ? 23 : 7],

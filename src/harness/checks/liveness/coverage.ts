@@ -1,0 +1,86 @@
+/** Counts how much of a run's load the liveness check has examined, and how much its faults have excused. */
+import { sum } from "../../../base/sum.ts";
+import { coverageText } from "../../model/coverage.ts";
+import { formatCount, plural } from "../../model/format.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import { waive } from "../../policy/waivers.ts";
+import type { Gap } from "./batches.ts";
+import type { Disruptions } from "./disruptions.ts";
+import { ERRORS_MIN, type LimitContext, limitOf, STRAY_ERRORS_MAX } from "./error-limits.ts";
+import { gapRates } from "./error-rates.ts";
+import { doubt, evidence, oneLine } from "./texts.ts";
+
+/** A member serves these without a leader, so they prove no failover. */
+const LOCAL_SHAPES = /^(get-serializable|watch-.*)$/;
+
+export interface Coverage {
+  /** The requests of the measured intervals, and those of them in the gaps that have been added. */
+  readonly requests: number;
+  readonly checked: number;
+  /** The start of the latest gap with a request. */
+  readonly lastCheckedNs: number;
+  /** The requests that needed a new leader while the former one was away. */
+  readonly failoverRequests: number;
+  /** Describes the first failover in which most of them failed. */
+  readonly failedFailover?: { readonly text: string; readonly isStalled: boolean } | undefined;
+}
+
+export const NO_COVERAGE: Coverage = { requests: 0, checked: 0, lastCheckedNs: -1, failoverRequests: 0 };
+
+/** Adds the requests of these gaps to those that were checked. */
+export function withGaps(earlier: Coverage, gaps: readonly Gap[], context: LimitContext): Coverage {
+  return gaps.reduce((coverage, gap) => withGap(coverage, gap, context), earlier);
+}
+
+function withGap(coverage: Coverage, gap: Gap, context: LimitContext): Coverage {
+  const checked = sum(gap.batches.map(({ count }) => count));
+  if (checked === 0) return coverage;
+  const counted = {
+    ...coverage,
+    checked: coverage.checked + checked,
+    lastCheckedNs: Math.max(coverage.lastCheckedNs, gap.startNs),
+  };
+  return context.disruptions.failovers.overlaps(gap) ? withFailover(counted, gap, context) : counted;
+}
+
+function withFailover(coverage: Coverage, gap: Gap, { thresholds }: LimitContext): Coverage {
+  const batches = gap.batches.filter(({ shape, result }) => !LOCAL_SHAPES.test(shape) && result !== "expected");
+  const rates = gapRates({ ...gap, batches }).filter(({ member }) => member === null);
+  const limited = rates.filter((rate) => limitOf(rate, thresholds) < 1);
+  const requests = sum(limited.map((rate) => rate.requests - rate.overload));
+  const failing = limited.filter((rate) => rate.errors / rate.requests > limitOf(rate, thresholds));
+  const errors = sum(failing.map((rate) => rate.errors));
+  const counted = { ...coverage, failoverRequests: coverage.failoverRequests + requests };
+  const [worst] = failing.toSorted((a, b) => b.errors - a.errors);
+  if (worst === undefined || errors <= Math.max(requests / 2, STRAY_ERRORS_MAX)) return counted;
+  const failed = `${formatCount(errors)} of ${plural(requests, "request")} to the remaining quorum failed in ${gap.interval.name}`;
+  const text = `${failed}, but fewer than ${ERRORS_MIN} of any shape; most frequent error: ${oneLine(worst.reason)}`;
+  const isStalled = sum(failing.map(({ starved }) => starved)) === errors;
+  return { ...counted, failedFailover: coverage.failedFailover ?? { text, isStalled } };
+}
+
+/**
+ * Prevents a pass if most requests after a failover failed, even when the errors are too few to fail the run. A closed
+ * loop sends a store without a leader so few requests that they vanish among those of the healthy time.
+ */
+export function unprovenFailover({ failedFailover }: Coverage): Evidence[] {
+  if (failedFailover === undefined) return [];
+  const { text, isStalled } = failedFailover;
+  return [doubt(isStalled ? "host-stall" : "unresponsive", `Liveness is inconclusive: ${text}`)];
+}
+
+/** The note on what the faults have excused. A run without faults or without load has none. */
+export function coverageEvidence(counted: Coverage, { spans }: Disruptions): Evidence[] {
+  const { requests, checked, lastCheckedNs, failoverRequests } = counted;
+  const last = spans.spans.at(-1);
+  if (last === undefined || requests === 0) return [];
+  const coverage = {
+    runs: 1,
+    requests,
+    checkedRequests: checked,
+    runsWithFailover: Number(failoverRequests >= ERRORS_MIN),
+    runsWithLoadAfterFaults: Number(lastCheckedNs >= last.endNs),
+  };
+  const note = { ...evidence("liveness", coverageText(coverage)), coverage };
+  return [waive("explained-by-fault", note, requests - checked)];
+}

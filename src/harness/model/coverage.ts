@@ -1,0 +1,36 @@
+/** How much of a run with faults was held to the limit on errors, and so how much its verdict says of availability. */
+
+/** Every field is a count, so that the coverage of several runs is their sum. */
+export interface AvailabilityCoverage {
+  readonly runs: number;
+  /** The requests of the measured phases, and those of them that no fault excused. */
+  readonly requests: number;
+  readonly checkedRequests: number;
+  /** The runs in which a quorum had to serve without its former leader. */
+  readonly runsWithFailover: number;
+  /** The runs with checked requests after their last fault. */
+  readonly runsWithLoadAfterFaults: number;
+}
+
+export function addCoverage(a: AvailabilityCoverage, b: AvailabilityCoverage): AvailabilityCoverage {
+  return {
+    runs: a.runs + b.runs,
+    requests: a.requests + b.requests,
+    checkedRequests: a.checkedRequests + b.checkedRequests,
+    runsWithFailover: a.runsWithFailover + b.runsWithFailover,
+    runsWithLoadAfterFaults: a.runsWithLoadAfterFaults + b.runsWithLoadAfterFaults,
+  };
+}
+
+/** One sentence. The share is rounded down, so that 100 % means every request. */
+export function coverageText(coverage: AvailabilityCoverage): string {
+  const { runs, requests, checkedRequests, runsWithFailover, runsWithLoadAfterFaults } = coverage;
+  const share = `Availability was checked on ${Math.floor((100 * checkedRequests) / requests)} % of the requests`;
+  if (runs > 1)
+    return `${share} of ${runs} runs with faults: after a failover in ${runsWithFailover}, and after the last fault in ${runsWithLoadAfterFaults}`;
+  if (runsWithFailover > 0)
+    return `${share}, including a failover${runsWithLoadAfterFaults > 0 ? " and" : ", but no"} load after the last fault`;
+  return runsWithLoadAfterFaults > 0
+    ? `${share}, including load after the last fault, but no failover`
+    : `${share}, with no failover and no load after the last fault`;
+}

@@ -1,0 +1,198 @@
+/** A fault excuses only what it explains: who must serve under each consequence, and how much a verdict has checked. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { disruptionsOf } from "../../../../src/harness/checks/liveness/disruptions.ts";
+import { DELAY, MAINTENANCE } from "../../../../src/harness/model/consequence.ts";
+import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
+import { decideOutcome, evidenceOfPart } from "../../../../src/harness/model/outcome.ts";
+import { mergeEvidence } from "../../../../src/harness/policy/series.ts";
+import { policyLines } from "../../../../src/harness/report/text/policy.ts";
+import { agreed } from "../carried-state.ts";
+import {
+  allEvidenceOf,
+  between,
+  evidenceOf,
+  HEADER,
+  INTERNAL,
+  kindOf,
+  MEMBERS,
+  NO_LEADER,
+  runOf,
+  S,
+} from "./scenario.ts";
+
+const N1_AWAY = { members: ["n1"] };
+const NO_SPACE = "resource exhausted: etcdserver: mvcc: database space exceeded";
+const PROBED = { atNs: 63 * S, kind: "recovery-probed", startNs: 62 * S, members: MEMBERS, shapes: [], failures: [] };
+
+const fault = (consequence, from, to, name = "f", more = {}) => [
+  { atNs: from * S, kind: "fault-injected", fault: name, members: [], description: "", consequence, ...more },
+  { atNs: to * S, kind: "fault-healed", fault: name },
+];
+const calls = (from, to, more = {}) => [
+  { atNs: from * S, kind: "calls-started", fault: "f" },
+  { atNs: to * S, kind: "calls-ended", fault: "f", ...more },
+];
+const leader = (member, second, term) => ({ atNs: second * S, kind: "leader", member, term });
+const caughtUp = (member, second) => ({ atNs: second * S, kind: "caught-up", members: [member] });
+const onMember = (wanted, from, to) => (second, member) => member === wanted && between(from, to, NO_LEADER)(second);
+
+/** One of the sets of `disruptionsOf` in seconds, such as "5-15 39-50". */
+function periods(events, { set = "exempt", members = MEMBERS, recoverySeconds = 10 } = {}) {
+  const sorted = events.toSorted((a, b) => a.atNs - b.atNs);
+  const { spans } = disruptionsOf(sorted, members, [], recoverySeconds * S)[set];
+  return spans.map(({ startNs, endNs }) => `${startNs / S}-${endNs / S}`).join(" ");
+}
+
+test("waiver explained-by-fault stops at the recovery time for the quorum that remains", () => {
+  const events = fault(N1_AWAY, 5, 35);
+  assert.equal(kindOf({ events, put: onMember("n1", 5, 40) }), "pass");
+  assert.equal(kindOf({ events, put: between(5, 15, NO_LEADER) }), "pass");
+  assert.equal(kindOf({ events, put: between(34, 40, NO_LEADER) }), "pass");
+  assert.equal(kindOf({ events, put: onMember("n2", 5, 17) }), "liveness");
+  assert.equal(
+    evidenceOf({ events, put: between(5, 35, NO_LEADER) })[0].summary,
+    `Liveness failure: 100 % of put requests failed in f (15.0 s to 34.0 s) on the quorum that remained without n1 (380 of 380, limit 5 %); most frequent error: ${NO_LEADER}`,
+  );
+});
+
+test("no member must serve without a quorum, or beside a fault that states no consequence", () => {
+  const away = fault(N1_AWAY, 5, 90);
+  assert.equal(periods(away), "5-15 89-100");
+  assert.equal(periods(fault(undefined, 5, 90)), "5-100");
+  assert.equal(periods([...away, ...fault(undefined, 30, 50, "g")]).split(" ")[1], "30-100");
+  assert.equal(periods(away, { members: ["n1", "n2"] }), "5-100");
+  const two = fault({ members: ["n1", "n2"] }, 5, 90);
+  assert.equal(periods(two), "5-100");
+  assert.equal(periods(two, { members: [...MEMBERS, "n4", "n5"] }), "5-15 89-100");
+  assert.equal(periods([...away, { atNs: 30 * S, kind: "member-exited", member: "n2", crashed: true }]), "5-15 30-100");
+});
+
+test("learners are no part of a quorum, but a member without clients is", () => {
+  const added = { atNs: 0, kind: "member-added", member: "n3", isLearner: true };
+  assert.equal(periods([added, ...fault(N1_AWAY, 5, 90)], { members: ["n1", "n2"] }), "5-100");
+  const events = [...fault(N1_AWAY, 5, 35), ...fault({ clients: ["n2"] }, 5, 35, "g")];
+  assert.equal(kindOf({ events, put: onMember("n2", 5, 35) }), "pass");
+  assert.equal(kindOf({ events, put: onMember("n3", 5, 35) }), "liveness");
+});
+
+test("the recovery time has a minimum only while a member is away, and starts when the fault is in place", () => {
+  assert.equal(periods(fault(N1_AWAY, 5, 30), { recoverySeconds: 2 }), "5-10.8 29-32");
+  assert.equal(periods(fault(N1_AWAY, 5, 5.5), { recoverySeconds: 2 }), "5-7.5");
+  assert.equal(periods(fault(N1_AWAY, 5, 90, "f", { placedNs: 12 * S })), "5-22 89-100");
+});
+
+test("a member that is back counts towards a quorum once it has caught up, but must serve in a complete cluster", () => {
+  const events = [...fault(N1_AWAY, 1, 2), ...fault({ members: ["n2"] }, 20, 90, "g")];
+  assert.equal(periods(events), "1-12 20-100");
+  assert.equal(periods([...events, caughtUp("n1", 3)]), "1-12 20-30 89-100");
+  assert.equal(periods([...events, caughtUp("n1", 40)]), "1-12 20-50 89-100");
+  assert.equal(kindOf({ events, put: onMember("n1", 1, 40) }), "liveness");
+});
+
+test("drops are excused only while a member is away", () => {
+  const dropsAt = (second) => {
+    const dropped = { workload: "mix", shape: "put", member: "n2", outcome: "not-sent", heldUpBy: "store" };
+    const account = [{ ...dropped, reason: "dropped: full", count: 500, startNs: second * S, endNs: second * S }];
+    return kindOf({ events: [...fault(N1_AWAY, 1, 20), PROBED], account });
+  };
+  assert.deepEqual([15, 35].map(dropsAt), ["pass", "liveness"]);
+});
+
+test("a nemesis explains nothing, but its faults do, even one whose injection failed", () => {
+  const nemesis = fault({}, 0, 40, "nemesis");
+  assert.match(evidenceOf({ events: nemesis, put: between(20, 32, NO_LEADER) })[0].summary, /with no fault active/);
+  assert.equal(periods([...nemesis, ...fault(undefined, 2, 3)], { set: "spans" }), "2-13");
+  assert.equal(periods([...nemesis, { atNs: 3 * S, kind: "fault-unproven", fault: "f", sinceNs: 2 * S }]), "2-13");
+});
+
+test("a delay explains the errors of slowness and no other, and its successes dilute no later error rate", () => {
+  const events = fault(DELAY, 5, 20);
+  const kindWith = (reason) => kindOf({ events, put: between(5, 30, reason) });
+  for (const reason of [DEADLINE_REASON, NO_LEADER, "unknown: raft proposal dropped"])
+    assert.equal(kindWith(reason), "pass", reason);
+  for (const reason of [INTERNAL, NO_SPACE]) assert.equal(kindWith(reason), "liveness", reason);
+  assert.equal(kindOf({ events, put: between(35, 35.6, NO_LEADER) }), "liveness");
+});
+
+test("maintenance explains the timeouts that overlap a call, and needs a recovery time only for a new term", () => {
+  const maintenance = [leader("n1", 0, 2), ...fault(MAINTENANCE, 0, 39)];
+  const events = [...maintenance, ...calls(10, 15)];
+  assert.equal(kindOf({ events, put: between(8, 15, DEADLINE_REASON) }), "pass");
+  assert.equal(kindOf({ events, put: between(10, 15, NO_LEADER) }), "liveness");
+  const put = between(15, 25, DEADLINE_REASON);
+  assert.equal(kindOf({ events, put }), "liveness");
+  assert.equal(kindOf({ events: [...maintenance, ...calls(10, 15, { mayContinue: true })], put }), "pass");
+  assert.equal(periods([...events, leader("n2", 16, 3)]), "13-26");
+  assert.equal(periods([...events, leader("n2", 19, 3)]), "");
+});
+
+test("a quota explains only the lack of space", () => {
+  const events = fault({ ...MAINTENANCE, errors: ["no-space"] }, 5, 20);
+  assert.equal(kindOf({ events, put: between(5, 20, NO_SPACE) }), "pass");
+  assert.equal(kindOf({ events, put: between(5, 20, DEADLINE_REASON) }), "liveness");
+});
+
+test("a load that may overload the store excuses fewer errors than a threshold of 100 %", () => {
+  const kindWith = (reason, plan) => kindOf({ put: (_, __, i) => i % 2 === 0 && reason, ...plan });
+  for (const reason of [DEADLINE_REASON, NO_LEADER, "unknown: raft proposal dropped"])
+    assert.equal(kindWith(reason, { mayOverload: true }), "pass,planned-errors", reason);
+  for (const reason of [INTERNAL, "unavailable: boom"]) {
+    assert.equal(kindWith(reason, { mayOverload: true }), "liveness", reason);
+    assert.equal(kindWith(reason, { thresholds: ["request.run.errors <= 100%"] }), "pass,planned-errors", reason);
+  }
+});
+
+test("the errors that a threshold allows in a phase are allowed during its faults", () => {
+  const scenario = { events: fault(N1_AWAY, 5, 35), put: between(5, 35, NO_LEADER) };
+  assert.equal(kindOf({ ...scenario, thresholds: ["request.steady.errors <= 100%"] }), "pass,planned-errors");
+});
+
+test("a failover in which the few requests failed is no pass", () => {
+  const events = [leader("n1", 0, 2), ...fault(N1_AWAY, 5, 16.3)];
+  const [doubt] = evidenceOf({ events, put: between(5, 17, NO_LEADER) });
+  assert.equal(doubt.cause, "unresponsive");
+  assert.match(doubt.summary, /6 of 6 requests to the remaining quorum failed/);
+});
+
+const outcomeOf = (scenario) => decideOutcome(["liveness"], allEvidenceOf(scenario));
+const FAILOVER = [leader("n1", 0, 2), ...fault(N1_AWAY, 4, 24), leader("n2", 6, 3)];
+
+test("a verdict says how much it has checked, without a warning", () => {
+  const outcome = outcomeOf({ events: FAILOVER });
+  // Three members for 4 s, two for 9 s, and three for 6 s, at 10 requests per second each.
+  assert.deepEqual(outcome.waived, [{ by: "explained-by-fault", count: 1200 - 480 }]);
+  assert.ok(outcome.notes.every(({ kind }) => kind === "pass"));
+  assert.deepEqual(policyLines(outcome), [
+    "Availability was checked on 40 % of the requests, including a failover and load after the last fault",
+  ]);
+  const lineOf = (scenario) => policyLines(outcomeOf(scenario)).join();
+  assert.match(lineOf({ events: [leader("n2", 0, 2), ...fault(N1_AWAY, 4, 24)] }), /but no failover$/);
+  assert.match(lineOf({ events: FAILOVER, thresholds: ["request.run.errors <= 100%"] }), /but no failover$/);
+  assert.match(lineOf({ events: [leader("n1", 0, 2), ...fault(N1_AWAY, 30, 35)] }), /75 %.*no failover and no load/);
+  assert.equal(lineOf({}), "");
+});
+
+test("a series adds up what its runs have checked", () => {
+  const parts = [FAILOVER, fault(undefined, 8, 35)].flatMap((events) =>
+    evidenceOfPart({ subject: "plan", summary: "" }, outcomeOf({ events })),
+  );
+  for (const evidence of [parts, mergeEvidence(parts)])
+    assert.deepEqual(policyLines(decideOutcome(["plan"], evidence)), [
+      "Availability was checked on 30 % of the requests of 2 runs with faults: after a failover in 1, and after the last fault in 1",
+    ]);
+});
+
+test("epochs reach the verdict and the coverage of the whole history", () => {
+  const statuses = [onMember("n1", 4, 24), between(4, 24, NO_LEADER)].map((put) => {
+    const { records, events, liveness } = runOf({ events: FAILOVER, put });
+    const run = { seconds: 150, header: HEADER, operations: records, events, options: { liveness } };
+    const view = ({ outcome }) =>
+      [...outcome.reasons, ...outcome.notes].filter(({ subject }) => subject === "liveness");
+    return agreed(run, view, [7, 30]).map(({ kind }) => kind);
+  });
+  assert.deepEqual(statuses, [
+    ["pass", "pass"],
+    ["liveness", "pass"],
+  ]);
+});
