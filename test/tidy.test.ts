@@ -354,6 +354,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/model",
     "src/harness/policy",
     "src/harness/history",
+    "src/harness/metrics",
   ],
   "src/harness/checks": [
     "src/base",
@@ -596,6 +597,16 @@ test("the evaluator imports no layout of a history, and neither layout imports t
         .map((specifier) => `${file.path} imports ${specifier}`),
     ),
   );
+  assert.deepEqual(wrong, []);
+});
+
+test("reports and runs get stored files already upgraded", () => {
+  const wrong = files
+    .filter(({ path }) => /^src\/harness\/(report|run)\//.test(withoutApps(path)))
+    .filter((file) =>
+      file.imports.some((specifier) => target(file, specifier).startsWith("src/harness/stored/upgrade/")),
+    )
+    .map(({ path }) => `${path}: use the readers of stored/`);
   assert.deepEqual(wrong, []);
 });
 

@@ -15,8 +15,9 @@ import { OPERATIONS, type OperationClass } from "../../harness/model/operations.
 import { evidenceOf } from "../../harness/model/outcome.ts";
 import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
 import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
+import type { IntervalRow } from "../../harness/model/stored-run.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
-import { classIn, type IntervalRow, intervalDetails, intervalRows } from "../../harness/report/run/intervals.ts";
+import { classIn, intervalDetails } from "../../harness/report/run/intervals.ts";
 import type { LeaseEvidence } from "../../harness/report/run/lease-evidence.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
@@ -66,7 +67,7 @@ export function summaryText(
   leases: LeaseEvidence | null,
   reportPath: string,
 ): string {
-  const intervals = intervalRows(samples);
+  const intervals = samples.stretches ?? [];
   const classes = classesOf(intervals);
   const isWatched = intervals.some(({ watchDelivery }) => watchDelivery.count > 0);
   const build = labelledBuildText(samples.environment);

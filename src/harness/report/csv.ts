@@ -3,14 +3,15 @@
 import { join } from "node:path";
 import { replaceFile } from "../../env/node/replace-file.ts";
 import { metricsOf } from "../metrics/metrics.ts";
-import type { RunEvent } from "../model/events.ts";
 import { faultSpans } from "../model/fault-spans.ts";
 import type { OperationClass } from "../model/operations.ts";
-import type { BucketSummary, Samples } from "../model/samples.ts";
+import type { BucketSummary } from "../model/samples.ts";
 import type { Durations, ServerSamples } from "../model/server.ts";
+import type { StoredRun } from "../model/stored-run.ts";
 import { redact } from "../secrets/known.ts";
 import { addSecretsOfRun } from "../stored/quoted-secrets.ts";
-import { readEvents, readSamples, readServer, readVerdict } from "../stored/run-files.ts";
+import { readRun } from "../stored/read-run.ts";
+import { readServer, readVerdict } from "../stored/run-files.ts";
 
 type Row = readonly (string | number | null | undefined)[];
 
@@ -30,16 +31,16 @@ export function csvText(rows: readonly Row[]): string {
   return rows.map((row) => `${row.map(cell).join(",")}\r\n`).join("");
 }
 
-/** Writes the files into the folder of a finished run, and returns their paths. Throws as `readSamples` does. */
+/** Writes the files into the folder of a finished run, and returns their paths. Throws as `readRun` does. */
 export function writeCsv(folder: string): readonly string[] {
-  const samples = readSamples(folder);
-  const metrics = metricsOf(samples, readVerdict(folder)).filter(({ aliasOf }) => aliasOf === undefined);
+  const run = readRun(folder);
+  const metrics = metricsOf(run.samples, readVerdict(folder)).filter(({ aliasOf }) => aliasOf === undefined);
   const tables = {
     metrics: [
       ["metric", "value", "unit", "samples", "caveat"],
       ...metrics.map(({ name, value, unit, samples: count, caveat }) => [name, value, unit, count, caveat]),
     ],
-    requests: requestRows(samples, readEvents(folder)),
+    requests: requestRows(run),
     members: memberRows(readServer(folder) ?? { members: [] }),
   };
   addSecretsOfRun(folder);
@@ -51,7 +52,7 @@ export function writeCsv(folder: string): readonly string[] {
 }
 
 /** A row for each class, and then for each member, in each slice of time. */
-function requestRows({ timeline, series, bucketNs }: Samples, events: readonly RunEvent[]): readonly Row[] {
+function requestRows({ timeline, events }: StoredRun): readonly Row[] {
   const spans = faultSpans(events);
   const faultsIn = (startNs: number, endNs: number): string =>
     spans.flatMap(({ name, fromNs, toNs }) => (fromNs < endNs && (toNs ?? endNs) > startNs ? name : [])).join("+");
@@ -69,16 +70,6 @@ function requestRows({ timeline, series, bucketNs }: Samples, events: readonly R
     "p99_ns",
     "completed_ok",
   ];
-  // Runs of earlier releases have only a series by class.
-  if (timeline === undefined)
-    return [
-      header,
-      ...series.map(({ atNs, class: name, failed, unknown, ...rest }) => [
-        ...[atNs, atNs + bucketNs, null, faultsIn(atNs, atNs + bucketNs), name, "all"],
-        ...cells({ ...rest, errors: failed + unknown }),
-        null,
-      ]),
-    ];
   const rows = timeline.buckets.flatMap(({ startNs, endNs, phase, classes, members, completed }) => {
     const slice = [startNs, endNs, phase, faultsIn(startNs, endNs)];
     return [

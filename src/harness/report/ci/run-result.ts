@@ -7,7 +7,6 @@ import { type Evidence, mapEvidence, type Outcome, sourceName } from "../../mode
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { ResultSection } from "../document/result.ts";
-import { intervalRows } from "../run/intervals.ts";
 import { latencyText, legendFor } from "../text/indicative.ts";
 import { formatTarget } from "../text/target.ts";
 
@@ -25,7 +24,7 @@ export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Sa
 
 /** The target and a collapsed table of metrics, for Markdown. */
 export function metricsSections(samples: Samples): readonly ResultSection[] {
-  const rows = intervalRows(samples).flatMap(({ name, classes }) =>
+  const rows = (samples.stretches ?? []).flatMap(({ name, classes }) =>
     classes.map((one) => [
       name,
       OPERATIONS[one.class].label,

@@ -5,15 +5,8 @@ import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples, Timeline } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import {
-  type OptionalServer,
-  readEvents,
-  readOptionalServer,
-  readPlan,
-  readSamples,
-  readVerdict,
-} from "../../stored/run-files.ts";
-import { releasedTimeline } from "../run/request-plots.ts";
+import { readRun } from "../../stored/read-run.ts";
+import { type OptionalServer, readOptionalServer, readVerdict } from "../../stored/run-files.ts";
 import { type PhaseProfiles, readPhaseProfiles } from "../run/server/profiles.ts";
 
 /** One of the two runs being compared. */
@@ -32,19 +25,15 @@ export interface PairedRun extends OptionalServer {
 export type RunPair = readonly [PairedRun, PairedRun];
 
 export function readPaired(letter: PairedRun["letter"], folder: string): PairedRun {
-  const [plan, events, samples, verdict] = [
-    readPlan(folder),
-    readEvents(folder),
-    readSamples(folder),
-    readVerdict(folder),
-  ];
+  const { plan, events, samples, charted } = readRun(folder);
+  const verdict = readVerdict(folder);
   const sampled = readOptionalServer(folder);
   return {
     letter,
     plan,
     events,
     samples,
-    timeline: samples.timeline ?? releasedTimeline({ plan, events, samples, verdict }),
+    timeline: charted,
     intervals: measuredIntervals(plan.phases, events, samples.durationNs),
     ...sampled,
     profiles: sampled.server === null ? [] : readPhaseProfiles(folder, plan.phases, sampled.server),

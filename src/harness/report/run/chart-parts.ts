@@ -1,15 +1,6 @@
 /** Data helpers that the charts of several reports share. */
 import { OPERATIONS } from "../../model/operations.ts";
-import type { Distribution, Samples, SeriesPoint } from "../../model/samples.ts";
-
-/**
- * The series points whose bucket lies entirely within the measured open-loop phases. A partial bucket would look like a
- * dip.
- */
-export function completeBuckets({ series, windows, bucketNs }: Samples): readonly SeriesPoint[] {
-  const [from, to] = [windows[0]?.startNs ?? 0, windows.at(-1)?.endNs ?? 0];
-  return series.filter(({ atNs }) => atNs >= from && atNs + 0.99 * bucketNs <= to);
-}
+import type { Distribution } from "../../model/samples.ts";
 
 /** The complementary CDF: for each bucket edge, the fraction of operations at or above it. */
 export function slowerThan(one: Distribution): { class: string; ms: number; share: number }[] {

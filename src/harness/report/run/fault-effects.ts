@@ -5,9 +5,8 @@ import { NEW_LEADER_METRIC, newLeaderAfterNs } from "../../model/election-cause.
 import type { FaultMetric, RunEvent } from "../../model/events.ts";
 import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import { formatCount, formatDuration, formatFaultMetric, formatTimestamp } from "../../model/format.ts";
-import type { Plan } from "../../model/plan.ts";
 import type { Outage, Samples } from "../../model/samples.ts";
-import { withFaultEffects } from "../../stored/stored-causes.ts";
+import type { StoredRun } from "../../model/stored-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, folded } from "../document/table.ts";
 import { faultMetricLabel } from "../text/fault-metric-labels.ts";
@@ -16,14 +15,8 @@ import { omissionNote, SHOWN_MAX } from "./abridge.ts";
 /** The name in events.jsonl of the write outage that is measured during a fault. */
 const OUTAGE_METRIC = "longest without a write";
 
-interface FaultedRun {
-  readonly plan: Pick<Plan, "faults">;
-  readonly events: readonly RunEvent[];
-  readonly samples: Samples;
-}
-
 /** The table of faults and their measured effects, or null if the run had no fault. */
-export function faultEffects({ plan, events, samples }: FaultedRun): Html | null {
+export function faultEffects({ events, samples }: StoredRun): Html | null {
   const faults = [...groupBy(faultSpans(events), ({ name }) => name).values()];
   if (faults.length === 0) return null;
   const rows = faults.slice(0, SHOWN_MAX).map((spans) => {
@@ -33,7 +26,7 @@ export function faultEffects({ plan, events, samples }: FaultedRun): Html | null
       first.name,
       formatTimestamp(first.fromNs),
       spans.length === 1 ? duration : `${formatCount(spans.length)} × ${duration}`,
-      effect(first.name, { plan, events }, outageDuring(first, samples)),
+      effect(first.name, events, outageDuring(first, samples)),
     ];
   });
   const table = folded(rows, 12, "faults", (some) =>
@@ -42,18 +35,18 @@ export function faultEffects({ plan, events, samples }: FaultedRun): Html | null
   return html`<div class="effects">${omissionNote(rows, faults, "faults")}${table}</div>`;
 }
 
-/** The fault's write outage according to the history. For earlier releases, only the run's longest is known. */
+/** The fault's write outage according to the history, or else the run's longest if they overlap. */
 function outageDuring({ name, fromNs, toNs }: FaultSpan, { overview, outage }: Samples): Outage | null {
   const own = overview?.faultOutages.find((one) => one.fault === name);
   return own ?? (outage !== null && outage.startNs < (toNs ?? Infinity) && outage.endNs > fromNs ? outage : null);
 }
 
-function effect(fault: string, { plan, events }: Omit<FaultedRun, "samples">, outage: Outage | null): Html {
+function effect(fault: string, events: readonly RunEvent[], outage: Outage | null): Html {
   const own = events.filter((event) => "fault" in event && event.fault === fault);
   const injections = own.filter((event) => event.kind === "fault-injected");
   const isRepeated = injections.length > 1;
-  // Earlier releases credited a new leader to every fault that was active.
-  const elected = (): boolean => isRepeated || newLeaderAfterNs(fault, withFaultEffects(events, plan.faults)) !== null;
+  // Of the faults that have measured a new leader, only the one that caused it shows it.
+  const elected = (): boolean => isRepeated || newLeaderAfterNs(fault, events) !== null;
   // The outage that was polled during the run is less exact, and would be a second value for the same quantity.
   const measured = own.flatMap((event) => (event.kind === "fault-measured" ? event.figures : []));
   const metrics = [...groupBy(measured, ({ name }) => name).values()]

@@ -3,38 +3,16 @@
 import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "../../model/format.ts";
 import { WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
-import type { ClassSummary, LatencySummary, NamedIntervalSummary, Samples } from "../../model/samples.ts";
+import type { ClassSummary, LatencySummary, Samples } from "../../model/samples.ts";
+import type { IntervalRow, StoredRun } from "../../model/stored-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
 import { latencyText, MARK_LEGEND } from "../text/indicative.ts";
 import { storeTexts } from "../text/store.ts";
 
-/** One interval as the report and the terminal display it. */
-export type IntervalRow = Omit<NamedIntervalSummary, "startNs">;
-
-/**
- * The run's intervals. For runs of earlier versions, which have none: the closed-loop phases, then before, during and
- * after the faults.
- */
-export function intervalRows({ stretches, capacity, windows }: Samples): readonly IntervalRow[] {
-  if (stretches !== undefined) return stretches;
-  const unmeasured = { faults: [], outagesNs: {}, clientCpuMicrosPerOperation: null };
-  const noLatency: LatencySummary = { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null };
-  return [
-    ...capacity.map(({ phase, classes, serverCpuMicrosPerOperation }) => {
-      const one = { name: phase, phase, loop: "closed", durationNs: 0, classes, serverCpuMicrosPerOperation } as const;
-      return { ...unmeasured, ...one, watchDelivery: noLatency };
-    }),
-    ...windows.map(({ name, startNs, endNs, classes, watchDelivery }) => {
-      const one = { name, phase: "", loop: "open", durationNs: endNs - startNs, classes, watchDelivery } as const;
-      return { ...unmeasured, ...one, serverCpuMicrosPerOperation: null };
-    }),
-  ];
-}
-
 /** The loop type and duration: "closed loop, 2.00 s". */
 export function intervalDetails({ loop, durationNs }: IntervalRow): string {
-  const duration = durationNs > 0 ? [formatDuration(durationNs)] : [];
+  const duration = durationNs ? [formatDuration(durationNs)] : [];
   return [...(loop === "closed" ? ["closed loop"] : []), ...duration].join(", ");
 }
 
@@ -58,8 +36,8 @@ export function classDot(name: OperationClass): Html {
 }
 
 /** Every interval, with a row for each operation class and one for watch delivery; null if no phase was measured. */
-export function intervalsTable(samples: Samples): Html | null {
-  const rows = [...sumRow(samples), ...intervalRows(samples)].filter(({ classes }) => classes.length > 0);
+export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
+  const rows = [...sumRow(samples), ...intervals].filter(({ classes }) => classes.length > 0);
   if (rows.length === 0) return null;
   const table = (some: readonly IntervalRow[]): Html =>
     dataTable(
@@ -89,7 +67,7 @@ function sumRow({ overview, stretches = [] }: Samples): readonly IntervalRow[] {
   const parts = stretches.filter(({ loop }) => loop === overview?.loop);
   if (overview === undefined || parts.length < 2) return [];
   const name = parts.length === stretches.length ? WHOLE_RUN : "all open-loop intervals";
-  return [{ ...overview, name, phase: "", faults: [] }];
+  return [{ ...overview, name }];
 }
 
 function classRow(row: IntervalRow, { class: name, perSecond, ok, failed, unknown, latency }: ClassSummary): Row {

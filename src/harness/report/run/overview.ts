@@ -5,6 +5,7 @@ import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import { sourceName, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
+import type { ConditionSummary, Scope, ScopeSummary } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { statusBadge } from "../document/badge.ts";
 import { type Html, html } from "../document/html.ts";
@@ -17,7 +18,6 @@ import { unresponsiveText } from "../text/unresponsive.ts";
 import { incidentLinks } from "./incidents/finding-text.ts";
 import type { Incident } from "./incidents/incidents.ts";
 import { classDot } from "./intervals.ts";
-import type { ConditionSummary, Scope, ScopeSummary } from "./scope.ts";
 
 const READ_MODES = ["get-linearizable", "get-serializable"] as const;
 
@@ -74,7 +74,16 @@ function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
   return html`<div class="overview"><div class="tiles">${tiles(samples, scope)}</div>
 ${conditionsTable(scope) ?? readModes(samples, verdict, scope)}</div>
 ${[...worstPlaceTexts(samples), ...comparisonTexts(samples)].map((text) => html`<p class="after">${text}.</p>`)}
-<p class="soft after">${scope.text}${hasDash ? ` A dash (${NO_VALUE}) means too few samples.` : ""}${hasMark ? ` ${MARK_LEGEND}.` : ""}${indicative === null ? null : doubt}</p>`;
+<p class="soft after">${scopeText(scope)}${hasDash ? ` A dash (${NO_VALUE}) means too few samples.` : ""}${hasMark ? ` ${MARK_LEGEND}.` : ""}${indicative === null ? null : doubt}</p>`;
+}
+
+function scopeText({ loop, pooled, isMerged }: Scope): string {
+  const merged = isMerged ? " Each percentile is the highest of any interval and request type." : "";
+  if (pooled === undefined) return `Measured over the ${loop}-loop phases by an earlier release.${merged}`;
+  const { phases, durationNs } = pooled;
+  const names =
+    phases.length > 3 ? `${phases.length} phases` : `phase${phases.length > 1 ? "s" : ""} ${phases.join(", ")}`;
+  return `Measured over ${names} (${loop} loop, ${formatDuration(durationNs)}). Latencies are of successful requests.${merged}`;
 }
 
 /** Every reason for the outcome with links to its incidents, unless the headline already shows the only one. */
@@ -100,8 +109,8 @@ function errorRate({ ok, failed, unknown }: ScopeSummary): string {
 /** With faults, one throughput and one p99 would describe no part of the run, so `conditionsTable` has them. */
 function tiles(samples: Samples, scope: Scope): readonly Html[] {
   const { ok, failed, unknown, perSecond, latency } = scope.requests;
-  // The highest median of an earlier release's intervals says nothing about the run.
-  const median = samples.overview === undefined ? "highest of any interval" : `p50 ${latencyText(latency, "p50")}`;
+  // The highest median of merged intervals says nothing about the run.
+  const median = scope.pooled === undefined ? "highest of any interval" : `p50 ${latencyText(latency, "p50")}`;
   const hasFaults = scope.conditions.length > 0;
   const errors = `${hasFaults ? `${formatCount(ok)} ok, ` : ""}${formatCount(failed)} failed, ${formatCount(unknown)} unknown`;
   const { recoveryNs, electionsWithoutFault: unprovoked } = samples;
@@ -167,7 +176,7 @@ function sideBySide(
 ${rows.map(([name, cells]) => html`<tr><td>${name}</td>${cells.map((cell) => html`<td>${cell ?? NO_VALUE}</td>`)}</tr>\n`)}</tbody></table>`;
 }
 
-/** The dropped requests that the store caused are among the failed ones. Earlier releases counted none of them. */
+/** The dropped requests that the store caused are among the failed ones. */
 function droppedText({ unsent, overview }: Samples): string {
   const counted = overview?.requests?.dropped ?? 0;
   const more = unsent > counted ? `; ${formatCount(unsent - counted)} more dropped` : "";

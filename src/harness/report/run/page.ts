@@ -1,9 +1,7 @@
 /** Assembles the HTML report of one run. */
 
 import type { AppRecord } from "../../apps/model/checks.ts";
-import type { RunEvent } from "../../model/events.ts";
-import type { Plan } from "../../model/plan.ts";
-import type { Samples } from "../../model/samples.ts";
+import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { OptionalServer } from "../../stored/run-files.ts";
 import { reportPage, type Section } from "../document/frame.ts";
@@ -25,7 +23,6 @@ import { overview, readModes } from "./overview.ts";
 import { memberPlots, requestPlots, watchPlots } from "./request-plots.ts";
 import { roundTrips } from "./round-trips.ts";
 import { RUN_STYLE } from "./run-style.ts";
-import { scopeOf } from "./scope.ts";
 import { account, environment, events, staleness, thresholds } from "./sections.ts";
 import { type PhaseProfiles, profilesSection } from "./server/profiles.ts";
 import { serverSection } from "./server/section.ts";
@@ -36,10 +33,7 @@ import { timelinePlot } from "./timeline.ts";
 const GUTTER_MAX = 140;
 
 /** The contents of a run folder that the report displays. */
-interface RunFiles extends OptionalServer {
-  readonly plan: Plan;
-  readonly events: readonly RunEvent[];
-  readonly samples: Samples;
+interface RunFiles extends StoredRun, OptionalServer {
   readonly verdict: Verdict;
   /** The evidence on leases that expired early. Null unless the lease check failed. */
   readonly leases: LeaseEvidence | null;
@@ -53,9 +47,11 @@ interface RunFiles extends OptionalServer {
 
 /** The report as one self-contained page. It shows what happened and what decided the outcome, and folds the rest. */
 export function page(run: RunFiles): string {
-  const { plan, samples, verdict, leases, incidents } = run;
-  const [axis, scope, timeline] = [timeAxis(run), scopeOf(samples, run.events), timelinePlot(run)];
-  const [requests, watches] = [requestPlots(run), watchPlots(samples)];
+  const { plan, samples, scope, verdict, leases, incidents } = run;
+  const axis = timeAxis(run);
+  const timeline = timelinePlot(run);
+  const requests = requestPlots(run);
+  const watches = watchPlots(run.charted);
   // Without faults, the read modes are on the first screen.
   const modes = scope === null || scope.conditions.length === 0 ? null : readModes(samples, verdict, scope);
   const isSettled = hasNoCaveat(verdict);
@@ -70,7 +66,7 @@ export function page(run: RunFiles): string {
     { id: "growth", title: "Growth", body: growthSection(samples) },
     { id: "faults", title: "Faults", body: joined(faultEffects(run), roundTrips(run.events)) },
   ];
-  const memberCharts = plotGroup(axis, [...memberPlots(samples), watches.rate]);
+  const memberCharts = plotGroup(axis, [...memberPlots(run.charted), watches.rate]);
   const latencyCharts = joined(plotGroup(axis, requests.latency), distributionPlots(samples));
   const output = joined(applicationSituations(verdict), applicationOutput(run.appRecords ?? [], verdict));
   const folded = [
@@ -82,7 +78,7 @@ export function page(run: RunFiles): string {
     fold("staleness", "Read modes", "linearizable beside serializable reads", joined(modes, staleness(verdict))),
     fold("server", "Server", "each member's CPU, disk and memory", serverSection(run, run.server, axis)),
     fold("profiles", "CPU profiles", "the top functions of each phase", profilesSection(run.profiles)),
-    fold("intervals", "Metrics", "by interval and request type", joined(intervalsTable(samples), account(samples))),
+    fold("intervals", "Metrics", "by interval and request type", joined(intervalsTable(run), account(samples))),
     fold("events", "Events", "in order, with wall-clock times", events(run.events, axis)),
     fold("environment", "Environment", "build, host, plan, and how to repeat the run", environment(plan, samples)),
   ];

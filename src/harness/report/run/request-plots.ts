@@ -1,31 +1,25 @@
 /** The time charts of the clients' requests: by request type, by error and by member. */
 
 import { reasonText } from "../../checks/steps.ts";
-import { measuredIntervals, timedPhases } from "../../metrics/intervals.ts";
-import type { RunEvent } from "../../model/events.ts";
+import { measuredIntervals } from "../../metrics/intervals.ts";
 import { formatDuration } from "../../model/format.ts";
 import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
-import type { Plan } from "../../model/plan.ts";
 import {
   type BucketSummary,
   LATENCY_ROWS_PER_DECADE,
   type RequestCounts,
-  type Samples,
   type TimeBucket,
   type Timeline,
 } from "../../model/samples.ts";
+import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { type LegendKey, type LimitLine, type Plot, type PlotSeries, seriesColour } from "../plot/model.ts";
-import { completeBuckets } from "./chart-parts.ts";
 
 /** The limit of an interval that recurs more often is drawn once, over the whole run. */
 const LIMIT_LINES_MAX = 20;
 
-interface PlottedRun {
-  readonly plan: Plan;
-  readonly events: readonly RunEvent[];
-  readonly samples: Samples;
+interface PlottedRun extends StoredRun {
   readonly verdict: Verdict;
 }
 
@@ -42,14 +36,11 @@ const CLASS_SOURCES: readonly ChartLine[] = OPERATION_CLASSES.map((name) => ({
 
 /** Throughput, errors and latency by request type. */
 export function requestPlots(run: PlottedRun): Record<"main" | "closed" | "latency", readonly Plot[]> {
-  const { samples } = run;
-  const timeline = samples.timeline ?? releasedTimeline(run);
-  const { buckets } = timeline;
+  const { buckets } = run.charted;
   const throughput = (loop: TimeBucket["loop"]): readonly PlotSeries[] =>
     seriesOf(inLoop(byCompletion(buckets), loop), CLASS_SOURCES, ({ ok }, seconds) => ok / seconds);
   const [open, closed] = [throughput("open"), throughput("closed")];
-  // Releases that stored no total also included requests of unknown outcome in their latencies.
-  const requests = samples.total === undefined ? "requests, including timeouts," : "successful requests";
+  const requests = run.latenciesIncludeTimeouts ? "requests, including timeouts," : "successful requests";
   const latency = (measure: "p50" | "p99", caption: string): Plot => ({
     id: measure === "p99" ? "latency" : "latency-p50",
     title: `${measure} latency`,
@@ -83,17 +74,16 @@ export function requestPlots(run: PlottedRun): Record<"main" | "closed" | "laten
       series: open,
     },
     ...(hasOpenLoop ? [] : [closedLoop]),
-    errorsPlot(timeline),
+    errorsPlot(run.charted),
     latency("p99", `Of ${requests} from their scheduled start, in slices of${slice}.`),
   ];
   const median = latency("p50", "A linearizable read needs a quorum; a serializable one does not.");
   return { main, closed: hasOpenLoop ? [closedLoop] : [], latency: [median, heatMap(buckets)] };
 }
 
-/** Throughput, errors and latency with a line for each member. Empty for one member, and for an earlier release. */
-export function memberPlots({ timeline }: Samples): readonly Plot[] {
-  if (timeline === undefined || timeline.members.length < 2) return [];
-  const { members, buckets } = timeline;
+/** Throughput, errors and latency with a line for each member. Empty unless the timeline has several. */
+export function memberPlots({ members, buckets }: Timeline): readonly Plot[] {
+  if (members.length < 2) return [];
   const sources = members.map((label, i): ChartLine => {
     // A member that a phase never sends to has no line there, while one that stops responding drops to zero.
     const phases = new Set(buckets.filter((bucket) => sentOf(bucket.members[i]) > 0).map(({ phase }) => phase));
@@ -137,8 +127,7 @@ export function memberPlots({ timeline }: Samples): readonly Plot[] {
 }
 
 /** The latency and the rate of watch events, with a line for each member that has watchers. */
-export function watchPlots({ timeline }: Samples): Record<"latency" | "rate", Plot> {
-  const buckets = timeline?.buckets ?? [];
+export function watchPlots({ buckets }: Timeline): Record<"latency" | "rate", Plot> {
   const members = Object.keys(buckets[0]?.watch ?? {}).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
   const sources = members.map(
     (label, i): ChartLine => ({
@@ -282,32 +271,4 @@ function missedLimits({ plan, events, samples, verdict }: PlottedRun, measure: s
     const spans = name.where === WHOLE_RUN || own.length > LIMIT_LINES_MAX ? whole : own;
     return spans.map(({ startNs, endNs }) => ({ from: startNs, to: endNs, label: text, value: limit }));
   });
-}
-
-/** The timeline of a run of an earlier release, which stored neither members, nor reasons, nor a heat map. */
-export function releasedTimeline({ plan, events, samples }: PlottedRun): Timeline {
-  const loop = samples.windows.length > 0 ? "open" : "closed";
-  const phases = timedPhases(plan.phases, events, samples.durationNs);
-  // A bucket that is partly outside its phase would look like a dip.
-  const isWhole = (atNs: number): boolean =>
-    phases.some(({ startNs, endNs }) => atNs >= startNs && atNs + samples.bucketNs <= endNs);
-  const points = loop === "open" ? completeBuckets(samples) : samples.series.filter(({ atNs }) => isWhole(atNs));
-  const buckets = [...new Set(points.map(({ atNs }) => atNs))].map((startNs): TimeBucket => {
-    const own = points
-      .filter(({ atNs }) => atNs === startNs)
-      .map((one) => ({ ...one, errors: one.failed + one.unknown }));
-    const sum = (field: "failed" | "unknown"): number => own.reduce((total, one) => total + one[field], 0);
-    return {
-      startNs,
-      endNs: startNs + samples.bucketNs,
-      phase: "",
-      loop,
-      classes: Object.fromEntries(own.map((one) => [one.class, one])),
-      members: [],
-      errors: [sum("unknown"), sum("failed")],
-      latencies: [],
-      latencyRow: 0,
-    };
-  });
-  return { members: [], reasons: ["unknown outcome", "failed"], buckets };
 }

@@ -5,15 +5,8 @@ import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { redact } from "../../secrets/known.ts";
 import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
-import {
-  RUN_FILES,
-  readAppRecords,
-  readEvents,
-  readOptionalServer,
-  readPlan,
-  readSamples,
-  readVerdict,
-} from "../../stored/run-files.ts";
+import { readRun } from "../../stored/read-run.ts";
+import { RUN_FILES, readAppRecords, readOptionalServer, readVerdict } from "../../stored/run-files.ts";
 import { readEntryLanes } from "./applications.ts";
 import { incidentsSoFar, readIncidents } from "./incidents/details.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "./lease-evidence.ts";
@@ -25,12 +18,11 @@ import { readPhaseProfiles } from "./server/profiles.ts";
  * run.
  */
 export async function writeReport(folder: string, leases?: LeaseEvidence | null): Promise<string> {
-  const plan = readPlan(folder);
+  const stored = readRun(folder);
+  const { plan } = stored;
   const run = {
-    plan,
+    ...stored,
     appRecords: readAppRecords(folder, plan),
-    events: readEvents(folder),
-    samples: readSamples(folder),
     ...readOptionalServer(folder),
     verdict: readVerdict(folder),
     leases: leases === undefined ? await readLeaseEvidence(folder) : leases,
@@ -50,9 +42,8 @@ export async function writeReport(folder: string, leases?: LeaseEvidence | null)
  * history, but blocks for up to seconds, so it must not run on the load's thread.
  */
 export function writeInterimReport(folder: string, verdict: Verdict): void {
-  const events = readEvents(folder);
-  const run = { plan: readPlan(folder), events, samples: readSamples(folder), ...readOptionalServer(folder), verdict };
-  const incidents = incidentsSoFar(folder, verdict, events);
+  const run = { ...readRun(folder), ...readOptionalServer(folder), verdict };
+  const incidents = incidentsSoFar(folder, verdict, run.events);
   addSecretsOfRun(folder);
   replaceFile(
     join(folder, RUN_FILES.report),

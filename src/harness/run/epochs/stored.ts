@@ -31,7 +31,6 @@ import {
 } from "../../stored/run-files.ts";
 import { readUnfinished } from "../../stored/unfinished.ts";
 import { checkSettingsOf } from "../evaluate/check-settings.ts";
-import { starvationOf } from "../evaluate/released-samples.ts";
 import { KILLED, partialSamples, readKilled } from "../evaluate/remains.ts";
 import { toWriteError } from "../write-error.ts";
 import { EpochChain } from "./chain.ts";
@@ -80,7 +79,7 @@ export async function checkRunInEpochs(
   // A verdict on the first epochs must not replace the stored one, which may be all that is left of a violation.
   if (killed === null && replayed.isPartial) throw missingResultError(folder, replayed.epochs + 1);
   const { durationNs } = samples;
-  const settings = checkSettingsOf(plan, registry, { durationNs, events, starvation: starvationOf(samples) });
+  const settings = checkSettingsOf(plan, registry, { durationNs, events, starvation: samples.starvation ?? [] });
   const text = `${KILLED}, after ${plural(replayed.epochs, "complete epoch")}`;
   const unfinished = killed && ({ cause: "harness-failed", text } as const);
   const whole = verdictOfEpochs(replayed.merged, { plan, header, events, samples, settings, unfinished });

@@ -15,7 +15,6 @@ import type { Registry } from "../../registry.ts";
 import { HistoryError } from "../../stored/reader.ts";
 import { checkSettingsOf } from "./check-settings.ts";
 import { type ReadTables, readTables } from "./read-tables.ts";
-import { currentSamples, starvationOf } from "./released-samples.ts";
 import { withMetrics } from "./with-metrics.ts";
 
 /** The inputs of a run's verdict other than its history. */
@@ -24,6 +23,8 @@ interface RunFacts {
   readonly registry: Registry;
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
+  /** What the thresholds are evaluated on. Default: `samples`. */
+  readonly remeasured?: Samples | undefined;
   readonly appRecords?: readonly AppRecord[];
 }
 
@@ -39,11 +40,11 @@ export function checkRecorded(run: RunFacts, header: HistoryHeader, recorder: Re
 
 /** Runs the plan's checks, liveness and thresholds on a whole history. */
 export function checkTables(
-  { plan, registry, events, samples, appRecords = [] }: RunFacts,
+  { plan, registry, events, samples, remeasured, appRecords = [] }: RunFacts,
   tables: ReadTables,
   account: LivenessOptions["account"],
 ): Verdict {
-  const starvation = starvationOf(samples);
+  const { starvation = [] } = samples;
   const measured = { ...samples, events, starvation, account, dbBytes: samples.total?.dbBytes };
   const settings = checkSettingsOf(plan, registry, measured);
   const checked = runChecks(tables, {
@@ -58,9 +59,9 @@ export function checkTables(
     doubts: tables.doubts ?? [],
     nowMs: () => performance.now(),
   });
-  const { electionTimeoutMs, thresholds } = settings.liveness;
+  const { electionTimeoutMs } = settings.liveness;
   const run = { plan, members: tables.header.members, events, samples, electionTimeoutMs };
-  return withMetrics(checked, run, thresholds.length === 0 ? samples : currentSamples(run, tables));
+  return withMetrics(checked, run, remeasured);
 }
 
 /**

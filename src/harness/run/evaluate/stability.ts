@@ -17,7 +17,6 @@ import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { growthTexts } from "../../report/text/growth.ts";
-import { starvationOf } from "./released-samples.ts";
 
 /** One lost heartbeat and a split vote can begin two terms in a correct cluster. */
 const REPEATED_ELECTIONS_MIN = 3;
@@ -69,7 +68,7 @@ function growthWarnings({ growth = [] }: Samples): readonly Evidence[] {
 export function isExplainedByStall(result: ThresholdResult, facts: StabilityFacts): boolean {
   if (result.verdict === "met") return false;
   const { plan, members, events, samples, recoveryNs } = facts;
-  const stalls = new Stalls(starvationOf(samples), recoveryNs);
+  const stalls = new Stalls(samples.starvation ?? [], recoveryNs);
   if (result.figure === DEGRADATION_METRIC) {
     const probe = events.find((event) => event.kind === "recovery-probed");
     if (probe?.latency === undefined) return comparedPeriods(facts).some((period) => stalls.explainsWait(period));

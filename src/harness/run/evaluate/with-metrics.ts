@@ -23,7 +23,7 @@ interface MeasuredRun {
   readonly isUnfinished?: boolean;
 }
 
-/** The thresholds are evaluated on `measured`, which differs from the run's samples only for an old release's run. */
+/** The thresholds are evaluated on `measured`, and the warnings on the run's samples. */
 export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Samples = run.samples): Verdict {
   const { plan, events, samples } = run;
   const intervals = measuredIntervals(plan.phases, events, samples.durationNs);

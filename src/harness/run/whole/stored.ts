@@ -6,15 +6,13 @@ import { amendVerdict } from "../../checks/verdict.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
+import { readRun, samplesToEvaluate } from "../../stored/read-run.ts";
 import {
   historyOf,
   isUnfinished,
   RUN_FILES,
   readAccount,
   readAppRecords,
-  readEvents,
-  readPlan,
-  readSamples,
   writeVerdict,
 } from "../../stored/run-files.ts";
 import { checkHistory, checkTables } from "../evaluate/evaluate.ts";
@@ -31,15 +29,11 @@ export async function checkWholeRun(folder: string, registry: Registry): Promise
   const wasKilled = isUnfinished(folder);
   if (wasKilled && !isFullyRecorded(folder)) return await checkKilledRun(folder, registry);
   if (!existsSync(join(folder, RUN_FILES.samples))) return await checkWithoutSamples(folder, registry);
-  const plan = readPlan(folder);
-  const run = {
-    plan,
-    registry,
-    events: readEvents(folder),
-    samples: readSamples(folder),
-    appRecords: readAppRecords(folder, plan),
-  };
-  const tables = await readRunTables(folder, plan, registry, run.events);
+  const stored = readRun(folder);
+  const { plan, events } = stored;
+  const appRecords = readAppRecords(folder, plan);
+  const tables = await readRunTables(folder, plan, registry, events);
+  const run = { plan, registry, events, appRecords, ...samplesToEvaluate(stored, tables) };
   const doubts = [...(tables.doubts ?? []), ...(wasKilled ? [KILLED] : [])];
   const verdict = checkTables(run, { ...tables, doubts }, readAccount(folder, run.samples));
   try {

@@ -33,7 +33,7 @@ const COLUMNS = [
   "peak pending",
 ];
 
-/** Null for a run of an earlier release, which has no samples of the server. */
+/** Null for a run without samples of the server. */
 export function serverSection(run: SampledRun, server: ServerSamples | null, axis: Axis): Html | null {
   if (run.serverProblem !== undefined) return html`<p class="warning">${run.serverProblem}</p>`;
   if (server === null) return null;
