@@ -588,16 +588,16 @@ test("no layer of the checker imports a higher one", () => {
   assert.deepEqual(wrong, []);
 });
 
-test("the evaluator imports no layout of a history, and neither layout imports the other", () => {
-  const forbidden = { evaluate: ["whole/", "epochs/", "layout"], whole: ["epochs/"], epochs: ["whole/"] };
-  const wrong = Object.entries(forbidden).flatMap(([folder, others]) =>
-    sourceFiles(`src/harness/run/${folder}`).flatMap((file) =>
-      file.imports
-        .filter((specifier) => others.some((other) => target(file, specifier).startsWith(`src/harness/run/${other}`)))
-        .map((specifier) => `${file.path} imports ${specifier}`),
-    ),
+test("whole histories and epochs are used through their interface, and the evaluator knows neither", () => {
+  const layoutOf = (path: string): string | undefined => /^src\/harness\/run\/(whole|epochs)\//.exec(path)?.[1];
+  const importers = files.filter((file) =>
+    file.imports.some((specifier) => ![undefined, layoutOf(file.path)].includes(layoutOf(target(file, specifier)))),
   );
-  assert.deepEqual(wrong, []);
+  // `faultline check` also accepts the folder of a single epoch.
+  assert.deepEqual(
+    importers.map(({ path }) => path),
+    ["src/harness/run/check-path.ts", "src/harness/run/layouts.ts"],
+  );
 });
 
 test("reports and runs get stored files already upgraded", () => {

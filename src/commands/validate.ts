@@ -13,7 +13,7 @@ import { isDeclaredDisposable, isExternal, type Plan, roleOf } from "../harness/
 import { fileKindsOf } from "../harness/plan/file-kind.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";
-import { lengthWarnings } from "../harness/run/epochs/mode.ts";
+import { lengthWarnings } from "../harness/run/history-size.ts";
 import { accessOf } from "../harness/run/launch/access.ts";
 import { refuseFlags } from "../harness/run/launch/extra-targets.ts";
 import { refuseImpossible } from "../harness/run/launch/possible.ts";

@@ -6,7 +6,7 @@ import { BUILT_IN, type Registry } from "../registry.ts";
 import { isInEpochs } from "../stored/epochs/files.ts";
 import { isUnfinished, RUN_FILES } from "../stored/run-files.ts";
 import { IN_EPOCHS } from "./epochs/layout.ts";
-import { epochsOf } from "./epochs/mode.ts";
+import { epochsOf } from "./history-size.ts";
 import type { HistoryLayout, Recording, RecordingOptions } from "./layout.ts";
 import { WHOLE } from "./whole/layout.ts";
 

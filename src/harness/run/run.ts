@@ -36,9 +36,9 @@ import {
   writeVerdict,
 } from "../stored/run-files.ts";
 import { markFinished, markUnfinished } from "../stored/unfinished.ts";
-import { lengthWarnings } from "./epochs/mode.ts";
 import { environmentOf, headerOf, measurementsOf, type Recorded } from "./evaluate/samples.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
+import { lengthWarnings } from "./history-size.ts";
 import { throwIfInterrupted, unlessForced } from "./hooks.ts";
 import { Journal } from "./journal.ts";
 import type { Connection, SystemUnderTest } from "./launch/launch.ts";

@@ -6,7 +6,7 @@ import type { RunHistory } from "../history/run-history.ts";
 import type { Samples } from "../model/samples.ts";
 import type { StoredRun } from "../model/stored-run.ts";
 import { readEvents, readPlan, readSamples } from "./run-files.ts";
-import { withFaultEffects } from "./stored-causes.ts";
+import { withFaultEffects } from "./upgrade/causes.ts";
 import { remeasure, withAssumedStalls } from "./upgrade/evaluation.ts";
 import { intervalsOf, scopeOf } from "./upgrade/intervals.ts";
 import { timelinesOf } from "./upgrade/timeline.ts";

@@ -7,7 +7,7 @@ import { redact } from "../secrets/known.ts";
 import { requireConfined } from "./confined-path.ts";
 import { parseAppended } from "./formats/format.ts";
 import { SUITE_RUN } from "./formats/suite-run.ts";
-import { typedSuiteRun } from "./stored-causes.ts";
+import { typedSuiteRun } from "./upgrade/causes.ts";
 
 /** The suite history: one line per suite run, oldest first, next to the folders of the runs. */
 export const SUITE_HISTORY_FILE = "history.jsonl";

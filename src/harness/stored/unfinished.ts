@@ -13,7 +13,7 @@ import { parseStored } from "./formats/format.ts";
 import { UNFINISHED_HEADER, type UnfinishedHeader } from "./formats/samples.ts";
 import { HistoryError } from "./reader.ts";
 import { isUnfinished, jsonLines, RUN_FILES } from "./run-files.ts";
-import { typedEvent } from "./stored-causes.ts";
+import { typedEvent } from "./upgrade/causes.ts";
 
 export interface UnfinishedRun {
   readonly header: UnfinishedHeader;

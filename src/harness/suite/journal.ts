@@ -9,7 +9,7 @@ import { RunError } from "../run/error.ts";
 import { redact } from "../secrets/known.ts";
 import { type ConfinedPath, findConfined, requireConfined } from "../stored/confined-path.ts";
 import { parseAppended } from "../stored/formats/format.ts";
-import { evidenceOfExitCode, typedEvidence } from "../stored/stored-causes.ts";
+import { evidenceOfExitCode, typedEvidence } from "../stored/upgrade/causes.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 import { JOURNAL_LINE, type JournalHeader, type JournalLine, type StoredAttempt } from "./journal-format.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { newLeaderAfterNs } from "../../../src/harness/model/election-cause.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
-import { withFaultEffects } from "../../../src/harness/stored/stored-causes.ts";
+import { withFaultEffects } from "../../../src/harness/stored/upgrade/causes.ts";
 
 type Fault = readonly [kind: string, members: string, fromS: number, toS: number];
 

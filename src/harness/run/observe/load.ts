@@ -30,7 +30,7 @@ import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, SNAPSHOT 
 import { traitsOf } from "../../model/store-traits.ts";
 import { Availability } from "../../policy/availability.ts";
 import type { Registry } from "../../registry.ts";
-import { epochsOf } from "../epochs/mode.ts";
+import { epochsOf } from "../history-size.ts";
 import type { Progress } from "../hooks.ts";
 import type { Journal } from "../journal.ts";
 import { runAudits } from "./audits.ts";

@@ -5,7 +5,7 @@ import type { AppRecord } from "../../apps/model/checks.ts";
 import { END_CAUSES, TRAFFIC_KINDS } from "../../apps/model/traffic.ts";
 import { EXPLAINABLE_ERRORS } from "../../model/consequence.ts";
 import type { FaultMetric } from "../../model/events.ts";
-import type { StoredEvent } from "../stored-causes.ts";
+import type { StoredEvent } from "../upgrade/causes.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
 import { WINDOW } from "./shared.ts";
 

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { DOUBT_CAUSES } from "../../model/doubts.ts";
 import type { StoredEpochResult } from "../../model/epochs.ts";
 import { WAIVER_NAMES } from "../../policy/waivers.ts";
-import type { StoredVerdict } from "../stored-causes.ts";
+import type { StoredVerdict } from "../upgrade/causes.ts";
 import { type Format, format, number, numbers, text, texts } from "./format.ts";
 import { COMPARISON, EVIDENCE, OUTCOME, TRAITS, UNIT, WINDOW } from "./shared.ts";
 

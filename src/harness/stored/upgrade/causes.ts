@@ -3,8 +3,8 @@
  * a cause from faultline's own sentences. The patterns are those releases' wording, and do not follow today's.
  */
 
-import type { DoubtCause } from "../model/doubts.ts";
-import type { RunEvent, Unverified } from "../model/events.ts";
+import type { DoubtCause } from "../../model/doubts.ts";
+import type { RunEvent, Unverified } from "../../model/events.ts";
 import {
   ABOUT_RUN,
   about,
@@ -14,12 +14,12 @@ import {
   kindOfExitCode,
   mapEvidence,
   type Outcome,
-} from "../model/outcome.ts";
-import type { PlannedFault } from "../model/plan.ts";
-import type { Samples } from "../model/samples.ts";
-import type { SuiteRun } from "../model/suite-run.ts";
-import type { CheckResult, Verdict } from "../model/verdict.ts";
-import { violationsAndCrashes, withFailures, withRules } from "../policy/identify.ts";
+} from "../../model/outcome.ts";
+import type { PlannedFault } from "../../model/plan.ts";
+import type { Samples } from "../../model/samples.ts";
+import type { SuiteRun } from "../../model/suite-run.ts";
+import type { CheckResult, Verdict } from "../../model/verdict.ts";
+import { violationsAndCrashes, withFailures, withRules } from "../../policy/identify.ts";
 
 /** Releases up to 2d1094b stored no outcome. */
 export type StoredVerdict = Omit<Verdict, "outcome"> & Partial<Pick<Verdict, "outcome">>;

@@ -1,14 +1,14 @@
 /** Decides before a run whether it keeps one whole history, is checked in epochs, or cannot be held at all. */
-import { CHECK_KINDS } from "../../checks/catalogue.ts";
-import { type Amounts, amountText, HISTORY_LIMITS, OPERATION_IDS_MAX, RESOURCES } from "../../history/limits.ts";
-import { canShowGrowth, LIFE_MIN_NS } from "../../metrics/growth.ts";
-import { measureOf } from "../../metrics/measures.ts";
-import { readThresholds } from "../../metrics/thresholds.ts";
-import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
-import { asksForEpochs, DEFAULT_EPOCHS, type EpochPlan, isExternal, type Phase, type Plan } from "../../model/plan.ts";
-import { traitsOf } from "../../model/store-traits.ts";
-import { settingsOf } from "../../plan/workloads.ts";
-import type { Registry } from "../../registry.ts";
+import { CHECK_KINDS } from "../checks/catalogue.ts";
+import { type Amounts, amountText, HISTORY_LIMITS, OPERATION_IDS_MAX, RESOURCES } from "../history/limits.ts";
+import { canShowGrowth, LIFE_MIN_NS } from "../metrics/growth.ts";
+import { measureOf } from "../metrics/measures.ts";
+import { readThresholds } from "../metrics/thresholds.ts";
+import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
+import { asksForEpochs, DEFAULT_EPOCHS, type EpochPlan, isExternal, type Phase, type Plan } from "../model/plan.ts";
+import { traitsOf } from "../model/store-traits.ts";
+import { settingsOf } from "../plan/workloads.ts";
+import type { Registry } from "../registry.ts";
 
 /** A closed loop of this length fills a history at 14,000 requests a second. */
 const LONG_CLOSED_LOOP_MS = 30 * 60_000;

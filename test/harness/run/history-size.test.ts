@@ -1,11 +1,11 @@
 /** Which plans run whole, which in epochs, and which are refused. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DEFAULT_EPOCHS } from "../../../../src/harness/model/plan.ts";
-import { parsePlan, planText } from "../../../../src/harness/plan/plan.ts";
-import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { epochsOf, lengthWarnings } from "../../../../src/harness/run/epochs/mode.ts";
-import { whyImpossible } from "../../../../src/harness/run/launch/possible.ts";
+import { DEFAULT_EPOCHS } from "../../../src/harness/model/plan.ts";
+import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { epochsOf, lengthWarnings } from "../../../src/harness/run/history-size.ts";
+import { whyImpossible } from "../../../src/harness/run/launch/possible.ts";
 
 const COMPACTING = { compactions: { every: "1m" } };
 const open = (ratePerSecond: number) => ({ open: { ratePerSecond } });

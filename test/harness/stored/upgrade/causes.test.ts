@@ -5,17 +5,17 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { failureName } from "../../../src/harness/model/failure.ts";
-import { evidenceOf } from "../../../src/harness/model/outcome.ts";
-import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
-import { parsePlan } from "../../../src/harness/plan/plan.ts";
-import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { EMPTY_PLAN } from "../../../src/harness/reproduce/hunt/ground.ts";
-import { type ShrinkRequest, shrinkRun } from "../../../src/harness/reproduce/shrink/shrink-run.ts";
-import { recordedFailures, type TrialRunner } from "../../../src/harness/reproduce/trials/runner.ts";
-import { readEvents, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
-import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
-import { JOURNAL_FILE, readJournals } from "../../../src/harness/suite/journal.ts";
+import { failureName } from "../../../../src/harness/model/failure.ts";
+import { evidenceOf } from "../../../../src/harness/model/outcome.ts";
+import type { SuiteRun } from "../../../../src/harness/model/suite-run.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
+import { type ShrinkRequest, shrinkRun } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
+import { recordedFailures, type TrialRunner } from "../../../../src/harness/reproduce/trials/runner.ts";
+import { readEvents, readSamples, readVerdict } from "../../../../src/harness/stored/run-files.ts";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
+import { JOURNAL_FILE, readJournals } from "../../../../src/harness/suite/journal.ts";
 
 /** The verdict of release e8000bac on the recorded history of etcd issue 15247. */
 const VIOLATION = "test/harness/stored/released-violation";
