@@ -588,9 +588,9 @@ test("no layer of the checker imports a higher one", () => {
   assert.deepEqual(wrong, []);
 });
 
-test("whole histories and epochs are used through their interface, and the evaluator knows neither", () => {
+test("a run uses whole histories and epochs through their interface, and the evaluator knows neither", () => {
   const layoutOf = (path: string): string | undefined => /^src\/harness\/run\/(whole|epochs)\//.exec(path)?.[1];
-  const importers = files.filter((file) =>
+  const importers = sourceFiles("src/harness/run").filter((file) =>
     file.imports.some((specifier) => ![undefined, layoutOf(file.path)].includes(layoutOf(target(file, specifier)))),
   );
   // `faultline check` also accepts the folder of a single epoch.
