@@ -40,7 +40,7 @@ phases:
   - { name: steady, open: { ratePerSecond: 60 }, duration: 1s, mix: { put: 1, get-linearizable: 1 } }
 checks: [linearizable]
 `;
-const UNREACHABLE_THRESHOLD = "thresholds: [put.steady.p50 < 1us]\n";
+const UNREACHABLE_THRESHOLD = "thresholds: [put.steady.outage < 1us]\n";
 
 const { blocks } = readPage("docs/guide/ci.md", readFileSync("docs/guide/ci.md", "utf8"));
 const recipe = (pattern: RegExp): string =>
@@ -139,7 +139,7 @@ test("the GitHub gate fails with the command's exit code, an annotation and a su
   const folder = project("gate", { "plan.yaml": PLAN + UNREACHABLE_THRESHOLD });
   const { failures, log, outputs, summary } = runWorkflow(recipe(/^name: gate\n/), folder);
   assert.deepEqual([failures, outputs], [[1], "exit-code=1\n"], log);
-  assert.match(log, /^::error title=faultline threshold put\.steady\.p50 < 1us::Threshold missed/m);
+  assert.match(log, /^::error title=faultline threshold put\.steady\.outage < 1us::Threshold missed/m);
   assert.match(summary, /^### ❌ FAIL: Threshold missed/);
   assert.match(readFileSync(join(folder, "reports/junit.xml"), "utf8"), /<failure /);
 });

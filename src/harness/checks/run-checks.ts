@@ -3,6 +3,8 @@
 import { Operations } from "../history/operations.ts";
 import type { RunHistory, RunRecords } from "../history/run-history.ts";
 import { WatchEvents } from "../history/watch-events.ts";
+import { HealthyTime } from "../metrics/healthy.ts";
+import type { TimedPhase } from "../metrics/intervals.ts";
 import type { Doubt } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, plural } from "../model/format.ts";
@@ -15,7 +17,8 @@ import { withinTraits } from "./deviations.ts";
 import type { Epoch } from "./epochs/epoch.ts";
 import { Findings } from "./findings.ts";
 import type { AppEvidence, CheckKind, CheckReport } from "./kind.ts";
-import { checkLiveness, type LivenessOptions, stallsOf } from "./liveness/liveness.ts";
+import { disruptionsOf } from "./liveness/disruptions.ts";
+import { checkLiveness, type LivenessOptions, RECOVERY_ELECTIONS, stallsOf } from "./liveness/liveness.ts";
 import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
 import { unresponsivePhases } from "./unresponsive.ts";
 import { combine, guarded, type VerdictInput } from "./verdict.ts";
@@ -33,6 +36,8 @@ export interface RunChecksOptions {
   readonly windows: readonly StalenessWindow<WindowSummary["name"]>[];
   /** The named intervals for which staleness is reported. Default: none. */
   readonly intervals?: readonly StalenessWindow[];
+  /** The phases whose time outside faults is the interval `healthy`. It needs `liveness`. Default: none. */
+  readonly healthyPhases?: readonly TimedPhase[];
   readonly interruptedBy: VerdictInput["interruptedBy"];
   /** Failures of the harness that the events do not record, such as a truncated history. */
   readonly doubts?: readonly string[];
@@ -95,13 +100,21 @@ export function checkRecords(
       ({ phase }) => !options.idlePhases?.includes(phase),
     ),
     staleness: stalenessIn(reads, options.windows),
-    stretchStaleness: stalenessIn(reads, options.intervals ?? []),
+    stretchStaleness: stalenessIn(reads, [...(options.intervals ?? []), ...healthyIntervals(history, options)]),
     afterStartNs: options.windows.find(({ name }) => name === "after")?.startNs ?? null,
     hasSerializableReads,
     readsVerdict:
       hasSerializableReads || epochOf !== undefined ? serializableAsLinearizable(reads.revisions, analysis) : "unknown",
     liveness: options.liveness === undefined ? [] : checkLiveness(history, options.liveness, epochOf?.("liveness")),
   };
+}
+
+function healthyIntervals({ header, events }: RunHistory, options: RunChecksOptions): readonly StalenessWindow[] {
+  const { liveness, healthyPhases = [] } = options;
+  if (liveness === undefined) return [];
+  const recoveryNs = RECOVERY_ELECTIONS * liveness.electionTimeoutMs * 1e6;
+  return new HealthyTime(healthyPhases, disruptionsOf(events, header.members, liveness.faults, recoveryNs).spans)
+    .intervals;
 }
 
 /** The verdict before thresholds. Before a run's last epoch, the evidence that is still to come counts as missing. */

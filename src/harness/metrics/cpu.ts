@@ -46,7 +46,7 @@ export function cpuIn(spans: readonly Span[], readings: readonly CpuReading[]): 
 /** The largest resident set in the spans, their ends included; null when no member reported one. */
 export function memoryIn(
   spans: readonly Span[],
-  readings: readonly CpuReading[],
+  readings: readonly Pick<CpuReading, "atNs" | "residentBytes">[],
 ): NonNullable<IntervalSummary["memory"]> | null {
   const measured = new SpanSet(spans);
   const sizes = readings

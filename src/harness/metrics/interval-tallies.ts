@@ -2,7 +2,7 @@
 import { getOrAdd } from "../../base/get-or-add.ts";
 import type { Interval } from "./intervals.ts";
 import { Acknowledgements } from "./outages.ts";
-import type { Periods } from "./periods.ts";
+import type { Division } from "./periods.ts";
 import { PeriodTally } from "./tally.ts";
 
 /** Intervals are identified by their start, which stays the same while the run goes on. */
@@ -14,7 +14,7 @@ export class IntervalTallies {
   #latest: { readonly interval: Interval; readonly tally: PeriodTally } | null = null;
 
   /** The tally to which the requests of an interval are added. */
-  at({ intervals, groups }: Periods, index: number): PeriodTally {
+  at({ intervals, groups }: Division, index: number): PeriodTally {
     const interval = intervals[index] as Interval;
     if (this.#latest?.interval !== interval) {
       this.#used.add(interval.startNs);
@@ -34,11 +34,11 @@ export class IntervalTallies {
   }
 
   /** Releases the detail that no summary needs. Every success up to `untilNs` must have been added. */
-  settle(untilNs: number, periods: Periods): void {
-    this.acknowledged.settle(untilNs, periods);
+  settle(untilNs: number, division: Division): void {
+    this.acknowledged.settle(untilNs, division);
     this.#latest = null;
     for (const [startNs, tally] of this.#byGroup) {
-      const group = periods.groups[periods.latestAt(startNs)] ?? startNs;
+      const group = division.groups[division.latestAt(startNs)] ?? startNs;
       if (group === startNs) continue;
       this.#byGroup.set(group, PeriodTally.sum([this.#byGroup.get(group) ?? new PeriodTally(), tally]));
       this.#byGroup.delete(startNs);

@@ -5,6 +5,7 @@ import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
 import {
   aliasName,
+  HEALTHY,
   joinMetricName,
   type MetricUnit,
   percentileOf,
@@ -14,6 +15,7 @@ import {
 } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import { memberCount, memberNames, OCCURRENCES_MAX, occurrencesOf, type Phase, type Plan } from "../model/plan.ts";
+import { hasHealthyInterval } from "./healthy.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
 import { type Measure, measureOf, measuresOf, type PlannedScope } from "./measures.ts";
 import { placesOf } from "./places.ts";
@@ -24,7 +26,8 @@ export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology">
 
 /** The standard names of the plan's metrics over all members, with their units: the list to show to users. */
 export function planMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): ReadonlyMap<string, MetricUnit> {
-  return metricsIn(plannedScopes(plan), isPlanned);
+  // Without faults, `healthy` only repeats the open-loop phases.
+  return metricsIn(plannedScopes(plan, plan.faults.length > 0), isPlanned);
 }
 
 function isPlanned(row: Measure, scope: PlannedScope): boolean {
@@ -39,10 +42,20 @@ function metricsIn(scopes: readonly PlannedScope[], isIncluded: typeof isPlanned
   return metrics;
 }
 
-function plannedScopes(plan: Pick<Plan, "phases" | "faults" | "apps">): readonly PlannedScope[] {
+/** The intervals behind each name. `healthy` gets all open-loop ones, since only a run shows what its faults leave. */
+function intervalsByName(
+  plan: Pick<Plan, "phases" | "faults">,
+  withHealthy: boolean,
+): ReadonlyMap<string, readonly Interval[]> {
   const intervals = plannedIntervals(plan);
-  const named = [...groupBy(intervals, ({ name }) => name), [WHOLE_RUN, intervals] as const];
-  return named.flatMap(([where, own]) => {
+  const byName = new Map<string, readonly Interval[]>(groupBy(intervals, ({ name }) => name));
+  const open = intervals.filter(({ phase }) => phase.loop.kind === "open");
+  if (withHealthy && hasHealthyInterval(plan)) byName.set(HEALTHY, open);
+  return byName.set(WHOLE_RUN, intervals);
+}
+
+function plannedScopes(plan: Pick<Plan, "phases" | "faults" | "apps">, withHealthy: boolean): readonly PlannedScope[] {
+  return [...intervalsByName(plan, withHealthy)].flatMap(([where, own]) => {
     const phases = [...new Set(own.map(({ phase }) => phase))];
     return [...subjectsIn(phases, plan)].map((subject) => ({ ...subject, where, plan }));
   });
@@ -75,7 +88,7 @@ function planPlaces({ target, members, topology }: MeasuredPlan): ReadonlySet<st
 
 /** `planMetrics`, their forms for each member and site, and the older spellings: every name that a plan can use. */
 export function knownMetrics(plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {
-  const pooled = plannedScopes(plan);
+  const pooled = plannedScopes(plan, true);
   const places = [...planPlaces(plan)];
   const byPlace = pooled
     .filter(({ subject }) => subject !== "watch")
@@ -98,15 +111,13 @@ export function unitOf(name: string, known: ReadonlyMap<string, MetricUnit>): Me
 
 /** Why the metric's intervals are certain to be too early or too short for it; null if they are not. */
 export function whyTooShort(name: string, plan: Pick<Plan, "phases" | "faults">): string | null {
-  const { where } = splitMetricName(name) ?? {};
+  const { where = "" } = splitMetricName(name) ?? {};
   const row = measureOf(name);
   const isOpenEnded =
     plan.phases.some(({ untilSteadyMs }) => untilSteadyMs !== undefined) ||
     plan.faults.some(({ until, after }) => until !== undefined || after !== undefined);
   if (row?.whyTooShort === undefined || isOpenEnded) return null;
-  const reason = row.whyTooShort(
-    plannedIntervals(plan).filter((interval) => where === WHOLE_RUN || interval.name === where),
-  );
+  const reason = row.whyTooShort(intervalsByName(plan, true).get(where) ?? []);
   return reason === null ? null : `${name} ${reason}`;
 }
 

@@ -55,6 +55,8 @@ export interface Measure {
   readonly byPlace?: true;
   /** Set if it summarizes the latencies of requests or events, so that timeouts count as the slowest ones. */
   readonly isLatency?: true;
+  /** Set if a slow host makes it worse, so that a stall is a caveat. */
+  readonly isTimed?: true;
   /**
    * Reads the value, which is undefined if the run did not measure it. `measure` is the last part of the metric's name.
    * With `timeoutNs`, a latency counts each timeout as a request that took this long.
@@ -99,7 +101,7 @@ export type MeasureName =
   | "degradation"
   | "failover";
 
-const TIME = { unit: "ns", better: "lower" } as const;
+const TIME = { unit: "ns", better: "lower", isTimed: true } as const;
 const SHARE = { unit: "share", better: "lower", aggregation: "ratio" } as const;
 const OF_REQUESTS = { subjects: ["request", "class"], byPlace: true } as const;
 const OF_SERIALIZABLE_READS = { subjects: ["get-serializable"], byPlace: true } as const;
@@ -120,7 +122,14 @@ const GROWTH = {
   // A soak that is shortened for a trial keeps its thresholds on growth.
   whyMissing: GROWTH_NEEDS,
 } as const;
-const TERMS = { unit: "count", better: "lower", aggregation: "sum", subjects: ["cluster"], overRuns: "worst" } as const;
+const TERMS = {
+  unit: "count",
+  better: "lower",
+  aggregation: "sum",
+  subjects: ["cluster"],
+  isTimed: true,
+  overRuns: "worst",
+} as const;
 
 /** The row `percentile` stands for `p50`, `p99.9` and every other percentile. */
 export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
@@ -132,6 +141,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     better: "higher",
     aggregation: "rate",
     revision: 2,
+    isTimed: true,
     read: readThroughput,
   },
   capacity: {
@@ -143,6 +153,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     aggregation: "rate",
     subjects: ["request"],
     only: "comparisons",
+    isTimed: true,
     // A comparison measures it in a closed loop that is not part of the samples.
     read: () => undefined,
   },
@@ -151,6 +162,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     ...SHARE,
     label: "error rate",
     definition: "The share of requests that failed, timed out, or were dropped because the store held up earlier ones.",
+    isTimed: true,
     read: ({ population }) => population && shareOf(sentOf(population) - population.ok, sentOf(population)),
   },
   percentile: {
@@ -194,6 +206,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     label: "outdated values",
     definition:
       "The share of successful reads that missed a write to their own key that was acknowledged before they started.",
+    isTimed: true,
     read: (scope) => readStaleness(scope, "outdated", (values, reads) => sum(values) / reads),
   },
   age: {
@@ -288,6 +301,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     label: "latency growth",
     definition: "The steepest rise per hour of the median latency of the requests to any one member.",
     unit: "ns-per-hour",
+    isTimed: true,
   },
   elections: {
     ...TERMS,
@@ -372,10 +386,12 @@ function shareOf(part: number, whole: number): Reading {
   return { value: part / whole, samples: whole };
 }
 
-function readThroughput({ population, run, where }: Scope): Reading | undefined {
+function readThroughput({ population, run, where, interval }: Scope): Reading | undefined {
   if (population === undefined) return undefined;
-  const own = run.stretches?.find(({ name }) => name === where)?.phase;
-  const isSaturated = run.environment.saturated?.some(({ phase }) => where === WHOLE_RUN || phase === own);
+  const own = run.stretches?.filter(({ name, loop }) => (interval === run.healthy ? loop === "open" : name === where));
+  const isSaturated = run.environment.saturated?.some(
+    ({ phase }) => where === WHOLE_RUN || own?.some((part) => part.phase === phase),
+  );
   return { value: population.perSecond, samples: population.ok, ...(isSaturated && { caveat: SATURATED_CAVEAT }) };
 }
 

@@ -3,8 +3,10 @@ import { assert } from "../../base/assert.ts";
 import { aliasName, joinMetricName, type Metric } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
-import { measureOf, measuresOf } from "./measures.ts";
+import { type Measure, measureOf, measuresOf } from "./measures.ts";
 import { type Scope, type Staleness, scopesOf } from "./scopes.ts";
+
+const STALLED_CAVEAT = "a stall of the host affected part of its interval";
 
 /**
  * Every metric of a run under its standard name, each followed by a copy under its older spelling if it has one
@@ -34,14 +36,29 @@ export function withTimeouts(
 function metricsIn(scope: Scope, timeoutNs?: number): Metric[] {
   const { latency, withTimeoutsNs } = scope.population ?? {};
   const percentiles = Object.keys({ ...latency?.percentilesNs, ...withTimeoutsNs });
-  return measuresOf(scope, percentiles).flatMap(([measure, { read, unit, better }]) => {
-    const { value, samples = 1, interval, caveat } = read(scope, measure, timeoutNs) ?? {};
+  return measuresOf(scope, percentiles).flatMap(([measure, row]) => {
+    const { read, unit, better } = row;
+    const { value, samples = 1, interval, caveat: ownCaveat } = read(scope, measure, timeoutNs) ?? {};
     if (value === undefined) return [];
+    // No stall has made a perfect value worse.
+    const isPerfect = value === 0 && better === "lower";
+    const caveat = [ownCaveat, isPerfect ? undefined : stallCaveat(row, scope)].filter(Boolean).join("; ");
     const name = joinMetricName({ ...scope, measure });
     const metric = { name, value, unit, samples, better, ...(interval && { interval }), ...(caveat && { caveat }) };
     const alias = aliasName(name);
     return alias === null ? [metric] : [metric, { ...metric, name: alias, aliasOf: name }];
   });
+}
+
+function stallCaveat({ isTimed, isLatency, only }: Measure, { run, interval, population }: Scope): string | undefined {
+  if (!isTimed) return undefined;
+  const { stalledNs = 0, durationNs = 0 } = interval ?? {};
+  if (stalledNs > durationNs / 2) return "stalls of the host affected most of its interval";
+  // A request can outlast its interval, and what only the run has is also measured after the load.
+  const isStalledLater = isLatency
+    ? population?.latency.outsideStalls !== undefined
+    : only === "run" && (run.starvation ?? []).length > 0;
+  return stalledNs > 0 || isStalledLater ? STALLED_CAVEAT : undefined;
 }
 
 /** A metric with the unit and the direction of its measure. */

@@ -6,7 +6,7 @@ import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/ope
 import type { Phase } from "../model/plan.ts";
 import type { Outage } from "../model/samples.ts";
 import { idleNs, lengthOf, type Span, type TimedPhase } from "./intervals.ts";
-import type { Periods } from "./periods.ts";
+import type { Division } from "./periods.ts";
 import { SpanSet } from "./span-set.ts";
 
 /** The operations of which any success ends an outage. */
@@ -36,9 +36,9 @@ export class Acknowledgements {
   }
 
   /** Reduces the successes up to `untilNs`, which must all have been added, to their longest gaps. */
-  settle(untilNs: number, periods: Periods): void {
+  settle(untilNs: number, division: Division): void {
     for (const subject of [...this.#byClass.keys(), "writes", "requests"] as const)
-      getOrAdd(this.#gaps, subject, () => new Gaps()).add(this.#sortedInstants(subject), untilNs, periods);
+      getOrAdd(this.#gaps, subject, () => new Gaps()).add(this.#sortedInstants(subject), untilNs, division);
     for (const own of this.#byClass.values()) {
       const { instants, count } = own;
       own.instants = new IntColumn();
@@ -101,11 +101,11 @@ class Gaps {
   #lastNs = -Infinity;
   #nextNs: number | undefined;
 
-  add(sortedInstants: Float64Array, untilNs: number, periods: Periods): void {
+  add(sortedInstants: Float64Array, untilNs: number, division: Division): void {
     // The latest intervals may have joined a group since the last call.
     const earlier = [...this.#longest.values()].sort((a, b) => a.startNs - b.startNs);
     this.#longest.clear();
-    for (const gap of earlier) this.#keep(gap, periods);
+    for (const gap of earlier) this.#keep(gap, division);
     const count = partitionPoint(sortedInstants, (instant) => instant <= untilNs);
     // Nearly every gap is shorter than an earlier one in its interval, which two comparisons show.
     let intervalEndNs = -Infinity;
@@ -114,9 +114,9 @@ class Gaps {
       const startNs = this.#lastNs;
       this.#lastNs = Math.max(startNs, endNs);
       if (endNs <= intervalEndNs && endNs - startNs <= longestNs) continue;
-      this.#keep({ startNs, endNs }, periods);
+      this.#keep({ startNs, endNs }, division);
       longestNs = endNs <= intervalEndNs ? endNs - startNs : 0;
-      intervalEndNs = periods.intervals[periods.latestAt(endNs)]?.endNs ?? -Infinity;
+      intervalEndNs = division.intervals[division.latestAt(endNs)]?.endNs ?? -Infinity;
     }
     this.#nextNs = sortedInstants[count];
   }
@@ -133,14 +133,15 @@ class Gaps {
       .sort((a, b) => a.startNs - b.startNs);
   }
 
-  #keep(gap: Span, { intervals, groups }: Periods): void {
+  #keep(gap: Span, { intervals, groups }: Division): void {
     const from = partitionPoint(intervals, ({ endNs }) => endNs <= gap.startNs);
     const to = partitionPoint(intervals, ({ startNs }) => startNs < gap.endNs) - 1;
     const first = intervals[from];
     const last = intervals[to];
     if (first === undefined || last === undefined || to < from) return;
     // Any other gap may include time without load, which does not count. There is at most one for each interval.
-    const isComparable = to - from <= 1 && gap.startNs >= first.startNs && gap.endNs <= last.endNs;
+    const isContiguous = to === from || (to === from + 1 && first.endNs === last.startNs);
+    const isComparable = isContiguous && gap.startNs >= first.startNs && gap.endNs <= last.endNs;
     if (!isComparable) {
       this.#others.push(gap);
       return;

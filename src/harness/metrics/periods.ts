@@ -8,6 +8,9 @@ import { type Interval, isWithin, type Span, splitIntoIntervals, type TimedPhase
 
 type Window = Span & Pick<WindowSummary, "name">;
 
+/** Disjoint intervals into which requests are counted. Unlike those of `Periods`, they may leave measured time out. */
+export type Division = Pick<Periods, "intervals" | "groups" | "loaded" | "latestAt" | "intervalOf">;
+
 /** The periods according to the events so far. Each list is sorted by time. */
 export class Periods {
   /** All phases, measured or not. The other lists have only the measured ones. */

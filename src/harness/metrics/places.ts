@@ -4,7 +4,7 @@ import type { PlaceSummary } from "../model/samples.ts";
 import { siteOf } from "../model/topology.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
 import type { Interval } from "./intervals.ts";
-import type { Periods } from "./periods.ts";
+import type { Division } from "./periods.ts";
 
 /** The places in which a request to `member` counts. A cluster of one member has none, since they would add nothing. */
 export function placesOf(plan: Pick<Plan, "target" | "members" | "topology">, member: string): readonly string[] {
@@ -23,12 +23,12 @@ export class Place extends IntervalTallies {
   }
 
   /** Returns null if the place had no request in the intervals. */
-  summary(intervals: readonly Interval[], periods: Periods, percentiles: readonly number[]): PlaceSummary | null {
+  summary(intervals: readonly Interval[], division: Division, percentiles: readonly number[]): PlaceSummary | null {
     const summaries = this.sum(intervals).summariesIn(intervals, percentiles);
     if (summaries.classes.length === 0) return null;
     // An interval in which the load went to other members is no outage of this place.
     const isLoaded = (interval: Interval): boolean => interval.phase.loop.kind === "open" && this.has(interval);
-    const loaded = periods.intervals.filter(isLoaded);
+    const loaded = division.intervals.filter(isLoaded);
     const open = intervals.filter(isLoaded);
     const outage = this.acknowledged.outage("requests", open, loaded);
     return {

@@ -5,7 +5,7 @@ import type { AccountEntry } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { Samples } from "../model/samples.ts";
 import { RecentPuts } from "./puts.ts";
-import { RunTallies, type SamplesSettings } from "./run-tallies.ts";
+import { type Disturbances, RunTallies, type SamplesSettings } from "./run-tallies.ts";
 import { type RunFacts, summarizeRun } from "./summaries.ts";
 
 /**
@@ -15,7 +15,7 @@ import { type RunFacts, summarizeRun } from "./summaries.ts";
 const HELD_NS = 15e9;
 
 /** The records that one part of a run added to its history. They must not change afterwards. */
-interface MeasuredSegment {
+interface MeasuredSegment extends Disturbances {
   /** Finished operations. None may have ended before an operation of an earlier segment started. */
   readonly operations: Operations;
   readonly watchEvents: WatchEvents;
@@ -53,7 +53,7 @@ export class SamplesAccumulator {
     this.#held.push(segment);
     const due = this.#held.findIndex(({ untilNs }) => untilNs > segment.untilNs - HELD_NS);
     if (due === 0) return;
-    this.#tallies.cover(segment.events, segment.untilNs);
+    this.#tallies.cover(segment, segment.untilNs);
     this.#count(this.#held.splice(0, due));
     this.#tallies.settle(this.#tallies.latestStartNs);
   }
@@ -66,7 +66,7 @@ export class SamplesAccumulator {
 
   /** The samples of a run whose last segment has been added. */
   samples(facts: RunFacts): Samples {
-    this.#tallies.cover(facts.events, facts.durationNs);
+    this.#tallies.cover(facts, facts.durationNs);
     this.#count(this.#held.splice(0));
     this.#tallies.settle(Infinity);
     return summarizeRun(this.#tallies, facts);

@@ -1,6 +1,6 @@
 /** Arranges a run's samples by subject, place and interval, which is how the table of measures reads them. */
 import { sum } from "../../base/sum.ts";
-import { type MetricName, splitMetricName, WHOLE_RUN } from "../model/metric.ts";
+import { HEALTHY, type MetricName, splitMetricName, WHOLE_RUN } from "../model/metric.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import type {
   IntervalSummary,
@@ -48,12 +48,16 @@ const PROCESSES = (["member", "cluster", "harness"] as const).map((subject) => (
 export function scopesOf(run: Samples, { staleness, stretchStaleness = [] }: Staleness = { staleness: [] }): Scope[] {
   const scopesIn = (where: string, interval: IntervalSummary | undefined, others: SubjectData[] = []): Scope[] => {
     const reads = where === WHOLE_RUN ? staleness : stretchStaleness.filter(({ window }) => window === where);
-    const subjects = [...(interval === undefined ? outagesOfRun(run) : subjectsIn(interval)), ...readersOf(reads, run)];
+    const subjects = [
+      ...(interval === undefined ? [...outagesOfRun(run), requestsIn({})] : subjectsIn(interval)),
+      ...readersOf(reads, run),
+    ];
     return [...subjects, ...PROCESSES, ...others].map((data) => ({ ...data, where, run, interval }));
   };
   const applications = (run.failovers ?? []).map(({ app }): SubjectData => ({ what: app, subject: "application" }));
   return [
     ...(run.stretches ?? []).flatMap((interval) => scopesIn(interval.name, interval)),
+    ...(run.healthy === undefined ? [] : scopesIn(HEALTHY, run.healthy)),
     ...scopesIn(WHOLE_RUN, run.total, applications),
   ];
 }
@@ -89,7 +93,7 @@ function classesIn({ classes, outagesNs }: RequestMeasurements): SubjectData[] {
   });
 }
 
-function requestsIn({ requests, outageNs }: RequestMeasurements): SubjectData {
+function requestsIn({ requests, outageNs }: Partial<RequestMeasurements>): SubjectData {
   const sent = sentOf(requests);
   const measured = { population: requests, outage: { ns: outageNs, requests: sent } };
   return { what: "request", subject: "request", ...(sent > 0 && measured) };

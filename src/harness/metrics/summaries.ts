@@ -1,6 +1,7 @@
 /** Turns a run's tallies into its `Samples`: a summary for each interval, window and phase, and for the whole run. */
 import { assert } from "../../base/assert.ts";
 import { groupBy } from "../../base/group-by.ts";
+import { sum } from "../../base/sum.ts";
 import type { RunEvent } from "../model/events.ts";
 import { STANDARD_PERCENTILES } from "../model/metric.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
@@ -19,15 +20,15 @@ import type { ServerSamples } from "../model/server.ts";
 import { comparisonsOf } from "./comparisons.ts";
 import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
 import { degradationNsOf } from "./degradation.ts";
+import type { DivisionTallies } from "./division-tallies.ts";
 import { countElections, type Elections, electionsOf } from "./elections.ts";
 import { growthOf } from "./growth.ts";
 import { isIndicativeOnly, withIndicative } from "./indicative.ts";
 import { conditionOf, type Interval, isWithin, lengthOf, type Span, type TimedPhase } from "./intervals.ts";
 import type { Acknowledgements } from "./outages.ts";
 import { summaryOf } from "./percentiles.ts";
-import { Periods } from "./periods.ts";
-import type { Place } from "./places.ts";
-import type { RunTallies } from "./run-tallies.ts";
+import { type Division, Periods } from "./periods.ts";
+import type { Disturbances, RunTallies } from "./run-tallies.ts";
 import { largest, serverUsageIn } from "./server.ts";
 import { SpanSet } from "./span-set.ts";
 import type { PeriodTally } from "./tally.ts";
@@ -37,14 +38,13 @@ const DISTRIBUTION_PER_OCTAVE = 8;
 
 /** The facts about a run that neither its plan nor its history contains. */
 export interface RunFacts
-  extends Pick<Samples, "run" | "command" | "startedAt" | "durationNs" | "environment" | "unsent"> {
+  extends Disturbances,
+    Pick<Samples, "run" | "command" | "startedAt" | "durationNs" | "environment" | "unsent"> {
   /** Sorted by time. */
   readonly events: readonly RunEvent[];
   readonly cpu: readonly CpuReading[];
   /** Without it, there is no warm CPU and no store size. */
   readonly server?: ServerSamples;
-  /** Whether a fault explains an election at this time. Without it, there is no `electionsWithoutFault`. */
-  readonly isDisrupted?: (atNs: number) => boolean;
 }
 
 /** Leaves the tallies unchanged. */
@@ -61,6 +61,13 @@ export function summarizeRun(tallies: RunTallies, facts: RunFacts): Samples {
   };
 }
 
+interface SummaryOptions {
+  readonly byPlace?: true;
+  /** Where the intervals were counted. Default: among the named ones. */
+  readonly tallies?: DivisionTallies;
+  readonly division?: Division;
+}
+
 class Summarizer {
   readonly #tallies: RunTallies;
   readonly #facts: RunFacts;
@@ -70,6 +77,7 @@ class Summarizer {
   readonly #elections: readonly Elections[] | null;
   readonly #server: ServerSamples;
   readonly #warmUp: WarmUp;
+  readonly #stalled: SpanSet;
 
   constructor(tallies: RunTallies, facts: RunFacts) {
     const { phases, percentiles = [] } = tallies.settings;
@@ -77,17 +85,19 @@ class Summarizer {
     this.#tallies = tallies;
     this.#facts = facts;
     this.#periods = new Periods(phases, events, durationNs);
-    this.#acknowledged = tallies.total.acknowledged;
+    this.#acknowledged = tallies.named.total.acknowledged;
     this.#percentiles = [...new Set([...STANDARD_PERCENTILES, ...percentiles])].sort((a, b) => a - b);
     this.#elections = electionsOf(events, this.#periods.timed);
     this.#server = server;
     this.#warmUp = new WarmUp(server, events, tallies.successes);
+    this.#stalled = new SpanSet(facts.stalled ?? []);
   }
 
   samples(): Samples {
-    const { run, command, startedAt, durationNs, environment, unsent, isDisrupted } = this.#facts;
+    const { run, command, startedAt, durationNs, environment, unsent } = this.#facts;
     const { intervals, measured, charted, closed, loaded } = this.#periods;
-    const { settings, places, series } = this.#tallies;
+    const { settings, series } = this.#tallies;
+    const disrupted = this.#facts.disrupted && new SpanSet(this.#facts.disrupted);
     const timeline = this.#tallies.timeline.summary(measured);
     const growth = growthOf(measured, this.#server, timeline);
     const windows = this.#periods.windows.map((window) => ({
@@ -104,7 +114,8 @@ class Summarizer {
       durationNs,
       environment,
       stretches: this.#summaries(),
-      total: this.#summarize(intervals, [...places.values()]),
+      total: this.#summarize(intervals, { byPlace: true }),
+      ...this.#healthy(),
       ...overview,
       timeline,
       ...(growth.length === 0 ? {} : { growth }),
@@ -113,7 +124,7 @@ class Summarizer {
       windows: windows.map(({ tally, ...window }) => ({
         ...window,
         classes: tally.summaries(() => new SpanSet(loaded).sharedNs(window), STANDARD_PERCENTILES),
-        watchDelivery: summaryOf(tally.deliveries),
+        watchDelivery: summaryOf(tally.deliveries.histogram),
       })),
       ...series.summary(charted),
       distributions: windows.flatMap(({ name, tally }) => distributions(name, tally)),
@@ -122,12 +133,14 @@ class Summarizer {
       indicativeOnly: isIndicativeOnly({ startLag, ...overview }),
       unsent,
       ...(this.#elections &&
-        isDisrupted && { electionsWithoutFault: countElections(this.#elections, (atNs) => !isDisrupted(atNs)) }),
+        disrupted && {
+          electionsWithoutFault: countElections(this.#elections, (atNs) => !disrupted.touches(atNs, atNs)),
+        }),
     };
   }
 
   #sum(isChosen: (interval: Interval) => boolean): PeriodTally {
-    return this.#tallies.total.sum(this.#periods.intervals.filter(isChosen));
+    return this.#tallies.named.total.sum(this.#periods.intervals.filter(isChosen));
   }
 
   /** One summary per interval name, in order of first occurrence. */
@@ -140,7 +153,7 @@ class Summarizer {
         loop: phase.loop.kind,
         faults,
         startNs,
-        ...this.#summarize(spans, [...this.#tallies.places.values()]),
+        ...this.#summarize(spans, { byPlace: true }),
       };
     });
   }
@@ -167,35 +180,64 @@ class Summarizer {
     };
   }
 
-  #summarize(spans: readonly Interval[], places: readonly Place[] = []): IntervalSummary {
+  /** No reading is taken when a recovery ends, so the members' CPU and memory come from their periodic samples too. */
+  #healthy(): Pick<Samples, "healthy"> {
+    const division = this.#tallies.healthyTimeIn(this.#periods, this.#facts);
+    const { intervals } = division;
+    if (intervals.length === 0) return {};
+    const summary = this.#summarize(intervals, { byPlace: true, tallies: this.#tallies.healthy, division });
+    const time = new SpanSet(intervals);
+    const sampled = this.#server.members.flatMap(({ process }) =>
+      process
+        .filter(({ startNs, endNs }) => time.freeNs({ startNs, endNs }) === 0)
+        .map(({ endNs, residentBytes }) => ({ atNs: endNs, residentBytes: [residentBytes] })),
+    );
+    const memory = memoryIn(intervals, [...this.#facts.cpu, ...sampled]);
+    const cpuMicros = summary.serverCpuMicrosPerOperation ?? this.#warmUp.costIn(intervals)?.microsPerRequest;
+    return {
+      healthy: {
+        ...summary,
+        serverCpuMicrosPerOperation: cpuMicros ?? null,
+        ...(memory && { memory }),
+        ...(this.#elections && { elections: countElections(this.#elections, (atNs) => time.touches(atNs, atNs)) }),
+      },
+    };
+  }
+
+  #summarize(spans: readonly Interval[], options: SummaryOptions = {}): IntervalSummary {
+    const { tallies = this.#tallies.named, division = this.#periods } = options;
+    const { acknowledged } = tallies.total;
+    const places = options.byPlace ? [...tallies.places.values()] : [];
+    const stalledNs = sum(spans.map((span) => this.#stalled.sharedNs(span)));
     const percentiles = this.#percentiles;
     const durationNs = lengthOf(spans);
-    const tally = this.#tallies.total.sum(spans);
+    const tally = tallies.total.sum(spans);
     const byPlace = places
-      .flatMap((place) => place.summary(spans, this.#periods, percentiles) ?? [])
+      .flatMap((place) => place.summary(spans, division, percentiles) ?? [])
       .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
     const cpu = cpuIn(spans, this.#facts.cpu);
     const dbBytes = largest(serverUsageIn(this.#server, spans).map(({ peakDbBytes }) => peakDbBytes ?? undefined));
     const memory = memoryIn(spans, this.#facts.cpu);
     const open = spans.filter(({ phase }) => phase.loop.kind === "open");
-    const outage = this.#acknowledged.outage("requests", open, this.#periods.loaded);
+    const outage = acknowledged.outage("requests", open, division.loaded);
     const own = new Set(spans);
     const isOwn = (atNs: number): boolean => own.has(this.#periods.intervals[this.#periods.latestAt(atNs)] as Interval);
     const summary = {
       durationNs,
       ...tally.summariesIn(spans, percentiles),
       ...(byPlace.length === 0 ? {} : { places: byPlace }),
-      watchDelivery: summaryOf(tally.deliveries, percentiles),
-      watchLag: summaryOf(tally.lags, percentiles),
+      watchDelivery: tally.deliveries.summary(percentiles),
+      watchLag: tally.lags.summary(percentiles),
       serverCpuMicrosPerOperation: perOperation(cpu?.serverMicros, tally),
       clientCpuMicrosPerOperation: perOperation(cpu?.clientMicros, tally),
-      outagesNs: this.#acknowledged.outagesIn(open, this.#periods.loaded),
+      outagesNs: acknowledged.outagesIn(open, division.loaded),
       ...(outage === null ? {} : { outageNs: outage.endNs - outage.startNs }),
       ...this.#warmUp.summary(spans),
       ...(tally.reads.count === 0 ? {} : { reads: tally.reads }),
       ...(dbBytes === undefined ? {} : { dbBytes }),
       ...(memory === null ? {} : { memory }),
       ...(this.#elections && { elections: countElections(this.#elections, isOwn) }),
+      ...(stalledNs === 0 ? {} : { stalledNs }),
     };
     return withIndicative(summary, summaryOf(tally.startLags, percentiles));
   }
@@ -203,7 +245,9 @@ class Summarizer {
   /** Successful requests per nanosecond in each of the phase's intervals. */
   #ratesOf(phase: Phase): readonly number[] {
     return this.#periods.intervals.flatMap((interval) =>
-      interval.phase === phase ? this.#tallies.total.sum([interval]).requests.completed / lengthOf([interval]) : [],
+      interval.phase === phase
+        ? this.#tallies.named.total.sum([interval]).requests.completed / lengthOf([interval])
+        : [],
     );
   }
 

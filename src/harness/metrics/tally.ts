@@ -9,7 +9,8 @@ import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/ope
 import { isIdle } from "../model/plan.ts";
 import type { ClassSummary, RequestMeasurements, RequestSummary } from "../model/samples.ts";
 import { type Interval, lengthOf } from "./intervals.ts";
-import { percentilesOf, summaryOf } from "./percentiles.ts";
+import { Latencies } from "./latencies.ts";
+import { percentilesOf } from "./percentiles.ts";
 
 /** What the metrics need to know of a finished operation. */
 export interface MeasuredRequest {
@@ -45,26 +46,33 @@ export class Tally {
   ok = 0;
   failed = 0;
   unknown = 0;
-  timeouts = 0;
   dropped = 0;
   backpressure = 0;
   /** The successes that ended in the interval. The other fields count requests by their scheduled start. */
   completed = 0;
+  readonly #latencies = new Latencies();
+
   /** Latencies of successful requests only: a quick error is not a fast response, and a timeout has no latency. */
-  readonly latency: Histogram = new Histogram();
+  get latency(): Histogram {
+    return this.#latencies.histogram;
+  }
+
+  get timeouts(): number {
+    return this.#latencies.timeouts;
+  }
 
   /** Counts one request. `reason` is that of its error. `latencyNs` is measured from its scheduled start. */
-  add(outcome: OperationOutcome["kind"], reason: string, latencyNs: number): void {
+  add(outcome: OperationOutcome["kind"], reason: string, latencyNs: number, isStalled = false): void {
     this[outcome] += 1;
-    if (outcome === "ok") this.latency.record(latencyNs);
-    else if (isTimeout(reason)) this.timeouts += 1;
+    if (outcome === "ok") this.#latencies.record(latencyNs, isStalled);
+    else if (isTimeout(reason)) this.#latencies.addTimeouts(1, isStalled);
     else if (isBackpressure(reason)) this.backpressure += 1;
   }
 
   /** Counts requests that the store kept from being sent. Their clients would have waited as for a timeout. */
-  addDropped(count: number): void {
+  addDropped(count: number, isStalled = false): void {
     this.failed += count;
-    this.timeouts += count;
+    this.#latencies.addTimeouts(count, isStalled);
     this.dropped += count;
   }
 
@@ -72,11 +80,10 @@ export class Tally {
     this.ok += other.ok;
     this.failed += other.failed;
     this.unknown += other.unknown;
-    this.timeouts += other.timeouts;
     this.dropped += other.dropped;
     this.backpressure += other.backpressure;
     this.completed += other.completed;
-    this.latency.merge(other.latency);
+    this.#latencies.merge(other.#latencies);
   }
 
   /** Summarizes the requests. `spanNs` is the length of the interval, from which the throughput is computed. */
@@ -90,7 +97,7 @@ export class Tally {
       ...(dropped === 0 ? {} : { dropped }),
       ...(backpressure === 0 ? {} : { backpressure }),
       perSecond: spanNs > 0 ? this.completed / (spanNs / 1e9) : 0,
-      latency: summaryOf(latency, percentiles),
+      latency: this.#latencies.summary(percentiles),
       ...(timeouts === 0 ? {} : { withTimeoutsNs: percentilesOf(latency, percentiles, timeouts) }),
     };
   }
@@ -109,8 +116,8 @@ export class ClassTallies {
     return tally;
   }
 
-  add({ name, outcome, reason, intendedNs, endNs }: MeasuredRequest): void {
-    this.of(name).add(outcome, reason, endNs - intendedNs);
+  add({ name, outcome, reason, intendedNs, endNs }: MeasuredRequest, isStalled = false): void {
+    this.of(name).add(outcome, reason, endNs - intendedNs, isStalled);
   }
 
   merge(other: ClassTallies): void {
@@ -154,9 +161,9 @@ export class ClassTallies {
 
 /** The tallies of one period: its operations by class, and the watch delivery latencies of its puts. */
 export class PeriodTally extends ClassTallies {
-  readonly deliveries: Histogram = new Histogram();
+  readonly deliveries: Latencies = new Latencies();
   /** Watch delivery latencies measured from the put's acknowledgement instead of its start. */
-  readonly lags: Histogram = new Histogram();
+  readonly lags: Latencies = new Latencies();
   /** The scheduling delays of open-loop requests. */
   readonly startLags: Histogram = new Histogram();
   /** The successful reads, and how many of them found their key. */

@@ -2,8 +2,10 @@
 
 import { durationError, parseDurationMs } from "../../base/duration.ts";
 import { nearest } from "../../base/nearest.ts";
+import { sum } from "../../base/sum.ts";
 import { formatCount } from "../model/format.ts";
 import {
+  HEALTHY,
   isSlopeUnit,
   joinMetricName,
   type Metric,
@@ -13,6 +15,7 @@ import {
   type SlopeUnit,
   splitMetricName,
   standardName,
+  WHOLE_RUN,
 } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
@@ -177,17 +180,57 @@ export function evaluateRunThresholds(
 ): readonly ThresholdResult[] {
   if (thresholds.length === 0) return [];
   const scopes = scopesOf(samples);
-  return evaluateThresholds(thresholds, metricsOf(samples, staleness)).map((plain, i) => {
+  const results = evaluateThresholds(thresholds, metricsOf(samples, staleness)).map((plain, i): ThresholdResult => {
     const { isLatency, whyMissing } = measureOf(plain.figure) ?? {};
     const population = populationOf(plain.figure, scopes);
-    if (isLatency && population !== undefined) return evaluateLatency(thresholds[i] as Threshold, population);
+    if (isLatency && population !== undefined) {
+      const result = evaluateLatency(thresholds[i] as Threshold, population);
+      return isMissedOnlyInStalls(result, population) ? { ...result, onlyInStalls: true } : result;
+    }
     if (plain.verdict === "missed" && isBeyondTiming(plain, population)) return { ...plain, beyondTiming: true };
     return plain.value === null && whyMissing !== undefined ? { ...plain, reason: whyMissing } : plain;
   });
+  return results.map((result) => ({ ...result, ...coverageOf(result, samples) }));
+}
+
+/** A stall only adds latency, so it explains no miss of a lower limit. */
+function isMissedOnlyInStalls(result: ThresholdResult, { latency: { outsideStalls } }: Population): boolean {
+  if (result.verdict !== "missed" || result.comparison.startsWith(">") || outsideStalls === undefined) return false;
+  const { measure = "" } = splitMetricName(standardName(result.figure)) ?? {};
+  const latencyNs = outsideStalls.latenciesNs[measure];
+  return latencyNs === undefined || meetsThreshold(result, latencyNs ?? Number.POSITIVE_INFINITY);
+}
+
+/** Says if the threshold's interval has less time than its name suggests. */
+function coverageOf(
+  { figure }: Threshold,
+  { stretches = [], healthy }: Samples,
+): Pick<ThresholdResult, "partial" | "reason"> {
+  const parts = splitMetricName(figure);
+  const own = stretches.find(({ name }) => name === parts?.where);
+  if (parts?.where === HEALTHY && own === undefined && healthy === undefined)
+    return { reason: "no open-loop time was measured outside faults and their recovery" };
+  const ofPhase = stretches.filter(({ phase }) => phase === own?.phase);
+  if (parts === null || own === undefined || own !== ofPhase[0] || own.faults.length > 0 || ofPhase.length === 1)
+    return {};
+  const instead = joinMetricName({
+    ...parts,
+    where: own.loop === "open" && healthy !== undefined ? HEALTHY : WHOLE_RUN,
+  });
+  return { partial: { coveredNs: own.durationNs, phaseNs: sum(ofPhase.map(({ durationNs }) => durationNs)), instead } };
 }
 
 /** Evaluates a threshold on the median or the worst of the runs that decided it, as its measure says. */
 export function evaluateOverRuns(threshold: Threshold, runs: readonly ThresholdResult[]): ThresholdResult {
+  const { onlyInStalls: _ofOneRun, ...result } = combineRuns(threshold, runs);
+  const unexplained = combineRuns(
+    threshold,
+    runs.filter(({ onlyInStalls }) => !onlyInStalls),
+  );
+  return result.verdict === "missed" && unexplained.verdict !== "missed" ? { ...result, onlyInStalls: true } : result;
+}
+
+function combineRuns(threshold: Threshold, runs: readonly ThresholdResult[]): ThresholdResult {
   const decided = runs.filter(({ verdict }) => verdict !== "inconclusive");
   const [first] = decided;
   if (first === undefined) return runs[0] ?? notMeasured(threshold);

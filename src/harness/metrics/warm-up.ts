@@ -72,7 +72,7 @@ export class WarmUp {
     const warm = intervals
       .map((interval) => ({ startNs: this.#warmFromNs(interval), endNs: interval.endNs }))
       .filter(({ startNs, endNs }) => startNs < endNs);
-    const warmCpu = lengthOf(warm) < MEASURED_MIN_NS ? null : this.#costIn(warm);
+    const warmCpu = lengthOf(warm) < MEASURED_MIN_NS ? null : this.costIn(warm);
     const warmingRatio = intervals.length === 1 ? this.#ratioOfHalves(intervals[0] as Interval) : 0;
     return { ...(warmCpu && { warmCpu }), ...(warmingRatio >= WARMING_RATIO && { warmingRatio }) };
   }
@@ -89,14 +89,14 @@ export class WarmUp {
     if (isRamp || endNs > this.#firstFaultNs) return 0;
     if (endNs - startNs < MEASURED_MIN_NS || this.#warmFromNs(interval) === startNs) return 0;
     const middleNs = (startNs + endNs) / 2;
-    const early = this.#costIn([{ startNs, endNs: middleNs }]);
-    const late = this.#costIn([{ startNs: middleNs, endNs }]);
+    const early = this.costIn([{ startNs, endNs: middleNs }]);
+    const late = this.costIn([{ startNs: middleNs, endNs }]);
     if (early === null || late === null || late.microsPerRequest * late.requests < COMPARED_MIN_MICROS) return 0;
     return early.microsPerRequest / late.microsPerRequest;
   }
 
-  /** Null if no request succeeded, or if the members' samples are missing or have a gap. */
-  #costIn(spans: readonly Span[]): NonNullable<IntervalSummary["warmCpu"]> | null {
+  /** The CPU per request, warm or not. Null if no request succeeded, or if the samples are missing or have a gap. */
+  costIn(spans: readonly Span[]): NonNullable<IntervalSummary["warmCpu"]> | null {
     if (this.#server.members.length === 0) return null;
     const requests = sum(spans.map((span) => this.#successes.within(span)));
     const measured = new SpanSet(spans);

@@ -5,8 +5,8 @@ export interface Metric {
   /**
    * WHAT.WHERE.MEASURE, such as `put.steady.p99`. WHAT is an operation class, `request` (all classes), `watch` (from a
    * put's start to its event), `watch-lag` (from its acknowledgement), `member` or `cluster`. WHERE is a phase until
-   * its first fault, a fault, `after-` a fault (`NamedIntervalSummary.name`), or `run`. Requests to one member or site
-   * have its name after WHAT, as in `put@n3.steady.p99`.
+   * its first fault, a fault, `after-` a fault (`NamedIntervalSummary.name`), `healthy` or `run`. Requests to one
+   * member or site have its name after WHAT, as in `put@n3.steady.p99`.
    */
   readonly name: string;
   readonly value: number;
@@ -18,7 +18,7 @@ export interface Metric {
   readonly better: "lower" | "higher";
   /** Set on the copy of a metric under its older spelling (`put.steady.rate`): the standard name. Tables skip these. */
   readonly aliasOf?: string;
-  /** Why the value may describe the load generator rather than the store. Whatever shows the value shows this too. */
+  /** Why the value may describe the load generator or the host, not the store. It is shown wherever the value is. */
   readonly caveat?: string;
 }
 
@@ -35,6 +35,9 @@ export function isSlopeUnit(unit: string): unit is SlopeUnit {
 
 /** The middle part of the names of metrics that cover all measured phases, as in `put.run.p99`. */
 export const WHOLE_RUN = "run";
+
+/** The middle part of the names of metrics that cover all measured open-loop time outside faults and their recovery. */
+export const HEALTHY = "healthy";
 
 /** The median latency that the faults added for good, or 0 if latency fell again within the recovery time. */
 export const DEGRADATION_METRIC: string = `request.${WHOLE_RUN}.degradation`;

@@ -22,6 +22,11 @@ export interface LatencySummary {
   readonly percentilesNs?: Readonly<Record<string, number>>;
   /** The measures ("p99", "max") that the scheduling delay may have changed. Absent if there are none. */
   readonly indicative?: readonly string[];
+  /**
+   * The successes and timeouts that neither a stall of the host nor its aftermath touched; absent if that is all of
+   * them. A measure is null if it falls on a timeout. With too few of them, it is a lower bound or is left out.
+   */
+  readonly outsideStalls?: { readonly count: number; readonly latenciesNs: Readonly<Record<string, number | null>> };
 }
 
 export interface RequestSummary {
@@ -98,6 +103,8 @@ export interface IntervalSummary {
   readonly memory?: { readonly peakBytes: number; readonly readings: number };
   /** The number of Raft terms that began. Absent if the store has no leader, and in runs of earlier versions. */
   readonly elections?: number;
+  /** The time in stalls of the host and their aftermath. Absent if none was measured. */
+  readonly stalledNs?: number;
   /** Each member and site that got requests. Absent with one member, in an overview, and in earlier versions. */
   readonly places?: readonly PlaceSummary[];
 }
@@ -309,6 +316,8 @@ export interface Samples {
   readonly stretches?: readonly NamedIntervalSummary[];
   /** All measured phases together. Absent in runs of earlier versions. */
   readonly total?: IntervalSummary;
+  /** The measured open-loop time outside faults and their recovery. Absent if there is none, or the name is taken. */
+  readonly healthy?: IntervalSummary;
   /** Absent if no phase was measured, and in runs of earlier versions. */
   readonly overview?: Overview;
   /** Absent in runs of earlier versions. */

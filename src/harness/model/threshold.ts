@@ -26,6 +26,10 @@ export interface ThresholdResult extends Threshold {
   readonly reason?: string;
   /** Set on a miss that a slow host cannot explain: of memory, or of errors besides timeouts and backpressure. */
   readonly beyondTiming?: true;
+  /** Set if a latency missed its limit, but too few requests outside the host's stalls did. */
+  readonly onlyInStalls?: true;
+  /** Set if the metric names a phase, and so covers only its part before the first fault. `instead` covers more. */
+  readonly partial?: { readonly coveredNs: number; readonly phaseNs: number; readonly instead: string };
 }
 
 /** The status that is displayed for each stored threshold verdict. */

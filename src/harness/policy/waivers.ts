@@ -138,9 +138,10 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "run",
     covers: ["threshold", "too-few-samples"],
     becomes: "host-stall",
-    needs: "A stall of the host was measured, and the threshold is on `degradation` or `elections-without-fault`.",
+    needs:
+      "A stall of the host was measured, and the threshold is on a latency, `degradation` or `elections-without-fault`.",
     limit:
-      "Elections outside the stall and its recovery time still count, and so does degradation that outlasts them. If degradation could not be measured, the stall must have taken up one of the two periods that it compares: before the first fault, or after the load.",
+      "A latency still fails if the requests outside stalls and their aftermath miss the limit too. Elections outside the stall and its recovery time still count, and so does degradation that outlasts them. If degradation could not be measured, the stall must have taken up one of the two periods that it compares: before the first fault, or after the load.",
   },
   "unsettled-cluster": {
     scope: "run",
@@ -302,11 +303,11 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   },
   "noisy-node": {
     scope: "metrics",
-    covers: ["threshold", "regression", "too-few-samples"],
+    covers: ["threshold", "regression", "too-few-samples", "host-stall"],
     becomes: "warning",
     needs: "Other work shared the Kubernetes node of a timed run.",
     limit:
-      "Thresholds that a slow host cannot explain still fail, and so do those that `stalled-metric` covers. The metrics enter no baseline.",
+      "Thresholds that a slow host cannot explain still fail, and so do those on `degradation` and `elections-without-fault`. A stall is waived only where it left a threshold undecided. The metrics enter no baseline.",
   },
 };
 

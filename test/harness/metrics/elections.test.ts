@@ -43,7 +43,7 @@ function samplesWith(...leaders: readonly (readonly [seconds: number, term: numb
     plan: PLAN,
     registry: BUILT_IN,
     subject: { cluster: { members: [] }, machine: { warnings: [] } },
-    load: { driver: { recorder }, saturated: [], cpu: [] },
+    load: { driver: { recorder }, saturated: [], starvation: [], cpu: [] },
     journal: { events: events.sort((a, b) => a.atNs - b.atNs), startedAt: new Date(0), nowNs: () => 62e9 },
   };
   return samplesOfRun("r", recorded as unknown as Parameters<typeof samplesOfRun>[1]);
@@ -59,6 +59,7 @@ test("each term is an election, and a fault explains those until ten election ti
     "cluster.steady.elections": 1,
     "cluster.kill-n1.elections": 2,
     "cluster.after-kill-n1.elections": 3,
+    "cluster.healthy.elections": 2,
     "cluster.run.elections": 6,
     "cluster.run.elections-without-fault": 3,
   });

@@ -5,8 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { sum } from "../../../src/base/sum.ts";
+import { disruptionsOf } from "../../../src/harness/checks/liveness/disruptions.ts";
 import { measuredIntervals } from "../../../src/harness/metrics/intervals.ts";
+import type { Disturbances } from "../../../src/harness/metrics/run-tallies.ts";
 import { SamplesAccumulator } from "../../../src/harness/metrics/samples.ts";
+import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { writeInterimReport } from "../../../src/harness/report/run/write.ts";
 import { samplesSettingsOf } from "../../../src/harness/run/evaluate/samples.ts";
 import { writeServer } from "../../../src/harness/stored/run-files.ts";
@@ -15,11 +18,21 @@ import { SimulatedSoak } from "./simulated-soak.ts";
 
 const SECOND = 1e9;
 const SOAK = new SimulatedSoak("15m");
-const FACTS = { ...SOAK.facts(), server: undefined };
+const FACTS = { ...SOAK.facts(), ...disturbancesOf(SOAK.events), server: undefined };
+
+function disturbancesOf(events: readonly RunEvent[]): Disturbances {
+  const { spans } = disruptionsOf(events, ["n1", "n2", "n3"], SOAK.plan.faults, 10 * SECOND);
+  return { disrupted: spans.spans, stalled: [{ startNs: 200 * SECOND, endNs: 230 * SECOND }] };
+}
+
+/** Adds a segment with the disturbances that were known at its end. */
+function add(accumulator: SamplesAccumulator, segment: object): void {
+  accumulator.add({ ...segment, ...disturbancesOf(segment.events) });
+}
 
 function accumulated(segments: Iterable<object>, { plan } = SOAK): SamplesAccumulator {
   const accumulator = new SamplesAccumulator(samplesSettingsOf(plan));
-  for (const segment of segments) accumulator.add(segment);
+  for (const segment of segments) add(accumulator, segment);
   return accumulator;
 }
 
@@ -36,6 +49,7 @@ test("segments give the metrics of the whole history, and charts with the same r
   });
   const whole = accumulated(SOAK.segments(10, SOAK.durationNs)).samples(FACTS);
   assert.ok(whole.recoveryNs > 0);
+  assert.equal(whole.healthy.stalledNs, 30 * SECOND);
   const samples = accumulated(SOAK.segments(10, 4 * SECOND)).samples(FACTS);
   assert.deepEqual(comparable(samples), comparable(whole));
   assert.ok(samples.timeline.buckets.length <= 360);
@@ -64,7 +78,7 @@ test("interim samples cover what has been counted, and do not change the final o
   const segments = [...SOAK.segments(10, 30 * SECOND)];
   const accumulator = accumulated([]);
   for (const [i, segment] of segments.entries()) {
-    accumulator.add(segment);
+    add(accumulator, segment);
     if (![0, 2, 12].includes(i)) continue;
     const { durationNs, total } = accumulator.interim({ ...FACTS, events: segment.events });
     assert.equal(durationNs, i * 30 * SECOND);

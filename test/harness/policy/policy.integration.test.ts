@@ -83,7 +83,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "outside-profile": { from: ["violation", "threshold", "no-result"], to: "warning" },
   "ungated-metric": { from: ["regression", "too-few-samples"], to: "warning" },
   "changed-conditions": { from: ["regression"], to: "not-comparable" },
-  "noisy-node": { from: ["threshold", "regression", "too-few-samples"], to: "warning" },
+  "noisy-node": { from: ["threshold", "regression", "too-few-samples", "host-stall"], to: "warning" },
 };
 
 interface Command {

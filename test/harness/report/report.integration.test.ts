@@ -50,7 +50,7 @@ test("the first screen has the outcome, and the open loop's metrics before, duri
       [
         "^PASS .* All checks passed: watch a test machine",
         "Error rate 7.20 % 3,712 ok, 128 failed, 160 unknown Longest outage 1.21 s no write from 4.999 s Elections 1",
-        "all requests healthy during faults recovery throughput 400/s 304/s 400/s error rate 0 % 24.0 % 0 % p50 .*",
+        "all requests before faults during faults recovery throughput 400/s 304/s 400/s error rate 0 % 24.0 % 0 % p50 .*",
         "Measured over phase steady .open loop, 10.0 s",
       ].join(" "),
     ),

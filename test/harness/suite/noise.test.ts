@@ -27,3 +27,10 @@ test("waiver noisy-node stops at degradation and elections, whether missed or no
     );
   }
 });
+
+test("on a noisy node, a stall is a warning only where it left a latency undecided", () => {
+  const sources = [...[LATENCY, ...STABILITY].map((text) => about("threshold", text)), { subject: "liveness" }];
+  const evidence = sources.map((source) => ({ ...source, kind: "inconclusive", cause: "host-stall", summary: "" }));
+  const kinds = asNoisy({ exitCode: 3, missed: [], evidence }).evidence.map(({ kind }) => kind);
+  assert.deepEqual(kinds, ["warning", "inconclusive", "inconclusive", "inconclusive"]);
+});

@@ -70,11 +70,11 @@ describe("suite and merge", { concurrency: 3 }, () => {
   });
 
   test("a threshold that only a search has is evaluated", async () => {
-    const { suite } = writeSuite("ts", `${SEARCH}thresholds: [put.steady.p50 < 1us]\n`);
+    const { suite } = writeSuite("ts", `${SEARCH}thresholds: [put.steady.outage < 1us]\n`);
     assertEnded(
       await faultline(...suite, "--budget", "30s"),
       1,
-      /^FAIL .*put\.steady\.p50 < 1us: missed in \d of \d runs/,
+      /^FAIL .*put\.steady\.outage < 1us: missed in \d of \d runs/,
     );
   });
 
@@ -101,8 +101,8 @@ describe("suite and merge", { concurrency: 3 }, () => {
 
   test("a known failure does not excuse a missed threshold", async () => {
     const known = "known: [{ target: mutant:watch-loss, plan: plan.yaml, check: watch, rule: Reliable }]\n";
-    const { suite } = writeSuite("mutant:watch-loss", `${ONCE}${known}thresholds: [put.steady.p50 < 1us]\n`);
-    assertEnded(await faultline(...suite), 1, /^FAIL .*put\.steady\.p50 < 1us: missed in 3 of 3 runs/);
+    const { suite } = writeSuite("mutant:watch-loss", `${ONCE}${known}thresholds: [put.steady.outage < 1us]\n`);
+    assertEnded(await faultline(...suite), 1, /^FAIL .*put\.steady\.outage < 1us: missed in 3 of 3 runs/);
   });
 
   test("a metric that is five times worse fails each suite run from the third on", async () => {

@@ -31,8 +31,9 @@ export function checkReasons({ outcome }: StepRun["verdict"]): readonly Evidence
 export function stepOf(rate: number, plan: Plan, { samples, verdict, resources }: StepRun): RateStep {
   const phase = plan.phases.at(-1) as Phase;
   const thresholds = (verdict.thresholds ?? []).filter(({ text }) => text !== OVERLOAD_THRESHOLD);
+  // The search repeats a miss and names what limited it, whereas an undecided step would make it raise the rate.
   const having = (wanted: ThresholdResult["verdict"]): readonly ThresholdResult[] =>
-    thresholds.filter((one) => one.verdict === wanted && !isRequirement(one));
+    thresholds.filter((one) => (one.onlyInStalls ? "missed" : one.verdict) === wanted && !isRequirement(one));
   const [problem] = checkReasons(verdict);
   const checks = statusOf(problem?.kind ?? "pass");
   const backlog = backlogOf(samples);

@@ -146,7 +146,7 @@ export class Bench implements ClusterTarget {
     const measured = {
       run: "",
       command: "",
-      isDisrupted: () => false,
+      disrupted: [],
       startedAt: journal.startedAt.toISOString(),
       durationNs: journal.nowNs(),
       environment: { ...machine, faultlineVersion: "", target: description, proxy: cluster.proxyVersion },

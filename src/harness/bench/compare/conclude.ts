@@ -6,7 +6,7 @@ import { about, decideOutcome, type Evidence, headlineOf, type Outcome, statusOf
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { evaluateSeries, type SeriesRun } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
-import { thresholdEvidence } from "../../run/evaluate/gate.ts";
+import { concludeThreshold, thresholdEvidence } from "../../run/evaluate/gate.ts";
 import { changeOf, evaluateLimits, isLarge } from "./changes.ts";
 import type { Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
 import { safetySubject } from "./safety.ts";
@@ -57,7 +57,10 @@ export function conclude(findings: ComparisonFindings): Conclusion {
   const judged = evaluateLimits(pairs, limits, units, findings.looks);
   const resultsOf = (index: number): readonly ThresholdResult[] =>
     findings.thresholdRuns.flatMap((run) => run[index] ?? []);
-  const thresholds = findings.thresholds.map((threshold, i) => evaluateOverRuns(threshold, resultsOf(i)));
+  const concluded = findings.thresholds.map((threshold, i) =>
+    concludeThreshold(evaluateOverRuns(threshold, resultsOf(i))),
+  );
+  const thresholds = concluded.map(({ result }) => result);
   const outcome = decideOutcome(
     [
       ...safety,
@@ -72,7 +75,7 @@ export function conclude(findings: ComparisonFindings): Conclusion {
         i === 0 ? { ...one, durationMs: findings.pairsMs } : one,
       ),
       ...judged.map((one) => changeEvidence(one, names)),
-      ...thresholds.map(thresholdEvidence),
+      ...concluded.map(({ evidence }) => evidence),
       ...thresholds.flatMap(({ verdict }, i) => (verdict === "met" ? undecidedRuns(resultsOf(i)) : [])),
     ],
   );

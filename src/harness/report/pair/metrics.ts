@@ -47,7 +47,9 @@ interface ComparedRow {
 /** Every displayed metric of either run, grouped by interval. */
 export function comparedRows(pair: RunPair): readonly ComparedRow[] {
   const [a, b] = pair.map(({ samples, verdict, plan }) => {
-    const metrics = withTimeouts(metricsOf(samples, verdict), samples, plan);
+    // The requests of `healthy` are already in the rows of the other intervals.
+    const { healthy: _repeated, ...named } = samples;
+    const metrics = withTimeouts(metricsOf(named, verdict), named, plan);
     return new Map(metrics.map((metric) => [metric.name, metric]));
   });
   const rows = new Map<string, ComparedRow>();

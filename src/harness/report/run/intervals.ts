@@ -1,7 +1,7 @@
 /** The report's tables of metrics per interval. */
 
 import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "../../model/format.ts";
-import { WHOLE_RUN } from "../../model/metric.ts";
+import { HEALTHY, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { ClassSummary, LatencySummary, Samples } from "../../model/samples.ts";
 import type { IntervalRow, StoredRun } from "../../model/stored-run.ts";
@@ -37,7 +37,7 @@ export function classDot(name: OperationClass): Html {
 
 /** Every interval, with a row for each operation class and one for watch delivery; null if no phase was measured. */
 export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
-  const rows = [...sumRow(samples), ...intervals].filter(({ classes }) => classes.length > 0);
+  const rows = [...sumRow(samples), ...healthyRow(samples), ...intervals].filter(({ classes }) => classes.length > 0);
   if (rows.length === 0) return null;
   const table = (some: readonly IntervalRow[]): Html =>
     dataTable(
@@ -68,6 +68,13 @@ function sumRow({ overview, stretches = [] }: Samples): readonly IntervalRow[] {
   if (overview === undefined || parts.length < 2) return [];
   const name = parts.length === stretches.length ? WHOLE_RUN : "all open-loop intervals";
   return [{ ...overview, name }];
+}
+
+/** None unless it has time after a fault, since the other rows already show the time before the first. */
+function healthyRow({ healthy, overview }: Samples): readonly IntervalRow[] {
+  if (healthy === undefined || overview?.conditions === undefined) return [];
+  if (healthy.durationNs <= (overview.conditions.healthy?.durationNs ?? 0)) return [];
+  return [{ ...healthy, name: HEALTHY, loop: "open" }];
 }
 
 function classRow(row: IntervalRow, { class: name, perSecond, ok, failed, unknown, latency }: ClassSummary): Row {

@@ -22,7 +22,7 @@ import { classDot } from "./intervals.ts";
 const READ_MODES = ["get-linearizable", "get-serializable"] as const;
 
 const CONDITION_LABELS = {
-  healthy: ["healthy", "Before the first fault"],
+  healthy: ["before faults", "Before the first fault"],
   faults: ["during faults", "While any fault was active"],
   recovery: ["recovery", "After the first fault, while none was active"],
 } as const;

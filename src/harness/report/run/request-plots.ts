@@ -3,7 +3,7 @@
 import { reasonText } from "../../checks/steps.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import { formatDuration } from "../../model/format.ts";
-import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { splitMetricName, standardName } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import {
   type BucketSummary,
@@ -268,7 +268,8 @@ function missedLimits({ plan, events, samples, verdict }: PlottedRun, measure: s
     if (name.what !== "request" && !Object.hasOwn(OPERATIONS, name.what)) return [];
     const whole = intervals.slice(0, 1).map(({ startNs }) => ({ startNs, endNs: intervals.at(-1)?.endNs ?? startNs }));
     const own = intervals.filter((interval) => interval.name === name.where);
-    const spans = name.where === WHOLE_RUN || own.length > LIMIT_LINES_MAX ? whole : own;
+    // `run` and `healthy` are not among the intervals.
+    const spans = own.length === 0 || own.length > LIMIT_LINES_MAX ? whole : own;
     return spans.map(({ startNs, endNs }) => ({ from: startNs, to: endNs, label: text, value: limit }));
   });
 }

@@ -27,7 +27,7 @@ import { dataTable, factTable, folded } from "../document/table.ts";
 import type { Axis } from "../plot/model.ts";
 import { eventText } from "../text/event.ts";
 import { formatTarget } from "../text/target.ts";
-import { measuredText } from "../text/threshold.ts";
+import { measuredText, remarksText } from "../text/threshold.ts";
 import { nearestTo, omissionNote } from "./abridge.ts";
 import { utcTime } from "./time-axis.ts";
 
@@ -53,10 +53,9 @@ export function thresholds(samples: Samples, verdict: Verdict): Html | null {
       const metric = metrics.find(({ name }) => name === standardName(one.figure));
       const countsTimeouts = metric?.unit === "ns" && one.value !== null && one.samples > metric.samples;
       const note = countsTimeouts ? ` with timeouts; ${formatMetric(metric)} without` : "";
-      const caveat = metric?.caveat === undefined ? "" : `; ${metric.caveat}`;
       return [
         html`${thresholdBadge(one)} <code>${one.text}</code>`,
-        html`${measuredText(one)}<span class="soft">${note}${caveat}</span>`,
+        html`${measuredText(one)}<span class="soft">${note}${remarksText(one, metric?.caveat)}</span>`,
       ];
     });
   return dataTable(

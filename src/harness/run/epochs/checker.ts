@@ -80,7 +80,8 @@ export class EpochChecker {
     this.#carry = result.carry;
     this.#merged = mergeEpochs(this.#merged, result);
     const { operations, watchEvents, entries, events, untilNs } = segment;
-    this.#accumulator.add({ operations, watchEvents, entries, events, untilNs });
+    const { disrupted, stalled } = measurements;
+    this.#accumulator.add({ operations, watchEvents, entries, events, untilNs, disrupted, stalled });
     const samples = samplesWith(measurements, (run) =>
       facts.isLast ? this.#accumulator.samples(run) : this.#accumulator.interim(run),
     );

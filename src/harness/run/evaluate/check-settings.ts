@@ -4,6 +4,7 @@ import type { LivenessOptions } from "../../checks/liveness/liveness.ts";
 import type { RunChecksOptions } from "../../checks/run-checks.ts";
 import { clockRatesOf } from "../../faults/kinds/clock.ts";
 import { LEASES } from "../../load/kinds/leases/kind.ts";
+import { hasHealthyInterval } from "../../metrics/healthy.ts";
 import { Periods } from "../../metrics/periods.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -28,7 +29,7 @@ interface Measured extends Pick<LivenessOptions, "starvation" | "cpuSaturation" 
 
 export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measured): CheckSettings {
   const { events, durationNs, starvation, cpuSaturation, account, dbBytes } = measured;
-  const { windows, intervals } = new Periods(plan.phases, events, durationNs);
+  const { windows, intervals, open } = new Periods(plan.phases, events, durationNs);
   const compacting = compactingFaults(plan, registry);
   const compactsAgain = plan.faults.some(
     (fault) => compacting.includes(fault.name) && mayBeRepeating(fault, plan, measured),
@@ -42,6 +43,7 @@ export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measur
     idlePhases: plan.phases.filter(isIdle).map(({ name }) => name),
     windows,
     intervals,
+    healthyPhases: hasHealthyInterval(plan) ? open : [],
     liveness: {
       ...livenessOptionsOf(plan, registry, intervals, starvation, account),
       hasQuota: hasQuota(plan, registry, dbBytes),

@@ -1,16 +1,17 @@
 /** Adds a run's thresholds to the verdict of its checks. */
 
 import { amendVerdict } from "../../checks/verdict.ts";
+import { hasHealthyInterval } from "../../metrics/healthy.ts";
 import type { Interval } from "../../metrics/intervals.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { type Metric, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { HEALTHY, type Metric, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { waive } from "../../policy/waivers.ts";
-import { measuredText } from "../../report/text/threshold.ts";
+import { measuredText, remarksText } from "../../report/text/threshold.ts";
 
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
 
@@ -26,23 +27,28 @@ export function gate(
 ): Verdict {
   if (results.length === 0) return verdict;
   const checked = results.map((result) => {
-    const evidence = evidenceWithCaveat(result, metrics);
-    if (!isStalled(result)) return { result, evidence };
-    const reason = "the host stalled";
-    return {
-      result: { ...result, verdict: "inconclusive", reason } as const,
-      evidence: waive("stalled-metric", { ...evidence, summary: `${evidence.summary}, but ${reason}` }),
-    };
+    const caveat = metrics.find(({ name }) => name === standardName(result.figure))?.caveat;
+    return concludeThreshold(result, { isStalled: isStalled(result), caveat });
   });
   const evidence = checked.map((threshold) => threshold.evidence);
   return { ...amendVerdict(verdict, evidence), thresholds: checked.map(({ result }) => result) };
 }
 
-function evidenceWithCaveat(result: ThresholdResult, metrics: readonly Metric[]): Evidence {
+/** A threshold's final result and its evidence. Both are inconclusive if stalls of the host explain the miss. */
+export function concludeThreshold(
+  result: ThresholdResult,
+  { isStalled = false, caveat }: { readonly isStalled?: boolean; readonly caveat?: string | undefined } = {},
+): { readonly result: ThresholdResult; readonly evidence: Evidence } {
   const evidence = thresholdEvidence(result);
-  const caveat = metrics.find(({ name }) => name === standardName(result.figure))?.caveat;
-  if (caveat === undefined || result.value === null) return evidence;
-  return { ...evidence, summary: `${evidence.summary}; ${caveat}` };
+  const isMissedInStalls = result.verdict === "missed" && result.onlyInStalls === true;
+  if (!isStalled && !isMissedInStalls)
+    return { result, evidence: { ...evidence, summary: evidence.summary + remarksText(result, caveat) } };
+  const reason = `the host stalled${isMissedInStalls ? ", and too few samples outside its stalls miss the limit" : ""}`;
+  const summary = `${evidence.summary}, but ${reason}${remarksText(result)}`;
+  return {
+    result: { ...result, verdict: "inconclusive", reason },
+    evidence: waive("stalled-metric", { ...evidence, summary }),
+  };
 }
 
 /** Converts one threshold's result into evidence for an outcome. */
@@ -64,10 +70,11 @@ export function afterInterrupt(
   intervals: readonly Interval[],
 ): readonly ThresholdResult[] {
   const incomplete = new Set<string>();
-  for (const { name, durationMs } of phases.filter(({ measured }) => measured)) {
+  for (const { name, durationMs, loop } of phases.filter(({ measured }) => measured)) {
     const own = intervals.filter(({ phase }) => phase.name === name);
     if (own.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0) >= durationMs * 1e6) continue;
     incomplete.add(WHOLE_RUN).add(own.at(-1)?.name ?? WHOLE_RUN);
+    if (loop.kind === "open" && hasHealthyInterval({ phases, faults })) incomplete.add(HEALTHY);
     // Once a repeating fault has begun, any interval may recur.
     const repeating = faults.filter(({ everyMs }) => everyMs !== undefined);
     const first = own.findIndex((interval) => repeating.some((fault) => interval.faults.includes(fault.name)));

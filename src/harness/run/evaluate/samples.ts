@@ -3,14 +3,14 @@
 import { failoversOf } from "../../apps/metrics/locks.ts";
 import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
 import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
+import { Stalls } from "../../checks/liveness/stalls.ts";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import type { LoadDriver } from "../../load/driver.ts";
 import { saturationWarning } from "../../load/saturation.ts";
-import type { Span } from "../../metrics/intervals.ts";
+import { hasHealthyInterval } from "../../metrics/healthy.ts";
 import { placesOf } from "../../metrics/places.ts";
 import type { SamplesSettings } from "../../metrics/run-tallies.ts";
 import { samplesOf } from "../../metrics/samples.ts";
-import { SpanSet } from "../../metrics/span-set.ts";
 import type { RunFacts } from "../../metrics/summaries.ts";
 import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";
 import { warmingWarnings } from "../../metrics/warm-up.ts";
@@ -89,16 +89,15 @@ export function samplesSettingsOf(plan: Plan): SamplesSettings {
     phases: plan.phases,
     keysPerRange: keysPerRange(plan.keys),
     placesOf: (member) => placesOf(plan, member),
+    hasHealthyInterval: hasHealthyInterval(plan),
     percentiles: percentilesIn(readThresholds(plan).thresholds),
   };
 }
 
 /** What a run's metrics need besides its history, as plain data. */
-export interface Measurements extends HostReadings, Omit<RunFacts, "isDisrupted"> {
+export interface Measurements extends HostReadings, RunFacts {
   readonly server: ServerSamples;
   readonly realTimeNs: number;
-  /** The periods in which a fault explains an election. */
-  readonly disrupted: readonly Span[];
 }
 
 export function measurementsOf(
@@ -118,6 +117,7 @@ export function measurementsOf(
     environment: environmentOf(recorded, load.saturated),
     events,
     disrupted: disruptionsOf(events, members, plan.faults, recoveryNs).spans.spans,
+    stalled: new Stalls(starvation, recoveryNs).all.spans,
     unsent,
     cpu,
     server,
@@ -129,9 +129,8 @@ export function measurementsOf(
 
 /** Completes what `summarize` computes from the history, whole or in segments. */
 export function samplesWith(measurements: Measurements, summarize: (facts: RunFacts) => Samples): Samples {
-  const { starvation, cpuSaturation, realTimeNs, disrupted, ...facts } = measurements;
-  const spans = new SpanSet(disrupted);
-  const samples = summarize({ ...facts, isDisrupted: (atNs) => spans.touches(atNs, atNs) });
+  const { starvation, cpuSaturation, realTimeNs, ...facts } = measurements;
+  const samples = summarize(facts);
   const warnings = [...samples.environment.warnings, ...warmingWarnings(samples)];
   return { ...samples, environment: { ...samples.environment, warnings }, starvation, cpuSaturation, realTimeNs };
 }

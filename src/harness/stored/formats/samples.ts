@@ -25,6 +25,7 @@ const latency = z.object({
   meanNs: number.nullish(),
   percentilesNs: z.record(text, number).optional(),
   indicative: texts.optional(),
+  outsideStalls: z.object({ count: number, latenciesNs: z.record(text, number.nullable()) }).optional(),
 });
 
 const requests = z.object({
@@ -60,6 +61,7 @@ const interval = z.object({
   dbBytes: number.optional(),
   memory: z.object({ peakBytes: number, readings: number }).optional(),
   elections: number.optional(),
+  stalledNs: number.optional(),
 });
 
 const overview = interval.extend({
@@ -175,6 +177,7 @@ export const SAMPLES: Format<Samples> = format(
     environment,
     stretches: z.array(interval.extend({ name: text, phase: text, loop, faults: texts, startNs: number })).optional(),
     total: interval.optional(),
+    healthy: interval.optional(),
     overview: overview.optional(),
     timeline: z.object({ members: texts, reasons: texts, buckets: z.array(bucket) }).optional(),
     growth: z.array(growth).optional(),

@@ -76,6 +76,8 @@ const threshold = z.object({
   reason: text.optional(),
   interval: z.object({ low: z.number(), high: z.number() }).optional(),
   beyondTiming: z.literal(true).optional(),
+  onlyInStalls: z.literal(true).optional(),
+  partial: z.object({ coveredNs: number, phaseNs: number, instead: text }).optional(),
 });
 
 const staleness = {

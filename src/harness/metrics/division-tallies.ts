@@ -1,0 +1,101 @@
+/** Counts requests and watch events into the intervals of one division of a run, in total and by place. */
+import { getOrAdd } from "../../base/get-or-add.ts";
+import { partitionPoint } from "../../base/partition-point.ts";
+import type { AccountEntry } from "../model/account.ts";
+import type { OperationClass } from "../model/operations.ts";
+import { IntervalTallies } from "./interval-tallies.ts";
+import { type Interval, isWithin } from "./intervals.ts";
+import { type Division, Periods } from "./periods.ts";
+import { Place } from "./places.ts";
+import type { MeasuredPut } from "./puts.ts";
+import { SpanSet } from "./span-set.ts";
+import type { MeasuredRequest, PeriodTally } from "./tally.ts";
+
+/**
+ * An operation, or the delivery of a put's event, belongs to the interval of the operation's scheduled start, unless a
+ * fault started while it was in flight. Throughput alone counts an operation in the interval in which it ended, so that
+ * a store that falls behind is not credited with its backlog.
+ */
+export class DivisionTallies {
+  readonly total: IntervalTallies = new IntervalTallies();
+  readonly places: Map<string, Place> = new Map();
+  readonly #placesOf: (member: string) => readonly string[];
+  readonly #talliesByMember = new Map<string, readonly IntervalTallies[]>();
+  #division: Division = new Periods([], [], 0);
+  #stalled = new SpanSet([]);
+
+  /** `placesOf` returns the places in which a request to a member counts. */
+  constructor(placesOf: (member: string) => readonly string[] = () => []) {
+    this.#placesOf = placesOf;
+  }
+
+  /** Sets the intervals and the host's stalls, which must cover the records that are added next. */
+  cover(division: Division, stalled: SpanSet): void {
+    this.#division = division;
+    this.#stalled = stalled;
+  }
+
+  /** Counts a request in its interval, and returns that interval's tally; null if it is in none. */
+  addScheduled(request: MeasuredRequest): PeriodTally | null {
+    const { name, member, outcome, intendedNs, startNs, endNs } = request;
+    const index = this.#division.intervalOf(intendedNs, endNs, request.phase);
+    if (index < 0) return null;
+    const { phase } = this.#division.intervals[index] as Interval;
+    const isOpenLoop = phase.loop.kind === "open";
+    const isStalled = this.#stalled.touches(intendedNs, endNs);
+    for (const tallies of this.#talliesOf(member)) {
+      tallies.at(this.#division, index).add(request, isStalled);
+      if (isOpenLoop) tallies.acknowledged.add(name, phase, outcome === "ok", endNs);
+    }
+    const tally = this.total.at(this.#division, index);
+    if (isOpenLoop) tally.startLags.record(Math.max(0, startNs - intendedNs));
+    return tally;
+  }
+
+  /** Counts a success towards the throughput of the interval in which it ended, if there is one. */
+  addCompleted({ name, member, endNs }: MeasuredRequest): void {
+    const { intervals } = this.#division;
+    // The end is included, because a slice ends with its last response.
+    const index = partitionPoint(intervals, (interval) => interval.endNs < endNs);
+    if (endNs < (intervals[index]?.startNs ?? Infinity)) return;
+    for (const tallies of this.#talliesOf(member)) tallies.at(this.#division, index).of(name).completed++;
+  }
+
+  /** Counts the event of a put, which a watcher received at `atNs`. */
+  addDelivery({ intendedNs, acknowledgedNs, phase }: MeasuredPut, atNs: number): void {
+    const index = this.#division.intervalOf(intendedNs, atNs, phase);
+    if (index < 0) return;
+    const { deliveries, lags } = this.total.at(this.#division, index);
+    const isStalled = this.#stalled.touches(intendedNs, atNs);
+    // A faulty server may deliver an event before its put. Reporting that is the watch check's job.
+    deliveries.record(Math.max(0, atNs - intendedNs), isStalled);
+    if (acknowledgedNs !== null) lags.record(Math.max(0, atNs - acknowledgedNs), isStalled);
+  }
+
+  /** Counts operations of the mix that were not sent. Returns whether they are in an interval. */
+  addDropped({ shape, member, count, startNs, endNs }: AccountEntry): boolean {
+    const name = shape as OperationClass;
+    const index = this.#division.latestAt(startNs);
+    const interval = this.#division.intervals[index];
+    if (interval === undefined || !isWithin(startNs, interval)) return false;
+    for (const tallies of this.#talliesOf(member)) {
+      tallies.acknowledged.add(name, interval.phase, false, startNs);
+      tallies.at(this.#division, index).of(name).addDropped(count, this.#stalled.touches(startNs, endNs));
+    }
+    return true;
+  }
+
+  /** Finds the outages up to `untilNs`. Every operation that had ended by then must have been added. */
+  settle(untilNs: number): void {
+    for (const tallies of [this.total, ...this.places.values()]) tallies.settle(untilNs, this.#division);
+  }
+
+  /** Where a request to `member` counts: in the total, and in the member's places. */
+  #talliesOf(member: string): readonly IntervalTallies[] {
+    return getOrAdd(this.#talliesByMember, member, () => {
+      const places = this.#placesOf(member).map((name) => getOrAdd(this.places, name, () => new Place(name)));
+      for (const place of places) place.members.push(member);
+      return [this.total, ...places];
+    });
+  }
+}
