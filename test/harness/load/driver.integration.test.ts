@@ -6,8 +6,9 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { readRecord } from "../../../src/harness/history/records.ts";
 import { WORKLOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
-import { LoadDriver, type LoadOptions } from "../../../src/harness/load/driver.ts";
+import { LoadDriver } from "../../../src/harness/load/driver.ts";
 import { LoadError } from "../../../src/harness/load/kind.ts";
+import type { LoadOptions } from "../../../src/harness/load/options.ts";
 import { timedPhases } from "../../../src/harness/metrics/intervals.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type {

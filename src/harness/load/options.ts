@@ -1,0 +1,49 @@
+/** What the load generator is given: the cluster, the plan and its environment. */
+
+import type { Prng } from "../../base/prng.ts";
+import type { Login } from "../../client/login.ts";
+import type { Clock } from "../../env/clock.ts";
+import type { TlsOptions } from "../../env/node/streams-tls.ts";
+import type { StreamNetwork } from "../../env/streams.ts";
+import type { LimitOptions } from "../history/limits.ts";
+import type { RunEvent } from "../model/events.ts";
+import type { Plan } from "../model/plan.ts";
+import type { Profile } from "../model/store-traits.ts";
+import type { LoadMember, WorkloadKind } from "./kind.ts";
+
+const OPEN_MS = 10_000;
+const OPEN_MS_PER_WATCHER = 5;
+
+export interface LoadOptions extends LimitOptions {
+  readonly members: readonly LoadMember[];
+  /** Members that may join later. They get operations while they respond. See `Roster` for those that stay. */
+  readonly spares?: readonly LoadMember[];
+  /** The plan, including each workload's settings under the workload's name. */
+  readonly plan: Pick<Plan, "keys" | "clients" | "phases" | "topology"> & Readonly<Record<string, unknown>>;
+  /** The API that the store offers. The plan must fit it. Default: etcd. */
+  readonly profile?: Profile;
+  /** The kinds of workload that the plan may name. */
+  readonly workloads: readonly WorkloadKind[];
+  /** The users that the clients log in as, round-robin, and root. Absent if authentication is off. */
+  readonly logins?: { readonly clients: readonly Login[]; readonly operator: Login } | undefined;
+  readonly network: StreamNetwork;
+  /** What `network` was made with, if it speaks TLS. Workers make their own network, and use Node's clock. */
+  readonly tls?: TlsOptions | undefined;
+  readonly clock: Clock;
+  /** `clock.monotonicMs()` when the run began: the origin of all recorded times. */
+  readonly originMs: number;
+  readonly prng: Prng;
+  /** Stops the load: no new operation starts, and those in flight finish by their deadline. */
+  readonly signal: AbortSignal;
+  /** Receives `phase-started`, `phase-ended` and the workloads' events as they happen. */
+  readonly onEvent: (event: RunEvent) => void;
+  /** Returns the current leader, or null if none is known. Default: always null. */
+  readonly leader?: () => Promise<string | null>;
+  /** Timeout for connecting to all members and creating all watches. Default: see `openMsOf`. */
+  readonly openMs?: number;
+}
+
+/** The time to connect and to create the watches, which grows with thousands of watchers. */
+export function openMsOf({ openMs, plan, members }: LoadOptions): number {
+  return openMs ?? Math.max(OPEN_MS, OPEN_MS_PER_WATCHER * plan.clients.watchersPerMember * members.length);
+}
