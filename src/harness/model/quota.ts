@@ -1,18 +1,12 @@
 /** The backend quota of a store, and whether it explains "database space exceeded". */
-import type { Plan } from "./plan.ts";
 
 const DEFAULT_QUOTA_BYTES = 2 * 1024 ** 3;
 /** Sizes are only sampled, so a database may have grown to twice its largest sample, plus this much. */
 const UNSEEN_GROWTH_BYTES = 64 * 1024 ** 2;
 
-/** A plan's value of `--quota-backend-bytes`, which etcd also reads from a variable. Undefined if it sets neither. */
-export function quotaSettingOf({ flags, env }: Pick<Plan, "flags" | "env">): unknown {
-  return flags?.["quota-backend-bytes"] ?? env?.["ETCD_QUOTA_BACKEND_BYTES"];
-}
-
 /** The quota for a value of `--quota-backend-bytes`: etcd's default if it is 0 or absent, and infinite if negative. */
-export function quotaBytesOf(flag: unknown): number {
-  const bytes = Number(flag) || DEFAULT_QUOTA_BYTES;
+export function quotaBytesOf(flag: number | undefined): number {
+  const bytes = flag || DEFAULT_QUOTA_BYTES;
   return bytes < 0 ? Number.POSITIVE_INFINITY : bytes;
 }
 

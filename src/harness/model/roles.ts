@@ -27,4 +27,14 @@ export interface Role {
   readonly links: readonly string[];
   /** For a cluster that is already running: the actions that the file has commands for. */
   readonly actions?: readonly Action[];
+  readonly settings?: RoleSettings;
+}
+
+/** The etcd settings in a role's own command and environment, as far as `effectiveSettings` reads them. */
+export interface RoleSettings {
+  /** By name, without the dashes. */
+  readonly flags?: Readonly<Record<string, string>>;
+  readonly env?: Readonly<Record<string, string>>;
+  /** The harness does not read that file: it holds a member's ports, so it exists only once the member is launched. */
+  readonly hasConfigFile?: true;
 }

@@ -3,7 +3,8 @@ import { meanValueBytes } from "../model/data-set.ts";
 import { formatBytes, formatCount } from "../model/format.ts";
 import { PRELOAD_PHASE } from "../model/history.ts";
 import type { KeySpace, Plan } from "../model/plan.ts";
-import { quotaBytesOf, quotaSettingOf } from "../model/quota.ts";
+import { quotaBytesOf } from "../model/quota.ts";
+import { type ConfiguredPlan, effectiveSettings } from "./effective-settings.ts";
 import type { ValidationError } from "./text.ts";
 
 /** The checker keeps a model of every written key in memory. */
@@ -13,13 +14,13 @@ export const PRELOADED_KEYS_MAX = 1_000_000;
 export type KeySettings = Omit<KeySpace, "preload"> & { readonly preload?: boolean | "auto" | undefined };
 
 /** Replaces `preload: auto` by whether the data set is within the limits of a preload. */
-export function resolvedKeys(keys: KeySettings, plan: Pick<Plan, "flags">): KeySpace {
+export function resolvedKeys(keys: KeySettings, plan: ConfiguredPlan): KeySpace {
   if (keys.preload !== "auto") return keys as KeySpace;
   const errors = preloadErrors({ ...plan, phases: [], keys: { ...keys, preload: true } });
   return { ...keys, preload: errors.length === 0 };
 }
 
-export function preloadErrors(plan: Pick<Plan, "keys" | "phases" | "flags" | "env">): readonly ValidationError[] {
+export function preloadErrors(plan: Pick<Plan, "keys" | "phases"> & ConfiguredPlan): readonly ValidationError[] {
   const { keys, phases } = plan;
   if (keys.preload !== true) return [];
   const errors: ValidationError[] = [];
@@ -27,7 +28,7 @@ export function preloadErrors(plan: Pick<Plan, "keys" | "phases" | "flags" | "en
   if (namesake >= 0)
     errors.push({ path: ["phases", namesake, "name"], message: `"${PRELOAD_PHASE}" is reserved with keys.preload` });
   const bytes = Math.round(keys.count * meanValueBytes(keys));
-  const quotaBytes = quotaBytesOf(quotaSettingOf(plan));
+  const quotaBytes = quotaBytesOf(effectiveSettings(plan).quota);
   if (keys.count > PRELOADED_KEYS_MAX) {
     const message = `must be at most ${formatCount(PRELOADED_KEYS_MAX)}, unless keys.preload is false`;
     errors.push({ path: ["keys", "count"], message });

@@ -1,8 +1,9 @@
 /** The flags and the environment that members are started with. */
+
+import { ELECTION_TIMEOUT_MS, variableOf } from "../plan/effective-settings.ts";
 import type { MemberFlags, MemberSettings, ServerBuild, ServerCapability } from "./target.ts";
 
 const HEARTBEAT_INTERVAL_MS = 100;
-export const ELECTION_TIMEOUT_MS = 1000;
 
 /**
  * A key for `MemberFlags`: how many log entries members keep for slow followers. The question mark makes it optional:
@@ -25,6 +26,9 @@ export function formatFlags({ capabilities }: ServerBuild, flags: MemberFlags): 
 
 /** The flags that every etcd accepts. `member.extraFlags` come last, so they override the timeouts. */
 export function etcdFlags(member: MemberSettings): readonly string[] {
+  // etcd refuses to start if a flag and its variable are both set.
+  const byDefault = (flag: string, value: number): readonly string[] =>
+    member.environment?.[variableOf(flag)] === undefined ? [`--${flag}`, String(value)] : [];
   return [
     ["--name", member.name],
     ["--data-dir", member.dataDir],
@@ -35,8 +39,8 @@ export function etcdFlags(member: MemberSettings): readonly string[] {
     ["--initial-cluster", [...member.initialCluster].map(([name, url]) => `${name}=${url}`).join(",")],
     ["--initial-cluster-state", member.initialClusterState],
     ["--initial-cluster-token", member.token],
-    ["--heartbeat-interval", String(HEARTBEAT_INTERVAL_MS)],
-    ["--election-timeout", String(ELECTION_TIMEOUT_MS)],
+    byDefault("heartbeat-interval", HEARTBEAT_INTERVAL_MS),
+    byDefault("election-timeout", ELECTION_TIMEOUT_MS),
     member.logLevel === "info" ? [] : ["--log-level", member.logLevel],
     member.extraFlags,
   ].flat();

@@ -191,6 +191,8 @@ export interface MemberSettings {
   readonly logLevel: LogLevel;
   /** The plan's `flags` and those that its faults need, as `--name=value`. */
   readonly extraFlags: readonly string[];
+  /** The plan's variables, which the member is started with. */
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 /** The target is not available on this machine. The message is one line with the cause and the remedy. Exit code 69. */

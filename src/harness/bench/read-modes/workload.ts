@@ -3,6 +3,7 @@ import { preloadMs } from "../../model/data-set.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import { isIdle, type Phase, type Plan } from "../../model/plan.ts";
 import type { Topology } from "../../model/topology.ts";
+import { effectiveSettings } from "../../plan/effective-settings.ts";
 import { planText } from "../../plan/plan.ts";
 import { resolvedKeys } from "../../plan/preload.ts";
 import { readPlanText } from "../../plan/text.ts";
@@ -59,7 +60,7 @@ export function workloadOf(plan: Plan, registry: Registry): Workload {
     },
     topology: plan.topology,
     deadlineMs,
-    electionTimeoutMs: Number(plan.flags?.["election-timeout"]) || DEFAULT_WORKLOAD.electionTimeoutMs,
+    electionTimeoutMs: effectiveSettings(plan).electionTimeoutMs,
     preloadMs: preloadMs(keys),
   };
 }

@@ -51,6 +51,7 @@ function command(member: RoleMember): Command {
     }),
     logLevel: options.logLevel ?? "info",
     extraFlags: member.extraFlags,
+    environment: member.environment,
   });
   return { argv: [...server.command, ...flags], environment: member.environment, image: server.reference };
 }

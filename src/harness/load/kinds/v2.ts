@@ -11,6 +11,7 @@ import {
   type V2ReadMode,
   type V2Request,
 } from "../../model/v2-register.ts";
+import { effectiveSettings } from "../../plan/effective-settings.ts";
 import {
   LoadError,
   type LoadMember,
@@ -52,11 +53,9 @@ export const V2_REGISTERS: WorkloadKind<V2Settings> = {
   requires: ["own-cluster", "etcd-api"],
   // v2 writes create no v3 revision.
   recordsAllWrites: true,
-  validate: (_, { flags, clients }) => [
-    ...(String(flags?.["enable-v2"]) === "true"
-      ? []
-      : [{ path: ["v2"], message: "requires flags: { enable-v2: true }" }]),
-    ...(clients.users ? [{ path: ["v2"], message: "cannot be combined with clients.users" }] : []),
+  validate: (_, plan) => [
+    ...(effectiveSettings(plan).servesV2 ? [] : [{ path: ["v2"], message: "requires flags: { enable-v2: true }" }]),
+    ...(plan.clients.users ? [{ path: ["v2"], message: "cannot be combined with clients.users" }] : []),
   ],
   async open(settings, context) {
     const registers = new V2Registers(settings, context);

@@ -4,7 +4,7 @@
  */
 
 import { failureText, type Violation } from "../../model/failure.ts";
-import { duration } from "../../plan/duration.ts";
+import { effectiveSettings } from "../../plan/effective-settings.ts";
 import { type AnomalyClass, WRONG_STATE_CLASSES } from "../../policy/anomaly-classes.ts";
 import type { RunFacts } from "./facts.ts";
 import type { Onset } from "./onsets.ts";
@@ -34,7 +34,6 @@ const READ_CHECKS: readonly string[] = ["linearizable", "serializable", "lists",
 /** The checks whose guarantees rest on leases. */
 const SESSION_CHECKS: readonly string[] = ["lock", "recipes"];
 
-const DEFAULT_BATCH_INTERVAL_MS = 100;
 /** How long after a snapshot a watch can receive what that made the member send. */
 const SNAPSHOT_REACH_NS = 5e9;
 
@@ -121,6 +120,6 @@ function lastRecovery(facts: RunFacts, untilNs: number): string | null {
 
 /** Whether the member went down during a defragmentation, or before its next periodic commit after one. */
 export function followsDefragment(facts: RunFacts, { member, startNs, endNs }: Absence): boolean {
-  const batchMs = duration.safeParse(facts.plan.flags?.["backend-batch-interval"]).data ?? DEFAULT_BATCH_INTERVAL_MS;
+  const batchMs = effectiveSettings(facts.plan).batchIntervalMs;
   return wasDefragmenting(facts, member, startNs - batchMs * 1e6 - MOMENT_NS, endNs);
 }

@@ -5,8 +5,9 @@
 import { isDeepStrictEqual } from "node:util";
 import type { App } from "../../apps/model/app.ts";
 import type { Plan } from "../../model/plan.ts";
-import { quotaBytesOf, quotaSettingOf } from "../../model/quota.ts";
+import { quotaBytesOf } from "../../model/quota.ts";
 import { traitsOf } from "../../model/store-traits.ts";
+import { effectiveSettings } from "../../plan/effective-settings.ts";
 
 /** The store and its settings, and what has no effect on the test. Every run has another seed anyway. */
 const FREE_IN_PLAN = ["target", "flags", "env", "resources", "peerTls", "logLevel", "name", "description", "seed"];
@@ -30,7 +31,7 @@ export function changedTest(old: Plan, changed: Plan): string | null {
   if (lost !== undefined) return `check ${lost}`;
   if (changed.members < old.members) return "members";
   // A full store may reject writes, so a lower quota takes them out of the test.
-  const quotaOf = (plan: Plan): number => quotaBytesOf(quotaSettingOf(plan));
+  const quotaOf = (plan: Plan): number => quotaBytesOf(effectiveSettings(plan).quota);
   if (quotaOf(changed) < quotaOf(old)) return "quota";
   return (
     changedKey(old, changed, [...FREE_IN_PLAN, "checks", "members", "apps"]) ??

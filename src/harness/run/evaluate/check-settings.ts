@@ -11,7 +11,7 @@ import type { RunEvent } from "../../model/events.ts";
 import { isIdle, occurrencesOf, type Plan, type PlannedFault } from "../../model/plan.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
-import { memberFlags } from "../launch/extra-targets.ts";
+import { launchedSettings } from "../launch/extra-targets.ts";
 import { sharesStore } from "../observe/load.ts";
 import { electionTimeoutMsOf, hasQuota } from "../observe/recovery.ts";
 
@@ -37,7 +37,7 @@ export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measur
   return {
     checks: plan.checks,
     leases: settingsOf(plan, LEASES)?.count ?? 0,
-    hasUnrecordedCompactions: compactsAgain || "--auto-compaction-retention" in memberFlags(plan, registry),
+    hasUnrecordedCompactions: compactsAgain || launchedSettings(plan, registry).mayAutoCompact,
     compactingFaults: compacting,
     isShared: sharesStore(plan),
     idlePhases: plan.phases.filter(isIdle).map(({ name }) => name),

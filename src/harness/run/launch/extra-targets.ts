@@ -6,6 +6,7 @@ import { SHORT_LOG_FLAGS } from "../../faults/members/behind.ts";
 import { mergeDiskNeeds, mergeFlags } from "../../faults/members/requirements.ts";
 import { type CommandFailure, runCommand } from "../../host/exec.ts";
 import { isExternal, type LaunchedTarget, NEEDS_SNAPSHOT, type Plan } from "../../model/plan.ts";
+import { type EffectiveSettings, effectiveSettings } from "../../plan/effective-settings.ts";
 import { readLaunchedTarget } from "../../plan/target.ts";
 import type { Registry } from "../../registry.ts";
 import { formatFlags } from "../../targets/command-line.ts";
@@ -30,6 +31,11 @@ export function memberFlags({ faults, flags = {}, peerTls }: Plan, registry: Reg
     faults.some(({ until }) => until === NEEDS_SNAPSHOT) ? SHORT_LOG_FLAGS : {},
   ]);
   return { ...Object.fromEntries(own), ...needed, ...(peerTls === true && { "--peer-auto-tls": true }) };
+}
+
+/** The members' settings, including the flags that the plan's faults need. */
+export function launchedSettings(plan: Plan, registry: Registry): EffectiveSettings {
+  return effectiveSettings(plan, memberFlags(plan, registry));
 }
 
 /** The disk setup that the plan's faults need. */

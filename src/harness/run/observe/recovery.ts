@@ -14,11 +14,10 @@ import type { ProbeResult, ProbeSettings } from "../../load/recovery/probe.ts";
 import { MIX, type RecoveryFailure, type ShapeTotal, WATCHERS } from "../../model/account.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
-import { mayReachQuota, quotaBytesOf, quotaSettingOf } from "../../model/quota.ts";
+import { mayReachQuota, quotaBytesOf } from "../../model/quota.ts";
 import type { Registry } from "../../registry.ts";
-import { ELECTION_TIMEOUT_MS } from "../../targets/command-line.ts";
 import type { Journal } from "../journal.ts";
-import { memberFlags } from "../launch/extra-targets.ts";
+import { launchedSettings } from "../launch/extra-targets.ts";
 import { type DegradationContext, measureDegradation } from "./degradation.ts";
 import { failedReadsOfMix } from "./failed-reads.ts";
 import { lastWrites } from "./written-keys.ts";
@@ -34,8 +33,7 @@ const PROBED_KEYS_FEW = 8;
 
 /** The election timeout that the members are launched with, or etcd's default for an external cluster. */
 export function electionTimeoutMsOf(plan: Plan, registry: Registry): number {
-  const ms = Number(memberFlags(plan, registry)["--election-timeout"]);
-  return ms > 0 ? ms : ELECTION_TIMEOUT_MS;
+  return launchedSettings(plan, registry).electionTimeoutMs;
 }
 
 /** How long each step after the load waits for the cluster to recover. */
@@ -44,18 +42,18 @@ export function recoveryMsOf(plan: Plan, registry: Registry): number {
 }
 
 /**
- * Whether the plan sets a quota that the store may have reached, so that writes may be rejected for lack of space.
+ * Whether the members have a quota that the store may have reached, so that writes may be rejected for lack of space.
  * `peakBytes` is the largest size of a database in the measured phases, if it is known.
  */
 export function hasQuota(plan: Plan, registry: Registry, peakBytes?: number): boolean {
-  const flag = memberFlags(plan, registry)["--quota-backend-bytes"] ?? quotaSettingOf(plan);
+  const { quota } = launchedSettings(plan, registry);
   const isEndMeasured = plan.phases.at(-1)?.measured !== false;
-  return flag !== undefined && mayReachQuota(quotaBytesOf(flag), isEndMeasured ? peakBytes : undefined);
+  return quota !== undefined && mayReachQuota(quotaBytesOf(quota), isEndMeasured ? peakBytes : undefined);
 }
 
 /** Which errors of the recovery probe the plan asks for. */
 export function toleranceOf(plan: Plan, registry: Registry): ProbeSettings["tolerates"] {
-  const isLimited = isExternal(plan.target) || "--client-rate-limit" in memberFlags(plan, registry);
+  const isLimited = isExternal(plan.target) || launchedSettings(plan, registry).hasRateLimit;
   // The load may have filled the store up to the plan's quota. Without the alarm, the store must accept writes.
   return (error, attempt) =>
     lacksSpace(error) ? hasQuota(plan, registry) && attempt.isStoreFull() : isTooManyRequests(error) && isLimited;

@@ -20,6 +20,7 @@ import {
   targetFileSchema,
   targetJsonSchema,
 } from "./schema.ts";
+import { roleSettingsOf } from "./settings.ts";
 
 type Path = ValidationError["path"];
 
@@ -48,6 +49,7 @@ export function rolesOf({ name, roles, members, leader = true, commands = {} }: 
   return roles.map((role, index) => {
     const isServing = index === roles.length - 1;
     const used = placeholdersOf(role);
+    const settings = roleSettingsOf(role);
     return {
       name: role.name,
       count: role.count ?? (isServing ? null : 1),
@@ -55,6 +57,7 @@ export function rolesOf({ name, roles, members, leader = true, commands = {} }: 
       hasLeader: role.ready === "leader",
       hasPeers: used.includes("peers"),
       links: roles.map(({ name }) => name).filter((name) => uses(role, `link.${name}`)),
+      ...(settings && { settings }),
     };
   });
 }

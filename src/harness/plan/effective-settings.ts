@@ -1,0 +1,87 @@
+/** The etcd settings that the harness depends on, as the members see them, wherever they were set. */
+import { parseDurationMs } from "../../base/duration.ts";
+import { isFileTarget, type Plan, type PlanFlags } from "../model/plan.ts";
+import type { RoleSettings } from "../model/roles.ts";
+
+/** etcd's defaults. */
+export const ELECTION_TIMEOUT_MS = 1000;
+const BATCH_INTERVAL_MS = 100;
+
+/** The flags that `effectiveSettings` reads. None holds a secret, so a run may store their values. */
+export const SETTING_FLAGS = [
+  "auto-compaction-retention",
+  "backend-batch-interval",
+  "client-rate-limit",
+  "election-timeout",
+  "enable-v2",
+  "quota-backend-bytes",
+] as const;
+type SettingFlag = (typeof SETTING_FLAGS)[number];
+
+/** A retention that turns auto-compaction off, such as "0" or "0h0m". */
+const NO_RETENTION = /^(0[0.hmnsu]*)?$/;
+const GO_TRUE = /^(1|t|true)$/i;
+
+export interface EffectiveSettings {
+  readonly electionTimeoutMs: number;
+  /** The longest time between two commits of the backend. */
+  readonly batchIntervalMs: number;
+  /** The value of `--quota-backend-bytes`, for `quotaBytesOf`. Undefined if nothing sets it. */
+  readonly quota: number | undefined;
+  /** Auto-compaction is on, or a configuration file may have turned it on. */
+  readonly mayAutoCompact: boolean;
+  readonly hasRateLimit: boolean;
+  readonly servesV2: boolean;
+}
+
+/** The parts of a plan that configure its members. */
+export type ConfiguredPlan = Pick<Plan, "flags" | "env"> & Partial<Pick<Plan, "target">>;
+
+/**
+ * Resolves the settings as etcd does: a configuration file disables all flags and variables, the last flag overrides
+ * earlier ones, and a variable counts only if it is not empty and has no flag. What is unknown, as in an external
+ * cluster, has etcd's default. `laterFlags` follow the plan's on the command line, and are keyed with their dashes.
+ */
+export function effectiveSettings(plan: ConfiguredPlan, laterFlags: PlanFlags = {}): EffectiveSettings {
+  const roles = storeRolesOf(plan);
+  const textOf = (name: SettingFlag): string | undefined => {
+    // A store starts before the proxy in front of it, so the first role with a value decides.
+    for (const [index, role] of roles.entries()) {
+      if (role.hasConfigFile) continue;
+      // Every role gets the plan's variables, but only the one that serves the clients gets its flags.
+      const planFlag = index === roles.length - 1 ? (laterFlags[`--${name}`] ?? plan.flags?.[name]) : undefined;
+      const flag = planFlag ?? role.flags?.[name];
+      if (flag !== undefined) return String(flag);
+      const variable = plan.env?.[variableOf(name)] ?? role.env?.[variableOf(name)] ?? "";
+      if (variable !== "") return String(variable);
+    }
+    return undefined;
+  };
+  const electionTimeoutMs = integerOf(textOf("election-timeout")) ?? 0;
+  const hasRetention = !NO_RETENTION.test(textOf("auto-compaction-retention") ?? "");
+  return {
+    electionTimeoutMs: electionTimeoutMs > 0 ? electionTimeoutMs : ELECTION_TIMEOUT_MS,
+    batchIntervalMs: parseDurationMs(textOf("backend-batch-interval") ?? "") || BATCH_INTERVAL_MS,
+    quota: integerOf(textOf("quota-backend-bytes")),
+    mayAutoCompact: hasRetention || roles.some(({ hasConfigFile }) => hasConfigFile),
+    hasRateLimit: (integerOf(textOf("client-rate-limit")) ?? 0) > 0,
+    servesV2: GO_TRUE.test(textOf("enable-v2") ?? ""),
+  };
+}
+
+/** The variable from which etcd reads a flag: ETCD_DATA_DIR for "data-dir". */
+export function variableOf(flag: string): string {
+  return `ETCD_${flag.toUpperCase().replaceAll("-", "_")}`;
+}
+
+/** The own settings of each role that serves etcd's API. A built-in target has one such role, which sets nothing. */
+function storeRolesOf({ target }: ConfiguredPlan): readonly RoleSettings[] {
+  if (target === undefined || !isFileTarget(target)) return [{}];
+  return target.roles.filter(({ hasApi }) => hasApi).map(({ settings = {} }) => settings);
+}
+
+/** Reads an integer as Go's flag package does, which allows underscores and takes a leading 0 for octal. */
+function integerOf(text: string | undefined): number | undefined {
+  const value = Number(text?.replaceAll("_", "").replace(/^0(?=\d)/, "0o"));
+  return Number.isFinite(value) ? value : undefined;
+}
