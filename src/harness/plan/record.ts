@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { z } from "zod";
 import { parseDurationMs } from "../../base/duration.ts";
+import { fixedWithinMs } from "../apps/model/checks.ts";
 import { IDLE, type Target } from "../model/plan.ts";
 import { withWorkloadNames } from "../model/workload-keys.ts";
 import { standardize } from "./aliases.ts";
@@ -27,10 +28,18 @@ export function fromStoredPlan(value: unknown, schema: JsonSchema, targets: Targ
     if (key === "phases") return [key, keyedByKind(withoutIdleLoad(field), "loop")];
     // No check may apply to a plan whose phases are all idle.
     if (key === "checks" && isDeepStrictEqual(field, [])) return [key, undefined];
+    if (key === "apps" && Array.isArray(field)) return [key, field.map(withoutDefaultWithin)];
     if (key === "faults") return [key, keyedByKind(field, "fault")];
     return [key, key === "target" ? targetText(field, targets) : field];
   });
   return fromStored(Object.fromEntries(tagged), schema);
+}
+
+/** The default of an application's `leads.within` follows the TTL, which no written duration does. */
+function withoutDefaultWithin(app: unknown): unknown {
+  if (!isFields(app) || !isFields(app["leads"])) return app;
+  const { withinMs, withinAddsTtl: _, ...leads } = app["leads"];
+  return { ...app, leads: fixedWithinMs(app["leads"]) === undefined ? leads : { ...leads, withinMs } };
 }
 
 /** An idle phase is written without a loop and a mix. */

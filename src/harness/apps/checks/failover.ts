@@ -11,7 +11,7 @@ import type { Finding } from "../../model/verdict.ts";
 import { faultTimes, holdsByLock, isOpen } from "../metrics/holds.ts";
 import { failoversOf, type Lock, type LockHold, locksOf, longestTtlMs, recoveryMs } from "../metrics/locks.ts";
 import type { App } from "../model/app.ts";
-import { type AppRecord, type Leads, recordsOfKind } from "../model/checks.ts";
+import { type AppRecord, fixedWithinMs, type Leads, recordsOfKind } from "../model/checks.ts";
 import { whyUnobserved } from "../model/traffic.ts";
 import { appCheck, endedAt, exceeds, holdDoubts, holdStep, ledText } from "./kind.ts";
 
@@ -64,7 +64,7 @@ export const APP_FAILOVER: CheckKind = appCheck({
       }
       const text = `no instance ${ledText(lock)} for ${formatRoughDuration(endNs - startNs)} from ${formatTimestamp(startNs)} with no fault active (${limitText(leads, lock)})`;
       if (!vacancy.needsHolder) doubts.push(`${text}, and the records do not tell whether its work was done`);
-      else if (leads.withinMs === undefined && lock.ttlMs === null && whyUnobserved(records) !== null)
+      else if (fixedWithinMs(leads) === undefined && lock.ttlMs === null && whyUnobserved(records) !== null)
         doubts.push(`${text}, and its TTL was not seen; set \`leads.within\``);
       else if (app.probe !== undefined && hasRelease(records, vacancy))
         doubts.push(`${text}, and the probes may have missed short holds`);
@@ -102,12 +102,13 @@ export function isAwaitingHolder(
 
 /** How long a lock whose leases have this TTL may appear to have no holder, in ns. */
 export function limitNs({ leads, probe }: App, ttlMs: number | null): number {
-  const { withinMs, outputDelayMs } = leads as Leads;
+  const { outputDelayMs } = leads as Leads;
   // A new holder may wait for a whole pause until a probe finds it.
-  return ((withinMs ?? recoveryMs(ttlMs)) + outputDelayMs + (probe?.everyMs ?? 0)) * 1e6;
+  return ((fixedWithinMs(leads) ?? recoveryMs(ttlMs)) + outputDelayMs + (probe?.everyMs ?? 0)) * 1e6;
 }
 
-function limitText({ withinMs }: Leads, { ttlMs }: Lock): string {
+function limitText(leads: Leads, { ttlMs }: Lock): string {
+  const withinMs = fixedWithinMs(leads);
   const basis = withinMs === undefined && ttlMs !== null ? ` for a TTL of ${formatRoughDuration(ttlMs * 1e6)}` : "";
   return `limit ${formatRoughDuration((withinMs ?? recoveryMs(ttlMs)) * 1e6)}${basis}`;
 }
@@ -122,7 +123,7 @@ function vacanciesOf(
   const untilNs = desertedNs(app, records) ?? endNs;
   const loadEndNs = events.findLast(({ kind }) => kind === "phase-ended")?.atNs ?? endNs;
   // A new leader of the store renews every lease, so a limit that follows the TTL starts again.
-  const renewals = app.leads?.withinMs === undefined ? events.filter(({ kind }) => kind === "leader") : [];
+  const renewals = fixedWithinMs(app.leads) === undefined ? events.filter(({ kind }) => kind === "leader") : [];
   const excused = [...faultTimes(events), ...renewals.map(({ atNs }) => ({ startNs: atNs, endNs: atNs }))];
   // An application that never releases voluntarily holds a leadership, which always needs a holder.
   const isLeadership = !locks.some(hasVoluntaryRelease);

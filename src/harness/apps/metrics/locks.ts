@@ -4,13 +4,10 @@ import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { type AppRecord, recordsOfKind } from "../model/checks.ts";
+import { type AppRecord, RECOVERY_MARGIN_MS, recordsOfKind } from "../model/checks.ts";
 import { whyUnobserved } from "../model/traffic.ts";
 import { type ClaimedHold, Claims, commonKey, lossNs } from "./claims.ts";
 import { endsUnseen, faultTimes, type Hold, holdsByLock } from "./holds.ts";
-
-/** What an application may need beyond its lease's TTL to recover from a fault: to reconnect, restart or retry. */
-const RECOVERY_MARGIN_MS = 30_000;
 
 export interface LockHold extends ClaimedHold {
   /** The holder released voluntarily: with its lease and key intact, outside any fault and its recovery. */

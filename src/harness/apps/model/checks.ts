@@ -62,10 +62,21 @@ export interface Leads {
   readonly lock?: string | undefined;
   /** How long a former holder may go on. For the default, see apps/checks/step-down.ts. */
   readonly stepDownMs?: number | undefined;
-  /** How long there may be no holder while no fault is active. Default: the lease's TTL and 30 s. */
+  /** How long there may be no holder while no fault is active. Read it through `fixedWithinMs`. */
   readonly withinMs?: number | undefined;
+  /** `withinMs` is the default, to which the lease's TTL is added. */
+  readonly withinAddsTtl?: true;
   /** How much later than the event its line may arrive. */
   readonly outputDelayMs: number;
+}
+
+/** What an application may need beyond its lease's TTL to recover from a fault: to reconnect, restart or retry. */
+export const RECOVERY_MARGIN_MS = 30_000;
+
+/** The limit that the plan sets with `leads.within`, or undefined if the limit follows the TTL. */
+export function fixedWithinMs({ withinMs, withinAddsTtl }: Partial<Leads> = {}): number | undefined {
+  // A program that replaces the default sets a limit, even if it leaves `withinAddsTtl` in place.
+  return withinAddsTtl === true && withinMs === RECOVERY_MARGIN_MS ? undefined : withinMs;
 }
 
 /** The lines with which an instance reports its copy of the keys with a prefix. */

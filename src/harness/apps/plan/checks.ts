@@ -3,6 +3,7 @@ import { z } from "zod";
 import { commandLine } from "../../plan/commands.ts";
 import { duration, durationOrZero } from "../../plan/duration.ts";
 import type { AppChecks, LinePattern } from "../model/checks.ts";
+import { RECOVERY_MARGIN_MS } from "../model/checks.ts";
 
 const TEXT_MAX_LENGTH = 4096;
 const text = z.string().min(1).max(TEXT_MAX_LENGTH);
@@ -58,7 +59,8 @@ const leads = z
   .transform(({ stepDown, within, outputDelay, ...lines }) => ({
     ...lines,
     ...(stepDown === undefined ? {} : { stepDownMs: stepDown }),
-    ...(within === undefined ? {} : { withinMs: within }),
+    withinMs: within ?? RECOVERY_MARGIN_MS,
+    ...(within === undefined && { withinAddsTtl: true as const }),
     outputDelayMs: outputDelay,
   }));
 
