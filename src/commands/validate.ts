@@ -13,11 +13,11 @@ import { isDeclaredDisposable, isExternal, type Plan, roleOf } from "../harness/
 import { fileKindsOf } from "../harness/plan/file-kind.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";
-import { lengthWarnings } from "../harness/run/history-size.ts";
 import { accessOf } from "../harness/run/launch/access.ts";
 import { refuseFlags } from "../harness/run/launch/extra-targets.ts";
 import { refuseImpossible } from "../harness/run/launch/possible.ts";
 import { findPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
+import { planWarnings } from "../harness/run/plan-warnings.ts";
 import { loadSuite } from "../harness/suite/load.ts";
 import { LISTS } from "../harness/suite/schema.ts";
 import { unknownClassWarnings } from "../harness/suite/validate.ts";
@@ -96,7 +96,7 @@ async function validatePlan(file: string, text: string, options: Options): Promi
   const disposable = isDeclaredDisposable(plan.target) ? plan.target.name : undefined;
   if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true, disposable });
   await refuseFlags(plan, registry);
-  return { kind: "plan", name: plan.name, plans: [described(plan.name, plan, [], lengthWarnings(plan, registry))] };
+  return { kind: "plan", name: plan.name, plans: [described(plan.name, plan, [], planWarnings(plan, registry))] };
 }
 
 async function validateSuite(
@@ -120,7 +120,7 @@ async function validateSuite(
     const phase = part === "compare" ? comparedPhase(plan) : null;
     if (phase === null)
       return LISTS.some((one) => one === part)
-        ? [described(name, plan, thresholds, [...lengthWarnings(plan, registry), ...unknownClassWarnings(known, name)])]
+        ? [described(name, plan, thresholds, [...planWarnings(plan, registry), ...unknownClassWarnings(known, name)])]
         : [];
     const all = withDefaultLimits(phase, readLimits(limits, plan, phase).limits).map(({ text }) => text);
     return [{ name, checks: [], thresholds: all, metrics: listed(comparedMetrics(plan, phase, planMetrics)) }];

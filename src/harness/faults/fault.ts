@@ -9,7 +9,7 @@ import type { Consequence } from "../model/consequence.ts";
 import type { FaultMetric, MembershipChange, RunEvent, Unverified } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
-import type { Fault, PlannedFault } from "../model/plan.ts";
+import type { Fault, PlannedFault, ProxyChoice } from "../model/plan.ts";
 import type { Topology } from "../model/topology.ts";
 import type { FaultSpec } from "../plan/faults.ts";
 import type { FlagNumbers } from "./members/requirements.ts";
@@ -70,6 +70,8 @@ export interface FaultContext {
   readonly apps?: Applications | undefined;
   /** The proxies on every peer link and in front of every member's client port. */
   readonly toxiproxy: ToxiproxyClient;
+  /** @internal The plan's choice of proxy. With faults, only "toxiproxy" is not the embedded one. */
+  readonly proxy?: ProxyChoice | undefined;
   /** A random number generator, seeded from the run's seed and the fault's name. */
   readonly prng: Prng;
   /**

@@ -14,7 +14,7 @@ import { MaintenanceCalls } from "./maintenance-calls.ts";
 import { UndoList } from "./undo.ts";
 
 export interface InjectionOptions
-  extends Pick<FaultContext, "cluster" | "apps" | "topology" | "toxiproxy" | "putLarge"> {
+  extends Pick<FaultContext, "cluster" | "apps" | "topology" | "toxiproxy" | "proxy" | "putLarge"> {
   readonly nowNs: LoadProgressSource["nowNs"];
   /**
    * Returns the revision of the latest change that the load has observed. Absent if faultline does not generate the
@@ -152,7 +152,7 @@ export class Injection {
   async #inject({ fault, durationMs, repetition, triggerMember }: Injected): Promise<void> {
     const kind = this.#options.kinds.find(({ name }) => name === fault.kind);
     assert(kind !== undefined, "a validated plan names only registered faults", { fault });
-    const { cluster, apps, topology, toxiproxy, putLarge, seed, nowNs, newestChange, record } = this.#options;
+    const { cluster, apps, topology, toxiproxy, proxy, putLarge, seed, nowNs, newestChange, record } = this.#options;
     const name = this.#fault;
     let atNs: number | null = null;
     try {
@@ -164,6 +164,7 @@ export class Injection {
         apps,
         topology,
         toxiproxy,
+        proxy,
         putLarge,
         interrupted: this.#interrupted,
         record: this.#options.recordCustom ?? (() => undefined),

@@ -109,7 +109,7 @@ export class ManagedCluster implements Session {
     const { seed, topology } = plan;
     if (topology !== undefined) log(`sites: ${topologyText(topology, initialMemberNames(cluster))}`);
     const injecting = { kinds: registry.faults, apps, cluster, topology, toxiproxy, putLarge, seed, nowNs, record };
-    this.#controller = new FaultController(injecting);
+    this.#controller = new FaultController({ ...injecting, proxy: plan.proxy });
     this.#onDemand = new FaultsOnDemand(this.#controller, this.#stopping.signal);
     cluster.onStart((member, pid) => log(`${member} restarted (pid ${pid})`));
     cluster.onExit((exit) => {

@@ -38,7 +38,6 @@ import {
 import { markFinished, markUnfinished } from "../stored/unfinished.ts";
 import { environmentOf, headerOf, measurementsOf, type Recorded } from "./evaluate/samples.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
-import { lengthWarnings } from "./history-size.ts";
 import { throwIfInterrupted, unlessForced } from "./hooks.ts";
 import { Journal } from "./journal.ts";
 import type { Connection, SystemUnderTest } from "./launch/launch.ts";
@@ -52,6 +51,7 @@ import { startRecording } from "./layouts.ts";
 import { type LoadResult, runLoad } from "./observe/load.ts";
 import { Profiler, requireProfiledPhase } from "./observe/profiler.ts";
 import type { RunOptions, RunResult } from "./options.ts";
+import { planWarnings } from "./plan-warnings.ts";
 import { toWriteError } from "./write-error.ts";
 
 /** What the user is told after stopping a run by force. */
@@ -110,7 +110,7 @@ class Run {
     this.#folder = join(reportsDir, run);
     const members = `${plural(plan.members, "member")} ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
     progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
-    for (const warning of lengthWarnings(plan, registry)) progress.log(`warning: ${warning}`);
+    for (const warning of planWarnings(plan, registry)) progress.log(`warning: ${warning}`);
     let subject: SystemUnderTest;
     let load: LoadResult;
     try {

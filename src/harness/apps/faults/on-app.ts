@@ -20,7 +20,13 @@ type Settings = Readonly<Record<string, unknown>> & { readonly app?: string | un
 function appContext(context: FaultContext, app: string): AppContext {
   assert(context.apps !== undefined, "a validated plan has the applications that its faults name", { app });
   const cluster = context.apps.clusterOf(app);
-  return { ...context, cluster, topology: undefined, toxiproxy: new ToxiproxyClient(cluster.proxyUrl) };
+  return {
+    ...context,
+    cluster,
+    topology: undefined,
+    proxy: "embedded",
+    toxiproxy: new ToxiproxyClient(cluster.proxyUrl),
+  };
 }
 
 /** Makes a fault of members, whose setting `key` selects them, act on instances if its settings have `app`. */

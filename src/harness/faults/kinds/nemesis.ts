@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { Prng } from "../../../base/prng.ts";
 import { type ClusterBuilds, lastingMemberNames } from "../../cluster/cluster.ts";
-import type { Fault } from "../../model/plan.ts";
+import type { Fault, Plan, ProxyChoice } from "../../model/plan.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration, durationOrZero } from "../../plan/duration.ts";
 import { fewestMembers } from "../../plan/faults.ts";
@@ -79,12 +79,16 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
     usesFailpoints: ({ kinds }) => eligible.some((kind) => weightOf(kind, kinds) > 0 && kind.usesFailpoints?.({})),
     usesInstruments: ({ kinds }) => eligible.some((kind) => weightOf(kind, kinds) > 0 && kind.usesInstruments?.({})),
     usesEmbeddedProxy: ({ kinds }) =>
-      among(kinds).some((kind) => weightOf(kind, kinds) > 0 && kind.usesEmbeddedProxy?.({})),
+      among(kinds).every((kind) => weightOf(kind, kinds) === 0 || kind.usesEmbeddedProxy?.({})),
     refuse({ kinds }, builds) {
       const fault = randomFault(among(kinds), kinds, { members: Number.POSITIVE_INFINITY, builds }, new Prng(1));
       return typeof fault === "string" ? fault : null;
     },
-    async inject({ kinds, eachMs, restMs }, { cluster, prng, name, injectNested }) {
+    async inject({ kinds, eachMs, restMs }, { cluster, prng, name, proxy, metric, injectNested }) {
+      const omitted = omittedKinds(among(kinds), kinds, proxy);
+      if (omitted.length > 0)
+        metric({ name: "kinds left out", value: omitted.length, unit: "count", warning: omissionText(omitted) });
+      const possible = among(kinds).filter((kind) => !omitted.includes(kind));
       const members = lastingMemberNames(cluster);
       return {
         members,
@@ -93,7 +97,7 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
         consequence: {},
         async sustain(ended) {
           for (let number = 1; !ended.aborted; number++) {
-            const fault = randomFault(among(kinds), kinds, { members: members.length, builds: cluster.builds }, prng);
+            const fault = randomFault(possible, kinds, { members: members.length, builds: cluster.builds }, prng);
             if (typeof fault === "string") throw new Error(fault);
             await injectNested({ name: `${name}-${number}-${fault.kind}`, fault, durationMs: eachMs }, ended);
             await delay(restMs, undefined, { signal: ended }).catch(() => undefined);
@@ -102,6 +106,23 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
       };
     },
   };
+}
+
+/** One warning for each nemesis that lists a kind of fault which the plan's proxy cannot inject. */
+export function nemesisWarnings({ faults, proxy }: Plan, all: readonly FaultKind[]): readonly string[] {
+  return faults.flatMap(({ name, fault }) => {
+    const omitted = fault.kind === NEMESIS ? omittedKinds(all, (fault as Partial<Nemesis>).kinds ?? {}, proxy) : [];
+    return omitted.length === 0 ? [] : [`fault ${name}: ${omissionText(omitted)}`];
+  });
+}
+
+function omittedKinds(all: readonly FaultKind[], weights: Nemesis["kinds"], proxy?: ProxyChoice): readonly FaultKind[] {
+  return proxy === "toxiproxy" ? all.filter((kind) => weightOf(kind, weights) > 0 && kind.usesEmbeddedProxy?.({})) : [];
+}
+
+function omissionText(omitted: readonly FaultKind[]): string {
+  const names = omitted.map(({ name }) => name).join(", ");
+  return `it leaves out ${names}, which Shopify's Toxiproxy cannot inject; use --proxy embedded`;
 }
 
 /** The documentation of the setting `kinds`, for the plan's schema and the manual. */

@@ -362,8 +362,17 @@ function controllerOf(
 ): FaultController | null {
   if (launched === null) return null;
   const toxiproxy = new ToxiproxyClient(launched.proxyUrl);
-  const { seed, topology } = plan;
-  return new FaultController({ kinds: registry.faults, cluster: launched, apps, toxiproxy, seed, topology, ...load });
+  const { seed, topology, proxy } = plan;
+  return new FaultController({
+    kinds: registry.faults,
+    cluster: launched,
+    apps,
+    toxiproxy,
+    proxy,
+    seed,
+    topology,
+    ...load,
+  });
 }
 
 /** Whether other clients may be writing to the store during the run. */

@@ -3,11 +3,14 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { Prng } from "../../../../src/base/prng.ts";
 import { validate } from "../../../../src/commands/validate.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { searchOptionsOf } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
+import { kindOf } from "../../../../src/harness/run/launch/extra-targets.ts";
 import { whyImpossible } from "../../../../src/harness/run/launch/possible.ts";
 import { loadPlanFile, loadPlanText } from "../../../../src/harness/run/plan-file.ts";
+import { planWarnings } from "../../../../src/harness/run/plan-warnings.ts";
 import { runPlan } from "../../../../src/harness/run-plan.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { buildOf } from "../../cluster/programs.ts";
@@ -32,7 +35,7 @@ const UNSUPPORTED: readonly Refused[] = [
   [/a pod's volume cannot lose power/, PODS, POWER_LOSS],
   [/peerTls: run this plan with --runtime process/, DOCKER, "peerTls: true"],
   [/Shopify's Toxiproxy cannot/, SHOPIFY, fault("packet-loss: { between: members, percent: 2 }")],
-  [/Shopify's Toxiproxy cannot/, SHOPIFY, fault("nemesis: { kinds: { kill: 9, packet-loss: 1 } }")],
+  [/Shopify's Toxiproxy cannot/, SHOPIFY, fault("nemesis: { kinds: { kill: 0, packet-loss: 1 } }")],
   [/Shopify's image cannot/, DOCKER, SHOPIFY, fault("disk: { member: n1, is: full }")],
   [/Shopify's image cannot/, DOCKER, SHOPIFY, fault("disk: { member: n1, is: slow }")],
   [/in containers only etcd-ts/, DOCKER, "target: etcd", fault("disk: { member: n1, is: slow }")],
@@ -76,6 +79,31 @@ test("applications in pods and limits on processes keep a plan from loading", as
 
 test("a nemesis that does not list packet loss works with Shopify's proxy", async () => {
   assert.equal(whyImpossible(await load(SHOPIFY, fault("nemesis: {}"))), null);
+});
+
+test("a nemesis leaves out what its proxy cannot inject, and warns before and after the run", async () => {
+  const run = async (proxy: string) => {
+    const loaded = await load(`proxy: ${proxy}`, fault("nemesis: { kinds: { kill: 1, packet-loss: 1000000 } }"));
+    assert.equal(whyImpossible(loaded), null);
+    const warnings = [...planWarnings(loaded.plan, BUILT_IN)];
+    const injected: string[] = [];
+    const ended = new AbortController();
+    const members = ["n1", "n2", "n3"].map((name) => ({ name }));
+    const active = await kindOf("nemesis", BUILT_IN).inject(loaded.plan.faults[0].fault, {
+      proxy,
+      prng: new Prng(1),
+      cluster: { members, spares: [], builds: { initial: buildOf("ts"), others: new Map() } },
+      metric: ({ warning }) => warnings.push(warning),
+      injectNested(nested) {
+        injected.push(nested.fault.kind);
+        ended.abort();
+      },
+    });
+    await active.sustain(ended.signal);
+    return { injected, warnings: warnings.map((text) => /leaves out ([\w-]+)/.exec(text)?.[1]) };
+  };
+  assert.deepEqual(await run("toxiproxy"), { injected: ["kill"], warnings: ["packet-loss", "packet-loss"] });
+  assert.deepEqual(await run("auto"), { injected: ["packet-loss"], warnings: [] });
 });
 
 test("the limits of the host apply once the builds are found", async () => {
