@@ -46,7 +46,7 @@ describe("a hunt", () => {
     return {
       plan: named,
       failures,
-      anomalies: [],
+      doubts: [],
       evidence: [],
       unproven: [],
       idle: [],
