@@ -5,6 +5,7 @@ import type { ClientStream } from "../../grpc/connection.ts";
 interface StreamObserver<Request> {
   sending(request: Request): void;
   cancelling?(): void;
+  ending?(): void;
 }
 
 /** Returns a stream that tells `observer` of each action, and then passes it on to `stream`. */
@@ -26,7 +27,10 @@ export function observedStream<Request, Response>(
       observer.cancelling?.();
       stream.cancel();
     },
-    end: () => stream.end(),
+    end() {
+      observer.ending?.();
+      stream.end();
+    },
     pause: () => stream.pause(),
     resume: () => stream.resume(),
     get queuedBytes() {

@@ -31,7 +31,14 @@ export function startWatchers(options: WatchersOptions): Watcher[] {
   const { members, clients, network, linkPrng, prng, loginOf, canceller, ...common } = options;
   const { clock, nowNs, keys, recorder, profile } = common;
   const { deadlineMs } = clients;
-  const accountant = new Accountant({ account: recorder.account, workload: WATCHERS, members, nowNs, deadlineMs });
+  const accountant = new Accountant({
+    account: recorder.account,
+    workload: WATCHERS,
+    members,
+    clock,
+    nowNs,
+    deadlineMs,
+  });
   const watched = Math.min(clients.watchedKeys ?? 0, keys.count);
   const randomKeys = (): WatchedKeys | null =>
     watched === 0 ? null : { first: prng.below(keys.count - watched + 1), count: watched };

@@ -1,6 +1,6 @@
 /** Measures the time to recover: from the last heal until each shape of request succeeds again through each member. */
 import { getOrAdd } from "../../base/get-or-add.ts";
-import { type AccountEntry, MIX, RECOVERY_STREAK, shapeLabel } from "../model/account.ts";
+import { type AccountEntry, MIX, RECOVERY_STREAK, shapeLabel, WATCH_STREAM } from "../model/account.ts";
 import { isCompacted } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
 import { FINAL_PHASE } from "../model/history.ts";
@@ -31,6 +31,8 @@ export class Recovery {
 
   addEntry({ workload, shape, member, outcome, count, startNs, endNs }: AccountEntry): void {
     if (outcome === "expected" || endNs < this.#healedNs || startNs >= (this.#probe?.startNs ?? Infinity)) return;
+    // The request that opens a broken stream again shows its recovery.
+    if (shape === WATCH_STREAM) return;
     // The wait for a lock says nothing about recovery.
     if (outcome === "ok" && WAITS.includes(shape)) return;
     this.#streakOf(workload, shape, member).add(outcome === "ok", count, startNs, endNs);

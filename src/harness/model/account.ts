@@ -37,6 +37,13 @@ const API_SHAPES = [
 /** The shapes that the recovery probe can send. Any other request has its method's name as its shape. */
 export type KnownShape = OperationClass | (typeof API_SHAPES)[number];
 
+/**
+ * The shape under which the account has open watch streams, which are not requests. Each second that a stream is open
+ * counts as a success, and each break as an error. Breaks per stream would grow with the length of a run, and breaks
+ * per event would vanish under load.
+ */
+export const WATCH_STREAM = "watch-stream";
+
 /** The `workload` of the operation mix, and of the watchers that `clients.watchersPerMember` adds. */
 export const MIX = "mix";
 export const WATCHERS = "watchers";

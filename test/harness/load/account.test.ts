@@ -11,6 +11,7 @@ import { CancelledInFlight } from "../../../src/harness/load/outcomes.ts";
 import { PutRequest, RangeRequest, TxnRequest, WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV, Lease, Lock, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
 import { slowTest } from "../../support/effort.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 const ADDRESS = { host: "127.0.0.1", port: 1 };
 const COMPACTED = new GrpcError(StatusCode.OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted");
@@ -21,16 +22,26 @@ function setUp(mayProvokeErrors = false) {
   const account = new Account();
   const own = { nowMs: 0, done: null, handler: null };
   const members = [{ name: "n1", address: ADDRESS }];
-  const nowNs = () => own.nowMs * 1e6;
-  const accountant = new Accountant({ account, workload: "w", members, nowNs, deadlineMs: 1000, mayProvokeErrors });
+  const clock = new ManualClock();
+  const nowNs = () => (own.nowMs + clock.nowMs) * 1e6;
+  const accountant = new Accountant({
+    account,
+    workload: "w",
+    members,
+    clock,
+    nowNs,
+    deadlineMs: 1000,
+    mayProvokeErrors,
+  });
   const connection = {
+    close: () => own.handler.closed(CANCELLED),
     unary(_method, _request, _options, done) {
       own.done = done;
       return { cancel: () => done(CANCELLED, null) };
     },
     stream(_method, _options, handler) {
       own.handler = handler;
-      return { send: () => true, cancel: () => handler.closed(CANCELLED) };
+      return { send: () => true, end() {}, cancel: () => handler.closed(CANCELLED) };
     },
   };
   const channel = new AccountedChannel(connection, accountant, ADDRESS);
@@ -42,11 +53,13 @@ function setUp(mayProvokeErrors = false) {
   };
   return {
     own,
+    account,
+    clock,
     accountant,
     channel,
     outcomes,
     call,
-    open: (method) => channel.stream(method, {}, { message() {}, closed() {} }),
+    open: (method, options = {}) => channel.stream(method, options, { message() {}, closed() {} }),
   };
 }
 
@@ -141,4 +154,76 @@ test("the last read of each shape that the store failed is kept, and no write", 
     accountant.failedReads.map(({ request }) => request),
     [page(2), txn],
   );
+});
+
+const RESET = new GrpcError(StatusCode.UNAVAILABLE, "stream reset");
+
+/** A stream with the confirmed watch 0, whose creation has been taken from the account. */
+function watching(options = {}, rig = setUp()) {
+  const stream = rig.open(Watch.Watch, options);
+  const respond = (response) => rig.own.handler.message(WatchResponse.create(response));
+  stream.send(create);
+  respond({ created: true });
+  rig.account.take();
+  return { ...rig, stream, respond, close: (error) => rig.own.handler.closed(error) };
+}
+
+test("an idle watch stream succeeds once a second, and its break is dated when it happens", () => {
+  const { account, clock, close } = watching();
+  const taken = () =>
+    account.take().map(({ shape, outcome, startNs, endNs }) => `${shape} ${outcome} ${startNs / 1e9} ${endNs / 1e9}`);
+  clock.advance(2500);
+  assert.deepEqual(taken(), ["watch-stream ok 1 1", "watch-stream ok 2 2"]);
+  close(RESET);
+  assert.deepEqual(taken(), ["watch-stream failed 2.5 2.5"]);
+  assert.equal(clock.runNext(Number.POSITIVE_INFINITY), false, "no timer is left");
+});
+
+test("streams that each last less than a second add up", () => {
+  const rig = setUp();
+  const outcomes = Array.from({ length: 10 }, () => {
+    const { stream } = watching({}, rig);
+    rig.clock.advance(300);
+    stream.cancel();
+    return rig.outcomes();
+  });
+  assert.deepEqual(outcomes.flat(), Array(3).fill("watch-stream ok"));
+});
+
+test("a watch has broken unless its client, a compaction or a change of users ended it", () => {
+  const breaks = (end: (rig: ReturnType<typeof watching>) => unknown, options = {}): number => {
+    const rig = watching(options);
+    end(rig);
+    return rig.outcomes().filter((outcome) => outcome === "watch-stream failed").length;
+  };
+  const late = new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded");
+  const errors = [RESET, CANCELLED, late, null];
+  assert.deepEqual(
+    errors.map((error) => breaks(({ close }) => close(error))),
+    [1, 1, 1, 1],
+  );
+  assert.equal(
+    breaks(({ respond, close }) => [respond({ canceled: true }), close(RESET)]),
+    1,
+  );
+  assert.equal(
+    breaks(({ close }) => close(late), { timeoutMs: 500 }),
+    0,
+  );
+  const excused: Parameters<typeof breaks>[0][] = [
+    ({ stream }) => stream.cancel(),
+    ({ channel }) => channel.close(),
+    ({ stream, close }) => [stream.end(), close(null)],
+    ({ stream, respond }) => [stream.send(cancel(0n)), respond({ canceled: true })],
+    ({ stream, respond }) => {
+      for (const request of [create, cancel(7n)]) stream.send(request);
+      respond({ created: true, watchId: 7n });
+      respond({ canceled: true, watchId: 7n });
+    },
+    ({ respond }) => respond({ canceled: true, compactRevision: 7 }),
+    ({ respond }) => respond({ canceled: true, cancelReason: COMPACTED.message }),
+    ({ respond }) => respond({ canceled: true, cancelReason: "etcdserver: permission denied" }),
+    ({ close }) => close(new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: revision of auth store is old")),
+  ];
+  for (const end of excused) assert.equal(breaks(end), 0, `${end}`);
 });

@@ -9,7 +9,7 @@ import type { Operations } from "../../history/operations.ts";
 import type { Interval, Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { classesOf } from "../../metrics/tally.ts";
-import { type AccountEntry, MIX } from "../../model/account.ts";
+import { type AccountEntry, MIX, WATCH_STREAM } from "../../model/account.ts";
 import { EXPLAINABLE_ERRORS, type ExplainableError } from "../../model/consequence.ts";
 import {
   classifyError,
@@ -32,6 +32,8 @@ export const WINDOW_STEPS = 6;
 const UNSETTLED_SLOT_NS = 1e9;
 /** The limit on the distinct errors of one shape and member in a gap, whose texts the store supplies. */
 const REASONS_MAX = 100;
+/** All streams of a member break when it exits, up to this long before the run records the exit. */
+const EXIT_NOTICE_NS = 2e9;
 
 export interface ErrorContext {
   /** The measured intervals, sorted by time. */
@@ -104,7 +106,7 @@ export function countRequests(
     if (entry.reason === CANCELLED_REASON) continue;
     const { outcome, reason = "", heldUpBy, count, startNs, endNs } = entry;
     if (heldUpBy === "generator" || !gaps.isMeasured(startNs)) continue;
-    requests += count;
+    if (entry.shape !== WATCH_STREAM) requests += count;
     const series = gaps.seriesOf(entry, startNs, endNs);
     if (series === null) continue;
     if (outcome === "ok" || outcome === "expected") series.add(outcome, count, startNs, endNs);
@@ -184,6 +186,11 @@ function isExplained({ reason, cause }: ClassifiedError, span: Span, disruptions
     return true;
   const error = cause === "drop" ? "timeout" : explainableOf(reason);
   return error !== null && disruptions.explained.get(error)?.touches(span.startNs, span.endNs) === true;
+}
+
+/** Whether an election or an exit can have ended the watch streams that broke in this span. */
+function endsStreams({ startNs, endNs }: Span, { elections, disruptions }: ErrorContext): boolean {
+  return elections.touches(startNs, endNs) || disruptions.exempt.touches(startNs, endNs + EXIT_NOTICE_NS);
 }
 
 function explainableOf(reason: string): ExplainableError | null {
@@ -266,16 +273,16 @@ class Series {
   readonly #source: Source;
   readonly #gap: Gap;
   readonly #epoch: EpochTimes;
-  readonly #disruptions: Disruptions;
+  readonly #context: ErrorContext;
   /** The batches by result and slot. */
   readonly #batches = new Map<string, Map<number, Batch>>();
   readonly #reasons = new Set<string>();
 
-  constructor(source: Source, gap: Gap, { epoch, disruptions }: ErrorContext) {
-    this.#disruptions = disruptions;
+  constructor(source: Source, gap: Gap, context: ErrorContext) {
+    this.#context = context;
     this.#source = source;
     this.#gap = gap;
-    this.#epoch = epoch;
+    this.#epoch = context.epoch;
   }
 
   /** Whether a later request succeeded in the first half of this one's wait. */
@@ -285,8 +292,13 @@ class Series {
 
   /** Adds requests, unless a fault explains their error. */
   add(result: Result, count: number, startNs: number, endNs: number): void {
-    if (typeof result === "string" || !isExplained(result, { startNs, endNs }, this.#disruptions))
+    if (typeof result === "string" || !this.#isExplained(result, { startNs, endNs }))
       this.addChecked(result, count, startNs, endNs);
+  }
+
+  #isExplained(error: ClassifiedError, span: Span): boolean {
+    if (this.#source.shape === WATCH_STREAM && endsStreams(span, this.#context)) return true;
+    return isExplained(error, span, this.#context.disruptions);
   }
 
   addChecked(exact: Result, count: number, startNs: number, endNs: number): void {

@@ -1,5 +1,7 @@
 /** Counts how much of a run's load the liveness check has examined, and how much its faults have excused. */
+
 import { sum } from "../../../base/sum.ts";
+import { WATCH_STREAM } from "../../model/account.ts";
 import { coverageText } from "../../model/coverage.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -33,7 +35,7 @@ export function withGaps(earlier: Coverage, gaps: readonly Gap[], context: Limit
 }
 
 function withGap(coverage: Coverage, gap: Gap, context: LimitContext): Coverage {
-  const checked = sum(gap.batches.map(({ count }) => count));
+  const checked = sum(gap.batches.filter(({ shape }) => shape !== WATCH_STREAM).map(({ count }) => count));
   if (checked === 0) return coverage;
   const counted = {
     ...coverage,

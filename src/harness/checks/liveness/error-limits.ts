@@ -3,7 +3,7 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { type Span, slugOf } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
-import { MIX, shapeLabel } from "../../model/account.ts";
+import { MIX, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
 import { isRefusal } from "../../model/etcd-errors.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import { standardName, WHOLE_RUN } from "../../model/metric.ts";
@@ -273,6 +273,11 @@ function rateText(rate: ErrorRate, limit: number, disruptions: Disruptions): str
   const what = `${shapeLabel(rate)} requests${member === null ? "" : ` to ${member}`}`;
   const counts = `${formatCount(errors)} of ${formatCount(requests)}`;
   const where = `${interval.name} (${seconds(startNs)} to ${seconds(endNs)})`;
+  if (rate.shape === WATCH_STREAM) {
+    const streams = `watch streams (${rate.workload})${member === null ? "" : ` to ${member}`}`;
+    const share = `${percent(errors / requests)} with ${formatCount(requests - errors)} s of open streams`;
+    return `${streams} broke ${plural(errors, "time")} in ${where} ${conditionText(rate, disruptions)} (${share}, limit ${percent(limit)}); ${reasonText(rate)}`;
+  }
   return `${percent(errors / requests)} of ${what} failed in ${where} ${conditionText(rate, disruptions)} (${counts}, limit ${percent(limit)}); ${reasonText(rate)}`;
 }
 

@@ -6,7 +6,7 @@
 
 import type { Interval, Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
-import { type AccountEntry, shapeLabel } from "../../model/account.ts";
+import { type AccountEntry, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import { pastAndFinalMembers } from "../../model/membership.ts";
@@ -236,7 +236,10 @@ function total(shapes: readonly ShapeSum[], part: "requests" | "errors" | "overl
   return shapes.reduce((sum, shape) => sum + shape[part], 0);
 }
 
-function passText(shapes: readonly ShapeSum[], events: readonly RunEvent[], lost: readonly string[]): string {
+function passText(all: readonly ShapeSum[], events: readonly RunEvent[], lost: readonly string[]): string {
+  const shapes = all.filter(({ shape }) => shape !== WATCH_STREAM);
+  const breaks = total(all, "errors") - total(shapes, "errors");
+  const broken = breaks === 0 ? "" : `, and ${plural(breaks, "broken watch stream")}`;
   const overloaded = total(shapes, "overload");
   const overload = overloaded === 0 ? "" : ` (and ${formatCount(overloaded)} from deliberate overload)`;
   const overQuota = total(shapes, "overQuota");
@@ -249,5 +252,5 @@ function passText(shapes: readonly ShapeSum[], events: readonly RunEvent[], lost
   const probe = events.find((event) => event.kind === "recovery-probed");
   const probed = probe === undefined ? "" : ` ${plural(probe.shapes.length, "request shape")}`;
   const served = probe?.noSpaceErrors === undefined ? "served" : "responded to";
-  return `${errors}; ${lost.length === 0 ? `every member ${served}${probed} after the load` : `${lost.join(", ")} stayed down`}.`;
+  return `${errors}${broken}; ${lost.length === 0 ? `every member ${served}${probed} after the load` : `${lost.join(", ")} stayed down`}.`;
 }

@@ -1,12 +1,14 @@
 /** Decides how each request of one workload ended, and adds it to the run's account. */
+import type { Clock } from "../../../env/clock.ts";
 import type { StreamAddress } from "../../../env/streams.ts";
 import { type GrpcError, StatusCode } from "../../../grpc/status.ts";
 import type { Account } from "../../history/account.ts";
-import type { AccountOutcome } from "../../model/account.ts";
+import { type AccountOutcome, WATCH_STREAM } from "../../model/account.ts";
 import { DEADLINE_REASON, NOT_CONNECTED_REASON } from "../../model/history.ts";
 import { outcomeOf, reasonOf } from "../outcomes.ts";
 import { type FailedRead, isStoreFailure, readMethodOf } from "./failed-reads.ts";
 import { isExpectedError, isRejection, mayBeSilent, shapeOf } from "./shapes.ts";
+import { WatchStreams } from "./watch-streams.ts";
 
 const ABANDONED_REASON = "the client stopped waiting";
 
@@ -14,6 +16,7 @@ interface AccountantOptions {
   readonly account: Account;
   readonly workload: string;
   readonly members: readonly { readonly name: string; readonly address: StreamAddress }[];
+  readonly clock: Clock;
   readonly nowNs: () => number;
   /** The plan's request timeout. */
   readonly deadlineMs: number;
@@ -32,11 +35,17 @@ export interface OpenRequest {
 }
 
 export class Accountant {
+  readonly watchStreams: WatchStreams;
   readonly #options: AccountantOptions;
   readonly #failedReads = new Map<string, FailedRead>();
 
   constructor(options: AccountantOptions) {
+    const { account, workload, clock, nowNs } = options;
     this.#options = options;
+    this.watchStreams = new WatchStreams(clock, (entry) => {
+      const atNs = nowNs();
+      account.add({ workload, shape: WATCH_STREAM, ...entry, startNs: atNs, endNs: atNs });
+    });
   }
 
   /** The last read of each shape that failed through each member. */

@@ -25,9 +25,11 @@ import type { KnownShape } from "../../model/account.ts";
 import type { Canceller } from "../cancel/canceller.ts";
 import { cancelling } from "../cancel/channel.ts";
 import { observedStream } from "../observed-stream.ts";
+import { reasonOf } from "../outcomes.ts";
 import type { Accountant, OpenRequest } from "./accountant.ts";
 
 const ENDED_EARLY = new GrpcError(StatusCode.UNAVAILABLE, "the stream ended without a response");
+const ENDED_BY_MEMBER = "unavailable: the member ended the stream";
 
 /** The options of an `EtcdClient` that have `accountant` account for its requests, and `canceller` cancel some. */
 export function accountedBy(
@@ -102,6 +104,7 @@ export class AccountedChannel implements Calls {
     return observedStream(stream, method, {
       sending: (request) => requests.sent(request),
       cancelling: () => requests.abandon(),
+      ending: () => requests.halfClose(),
     });
   }
 
@@ -114,7 +117,7 @@ export class AccountedChannel implements Calls {
 /** What a response must name to answer a request: a lease, a watch to cancel, or the kind of request. */
 type ResponseKey = bigint | "creation" | "progress" | "stream";
 
-/** The unanswered requests of one stream. A member answers those with the same key in order. */
+/** The unanswered requests and the watches of one stream. A member answers requests with the same key in order. */
 class StreamRequests {
   readonly #accountant: Accountant;
   readonly #member: string;
@@ -122,6 +125,9 @@ class StreamRequests {
   readonly #pending: { readonly key: ResponseKey; readonly request: OpenRequest }[] = [];
   /** The watches that the member has confirmed and not ended. */
   readonly #watches = new Set<bigint>();
+  /** The watches that the client has asked to cancel, and that the member has not ended yet. */
+  readonly #cancelled = new Set<bigint>();
+  #isEndedByClient = false;
 
   constructor(accountant: Accountant, member: string, path: string) {
     this.#accountant = accountant;
@@ -142,11 +148,21 @@ class StreamRequests {
     else if (this.#path === Election.Observe.path) this.#answer("stream");
   }
 
+  /** The client has sent its last request, to which a member may respond by ending the stream. */
+  halfClose(): void {
+    this.#isEndedByClient = true;
+  }
+
   abandon(): void {
+    this.#isEndedByClient = true;
+    for (const id of this.#watches) this.#forget(id);
     for (const { request } of this.#pending.splice(0)) this.#accountant.abandoned(request);
   }
 
   closed(error: GrpcError | null, timeoutMs: number | undefined): void {
+    const hasTimedOut = timeoutMs !== undefined && error?.code === StatusCode.DEADLINE_EXCEEDED;
+    if (this.#watches.size > 0 && !hasTimedOut) this.#broke(error === null ? ENDED_BY_MEMBER : reasonOf(error));
+    for (const id of this.#watches) this.#forget(id);
     for (const { key, request } of this.#pending.splice(0)) {
       // A request that was overdue already did not fail for the reason that ended its stream, such as a later fault.
       if (key !== "stream" && this.#accountant.isOverdue(request)) this.#accountant.abandoned(request);
@@ -163,9 +179,14 @@ class StreamRequests {
       if (first !== undefined && this.#accountant.isOverdue(first.request))
         this.#accountant.abandoned(this.#take("progress") as OpenRequest);
       this.#expect("progress", null, "watch-progress");
-      // A member need not confirm the cancellation of a watch that it has ended itself.
-    } else if (request?.kind === "cancelRequest" && this.#watches.has(request.value.watchId))
-      this.#expect(request.value.watchId, null, "watch-cancel");
+    } else if (request?.kind === "cancelRequest") this.#cancel(request.value.watchId);
+  }
+
+  #cancel(watchId: bigint): void {
+    // A member need not confirm the cancellation of a watch that it has ended itself.
+    if (this.#watches.has(watchId)) this.#expect(watchId, null, "watch-cancel");
+    // A client that chooses its own ids can cancel a watch before the member has confirmed it.
+    if (this.#watches.has(watchId) || this.#pending.some(({ key }) => key === "creation")) this.#cancelled.add(watchId);
   }
 
   #watchResponse({ created, canceled, watchId, events, cancelReason, compactRevision }: WatchResponse): void {
@@ -176,12 +197,24 @@ class StreamRequests {
       else if (request !== null)
         this.#accountant.ended(request, new GrpcError(StatusCode.FAILED_PRECONDITION, cancelReason, false));
     } else if (created) {
+      if (this.#watches.size === 0) this.#accountant.watchStreams.opened(this.#member);
       this.#watches.add(watchId);
       this.#answer("creation");
     } else if (canceled) {
-      this.#watches.delete(watchId);
+      const isExplained = this.#cancelled.delete(watchId) || compactRevision > 0;
+      if (this.#watches.has(watchId) && !isExplained)
+        this.#broke(`the member cancelled a watch: ${cancelReason || "no reason given"}`);
+      this.#forget(watchId);
       this.#answer(watchId);
     } else if (events.length === 0) this.#answer("progress");
+  }
+
+  #broke(reason: string): void {
+    if (!this.#isEndedByClient) this.#accountant.watchStreams.broke(this.#member, reason);
+  }
+
+  #forget(watchId: bigint): void {
+    if (this.#watches.delete(watchId) && this.#watches.size === 0) this.#accountant.watchStreams.closed(this.#member);
   }
 
   #expect(key: ResponseKey, message: unknown, shape?: KnownShape): void {

@@ -3,7 +3,7 @@
 import { lengthOf } from "../../metrics/intervals.ts";
 import { MEASURES } from "../../metrics/measures.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
-import { ACCOUNT_OUTCOMES, shapeLabel } from "../../model/account.ts";
+import { ACCOUNT_OUTCOMES, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { isBookkeeping, type RunEvent } from "../../model/events.ts";
 import {
@@ -122,7 +122,10 @@ export function account({ account: totals = [] }: Samples): Html | null {
       "unknown",
       "not sent",
     ],
-    totals.map((one) => [shapeLabel(one), ...ACCOUNT_OUTCOMES.map((outcome) => formatCount(one.outcomes[outcome]))]),
+    totals.map((one) => [
+      one.shape === WATCH_STREAM ? `${shapeLabel(one)}: seconds open, and breaks` : shapeLabel(one),
+      ...ACCOUNT_OUTCOMES.map((outcome) => formatCount(one.outcomes[outcome])),
+    ]),
   );
   return html`<h3>Other requests</h3><p class="soft after">The requests of workloads and watchers, and the dropped operations of the mix, over the whole run with its faults.</p>
 ${table}`;

@@ -11,7 +11,7 @@ import type { LoadDriver } from "../../load/driver.ts";
 import { Keys } from "../../load/keys.ts";
 import { lacksSpace } from "../../load/outcomes.ts";
 import type { ProbeResult, ProbeSettings } from "../../load/recovery/probe.ts";
-import { MIX, type RecoveryFailure, type ShapeTotal, WATCHERS } from "../../model/account.ts";
+import { MIX, type RecoveryFailure, type ShapeTotal, WATCH_STREAM, WATCHERS } from "../../model/account.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
 import { mayReachQuota, quotaBytesOf } from "../../model/quota.ts";
@@ -148,18 +148,19 @@ async function probe(
   if (!isDoubted && isOnlyMix) return null;
   const sum = (wanted: string): number =>
     totals.reduce((all, { shape, outcomes }) => all + (shape === wanted ? outcomes.ok : 0), 0);
+  const requests = totals.filter(({ shape }) => shape !== WATCH_STREAM);
   const keys = isTrial || isExternal(plan.target) ? PROBED_KEYS_FEW : PROBED_KEYS;
   return await driver.probeRecovery(members, {
     shapes: [
       ...OPERATION_CLASSES.filter((name) => plan.phases.some(({ mix }) => (mix[name] ?? 0) > 0)),
-      ...totals.filter((total) => isProbed(total, plan)).map(({ shape }) => shape),
+      ...requests.filter((total) => isProbed(total, plan)).map(({ shape }) => shape),
     ],
     reads: failedReadsOfMix(driver.recorder.operations, new Keys(plan.keys), plan.keys.perRange),
     writes: isDoubted ? lastWrites(driver.recorder.operations, keys, driver.isKeyOfMix) : [],
     // A cluster that others use gets no burst that its plan did not ask for.
     isThorough: isDoubted && !isExternal(plan.target),
     isPaced: isExternal(plan.target),
-    servedPerSecond: totals.reduce((all, { outcomes }) => all + outcomes.ok, ok) / (endedNs / 1e9),
+    servedPerSecond: requests.reduce((all, { outcomes }) => all + outcomes.ok, ok) / (endedNs / 1e9),
     // Whole streaks cost more CPU time than most trials' load, and the many trials of a series add up to as much.
     isBrief: isTrial,
     deadlineMs: Math.max(plan.clients.deadlineMs, PROBE_DEADLINE_MIN_MS),

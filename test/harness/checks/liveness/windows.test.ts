@@ -210,3 +210,48 @@ test("unanswered progress requests and a late handover are found across epochs",
   ] as const;
   match(livenessOf({ seconds: 200, locks }), /^liveness: .* did not answer its lock call/);
 });
+
+/** Thirty streams that are open for `seconds`, and all break at each of these times. */
+function watched(seconds: number, breaks: readonly number[], events: readonly RunEvent[] = []): string {
+  const entryAt = (second: number): AccountEntry => {
+    const times = { startNs: second * S, endNs: second * S };
+    return { workload: "watchers", shape: "watch-stream", member: "n1", outcome: "ok", count: 30, ...times };
+  };
+  const account = [
+    { ...entryAt(0), workload: "mix", shape: "put" },
+    ...Array.from({ length: seconds }, (_, second) => entryAt(second)),
+    ...breaks.map((second) => ({ ...entryAt(second), ...REFUSED })),
+  ];
+  return livenessOf({ seconds, events, liveness: { account } });
+}
+
+test("broken watch streams count against the time that streams were open, which is no request", () => {
+  match(watched(38, [10, 20]), /^pass: 0 errors in 30 requests with no fault active, and 60 broken watch streams;/);
+  match(
+    watched(37, [10, 20]),
+    /^liveness: .* \(watchers\) broke 60 times .*\(5.13 % with 1,110 s of open streams.*boom$/,
+  );
+});
+
+test("an election or an exit explains the breaks around it, even from the next epoch, and no others", () => {
+  const election: RunEvent[] = [
+    { atNs: 0, kind: "leader", member: "n1", term: 2 },
+    { atNs: 7.5 * S, kind: "leader", member: "n1", term: 3 },
+  ];
+  const exit: RunEvent[] = [
+    {
+      atNs: 7.5 * S,
+      kind: "member-exited",
+      member: "n1",
+      code: null,
+      signal: "SIGKILL",
+      planned: false,
+      crashed: false,
+    },
+    { atNs: 9 * S, kind: "member-started", member: "n1", pid: 1 },
+  ];
+  for (const events of [election, exit]) {
+    match(watched(15, [6.5], events), /^pass: /);
+    match(watched(15, [4], events), /^liveness: /);
+  }
+});

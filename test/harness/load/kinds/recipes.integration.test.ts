@@ -24,7 +24,7 @@ async function run(revokes: boolean): Promise<CheckResult> {
   const account = new Account();
   const context: Partial<WorkloadContext> = {
     members,
-    accountant: new Accountant({ account, workload: "recipes", members, nowNs, deadlineMs: 1000 }),
+    accountant: new Accountant({ account, workload: "recipes", members, clock, nowNs, deadlineMs: 1000 }),
     client: () => cluster.connect().etcd.client,
     keyPrefix: "~recipes/",
     record: (name, data, startNs = nowNs()) =>
