@@ -1,7 +1,9 @@
 /** The interfaces of a running cluster: what every cluster can be asked, and what can be done to a launched one. */
+
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import type { ProcessUsage } from "../host/pid.ts";
+import type { ExplainableExit } from "../model/consequence.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import type { ServerBuild } from "../targets/target.ts";
 import type { Logins } from "./credentials.ts";
@@ -36,6 +38,8 @@ export interface MemberExit extends ProcessExit {
   readonly planned: boolean;
   /** The process failed on its own, with an error code or a signal such as SIGSEGV. It stays down. */
   readonly crashed: boolean;
+  /** The message of an exit that is planned only because it names what a fault did, such as filling the disk. */
+  readonly explanation?: string;
   /** Says what happened, if there is neither a code nor a signal: "pod n2 was evicted or deleted". */
   readonly cause?: string;
 }
@@ -202,9 +206,9 @@ export interface LaunchedCluster extends Cluster {
   logFile(member: string): string;
   /**
    * Lets a fault crash the member without failing the run. While `allowed`, a crash counts as planned, and the member
-   * stays down until `restart`.
+   * stays down until `restart`. With `only`, this covers one kind of exit, and leaves a general permission as it is.
    */
-  allowCrash(member: string, allowed: boolean): void;
+  allowCrash(member: string, allowed: boolean, only?: ExplainableExit): void;
   /** Call before MemberRemove: until `removeSpare`, the spare's clean exit is planned. A crash still counts. */
   expectRemoval(spare: string): void;
   /** Terminates a spare that was removed or never joined, and drops it from `members`. */
@@ -230,4 +234,10 @@ export interface LaunchedCluster extends Cluster {
   resume(member: string): Promise<void>;
   /** Whether the OS or the container engine reports the member as frozen. */
   isPaused(member: string): Promise<boolean>;
+}
+
+/** Whether the cluster is a single Raft group, with no proxy in front of it and no database behind it. */
+export function clientsTalkToVoters({ roles, builds }: LaunchedCluster): boolean {
+  const { hasLeader = true, hasPeers = true } = builds.initial.role ?? {};
+  return hasLeader && hasPeers && (roles?.size ?? 1) <= 1;
 }

@@ -4,6 +4,7 @@ import { assert } from "../../base/assert.ts";
 import { authority } from "../../base/authority.ts";
 import { Prng } from "../../base/prng.ts";
 import { type ProcessUsage, processUsage } from "../host/pid.ts";
+import type { ExplainableExit } from "../model/consequence.ts";
 import type {
   ClusterBuilds,
   ClusterMember,
@@ -230,8 +231,10 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     return memberLogFile(this.#options.runDir, member);
   }
 
-  allowCrash(member: string, allowed: boolean): void {
-    this.member(member).supervisor.crashAllowed = allowed;
+  allowCrash(member: string, allowed: boolean, only?: ExplainableExit): void {
+    const { supervisor } = this.member(member);
+    if (only === "no-space") supervisor.noSpaceAllowed = allowed;
+    else supervisor.crashAllowed = allowed;
   }
 
   expectRemoval(spare: string): void {

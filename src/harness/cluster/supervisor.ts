@@ -2,7 +2,7 @@
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import { descendantsOf } from "../host/pid.ts";
-import { CrashReasons, foundNoCluster } from "../targets/crash-signature.ts";
+import { CrashReasons, crashSignature, foundNoCluster, noSpaceMessage } from "../targets/crash-signature.ts";
 import type { MemberExit } from "./cluster.ts";
 
 /** The delay before a member is restarted after an exit that was neither planned nor a crash. */
@@ -87,6 +87,8 @@ interface SupervisorOptions {
 export class Supervisor {
   /** While true, a crash counts as planned. See `LaunchedCluster.allowCrash`. */
   crashAllowed = false;
+  /** The same, but only for an exit whose message names a lack of disk space. */
+  noSpaceAllowed = false;
   /** While true, a clean exit counts as planned. See `LaunchedCluster.expectRemoval`. */
   removalExpected = false;
   readonly #options: SupervisorOptions;
@@ -217,15 +219,18 @@ export class Supervisor {
     // A crash during a requested shutdown still counts as a crash, except in the final `stop`.
     const isServerCrash = restarts === undefined && isCrash(exit);
     const expected = this.#stopped || (isServerCrash ? this.crashAllowed : this.#exitRequested || this.removalExpected);
+    const mayLackSpace = isServerCrash && !expected && this.noSpaceAllowed;
     // The crash signature is read from the log, here and by the listeners. An application's exit follows its output.
     if (!expected || restarts !== undefined) await process.flushLog?.();
+    const log = this.#reasons.takeLog(process.logFile);
+    const explanation = mayLackSpace ? noSpaceMessage(log, exit.signal) : null;
     // etcd-ts ends a failpoint's panic with SIGKILL, so with failpoints every exit may have a signature.
-    const reason = this.#reasons.ended(process.logFile, isServerCrash || acceptPanic !== undefined);
+    const reason = isServerCrash || acceptPanic !== undefined ? crashSignature(log) : null;
     const isArmedKill = exit.signal === "SIGKILL" && acceptKill?.() === true;
-    const planned = acceptPanic?.(reason) === true || isArmedKill || expected;
+    const planned = acceptPanic?.(reason) === true || isArmedKill || expected || explanation !== null;
     const crashed = !planned && (await this.#isFailure(exit, reason));
     this.#crashed = crashed;
-    exited({ member, ...exit, planned, crashed });
+    exited({ member, ...exit, planned, crashed, ...(explanation === null ? {} : { explanation }) });
     if (planned || crashed || this.#exitRequested || this.#stopped) return;
     this.#restart = clock.after(RESTART_DELAY_MS, () => {
       this.#restart = null;

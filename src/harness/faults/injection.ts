@@ -4,6 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { namedPrng } from "../../base/named-prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
+import { clientsTalkToVoters } from "../cluster/cluster.ts";
 import { type Consequence, explainsNothing } from "../model/consequence.ts";
 import { NEW_LEADER_METRIC } from "../model/election-cause.ts";
 import type { FaultMetric, RunEvent, Unverified } from "../model/events.ts";
@@ -220,10 +221,9 @@ export class Injection {
 
   /** Behind a proxy or on a shared database, faultline cannot tell which clients depend on which process. */
   #consequenceOf({ consequence }: ActiveFault): Consequence | undefined {
-    const { roles, builds } = this.#options.cluster;
-    const { hasLeader = true, hasPeers = true } = builds.initial.role ?? {};
-    const clientsTalkToVoters = hasLeader && hasPeers && (roles?.size ?? 1) <= 1;
-    return clientsTalkToVoters || (consequence && explainsNothing(consequence)) ? consequence : undefined;
+    return clientsTalkToVoters(this.#options.cluster) || (consequence && explainsNothing(consequence))
+      ? consequence
+      : undefined;
   }
 
   async #injectNested(planned: Injected, ended: AbortSignal): Promise<void> {

@@ -4,6 +4,10 @@
 export const EXPLAINABLE_ERRORS = ["timeout", "backpressure", "unavailable", "no-space"] as const;
 export type ExplainableError = (typeof EXPLAINABLE_ERRORS)[number];
 
+/** The exits that a fault can force on a correct member. The exit's message must name that cause. */
+export const EXPLAINABLE_EXITS = ["no-space"] as const;
+export type ExplainableExit = (typeof EXPLAINABLE_EXITS)[number];
+
 /** An empty consequence explains nothing. A fault that states none explains every error of every member. */
 export interface Consequence {
   /** The members that it takes out of the cluster. The others must serve if they are a quorum. */
@@ -14,6 +18,8 @@ export interface Consequence {
   readonly errors?: readonly ExplainableError[] | undefined;
   /** The errors of the requests that overlap one of the fault's maintenance calls. */
   readonly errorsDuringCalls?: readonly ExplainableError[] | undefined;
+  /** The exits of the fault's own members that are not crashes. The fault permits them with `allowCrash`. */
+  readonly exits?: readonly ExplainableExit[] | undefined;
 }
 
 /** Late heartbeats can also cost the cluster its leader. */

@@ -52,7 +52,7 @@ const PATTERNS: readonly (readonly [ErrorClass, RegExp])[] = [
   ["timeout", /deadline exceeded|request timed out/],
   ["backpressure", /too many requests/],
   ["no-space", /database space exceeded/],
-  ["disk-full", /no space left on device|\bENOSPC\b/i],
+  ["disk-full", /no space left|\bENOSPC\b/i],
   ["compacted", /has been compacted/],
   ["future-revision", /is a future revision/],
   ["key-not-found", /key not found/],

@@ -53,7 +53,7 @@ export type RunEvent = { readonly atNs: number } & (
       readonly signal: string | null;
       readonly planned: boolean;
       readonly crashed: boolean;
-      /** The crash signature from the member's log. Absent if there was none, and in runs of earlier versions. */
+      /** The crash signature, or the message of a planned exit. Absent if there was none, and in earlier versions. */
       readonly reason?: string;
     }
   /**

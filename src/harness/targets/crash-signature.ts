@@ -1,6 +1,7 @@
 /** Extracts a member's crash signature from its log: the fatal message, in one line. */
 import { statSync } from "node:fs";
 import { logTail, readLogEnd } from "../host/managed-process.ts";
+import { classifyError } from "../model/etcd-errors.ts";
 
 /**
  * The maximum number of ordinary log entries between the fatal messages of one crash. A fatal message followed by more
@@ -27,6 +28,10 @@ const OWN_GO_CODE = /^go\.etcd\.io\/(?:etcd|raft)\b(?!.*(?:Logger\)|\/verify\.(?
 const OWN_NODE_FRAME = /^\s+at (?:async )?(\S+) \((?!node:|<anonymous>).*\)/;
 /** One frame is often a helper that many bugs pass through, and a third would split one bug by its callers. */
 const FRAMES_MAX = 2;
+/** How Go's runtime reports a fatal signal that it cannot turn into a panic: "SIGSEGV: segmentation violation". */
+const GO_SIGNAL = /^SIG[A-Z]+: [a-z]/;
+/** In a log of an unknown format, the message of an exit is among this many last lines, not counting stack frames. */
+const EXIT_LINES_MAX = 5;
 
 /**
  * Finds the signature of each crash. A log continues across restarts, so this tracks where the latest process's lines
@@ -44,11 +49,17 @@ export class CrashReasons {
    * Call after every exit of a member. Returns null if it did not crash, or if its log is missing or names no cause.
    */
   ended(logFile: string, crashed: boolean): string | null {
+    const log = this.takeLog(logFile);
+    return crashed ? this.#signatureOf(log) : null;
+  }
+
+  /** In place of `ended`: returns the end of what the process that has just exited logged. */
+  takeLog(logFile: string): string {
     const fromByte = this.#fromByte.get(logFile) ?? 0;
     const size = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
     this.#fromByte.set(logFile, size);
     // The log of a long run may have been trimmed since the last exit.
-    return crashed ? this.#signatureOf(readLogEnd(logFile, size < fromByte ? 0 : fromByte)) : null;
+    return readLogEnd(logFile, size < fromByte ? 0 : fromByte);
   }
 }
 
@@ -75,7 +86,24 @@ export function crashSignature(log: string): string | null {
   if (fatal === null) return null;
   const { message, stack } = fatal;
   const origin = message.startsWith("runtime error: ") ? panickingFunction(stack) : null;
-  const plain = (origin === null ? message : `${message} in ${origin}`).replace(/[\p{Cc}\s]+/gu, " ").trim();
+  return shortLine(origin === null ? message : `${message} in ${origin}`);
+}
+
+/**
+ * The message with which a process exited, if it names a lack of disk space, and otherwise null. Earlier errors do not
+ * count, because a process that mishandles a full disk mostly logs one before it crashes.
+ */
+export function noSpaceMessage(log: string, signal: string | null): string | null {
+  // Of the signals of a crash, a program raises only this one on purpose.
+  if (signal !== null && signal !== "SIGABRT") return null;
+  const fatal = lastCrashIn(log);
+  const lines = fatal === null ? log.split("\n").filter((line) => /^\S/.test(line)) : [fatal.message];
+  const message = lines.slice(-EXIT_LINES_MAX).findLast((line) => classifyError(line) === "disk-full");
+  return message === undefined ? null : shortLine(message);
+}
+
+function shortLine(message: string): string {
+  const plain = message.replace(/[\p{Cc}\s]+/gu, " ").trim();
   return plain.length > REASON_MAX_CHARACTERS ? `${plain.slice(0, REASON_MAX_CHARACTERS)}...` : plain;
 }
 
@@ -130,6 +158,7 @@ interface Fatal {
 
 /** Parses a log line as a fatal message. Returns null for any other line. */
 function fatalIn(line: string): Fatal | null {
+  if (GO_SIGNAL.test(line)) return { message: line };
   const plain = /^(?:panic|fatal error|FATAL ERROR|etcd-ts): (.+)|^[-\d]+ [\d:.]+ C \| (.+)/.exec(line);
   if (plain !== null) return { message: (plain[1] ?? plain[2] ?? "").replace(/ \[recovered(?:, repanicked)?\]$/, "") };
   return /^\{"level":"(?:d?panic|fatal)"/.test(line) ? entryIn(line) : null;

@@ -8,6 +8,7 @@ import {
   crashSignature,
   describeLogTail,
   foundNoCluster,
+  noSpaceMessage,
   refusedFlag,
 } from "../../../src/harness/targets/crash-signature.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
@@ -154,4 +155,25 @@ test("a log's tail comes with the cause that its stack trace hides, but not with
   assert.match(describeLogTail(file), /^no space left on device; the end of /);
   appendFileSync(file, `${info("starting")}\n`);
   assert.match(describeLogTail(file), /^the end of /);
+});
+
+const NO_SPACE = `write /${"long/".repeat(50)}member/snap/db: no space left on device`;
+const LOGGED_NO_SPACE = `{"level":"error","msg":"writing data failed: ${NO_SPACE}"}\n`;
+
+test("an exit for lack of space is recognised in each store's format, however long its path", () => {
+  for (const log of [
+    `2026-01-01 12:00:00.898527 C | mvcc/backend: cannot commit tx (${NO_SPACE})\n`,
+    `${LOGGED_NO_SPACE}{"level":"fatal","msg":"failed to commit tx","error":"${NO_SPACE}"}\n`,
+    "etcd-ts: no space left on the disk of /data/n1: free some space and restart\n",
+    `IOException: No space left on device\n${"\tat a frame\n".repeat(30)}shutting down\n`,
+  ])
+    assert.notEqual(noSpaceMessage(log, null), null, log);
+});
+
+test("an earlier error about space explains no crash", () => {
+  const segfault = "SIGSEGV: segmentation violation\nPC=0x46e5a1 m=0 sigcode=0\n";
+  for (const end of ["panic: runtime error: invalid memory address\n", segfault, "serving\n".repeat(5)])
+    assert.equal(noSpaceMessage(LOGGED_NO_SPACE + end, null), null, end);
+  assert.equal(noSpaceMessage(LOGGED_NO_SPACE, "SIGSEGV"), null);
+  assert.equal(crashSignature(LOGGED_NO_SPACE + segfault), "SIGSEGV: segmentation violation");
 });

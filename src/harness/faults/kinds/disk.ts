@@ -6,7 +6,7 @@ import { sum } from "../../../base/sum.ts";
 import { readMetrics } from "../../../client/metrics.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
-import { isMember, memberOf } from "../../cluster/cluster.ts";
+import { clientsTalkToVoters, isMember, memberOf } from "../../cluster/cluster.ts";
 import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import { bytesPerSecond } from "../../plan/ranges.ts";
@@ -107,14 +107,16 @@ type InjectMode = (
 ) => Promise<Omit<ActiveFault, "members">>;
 
 /**
- * Fills the members' disks. A member that cannot write its WAL must exit, so an exit during this fault is not a crash.
+ * Fills the members' disks. A member that cannot write its WAL must exit, so an exit that names the lack of
+ * space is not a crash. Any other is, unless the store is of a kind whose faults state no consequence.
  */
 const full: InjectMode = async (members, diskName, { cluster, undo, metric }) => {
   const { disks } = cluster;
+  const only = clientsTalkToVoters(cluster) ? "no-space" : undefined;
   const freeSpace = async (member: string): Promise<void> => {
     await disks.unfill(member);
     await revive(cluster, member);
-    cluster.allowCrash(member, false);
+    cluster.allowCrash(member, false, only);
   };
   undo(await hold(cluster, members, "full", freeSpace));
   let taken = 0;
@@ -122,11 +124,13 @@ const full: InjectMode = async (members, diskName, { cluster, undo, metric }) =>
     for (const member of members) taken += await disks.fill(member);
     metric({ name: "room taken", value: taken, unit: "bytes" });
   };
-  for (const member of members) cluster.allowCrash(member, true);
+  for (const member of members) cluster.allowCrash(member, true, only);
   await fill();
   const startMs = performance.now();
   return {
     description: `${diskName} is full`,
+    // A member may linger with a full disk, even as the leader, so the errors of all members are explained.
+    consequence: { members: cluster.members.map(({ name }) => name), exits: ["no-space"] },
     async sustain(ended) {
       let ends = 0;
       while (!ended.aborted) {
@@ -151,10 +155,12 @@ const full: InjectMode = async (members, diskName, { cluster, undo, metric }) =>
 
 /**
  * Restarts the member until it serves or a timeout passes: a member that hit the full disk may still be about to exit.
+ * One that has crashed stays down.
  */
 async function revive(cluster: FaultContext["cluster"], member: string): Promise<void> {
   const isDone = async (): Promise<boolean> => {
     if (isDown(cluster, member)) {
+      if (memberOf(cluster, member)?.hasCrashed === true) return true;
       // Another fault holds the member down and restarts it when that fault ends.
       if (isHeld(cluster, member, "down")) return true;
       const start = await keepDown(cluster, [member]);

@@ -26,8 +26,8 @@ export function eventText(event: RunEvent): string {
       return `${event.member} started (pid ${event.pid})`;
     case "member-exited": {
       const ended = event.signal === null ? `exited with code ${event.code}` : `was terminated by ${event.signal}`;
-      const crash = `: crashed${event.reason === undefined ? "" : ` (${event.reason})`}`;
-      return `${event.member} ${ended}${event.crashed ? crash : event.planned ? "" : " (not planned)"}`;
+      const reason = event.reason === undefined ? "" : ` (${event.reason})`;
+      return `${event.member} ${ended}${event.crashed ? `: crashed${reason}` : event.planned ? reason : " (not planned)"}`;
     }
     case "member-refused":
       return `${event.member} refused to start${event.reason === undefined ? "" : `: ${event.reason}`}`;

@@ -63,7 +63,7 @@ const LAST_LINES = 5;
 const UNKNOWN_STORAGE = { filesystem: "unknown", fsyncP99Ns: null, warnings: [] } as const;
 
 /**
- * Launches the cluster in the run folder, and records each start and unplanned exit in the journal. Rejects as
+ * Launches the cluster in the run folder, and records each start and unrequested exit in the journal. Rejects as
  * `Runtime.launch` does.
  */
 export async function launchMembers(
@@ -94,15 +94,15 @@ function recordMembers(cluster: LaunchedCluster, folder: string, journal: Journa
     if (pid !== null) journal.record({ atNs: 0, kind: "member-started", member: name, pid });
   cluster.onStart((member, pid) => journal.record({ atNs: journal.nowNs(), kind: "member-started", member, pid }));
   const reasons = new CrashReasons((log) => cluster.builds.initial.crashSignature(log));
-  cluster.onExit(({ member, code, signal, planned, crashed, cause }) => {
+  cluster.onExit(({ member, code, signal, planned, crashed, cause, explanation }) => {
     const atNs = journal.nowNs();
     const log = memberLogFile(folder, member);
-    const reason = reasons.ended(log, crashed);
-    if (planned) return;
+    const reason = reasons.ended(log, crashed) ?? explanation ?? null;
+    if (planned && explanation === undefined) return;
     if (allProcessNames(cluster).includes(member)) {
       const exit = { atNs, kind: "member-exited", member, code, signal, planned, crashed } as const;
       journal.record(reason === null ? exit : { ...exit, reason });
-      journal.note(`the end of ${member}'s log:\n${logTail(log, LAST_LINES)}`);
+      if (!planned) journal.note(`the end of ${member}'s log:\n${logTail(log, LAST_LINES)}`);
     } else
       journal.record({
         atNs,

@@ -3,7 +3,7 @@
 import { z } from "zod";
 import type { AppRecord } from "../../apps/model/checks.ts";
 import { END_CAUSES, TRAFFIC_KINDS } from "../../apps/model/traffic.ts";
-import { EXPLAINABLE_ERRORS } from "../../model/consequence.ts";
+import { EXPLAINABLE_ERRORS, EXPLAINABLE_EXITS } from "../../model/consequence.ts";
 import type { FaultMetric } from "../../model/events.ts";
 import type { StoredEvent } from "../upgrade/causes.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
@@ -19,7 +19,8 @@ const unit = text.nullish() as z.ZodType<FaultMetric["unit"]>;
 const anyValue: z.ZodType = z.unknown().optional();
 const progressing = z.literal(true).optional();
 const errors = z.array(z.enum(EXPLAINABLE_ERRORS));
-const consequence = z.object({ members: texts, clients: texts, errors, errorsDuringCalls: errors }).partial();
+const exits = z.array(z.enum(EXPLAINABLE_EXITS));
+const consequence = z.object({ members: texts, clients: texts, errors, errorsDuringCalls: errors, exits }).partial();
 
 export const EVENT: Format<StoredEvent> = format(
   z.discriminatedUnion("kind", [

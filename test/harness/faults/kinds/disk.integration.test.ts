@@ -51,6 +51,8 @@ test("a member exits on a full disk without counting as crashed, and restarts on
   skip: whyNotFull ?? false,
 }, async (t) => {
   const crashes: string[] = [];
+  const explanations: string[] = [];
+  cluster.onExit(({ explanation = "" }) => explanations.push(explanation));
   cluster.onExit(({ crashed, member }) => (crashed ? crashes.push(member) : 0));
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
   await kv.put({ key: bytes("full"), value: bytes("before") }, LONG_TIMEOUT);
@@ -73,6 +75,7 @@ test("a member exits on a full disk without counting as crashed, and restarts on
   const { kvs } = await again.kv.range({ key: bytes("full") }, LONG_TIMEOUT);
   assert.equal(new TextDecoder().decode(kvs[0]?.value), "before");
   assert.deepEqual(crashes, []);
+  assert.match(explanations[0], /no space left/i);
 });
 
 test("a slow disk is verified by the member's fsync metrics", { timeout }, async (t) => {

@@ -109,6 +109,29 @@ test("an allowed crash counts as planned, and the member stays down", { timeout 
   assert.equal(clock.started, 0, "no restart is scheduled");
 });
 
+test("a full disk explains only the exit of the process that names it", { timeout }, async (t) => {
+  const explanation = "no space left on device";
+  const command = ["sh", "-c", ""];
+  const { supervisor, exits } = supervise(t, command);
+  const exitOf = async (script: string): Promise<MemberExit | undefined> => {
+    command[2] = `${script}; exit 2`;
+    await supervisor.start();
+    await eventually(() => exits.length === 1);
+    return exits.pop();
+  };
+  const crash = { member: "n1", code: 2, signal: null, planned: false, crashed: true };
+  assert.deepEqual(await exitOf(`echo panic: ${explanation}`), crash);
+  supervisor.noSpaceAllowed = true;
+  assert.deepEqual(await exitOf(`echo panic: ${explanation}`), {
+    ...crash,
+    planned: true,
+    crashed: false,
+    explanation,
+  });
+  assert.deepEqual(await exitOf("true"), crash);
+  assert.deepEqual(await exitOf("echo panic: nil dereference"), crash);
+});
+
 test("a crash during a requested shutdown counts as a crash", { timeout }, async (t) => {
   const code = "process.on('SIGTERM', () => process.exit(4)); setTimeout(() => {}, 60_000); console.log('up')";
   const { supervisor, exits, logFile } = supervise(t, [process.execPath, "-e", code]);
