@@ -15,7 +15,7 @@ import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { addQuotedSecrets } from "../harness/stored/quoted-secrets.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
-import { argument, option, type Values } from "./shared/option.ts";
+import { argument, option, toggle, type Values } from "./shared/option.ts";
 import { longBudgetOption, outOption, SET, seedOption, timeBetween } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
@@ -35,6 +35,7 @@ const OPTIONS = {
     "with --limit, the length of each run's measured phase (default: 20s)",
     timeBetween(1000, 60_000, "must be between 1s and 1m"),
   ),
+  keepFaults: toggle("with --limit, measure under the plan's delays that cover its measured phase"),
   set: SET,
   budget: longBudgetOption("time limit; the remaining range is then printed").default("2h"),
   resume: option("<dir>", "continue the bisection in this folder, with a new budget"),
@@ -71,8 +72,9 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   );
 }
 
-function failureQuestion({ checks }: Plan, { plan, check, duration }: Options): FailureQuestion {
+function failureQuestion({ checks }: Plan, { plan, check, duration, keepFaults }: Options): FailureQuestion {
   if (duration !== undefined) throw new CommandError("faultline: --duration needs --limit; change a plan with --set");
+  if (keepFaults) throw new CommandError("faultline: --keep-faults needs --limit; a failure keeps all of its faults");
   if (recordedFailures(plan) !== null) return { failure: failureInRun(plan, check), check };
   if (check !== undefined) requireSelectable(check, checks);
   return { failure: null, check };
@@ -85,5 +87,5 @@ function regressionQuestion(text: string, plan: Plan, options: Options): Regress
   const { limits, errors } = readLimits([text], plan, phase);
   const [limit] = limits;
   if (limit === undefined) throw new CommandError(`faultline: --limit: ${errors[0]?.message}`);
-  return { limit, phase, durationMs: options.duration };
+  return { limit, phase, durationMs: options.duration, keepFaults: options.keepFaults };
 }

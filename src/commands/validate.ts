@@ -5,6 +5,7 @@ import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { displayName } from "../env/node/text-files.ts";
 import { placeholderWarnings } from "../harness/apps/runtimes/role.ts";
+import { comparedPlan } from "../harness/bench/compare/compared-plan.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase } from "../harness/bench/compare/load.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
@@ -122,8 +123,9 @@ async function validateSuite(
       return LISTS.some((one) => one === part)
         ? [described(name, plan, thresholds, [...planWarnings(plan, registry), ...unknownClassWarnings(known, name)])]
         : [];
-    const all = withDefaultLimits(phase, readLimits(limits, plan, phase).limits).map(({ text }) => text);
-    return [{ name, checks: [], thresholds: all, metrics: listed(comparedMetrics(plan, phase, planMetrics)) }];
+    const all = withDefaultLimits(plan, phase, readLimits(limits, plan, phase).limits).map(({ text }) => text);
+    const { checks } = comparedPlan(plan, phase, registry).plan;
+    return [{ name, checks, thresholds: all, metrics: listed(comparedMetrics(plan, phase, planMetrics)) }];
   });
   return { kind: "suite", name, plans };
 }

@@ -31,8 +31,9 @@ const CALIBRATE_MS = 48 * 60_000;
 const OPTIONS = {
   a: argument("[a]", `the baseline: ${TARGET_FORMS}`),
   b: argument("[b]", "the build under test"),
-  plan: option("<plan>", "the plan that supplies the load; its faults are ignored").default("steady"),
+  plan: option("<plan>", "the plan that supplies the load and its checks").default("steady"),
   set: SET,
+  keepFaults: toggle("measure under the plan's delays that cover its measured phase (default: no faults)"),
   safetyPlan: option("<plan>", "the plan with faults and checks that each build must pass first").default("safety"),
   duration: option(
     "<time>",
@@ -77,6 +78,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     command: line.repeat({ seed }),
     runCommand: (folder: string, target: string) =>
       commandText(["run", folder, "--target", target, ...line.words(PLUGIN_OPTIONS)]),
+    pluginArguments: line.words(PLUGIN_OPTIONS),
     version: faultlineVersion(),
   };
   // A safety plan that a target rules out would otherwise be refused only after the capacity run.
@@ -98,8 +100,9 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
 /** `faultline compare --calibrate`: measures how small a regression this host can detect. */
 async function runCalibration(options: Options): Promise<ResultDocument> {
   const seed = options.seed ?? randomSeed();
-  const compared = await loadComparedPlan(options.plan, { seed, set: options.set, ...(await pluginsOf(options)) });
+  const compared = await loadComparedPlan(options, { seed, ...(await pluginsOf(options)) });
   return await withSeriesContext("stopping", async (context) => {
+    for (const { summary } of compared.dropped) context.progress.log(`warning: ${summary}`);
     const calibration = await calibrate({
       ...compared,
       ...context,

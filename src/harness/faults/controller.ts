@@ -5,6 +5,7 @@ import { assert } from "../../base/assert.ts";
 import { newLeaderAfterNs } from "../model/election-cause.ts";
 import type { RunEvent } from "../model/events.ts";
 import {
+  coversPhase,
   LEASE_EXPIRED,
   MEMBERSHIP_TRIGGERS,
   NEEDS_SNAPSHOT,
@@ -63,10 +64,7 @@ export class FaultController {
     load: () => Promise<void>,
   ): Promise<readonly FaultResult[]> {
     this.#triggers.faultNames = planned.map(({ name }) => name);
-    const whole = planned.filter(
-      ({ atMs, durationMs, after, until }) =>
-        (after ?? until) === undefined && atMs === 0 && durationMs === phase.durationMs,
-    );
+    const whole = planned.filter((fault) => coversPhase(fault, phase));
     const phaseLong = await Promise.all(whole.map((fault) => this.begin(fault, signal)));
     const over = new AbortController();
     const triggersOver = new AbortController();

@@ -335,6 +335,11 @@ export interface PlannedFault {
   readonly role?: string | undefined;
 }
 
+/** Whether the fault lasts from before the first request of its phase until after the last. */
+export function coversPhase({ atMs, durationMs, after, until }: PlannedFault, phase: Phase): boolean {
+  return (after ?? until) === undefined && atMs === 0 && durationMs === phase.durationMs;
+}
+
 /** How often a fault is scheduled in a phase of this length. A repetition must end within the phase. */
 export function occurrencesOf({ atMs, durationMs, everyMs }: PlannedFault, phaseMs: number): number {
   return everyMs === undefined ? 1 : 1 + Math.max(0, Math.floor((phaseMs - atMs - durationMs) / everyMs));

@@ -196,8 +196,9 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "series",
     covers: ["fault-unverified", "nothing-to-check"],
     becomes: "warning",
-    needs: "The store served a hunt's random plan, whose faults overlap and whose load may not exercise every check.",
-    limit: `At most ${WAIVER_LIMITS.partialShare * 100} % of the run's faults may be unverified. Each check may have had nothing to examine in at most that share of its runs.`,
+    needs:
+      "The store served a hunt's random plan, whose faults overlap and whose load may not exercise every check. Or `compare` or `bisect --limit` ran only one phase of a plan, which left a check nothing to examine.",
+    limit: `In a hunt, at most ${WAIVER_LIMITS.partialShare * 100} % of the run's faults may be unverified, and each check may have had nothing to examine in at most that share of its runs. In a pair of runs, every fault must be verified, and the store must have served the load.`,
   },
   "failed-control": {
     scope: "series",

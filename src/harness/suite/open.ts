@@ -131,6 +131,7 @@ export function digestOf({ entries, against, known, failsOnRegression, accepted,
       limits,
       figures: metrics,
       includeKnownBugs,
+      keepFaults: entry.keepFaults,
       isOptional,
       plan: hashed,
     };

@@ -199,8 +199,9 @@ async function planOf(
   const set = settingTexts(entry.set);
   const found = await find({ part, argument, scale, set, targets, against });
   const bugs = entry.includeKnownBugs === true ? { includeKnownBugs: true as const } : {};
+  const faults = entry.keepFaults === true ? { keepFaults: true as const } : {};
   const optional = entry.optional === true ? { isOptional: true as const } : {};
   return typeof found === "string"
     ? found
-    : { part, name, scale, set, targets, thresholds, limits, metrics, ...bugs, ...optional, ...found };
+    : { part, name, scale, set, targets, thresholds, limits, metrics, ...bugs, ...faults, ...optional, ...found };
 }

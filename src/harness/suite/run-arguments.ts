@@ -39,6 +39,7 @@ export function argumentsOf(
     ...entry.set.flatMap((text) => ["--set", text]),
     ...entry.thresholds.flatMap((text) => (refersToBaseline(text) ? [] : ["--threshold", text])),
     ...(entry.includeKnownBugs ? ["--include-known-bugs"] : []),
+    ...(entry.keepFaults ? ["--keep-faults"] : []),
     ...entry.limits.flatMap((text) => ["--limit", text]),
     ...(label === null || SELF_CHECKS.includes(part) || part === "hunts" ? [] : ["--label", label]),
     ...pluginArguments,

@@ -31,9 +31,10 @@ export interface EntrySettings {
   /** The older spelling of `metrics`. */
   readonly figures?: readonly string[] | undefined;
   readonly optional?: boolean | undefined;
-  /** Only comparisons and hunts have `budget`, only comparisons `limits`, and only hunts `includeKnownBugs`. */
+  /** Only comparisons have `limits` and `keepFaults`, only hunts `includeKnownBugs`, and only these two `budget`. */
   readonly budget?: string;
   readonly limits?: readonly string[];
+  readonly keepFaults?: boolean | undefined;
   readonly includeKnownBugs?: boolean | undefined;
 }
 
@@ -154,6 +155,7 @@ const compared = z.strictObject({
     .describe("Same as `faultline compare --budget`.")
     .default("15m"),
   limits: z.array(z.string().max(200)).max(THRESHOLDS_MAX).describe("Same as `faultline compare --limit`.").default([]),
+  keepFaults: z.boolean().describe("Same as `faultline compare --keep-faults`.").optional(),
 });
 
 const hunted = z

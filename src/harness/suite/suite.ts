@@ -63,6 +63,8 @@ export interface SuitePlan {
   readonly thresholds: readonly string[];
   /** For a comparison: how much worse a build may be, in the syntax of `faultline compare --limit`. */
   readonly limits: readonly string[];
+  /** For a comparison: whether the delays that cover its phase apply. */
+  readonly keepFaults?: true;
   /** For a hunt: whether to use the features that trigger the target's known bugs. */
   readonly includeKnownBugs?: true;
   /** Whether it runs only in the time that the other entries leave. If it runs, its result counts like any other. */

@@ -1,6 +1,6 @@
 /** A simulated store and its scenarios, whose true metrics are known by construction. No real time passes. */
 import assert from "node:assert/strict";
-import { capacityIn } from "../../../src/harness/bench/compare/bench.ts";
+import { capacityIn } from "../../../src/harness/bench/compare/samples.ts";
 import { staleness, stalenessIn } from "../../../src/harness/checks/staleness.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";

@@ -82,6 +82,28 @@ async function failing(name: string, b: string, cause: RegExp): Promise<Comparis
   return comparison;
 }
 
+test("a violation that only the compared plan provokes fails the comparison, and its history is kept", async () => {
+  const phases = PHASES.replace("put: 1", "put: 1, update: 2");
+  const swaps = file("swaps.yaml", `name: swaps\nmembers: 1\nkeys: { count: 2 }\n${phases}\n`);
+  const short = [
+    "--plan",
+    swaps,
+    "--safety-plan",
+    SAFETY,
+    "--duration",
+    "1s",
+    "--seed",
+    "7",
+    "--out",
+    workspace.reports,
+  ];
+  const { code, stdout, stderr } = await faultline("compare", "mutant:ignore-compares", "ts", ...short);
+  assert.equal(code, 2, stderr + stdout);
+  assert.match(stdout, /^FAIL {2}capacity run of mutant:ignore-compares: Consistency violation \(linearizable\)/);
+  const kept = /report: (.*)\/report\.html/.exec(stdout)?.[1] ?? assert.fail(stdout);
+  assert.equal((await faultline("check", kept)).code, 2);
+});
+
 // The runs mostly wait, so two at a time cost no accuracy.
 describe("compare fails a build that", { concurrency: 2 }, () => {
   test("hangs in its first safety run only", async () => {

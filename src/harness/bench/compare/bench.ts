@@ -1,23 +1,28 @@
-/** Benchmark runs for a comparison. They detect crashes and liveness failures, but run no consistency checks. */
+/** One benchmark run of a comparison. It is evaluated as any run is, but leaves files only if it does not pass. */
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
+import { shellLine } from "../../../base/shell-word.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
-import { checkLiveness } from "../../checks/liveness/liveness.ts";
+import { identifyStore } from "../../cluster/implementation.ts";
+import { faultlineVersion } from "../../host/package.ts";
 import type { ObservedPhase } from "../../metrics/difference/server.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
-import { samplesOf } from "../../metrics/samples.ts";
-import { keysPerRange } from "../../model/data-set.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { ABOUT_RUN, type Evidence, statusOf } from "../../model/outcome.ts";
-import { memberCount, type Phase, type Plan } from "../../model/plan.ts";
+import type { HistoryHeader } from "../../model/history.ts";
+import { ABOUT_RUN, type Evidence, evidenceOf, isFailure, type Outcome, statusOf } from "../../model/outcome.ts";
+import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import type { MemberProfile } from "../../model/profile.ts";
 import type { Samples } from "../../model/samples.ts";
+import { withTarget } from "../../plan/overrides.ts";
+import { waive } from "../../policy/waivers.ts";
 import type { Registry } from "../../registry.ts";
+import { detailedOutcome } from "../../report/ci/run-result.ts";
 import { RunError } from "../../run/error.ts";
-import { livenessOptionsOf } from "../../run/evaluate/check-settings.ts";
-import { headerOf } from "../../run/evaluate/samples.ts";
+import { checkRecorded } from "../../run/evaluate/evaluate.ts";
+import { headerOf, samplesOfRun } from "../../run/evaluate/samples.ts";
+import { makeRunFolder } from "../../run/folder.ts";
 import { type Interruption, type Progress, throwIfInterrupted } from "../../run/hooks.ts";
 import { Journal } from "../../run/journal.ts";
 import type { SystemUnderTest } from "../../run/launch/launch.ts";
@@ -25,12 +30,15 @@ import type { Runtime } from "../../run/launch/model.ts";
 import type { ClusterTarget } from "../../run/launch/with-cluster.ts";
 import { type LoadResult, runLoad } from "../../run/observe/load.ts";
 import { Profiler } from "../../run/observe/profiler.ts";
+import { toWriteError } from "../../run/write-error.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
+import { type EvaluatedRun, keepFailedRun } from "./failed-run.ts";
+import { capacityIn, measuringOnly, samplesOfLoop } from "./samples.ts";
 
 export interface BenchResult {
-  /** Why the run is not a valid measurement: a crash, a liveness failure, or something inconclusive. */
+  /** Why the run is not a valid measurement: a violation, a crash, a liveness failure, or something inconclusive. */
   readonly reasons: readonly Evidence[];
-  /** What the liveness check forgave, such as the errors of a store that the closed loop overloaded. */
+  /** What the verdict forgave, such as the errors of a store that the closed loop overloaded. */
   readonly waived: readonly Evidence[];
   /** The samples of the open-loop phases. Null if a crash kept the load from running. */
   readonly samples: Samples | null;
@@ -41,6 +49,8 @@ export interface BenchResult {
   readonly durationMs: number;
   /** The measured open-loop phase, if the run had one. */
   readonly observed?: ObservedPhase | undefined;
+  /** The name of the run folder that keeps a failed run. */
+  readonly run?: string;
   /** Why profiles are missing or incomplete. */
   readonly profilerNotes?: readonly string[];
 }
@@ -50,6 +60,20 @@ export interface BenchOptions {
   readonly interruption: Interruption;
   /** Whether to take the members' CPU profiles in the open-loop phase. Default: false. */
   readonly profile?: boolean;
+  /** The options that load plugins, for the command that repeats a failed run. Default: none. */
+  readonly pluginArguments?: readonly string[];
+}
+
+export interface BenchBuild {
+  readonly runtime: Runtime;
+  readonly target: LaunchedTarget;
+}
+
+interface EndedLoad {
+  readonly subject: SystemUnderTest;
+  readonly load: LoadResult;
+  readonly header: HistoryHeader;
+  readonly profiles: readonly MemberProfile[];
 }
 
 /** Throws `RunError` after the first signal. */
@@ -65,11 +89,13 @@ export class Bench implements ClusterTarget {
   readonly journal: Journal = new Journal(statusOnly(() => {}));
   readonly #options: BenchOptions;
   readonly #profilerNotes: string[] = [];
+  /** Null until the load has ended, and if a crash kept it from running. */
+  #ended: EndedLoad | null = null;
 
-  constructor(folder: string, runtime: Runtime, plan: Plan, options: BenchOptions) {
+  constructor(folder: string, { runtime, target }: BenchBuild, plan: Plan, options: BenchOptions) {
     this.folder = folder;
     this.via = runtime;
-    this.plan = { ...plan, members: memberCount(plan.target, plan.members) };
+    this.plan = withTarget(plan, target, options.registry);
     this.#options = options;
   }
 
@@ -80,18 +106,14 @@ export class Bench implements ClusterTarget {
   };
 
   /**
-   * Runs the plan's load on this bench's cluster, and records `percentiles` in addition to the standard ones. Rejects
-   * as `runLoad` does unless a member crashed, and with `RunError` if interrupted.
+   * Runs the plan's load on this bench's cluster. `inStep` is that of `LoadContext`. Rejects as `runLoad` does unless a
+   * member crashed, and with `RunError` if interrupted.
    */
-  async load(
-    subject: SystemUnderTest,
-    status: (text: string) => void,
-    percentiles: readonly number[] = [],
-    preloaded?: () => Promise<void>,
-  ): Promise<BenchResult> {
+  async load(subject: SystemUnderTest, status: (text: string) => void, inStep?: () => Promise<void>): Promise<void> {
     const { journal } = this;
     const { registry, interruption } = this.#options;
     const prng = new Prng(subject.plan.seed);
+    const implementation = await identifyStore(subject.plan.target, registry.targets, subject.cluster);
     const profiler = this.#options.profile ? await this.#openProfiler(subject) : null;
     const context = {
       ...subject,
@@ -100,7 +122,7 @@ export class Bench implements ClusterTarget {
       signal: interruption.signal,
       progress: statusOnly(status),
       registry,
-      preloaded,
+      inStep,
       onEvent: (event: RunEvent) => profiler?.happened(event),
       diskFolder: this.folder,
       // Builds differ in what a scrape costs them, which must not show in their CPU per request.
@@ -112,18 +134,52 @@ export class Bench implements ClusterTarget {
       load = await runLoad(context);
     } catch (error) {
       if (!journal.events.some(({ kind }) => kind === "member-exited")) throw error;
-      return { ...this.#ended(journal, []), waived: [], samples: null, capacityPerSecond: 0 };
+      return;
     } finally {
       profiles = (await profiler?.stop()) ?? [];
       stopComparingIfInterrupted(this.#options);
     }
-    const result = this.#evaluate(subject, load, percentiles);
-    const { events } = journal;
-    const { topology } = subject.plan;
-    const [span] = measuredIntervals(measuringOnly("open", subject.plan), events, journal.nowNs());
-    const buckets = result.samples?.timeline?.buckets ?? [];
-    const observed = span && { span, events, buckets, server: load.server, topology, profiles };
-    return { ...result, observed, profilerNotes: this.#profilerNotes };
+    const header = { ...headerOf(subject.plan.name, subject.plan, registry, load.driver, subject), implementation };
+    this.#ended = { subject, load, header, profiles };
+  }
+
+  /**
+   * Checks and measures the load, with `percentiles` in addition to the standard ones. It blocks the thread, so no
+   * other load may be running. A failed run is kept as a run folder in `runsDir`, and an inconclusive one keeps its logs.
+   */
+  async evaluate(runsDir: string, percentiles: readonly number[] = []): Promise<BenchResult> {
+    const { events } = this.journal;
+    const durationNs = this.journal.nowNs();
+    const durationMs = durationNs / 1e6;
+    const logs = [`logs: ${this.#logs}`];
+    if (this.#ended === null) {
+      const reasons = withDetails(events.flatMap(crashEvidence), logs);
+      return { reasons, waived: [], samples: null, capacityPerSecond: 0, durationMs };
+    }
+    const evaluated = this.#check(this.#ended);
+    const { plan, load } = evaluated;
+    const samples = samplesOfLoop("open", evaluated, percentiles);
+    const closed = samplesOfLoop("closed", evaluated);
+    const capacityPerSecond = capacityIn(closed);
+    const outcome = detailedOutcome(evaluated.verdict, evaluated.samples);
+    const { reasons, waived } = benchEvidence(outcome, events, capacityPerSecond);
+    const hasFailed = reasons.some(({ kind }) => isFailure(kind));
+    const { details, ...kept } = hasFailed ? await this.#keep(evaluated, runsDir) : { details: logs };
+    if (reasons.length === 0) this.#remove(RUN_FILES.logs);
+    const [span] = measuredIntervals(measuringOnly("open", plan), events, durationNs);
+    const buckets = samples.timeline?.buckets ?? [];
+    const { profiles } = this.#ended;
+    return {
+      ...kept,
+      reasons: withDetails(reasons, details),
+      waived,
+      samples,
+      capacityPerSecond,
+      wasSaturated: closed.environment.saturated !== undefined,
+      durationMs,
+      observed: span && { span, events, buckets, server: load.server, topology: plan.topology, profiles },
+      profilerNotes: this.#profilerNotes,
+    };
   }
 
   /** Null if a member serves no profiles. The run's other measurements are still of use. */
@@ -138,75 +194,34 @@ export class Bench implements ClusterTarget {
     }
   }
 
-  #evaluate(subject: SystemUnderTest, load: LoadResult, percentiles: readonly number[]): BenchResult {
+  #check({ subject, load, header }: EndedLoad): EvaluatedRun {
     const { journal } = this;
-    const { registry } = this.#options;
-    const { plan, machine, description, cluster } = subject;
-    const { operations, watchEvents } = load.driver.recorder;
-    const measured = {
-      run: "",
-      command: "",
-      disrupted: [],
-      startedAt: journal.startedAt.toISOString(),
-      durationNs: journal.nowNs(),
-      environment: { ...machine, faultlineVersion: "", target: description, proxy: cluster.proxyVersion },
-      unsent: load.unsent,
-      entries: load.driver.recorder.account.entries,
-      events: journal.events,
-      cpu: load.cpu,
-      server: load.server,
-      keysPerRange: keysPerRange(plan.keys),
-      percentiles,
-    };
-    const { events } = journal;
-    // Summarize open-loop and closed-loop phases separately, so that the deliberately saturated closed loop stays out
-    // of the run's metrics.
-    const open = samplesOf({ ...measured, phases: measuringOnly("open", plan) }, operations, watchEvents);
-    const closed = samplesOf({ ...measured, phases: measuringOnly("closed", plan) }, operations, watchEvents);
-    const capacityPerSecond = capacityIn(closed);
-    const run = { header: headerOf("", plan, registry, load.driver, subject), operations, events };
-    const options = livenessOptionsOf(
-      plan,
-      registry,
-      measuredIntervals(plan.phases, events, measured.durationNs),
-      load.starvation,
-      measured.entries,
-    );
-    const found = checkLiveness(run, options);
-    const waived = found.filter((evidence) => evidence.kind === "warning" && evidence.waived !== undefined);
-    const liveness = found.filter(({ kind }) => statusOf(kind) !== "PASS");
-    if (capacityPerSecond === 0)
-      liveness.push({
-        ...ABOUT_RUN,
-        kind: "inconclusive",
-        cause: "unresponsive",
-        summary: "No request succeeded in the capacity phase",
-      });
-    const wasSaturated = load.saturated.some(({ phase }) => phase === closed.capacity[0]?.phase);
-    return { ...this.#ended(journal, liveness), waived, samples: open, capacityPerSecond, wasSaturated };
+    const { registry, profile } = this.#options;
+    const { plan } = subject;
+    const recorded = { plan, registry, command: "", version: faultlineVersion(), profile, subject, load, journal };
+    const samples = samplesOfRun(header.run, recorded);
+    const verdict = checkRecorded({ plan, registry, events: journal.events, samples }, header, load.driver.recorder);
+    return { ...recorded, header, samples, verdict };
   }
 
-  /**
-   * Collects the evidence and duration of a run that has ended. The members' logs are kept only if something went
-   * wrong.
-   */
-  #ended(journal: Journal, liveness: readonly Evidence[]): Pick<BenchResult, "reasons" | "durationMs"> {
-    const { events } = journal;
-    const broken = events.flatMap((event) =>
-      event.kind === "harness-broke" || event.kind === "ended-early" ? [event.reason] : [],
-    );
-    // Requests that a dead proxy lost say nothing about the store.
-    const served =
-      broken.length === 0
-        ? liveness
-        : broken.map((summary): Evidence => ({ ...ABOUT_RUN, kind: "environment", summary }));
-    const logs = `logs: ${join(this.folder, RUN_FILES.logs)}`;
-    const reasons = [...events.flatMap(crashEvidence), ...served].map((one) => ({
-      ...one,
-      details: [...(one.details ?? []), logs],
-    }));
-    if (reasons.length === 0) this.#remove(RUN_FILES.logs);
-    return { reasons, durationMs: journal.nowNs() / 1e6 };
+  /** Resolves with the lines that lead the user to the run. A full disk does not cost the verdict. */
+  async #keep(evaluated: EvaluatedRun, runsDir: string): Promise<{ run?: string; details: readonly string[] }> {
+    const { pluginArguments = [] } = this.#options;
+    try {
+      const run = makeRunFolder(runsDir, `${this.plan.name}-${this.plan.seed}`, this.journal.startedAt);
+      const folder = join(runsDir, run);
+      const command = shellLine("faultline", ["run", folder, ...pluginArguments]);
+      const report = await keepFailedRun(folder, { ...evaluated, command }, this.#logs);
+      return { run, details: [`report: ${report}`, `repeat this run: ${command}`] };
+    } catch (error) {
+      const known = toWriteError(error, runsDir, evaluated.verdict);
+      if (!(known instanceof RunError)) throw error;
+      return { details: [`the run was not kept: ${known.message}`] };
+    }
+  }
+
+  get #logs(): string {
+    return join(this.folder, RUN_FILES.logs);
   }
 
   #remove(name: string): void {
@@ -214,24 +229,32 @@ export class Bench implements ClusterTarget {
   }
 }
 
-/** The plan's phases, of which only those with this kind of loop are measured. */
-function measuringOnly(kind: Phase["loop"]["kind"], { phases }: Plan): readonly Phase[] {
-  return phases.map((phase) => (phase.loop.kind === kind ? phase : { ...phase, measured: false }));
-}
-
 /**
- * The rate at which the closed loop started successful requests, capped by Little's law: at most its concurrency per
- * mean latency. The phase is too short for its throughput, which leaves out the requests in flight at its end.
+ * What a run's outcome means for a comparison. The plan's thresholds are for another rate and a host of its own, so
+ * they only tell the liveness check which errors to allow.
  */
-export function capacityIn({ total, capacity: [phase] }: Samples): number {
-  if (total?.requests === undefined || total.durationNs === 0) return 0;
-  const { ok, latency } = total.requests;
-  const perSecond = ok / (total.durationNs / 1e9);
-  const meanNs = latency.meanNs ?? null;
-  return meanNs === null || phase === undefined ? perSecond : Math.min(perSecond, (phase.concurrency * 1e9) / meanNs);
+export function benchEvidence(
+  outcome: Outcome,
+  events: readonly RunEvent[],
+  capacityPerSecond: number,
+): Pick<BenchResult, "reasons" | "waived"> {
+  const exits = events.flatMap(crashEvidence);
+  const ofRun = evidenceOf(outcome)
+    .filter(({ kind, source }) => source?.type !== "threshold" && (kind !== "crash" || exits.length === 0))
+    .map((evidence) => (evidence.cause === "nothing-to-check" ? waive("partial-run", evidence) : evidence));
+  const reasons = [...exits, ...ofRun.filter(({ kind }) => statusOf(kind) !== "PASS")];
+  if (capacityPerSecond === 0) {
+    const summary = "No request succeeded in the capacity phase";
+    reasons.push({ ...ABOUT_RUN, kind: "inconclusive", cause: "unresponsive", summary });
+  }
+  return { reasons, waived: ofRun.filter(({ kind, waived }) => kind === "warning" && waived !== undefined) };
 }
 
-/** Turns a member's exit into evidence of a crash. A benchmark injects no faults, so no exit is expected. */
+function withDetails(reasons: readonly Evidence[], details: readonly string[]): readonly Evidence[] {
+  return reasons.map((reason) => ({ ...reason, details: [...(reason.details ?? []), ...details] }));
+}
+
+/** No fault of a benchmark stops a member, so every exit is a crash, even one after which a run would go on. */
 function crashEvidence(event: RunEvent): readonly Evidence[] {
   if (event.kind !== "member-exited") return [];
   const cause = event.reason ?? event.signal ?? `exit code ${event.code}`;

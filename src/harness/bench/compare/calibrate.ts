@@ -60,8 +60,8 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
   const ts = await find("ts", { kind: "ts" });
   const slower = await find("mutant:slower", { kind: "mutant", name: "slower" });
   progress.log(`${slower.text}: measuring its capacity`);
-  const saturating = { ...capacityPlan(plan, phase, durationMs), target: slower.target, seed };
-  const solo = await runAlone(folder, slower.runtime, saturating, (state) => progress.status(state), options);
+  const saturating = { ...capacityPlan(plan, phase, durationMs), seed };
+  const solo = await runAlone(folder, slower, saturating, (state) => progress.status(state), options);
   const rate = fixedRate(phase, [unlessFailed(solo).capacityPerSecond]);
   const load = pairPlan(plan, phase, rate, durationMs);
   progress.log(`running rounds of two pairs at ${rate} requests per second`);
@@ -95,6 +95,7 @@ async function measureRounds(options: CalibrateOptions, folder: string, rounds: 
 
 function unlessFailed(run: BenchResult): BenchResult {
   const failure = run.reasons.find(({ kind }) => statusOf(kind) === "FAIL");
-  if (failure !== undefined) throw new RunError([failure.summary, ...(failure.details ?? [])].join("; "), "gate");
-  return run;
+  if (failure === undefined) return run;
+  const text = [failure.summary, ...(failure.details ?? [])].join("; ");
+  throw new RunError(text, failure.kind === "violation" ? "safety" : "gate");
 }

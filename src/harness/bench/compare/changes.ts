@@ -10,6 +10,11 @@ import type { Change, Decision, Limit, LimitResult, Pair } from "./comparison.ts
  * The probability of a false alarm over all interim analyses and metrics together, and likewise that of a false pass.
  */
 const ERROR_PROBABILITY = 0.01;
+/**
+ * The least share of it for each optional limit, of which there are at most six. Ten pairs that all agree have a
+ * probability of 1 in 1,024, so with a smaller share the shortest comparison could not fail such a limit.
+ */
+const OPTIONAL_SHARE_MIN = 0.1;
 
 /**
  * A rank test needs ten pairs, however large a regression is. So B also fails when it is `factor` times worse in every
@@ -39,12 +44,15 @@ export function evaluateLimits(
 
 /**
  * The error probabilities for one limit at one of `looks` interim analyses. Any metric can raise a false alarm, so the
- * metrics share that probability (Bonferroni), with half of it reserved for the required limits. A pass needs every
+ * metrics share that probability (Bonferroni), with up to half of it for the required limits. A pass needs every
  * limit to pass, so the probability of a false pass is split only over the analyses.
  */
 export function tailsOf(limit: Limit, limits: readonly Limit[], looks: number): Tails {
-  const family = limits.filter(({ required }) => required === limit.required).length;
-  const [failing, passing] = [ERROR_PROBABILITY / (2 * family * looks), ERROR_PROBABILITY / looks];
+  const optional = limits.filter(({ required }) => !required).length;
+  const optionalShare = Math.max(0.5, optional * OPTIONAL_SHARE_MIN);
+  const share = limit.required ? (1 - optionalShare) / (limits.length - optional) : optionalShare / optional;
+  const passing = ERROR_PROBABILITY / looks;
+  const failing = passing * share;
   return limit.share > 0 ? { low: failing, high: passing } : { low: passing, high: failing };
 }
 

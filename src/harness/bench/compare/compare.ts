@@ -52,8 +52,8 @@ class ComparisonRunner {
   readonly #prng: Prng;
   readonly #names: readonly [string, string];
   readonly #evidence: Evidence[] = [];
-  /** What was waived within the paired runs. */
-  readonly #waived: Evidence[] = [];
+  /** What was waived within each build's paired runs. */
+  readonly #waived: Readonly<Record<"a" | "b", Evidence[]>> = { a: [], b: [] };
   readonly #pairs: Pair[] = [];
   readonly #thresholdRuns: (readonly ThresholdResult[])[] = [];
   readonly #discarded: SeriesRun[] = [];
@@ -70,8 +70,9 @@ class ComparisonRunner {
   }
 
   async run(): Promise<Comparison> {
-    const { reportsDir, plan, interruption } = this.#options;
+    const { reportsDir, plan, dropped, progress, interruption } = this.#options;
     checkReportsDir(reportsDir);
+    for (const { summary } of dropped) progress.log(`warning: ${summary}`);
     try {
       const options = this.#options;
       const [a, b] = [await findBuild(options.a, options), await findBuild(options.b, options)];
@@ -169,7 +170,8 @@ class ComparisonRunner {
     const percentiles = percentilesIn([...limits, ...thresholds]);
     const duet = { folder: this.#folder, builds, load: { ...load, seed }, first, status, percentiles };
     const { a, b } = await runDuet(duet, this.#options);
-    this.#waived.push(...[a, b].flatMap((run, i) => waivedIn(run, `paired runs of ${this.#names[i]}`)));
+    this.#waived.a.push(...a.waived);
+    this.#waived.b.push(...b.waived);
     const evidence = [a, b].flatMap((run, i) => reasonsIn(run, `${subject}, run of ${this.#names[i]}`));
     const hasFailed = evidence.some(({ kind }) => isFailure(kind)) || [a, b].some(mayHaveHung);
     if (hasFailed || a.samples === null || b.samples === null) {
@@ -204,7 +206,10 @@ class ComparisonRunner {
       looks: this.#looks.length,
       evidence: [
         ...this.#evidence,
-        ...mergeEvidence(this.#waived),
+        ...this.#options.dropped,
+        ...[this.#waived.a, this.#waived.b].flatMap((waived, i) =>
+          waivedIn({ waived: mergeEvidence(waived) }, `paired runs of ${this.#names[i]}`),
+        ),
         ...interruptEvidence("comparison", interruption.by),
       ],
       pairs: this.#pairs,
@@ -228,6 +233,7 @@ class ComparisonRunner {
       ...builds,
       ...(label === undefined ? {} : { label }),
       ratePerSecond,
+      ...(plan.faults.length === 0 ? {} : { keptFaults: plan.faults.map(({ name }) => name) }),
       looks: this.#looks,
       pairs: this.#pairs,
       ...conclude(this.#findings()),

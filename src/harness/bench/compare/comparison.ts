@@ -65,8 +65,8 @@ export interface LimitResult extends Change {
 /** The result of a build's safety checks, which it must pass before its performance is compared. */
 export interface SafetyResult {
   /**
-   * The result of the safety run: `kept` is a pass, `broken` a consistency violation, and `unknown` anything else,
-   * including a crash.
+   * The result of the capacity and safety runs: `kept` is a pass, `broken` a consistency violation, and `unknown`
+   * anything else, including a crash.
    */
   readonly verdict: "kept" | "broken" | "unknown";
   readonly headline: string;
@@ -110,6 +110,8 @@ export interface Comparison {
   readonly label?: string;
   /** The fixed request rate of every measured run. */
   readonly ratePerSecond: number;
+  /** The names of the delays that applied to those runs. Absent if there were none. */
+  readonly keptFaults?: readonly string[];
   /** The numbers of pairs after which the results are tested (the interim analyses). */
   readonly looks: readonly number[];
   readonly pairs: readonly Pair[];

@@ -1,5 +1,6 @@
 /** Explains a regression with one more pair of runs. The profiler slows them down, so no statistic includes them. */
 
+import { join } from "node:path";
 import { serverDifference } from "../../metrics/difference/server.ts";
 import type { Series } from "../../run/series/series.ts";
 import { writeProfiles } from "../../stored/profiles/files.ts";
@@ -41,9 +42,10 @@ export async function diagnose(pair: ProfiledPair, given: FindOptions): Promise<
   const runs = await runDuet({ ...pair, builds }, options);
   const notes = withoutProfiles.map(({ text }) => `${text} does not serve CPU profiles`);
   for (const side of SIDES) {
-    const { observed, profilerNotes = [] } = runs[side];
+    const { run, observed, profilerNotes = [] } = runs[side];
     const subject = `Profiled run of ${side.toUpperCase()}`;
     notes.push(...reasonsIn(runs[side], subject).map(({ summary }) => summary));
+    if (run !== undefined) notes.push(`${subject}: kept in ${join(pair.folder, run)}`);
     notes.push(...profilerNotes.map((note) => `${subject}: ${note}`));
     writeProfiles(pair.folder, observed?.profiles.map((profile) => ({ ...profile, phase: side })) ?? []);
   }

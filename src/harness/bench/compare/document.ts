@@ -44,7 +44,9 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
   const others = comparison.others.filter(({ figure }) => figure === standardName(figure));
   const mainOthers = others.filter(({ figure }) => /\.(p50|p99|max|errors)$/.test(figure));
   const measured = judged.filter((one) => one.pairs > 0);
-  const [rate, took] = [formatRate(comparison.ratePerSecond), formatDuration(comparison.tookMs * 1e6)];
+  const delays = comparison.keptFaults === undefined ? "" : ` under ${comparison.keptFaults.join(", ")}`;
+  const load = `${formatRate(comparison.ratePerSecond)}${delays}`;
+  const took = formatDuration(comparison.tookMs * 1e6);
   const columns = [{ title: "metric", kind: "name" } as const, ...names, "change", "interval"];
   const table = (changes: readonly Change[]): readonly Block[] => [
     { columns, rows: changes.map((change) => changeCells(change, intervalText(change))) },
@@ -65,7 +67,7 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
   const method =
     pairs.length === 0
       ? "Performance was not compared."
-      : `${pairs.length} pairs of runs, both builds at the same time, each on a new cluster, at ${rate}. The change is the Hodges-Lehmann median of the pairs' ratios; its interval is that of Wilcoxon's signed-rank test, on logarithms. Interim analyses were planned after ${comparison.looks.join(", ")} pairs.`;
+      : `${pairs.length} pairs of runs, both builds at the same time, each on a new cluster, at ${load}. The change is the Hodges-Lehmann median of the pairs' ratios; its interval is that of Wilcoxon's signed-rank test, on logarithms. Interim analyses were planned after ${comparison.looks.join(", ")} pairs.`;
   const chance =
     "These do not affect the outcome. About one in fifty unchanged metrics appears to have changed by chance.";
   return {
@@ -95,7 +97,7 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
         only: ["page"],
         blocks: others.length === 0 ? [] : [chance, ...table(others)],
       },
-      { only: ["terminal"], blocks: pairs.length === 0 ? [] : [`${pairs.length} pairs at ${rate} in ${took}`] },
+      { only: ["terminal"], blocks: pairs.length === 0 ? [] : [`${pairs.length} pairs at ${load} in ${took}`] },
       { title: "Method", only: ["page"], blocks: [method] },
     ],
   };

@@ -40,15 +40,18 @@ export function comparedMetrics(
 /**
  * Returns the `explicit` limits, plus each default limit whose metric they do not cover. Required limits come first.
  */
-export function withDefaultLimits(phase: Phase, explicit: readonly Limit[]): readonly Limit[] {
+export function withDefaultLimits(plan: Plan, phase: Phase, explicit: readonly Limit[]): readonly Limit[] {
   const [name, { mix }] = [metricScopeOf(phase), phase];
   const classes = OPERATION_CLASSES.filter((one) => (mix[one] ?? 0) > 0).sort((a, b) => (mix[b] ?? 0) - (mix[a] ?? 0));
   // In a read-heavy mix, slower writes do not move the median of all requests.
   const write = classes.length > 1 ? classes.find((one) => OPERATIONS[one].request !== "get") : undefined;
+  const delivery = `watch.${name}.p50`;
+  const isWatched = plan.clients.watchersPerMember > 0 && comparedMetrics(plan, phase, knownMetrics).has(delivery);
   const defaults = [
     defaultLimit(cpuMetric(phase), DEFAULT_PERCENT.cpu, true),
     defaultLimit(`request.${name}.p50`, DEFAULT_PERCENT.p50),
     ...(write === undefined ? [] : [defaultLimit(`${write}.${name}.p50`, DEFAULT_PERCENT.p50)]),
+    ...(isWatched ? [defaultLimit(delivery, DEFAULT_PERCENT.p50)] : []),
     defaultLimit(`request.${name}.p99`, DEFAULT_PERCENT.p99),
     defaultLimit(capacityMetric(phase), DEFAULT_PERCENT.capacity),
     defaultLimit(`member.${name}.memory`, DEFAULT_PERCENT.memory),

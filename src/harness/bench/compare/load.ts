@@ -1,8 +1,10 @@
-/** The plans that a comparison derives from the user's plan: their phases, rates and durations. */
+/** The plans that a comparison derives from its `ComparedPlan`: their phases, rates and durations. */
+
 import { sum } from "../../../base/sum.ts";
 import { planMetrics } from "../../metrics/known.ts";
 import { samplesNeeded } from "../../metrics/percentiles.ts";
-import { splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { withNames } from "../../model/fault-names.ts";
+import { splitMetricName, standardName } from "../../model/metric.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 
 const CONCURRENCY = { warmUp: 30, capacity: 60 } as const;
@@ -27,21 +29,24 @@ export function comparedPhase({ phases }: Plan): Phase | null {
   return phases.find(({ loop, measured }) => measured && loop.kind === "open") ?? null;
 }
 
-/** The phase's name as it appears in metric names: "busy-hour" for the phase "Busy hour". */
-export function metricScopeOf(phase: Phase): string {
-  const [first = ""] = planMetrics({ phases: [phase], faults: [] }).keys();
+/** The phase's name in metric names: "busy-hour" for "Busy hour", unless a run names it after `faults` that cover it. */
+export function metricScopeOf(phase: Phase, faults: Plan["faults"] = []): string {
+  const [first = ""] = planMetrics({ phases: [phase], faults }).keys();
   return splitMetricName(first)?.where ?? phase.name;
 }
 
 /** A warm-up, then the phase's mix in a closed loop. Both scale with `measuredMs`, the pairs' measured duration. */
 export function capacityPlan(plan: Plan, phase: Phase, measuredMs: number): Plan {
-  return withPhases(plan, phase, [closedLoop("warmUp", phase, measuredMs), closedLoop("capacity", phase, measuredMs)]);
+  return withPhases(plan, [
+    closedLoop("warmUp", plan, phase, measuredMs),
+    closedLoop("capacity", plan, phase, measuredMs),
+  ]);
 }
 
-/** The phase alone, at a fixed rate. Its metrics are those that limits and thresholds can refer to. */
+/** The phase at a fixed rate and without faults. Its metrics are those that limits and thresholds can refer to. */
 export function steadyPlan(plan: Plan, phase: Phase, ratePerSecond: number, durationMs: number): Plan {
   const arrivals = phase.loop.kind === "open" ? phase.loop.arrivals : "poisson";
-  return withPhases(plan, phase, [{ ...phase, loop: { kind: "open", ratePerSecond, arrivals }, durationMs }]);
+  return { ...plan, phases: [{ ...phase, loop: { kind: "open", ratePerSecond, arrivals }, durationMs }], faults: [] };
 }
 
 /**
@@ -49,10 +54,10 @@ export function steadyPlan(plan: Plan, phase: Phase, ratePerSecond: number, dura
  */
 export function pairPlan(plan: Plan, phase: Phase, ratePerSecond: number, durationMs: number): Plan {
   const { phases } = steadyPlan(plan, phase, ratePerSecond, durationMs);
-  return withPhases(plan, phase, [
-    closedLoop("warmUp", phase, durationMs),
+  return withPhases(plan, [
+    closedLoop("warmUp", plan, phase, durationMs),
     ...phases,
-    closedLoop("capacity", phase, durationMs),
+    closedLoop("capacity", plan, phase, durationMs),
   ]);
 }
 
@@ -81,8 +86,10 @@ export function measuredMs({ mix }: Phase, ratePerSecond: number, metrics: reado
   return Math.ceil(Math.min(MEASURED_MAX_MS, Math.max(MEASURED_MS, ...neededMs)));
 }
 
-function closedLoop(kind: keyof typeof CONCURRENCY, phase: Phase, measuredMs: number): Phase {
-  const { share, minMs, maxMs } = CLOSED_LOOP;
+function closedLoop(kind: keyof typeof CONCURRENCY, { faults }: Plan, phase: Phase, measuredMs: number): Phase {
+  const { minMs, maxMs } = CLOSED_LOOP;
+  // A delay is verified in each phase, which takes several delayed round trips.
+  const share = faults.length > 0 ? 1 : CLOSED_LOOP.share;
   return {
     ...phase,
     name: `${phase.name} ${kind === "warmUp" ? "warm-up" : "capacity"}`,
@@ -92,12 +99,10 @@ function closedLoop(kind: keyof typeof CONCURRENCY, phase: Phase, measuredMs: nu
   };
 }
 
-/**
- * Drops faults and checks, because consistency is checked in the safety run. Thresholds are not evaluated here, but the
- * error rate that the plan allows in the compared phase is allowed in every phase derived from it.
- */
-function withPhases(plan: Plan, compared: Phase, phases: readonly Phase[]): Plan {
-  const own = `.${metricScopeOf(compared)}.`;
-  const thresholds = (plan.thresholds ?? []).map((text) => text.replace(own, `.${WHOLE_RUN}.`));
-  return { ...plan, phases, faults: [], checks: [], thresholds };
+/** Repeats the plan's faults in each of `phases`. The copies get generated names, which are unique. */
+function withPhases(plan: Plan, phases: readonly Phase[]): Plan {
+  const faults = phases.flatMap(({ name, durationMs }) =>
+    plan.faults.map((fault) => ({ ...fault, name: undefined, phase: name, durationMs })),
+  );
+  return { ...plan, phases, faults: withNames(faults, phases) };
 }

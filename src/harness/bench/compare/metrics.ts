@@ -32,7 +32,8 @@ export function readPairedThresholds(
   phase: Phase,
   durationMs: number,
 ): { readonly thresholds: readonly Threshold[]; readonly errors: readonly { readonly message: string }[] } {
-  const paired = pairPlan(plan, phase, 1, durationMs);
+  // Kept delays do not change the names of the metrics.
+  const paired = pairPlan({ ...plan, faults: [] }, phase, 1, durationMs);
   const phases = paired.phases.map((each) => ({ ...each, measured: each.loop.kind === "open" }));
   const { thresholds, errors } = readThresholds({ ...paired, phases, thresholds: texts });
   const measured = planMetrics({ phases, faults: paired.faults });

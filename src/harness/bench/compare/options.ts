@@ -1,18 +1,16 @@
 /** The options of a comparison. */
 
-import type { LaunchedTarget, Phase, Plan } from "../../model/plan.ts";
+import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import type { Registry } from "../../registry.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
+import type { ComparedPlan } from "./compared-plan.ts";
 import type { Limit } from "./comparison.ts";
 
-export interface CompareOptions extends SeriesContext {
+export interface CompareOptions extends SeriesContext, ComparedPlan {
   /** The baseline (A) and the build under test (B). */
   readonly a: NamedTarget;
   readonly b: NamedTarget;
-  /** The plan that supplies the load. Only `phase` is run (see `comparedPhase`), and without faults. */
-  readonly plan: Plan;
-  readonly phase: Phase;
   /** The plan of each build's safety run. */
   readonly safety: Plan;
   /** The user's name for B. */
@@ -32,6 +30,8 @@ export interface CompareOptions extends SeriesContext {
   readonly command: string;
   /** The command line that repeats the safety run in `folder`. */
   readonly runCommand: (folder: string, target: string) => string;
+  /** The options that load plugins. */
+  readonly pluginArguments: readonly string[];
   readonly registry: Registry;
   readonly version: string;
 }

@@ -3,6 +3,7 @@
 import type { Phase } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { loadPlanFile, type PlanFileOptions, readThresholdFile } from "../../run/plan-file.ts";
+import { type ComparedPlan, comparedPlan } from "./compared-plan.ts";
 import type { Limit } from "./comparison.ts";
 import { readLimits, withDefaultLimits } from "./limits.ts";
 import { comparedPhase, measuredMs, NO_COMPARED_PHASE } from "./load.ts";
@@ -14,6 +15,7 @@ interface ComparisonSources {
   readonly plan: string;
   /** Values of `--set`, for `plan`. */
   readonly set?: readonly string[];
+  readonly keepFaults?: boolean | undefined;
   readonly safetyPlan: string;
   readonly limit?: readonly string[];
   /** A file of thresholds. */
@@ -22,15 +24,18 @@ interface ComparisonSources {
   readonly duration?: number | undefined;
 }
 
-type LoadOptions = Pick<PlanFileOptions, "seed" | "registry" | "trust" | "set">;
-type ComparedPlan = Pick<CompareOptions, "plan" | "phase" | "registry">;
+type LoadOptions = Pick<PlanFileOptions, "seed" | "registry" | "trust">;
+type LoadedComparedPlan = ComparedPlan & Pick<CompareOptions, "registry">;
 
-/** The plan that supplies the load, and its measured phase. Rejects with `PlanError` or `RunError`. */
-export async function loadComparedPlan(argument: string, options: LoadOptions): Promise<ComparedPlan> {
-  const { plan, registry } = await loadPlanFile(argument, { ...options, target: { kind: "ts" } });
+/** The plan that supplies the load, reduced to its measured phase. Rejects with `PlanError` or `RunError`. */
+export async function loadComparedPlan(
+  { plan: argument, set, keepFaults }: ComparisonSources,
+  options: LoadOptions,
+): Promise<LoadedComparedPlan> {
+  const { plan, registry } = await loadPlanFile(argument, { ...options, set, target: { kind: "ts" } });
   const phase = comparedPhase(plan);
   if (phase === null) throw new RunError(`${argument}: ${NO_COMPARED_PHASE}`, "usage");
-  return { plan, phase, registry };
+  return { ...comparedPlan(plan, phase, registry, keepFaults), registry };
 }
 
 /**
@@ -40,8 +45,8 @@ export async function loadComparedPlan(argument: string, options: LoadOptions): 
 export async function prepareComparison(
   sources: ComparisonSources,
   options: LoadOptions,
-): Promise<ComparedPlan & Pick<CompareOptions, "safety" | "limits" | "thresholds">> {
-  const { plan, phase, registry } = await loadComparedPlan(sources.plan, { ...options, set: sources.set });
+): Promise<LoadedComparedPlan & Pick<CompareOptions, "safety" | "limits" | "thresholds">> {
+  const { plan, phase, dropped, registry } = await loadComparedPlan(sources, options);
   const { limits, errors } = readLimits(sources.limit ?? [], plan, phase);
   refuse("--limit", errors);
   const file = sources.thresholds;
@@ -52,9 +57,10 @@ export async function prepareComparison(
   return {
     plan,
     phase,
+    dropped,
     registry: safety.registry,
     safety: safety.plan,
-    limits: withDefaultLimits(phase, limits),
+    limits: withDefaultLimits(plan, phase, limits),
     thresholds: read.thresholds,
   };
 }

@@ -5,16 +5,16 @@ import type { Plan } from "../../model/plan.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { peakRate, scaled } from "../../plan/scale.ts";
 import { waive } from "../../policy/waivers.ts";
+import { exitCodeOfError } from "../../run/error.ts";
 import type { Progress } from "../../run/hooks.ts";
-import { memberFlags } from "../../run/launch/extra-targets.ts";
-import { findRuntime } from "../../run/launch/find-runtime.ts";
 import type { Runtime } from "../../run/launch/model.ts";
 import { refuseImpossible } from "../../run/launch/possible.ts";
-import { PROFILE_FLAGS } from "../../run/launch/prepare.ts";
+import { runtimeOfPlan } from "../../run/launch/prepare.ts";
 import { withCluster } from "../../run/launch/with-cluster.ts";
 import type { RunResult } from "../../run/options.ts";
 import { runPlan } from "../../run-plan.ts";
-import { Bench, type BenchOptions, type BenchResult, stopComparingIfInterrupted } from "./bench.ts";
+import { Bench, type BenchBuild, type BenchOptions, type BenchResult, stopComparingIfInterrupted } from "./bench.ts";
+import { comparedPlan } from "./compared-plan.ts";
 import type { Build } from "./comparison.ts";
 import { capacityPlan, comparedPhase, MEASURED_MS, sustainableRate } from "./load.ts";
 import type { CompareOptions, NamedTarget } from "./options.ts";
@@ -36,20 +36,19 @@ interface ComparedBuild extends ResolvedBuild {
 
 export type FindOptions = BenchOptions & Pick<CompareOptions, "plan" | "environment" | "reportsDir" | "progress">;
 
-/** Finds or builds the target's program. Rejects as `findRuntime` does. */
+/** Finds or builds the target's program. Rejects as `refuseImpossible` and `runtimeOfPlan` do. */
 export async function findBuild(named: NamedTarget, options: FindOptions): Promise<ResolvedBuild> {
-  const { plan, registry, environment, reportsDir, progress, interruption } = options;
+  const { registry, environment, reportsDir, progress, interruption, profile } = options;
+  const { target } = named;
+  const plan = withTarget(options.plan, target, registry);
+  refuseImpossible({ plan, registry });
   const log = (text: string): void => progress.log(text);
-  // A comparison applies only the plan's load.
-  refuseImpossible({ plan: { ...withTarget(plan, named.target, registry), faults: [] }, registry });
-  const flags = { ...memberFlags(plan, registry), ...(options.profile && PROFILE_FLAGS) };
-  const launch = { ...plan, target: named.target, flags, profile: options.profile, keep: false };
-  const request = { ...launch, registry, environment, log, signal: interruption.signal };
-  return { ...named, runtime: await findRuntime(request, reportsDir) };
+  const host = { environment, reportsDir, log, signal: interruption.signal };
+  return { ...named, runtime: await runtimeOfPlan({ ...host, plan, registry, target, profile, keep: false }) };
 }
 
 /**
- * Runs the sync probe, the capacity run and the safety run, and stops at the first failure. The build qualifies if
+ * Runs the sync probe, the capacity run and the safety run. The build qualifies if
  * `build.promises.verdict` is "kept". Rejects as `withCluster` and `Bench` do.
  */
 export async function qualifyBuild(
@@ -61,13 +60,7 @@ export async function qualifyBuild(
   const { plan, phase, durationMs = MEASURED_MS, progress } = options;
   const status = (state: string): void => progress.status(`${name}: ${state}`);
   progress.log(`${name} is ${runtime.label}: measuring its capacity and checking that it syncs`);
-  const solo = await runAlone(
-    folder,
-    runtime,
-    { ...capacityPlan(plan, phase, durationMs), target, seed },
-    status,
-    options,
-  );
+  const solo = await runAlone(folder, candidate, { ...capacityPlan(plan, phase, durationMs), seed }, status, options);
   const { flushed, capacityPerSecond } = solo;
   const build = { ...untestedBuild(candidate), capacityPerSecond };
   const cause = unsynced(flushed);
@@ -77,13 +70,13 @@ export async function qualifyBuild(
       : [{ subject: safetySubject(name), kind: "violation", summary: `${name} ${cause}` } as const]),
     ...capacityEvidence(solo, name),
   ];
-  const fitted = allowsPass(probed) ? await withinCapacity(candidate, capacityPerSecond, folder, options) : null;
+  const isRunnable = cause === null && allowsSafetyRun(probed);
+  const fitted = isRunnable ? await withinCapacity(candidate, capacityPerSecond, folder, options) : null;
   probed.push(...(fitted?.evidence ?? []));
-  if (fitted === null || !allowsPass(probed)) {
-    const verdict = cause === null ? "unknown" : "broken";
-    const promises = { ...build.promises, verdict, headline: cause ?? build.promises.headline, flushed } as const;
-    return { build: { ...build, promises }, evidence: probed };
-  }
+  const violation = cause ?? probed.find(({ kind }) => kind === "violation")?.summary;
+  const broken = violation === undefined ? {} : ({ verdict: "broken", headline: violation } as const);
+  const unqualified = { build: { ...build, promises: { ...build.promises, ...broken, flushed } }, evidence: probed };
+  if (fitted === null || !allowsSafetyRun(probed)) return unqualified;
   const { safety } = fitted;
   progress.log(`${name}: safety run (${safety.name}), to check its consistency`);
   const command = (runFolder: string): string => options.runCommand(runFolder, text);
@@ -96,24 +89,34 @@ export async function qualifyBuild(
       keep: false,
       progress: attemptProgress,
     });
-  const { verdict, evidence } = await runSafety(name, attempt, options);
-  if (verdict.outcome.status !== "FAIL") stopComparingIfInterrupted(options);
-  return { build: { ...build, promises: safetyResultOf(verdict, flushed) }, evidence: [...probed, ...evidence] };
+  const ended = await runSafety(name, attempt, options).catch((error: unknown) => {
+    // An interrupt or a failed launch must not cost a violation that is already proven.
+    if (violation === undefined || exitCodeOfError(error) === null) throw error;
+    return null;
+  });
+  if (ended === null) return unqualified;
+  const { verdict, evidence } = ended;
+  if (verdict.outcome.status !== "FAIL" && violation === undefined) stopComparingIfInterrupted(options);
+  const result = safetyResultOf(verdict, flushed);
+  const promises: Build["promises"] = violation === undefined ? result : { ...result, verdict: "broken" };
+  return { build: { ...build, promises }, evidence: [...evidence, ...probed] };
 }
 
 /** Runs one build alone: the sync probe, then the plan's load. */
-export function runAlone(
+export async function runAlone(
   folder: string,
-  runtime: Runtime,
+  build: BenchBuild,
   plan: Plan,
   status: (state: string) => void,
   options: BenchOptions,
 ): Promise<BenchResult & { readonly flushed: number | null }> {
-  const bench = new Bench(folder, runtime, plan, options);
-  return withCluster(bench, options.interruption, async (subject) => {
-    const flushed = await syncsOf(subject.cluster, folder, plan);
-    return { ...(await bench.load(subject, status)), flushed };
+  const bench = new Bench(folder, build, plan, options);
+  const flushed = await withCluster(bench, options.interruption, async (subject) => {
+    const share = await syncsOf(subject.cluster, folder, plan);
+    await bench.load(subject, status);
+    return share;
   });
+  return { ...(await bench.evaluate(folder)), flushed };
 }
 
 /** The record of a build that has not been run. */
@@ -133,8 +136,12 @@ export function reasonsIn({ reasons, durationMs }: BenchResult, subject: string)
 }
 
 /** What was waived in a run, as evidence about `subject`. */
-export function waivedIn({ waived }: BenchResult, subject: string): readonly Evidence[] {
-  return waived.map((evidence) => ({ ...evidence, subject, summary: `${subject}: ${evidence.summary}` }));
+export function waivedIn({ waived }: Pick<BenchResult, "waived">, subject: string): readonly Evidence[] {
+  return waived.map(({ source: _, ...evidence }) => ({
+    ...evidence,
+    subject,
+    summary: `${subject}: ${evidence.summary}`,
+  }));
 }
 
 /** No doubt about such a run is waived. */
@@ -149,8 +156,9 @@ export function capacityEvidence(run: BenchResult, name: string): readonly Evide
   return [...reasons, ...waivedIn(run, subject)];
 }
 
-function allowsPass(evidence: readonly Evidence[]): boolean {
-  return evidence.every(({ kind }) => statusOf(kind) === "PASS");
+/** A build that gave wrong responses can still be run, and the safety run tells whether it takes overload to get them. */
+function allowsSafetyRun(evidence: readonly Evidence[]): boolean {
+  return evidence.every(({ kind }) => kind === "violation" || statusOf(kind) === "PASS");
 }
 
 /**
@@ -166,11 +174,12 @@ async function withinCapacity(
 ): Promise<{ readonly safety: Plan; readonly evidence: readonly Evidence[] }> {
   const [phase, planned] = [comparedPhase(safety), peakRate(safety)];
   if (phase === null || 2 * planned <= sustainableRate(capacityPerSecond)) return { safety, evidence: [] };
-  const own = await findBuild({ text: name, target }, { ...options, progress, plan: safety });
-  const load = { ...capacityPlan(safety, phase, durationMs / 2), target, seed };
-  const solo = await runAlone(folder, own.runtime, load, (state) => progress.status(`${name}: ${state}`), options);
+  const compared = comparedPlan(safety, phase, options.registry);
+  const own = await findBuild({ text: name, target }, { ...options, progress, plan: compared.plan });
+  const load = { ...capacityPlan(compared.plan, compared.phase, durationMs / 2), seed };
+  const solo = await runAlone(folder, own, load, (state) => progress.status(`${name}: ${state}`), options);
   const evidence = capacityEvidence(solo, name);
-  if (!allowsPass(evidence)) return { safety, evidence };
+  if (!allowsSafetyRun(evidence)) return { safety, evidence };
   const ratePerSecond = Math.min(planned, sustainableRate(solo.capacityPerSecond));
   return { safety: scaled(safety, { ratePerSecond }) ?? safety, evidence };
 }

@@ -18,6 +18,7 @@ export async function syncsOf(cluster: Cluster, folder: string, plan: Plan): Pro
   const client = clientOf([member.directClientEndpoint], {
     prng: new Prng(plan.seed),
     pinned: true,
+    user: cluster.logins?.operator,
     timeoutMs: plan.clients.deadlineMs,
   });
   try {

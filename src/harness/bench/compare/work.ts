@@ -18,6 +18,8 @@ export const WORK_SUBJECT = "same work";
 const ERROR_RATE_GAP_MAX = 0.01;
 /** The significance level for a difference in error rates. Ten pairs are enough to reach it. */
 const GAP_TAIL = 0.001;
+/** The same maximum for hit rates. It is wider, because a mix with deletes leaves each warm-up with other keys. */
+const HIT_RATE_GAP_MAX = 0.05;
 
 /**
  * Compares the error rates of each class over at least one pair. More errors in B, if proven, are a regression. Any
@@ -45,6 +47,16 @@ export function compareErrorRates(
   return [
     { subject: WORK_SUBJECT, kind: "pass", summary: "Both builds did the same work: equal error rates in every class" },
   ];
+}
+
+/** Warns if one build's reads found their key more often, as they may without a preload. A miss costs less. */
+export function compareHitRates(pairs: readonly Pair[], phase: string, [a, b]: readonly [string, string]): Evidence[] {
+  const rate = (pair: Pair, side: "a" | "b"): number => pair[side][`request.${phase}.hit-rate`] ?? 0;
+  if (Math.abs(median(pairs.map((pair) => rate(pair, "b") - rate(pair, "a")))) <= HIT_RATE_GAP_MAX) return [];
+  const text = (side: "a" | "b"): string =>
+    formatMetric({ value: median(pairs.map((pair) => rate(pair, side))), unit: "share" });
+  const summary = `The builds did unlike work: ${text("a")} of the reads found their key in ${a}, ${text("b")} in ${b}`;
+  return [{ subject: "hit rate", kind: "warning", summary }];
 }
 
 /** The caveat for the metrics of a pair whose leaders made the builds' work unlike. Null for any other pair. */

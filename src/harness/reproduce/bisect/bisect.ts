@@ -1,11 +1,14 @@
 /** Executes a bisection: builds and runs what the search asks for, within a budget, and records each run. */
+
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { sum } from "../../../base/sum.ts";
+import { comparedPlan } from "../../bench/compare/compared-plan.ts";
 import { findBuild, type ResolvedBuild } from "../../bench/compare/qualify.ts";
 import { EnvironmentError } from "../../model/exit.ts";
 import { plural } from "../../model/format.ts";
-import type { LaunchedTarget } from "../../model/plan.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { exitCodeOfError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
@@ -37,6 +40,8 @@ export interface Bisection {
   readonly symptom: Symptom;
   readonly result: SearchResult;
   readonly explanation: Explanation | undefined;
+  /** Warnings about the parts of the plan that did not run. Default: none. */
+  readonly dropped?: readonly Evidence[];
 }
 
 /**
@@ -48,16 +53,18 @@ export async function bisect(options: BisectOptions): Promise<Bisection> {
 }
 
 async function execute(options: BisectOptions): Promise<Bisection> {
-  const { question, environment, progress, interruption } = options;
+  const { environment, progress, interruption } = options;
+  const { plan, question, dropped = [] } = narrowed(options);
   checkReportsDir(options.reportsDir);
   const context = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
   const lineage = await unlessInterrupted(lineageOf(options.good, options.bad, context), interruption, "the first run");
-  const session = await unlessInterrupted(openSession(lineage, options), interruption, "the first run");
+  const session = await unlessInterrupted(openSession(lineage, plan, options), interruption, "the first run");
   const { series, folder, record } = session;
   progress.log(`bisecting ${plural(lineage.line.length - 1, lineage.unit)}; --resume ${folder} continues after a stop`);
+  for (const { summary } of dropped) progress.log(`warning: ${summary}`);
   const symptom: Symptom =
     "limit" in question
-      ? new RegressionSymptom(session, question)
+      ? new RegressionSymptom(session, question, options.pluginArguments)
       : new FailureSymptom(session, question, options.pluginArguments);
   const run = async (revision: Revision): Promise<boolean> => {
     if (series.isInterrupted || series.leftMs <= 0) return false;
@@ -75,28 +82,46 @@ async function execute(options: BisectOptions): Promise<Bisection> {
   };
   const result = await searchFor(symptom, lineage, record, run);
   const explanation = result.kind === "found" ? await symptom.explain?.(result) : undefined;
-  return { session, lineage, symptom, result, explanation };
+  return { session, lineage, symptom, result, explanation, dropped };
+}
+
+/** A failure is followed with the whole plan, and a metric with the part of it that `compare` would run. */
+function narrowed({
+  plan,
+  question,
+  registry,
+}: BisectOptions): Pick<BisectOptions & Bisection, "plan" | "question" | "dropped"> {
+  if (!("limit" in question)) return { plan, question };
+  const { phase, ...compared } = comparedPlan(plan, question.phase, registry, question.keepFaults);
+  return { ...compared, question: { ...question, phase } };
 }
 
 /** Builds both ends before it creates a folder, so that a mistaken command leaves nothing behind. */
-async function openSession(lineage: Lineage, options: BisectOptions): Promise<Session> {
-  const { plan, registry, resume, reportsDir, budgetMs } = options;
+async function openSession(lineage: Lineage, plan: Plan, options: BisectOptions): Promise<Session> {
+  const { registry, resume, reportsDir, budgetMs } = options;
   const line = goodToBad(lineage);
   const good = line[0] as Revision;
   const bad = line.at(-1) as Revision;
   // The path of the repository may be written in another way next time.
-  const asked = [good.id, bad.id, options.question, { ...plan, seed: 0, target: { ...options.good, source: null } }];
+  const asked = [
+    good.id,
+    bad.id,
+    options.question,
+    { ...options.plan, seed: 0, target: { ...options.good, source: null } },
+  ];
   const question = createHash("sha256").update(JSON.stringify(asked)).digest("hex");
   const record: BisectionRecord =
     resume === undefined ? { version: 1, question, seed: plan.seed, builds: {} } : resumeRecord(resume, question);
   const earlierRuns = sum(Object.values(record.builds).map(({ observations }) => observations.length));
   // One run at a time: a failure rate depends on the load of the host, which must be the same for all builds.
   const series = new Series(options, { budgetMs, firstSeed: record.seed + earlierRuns });
+  // The run of a failure prepares its own faults and applications, and needs only the program from here.
+  const launched = "limit" in options.question ? plan : { ...plan, faults: [], apps: undefined };
   const builds = new Map<string, ResolvedBuild>();
   const build = async (revision: Revision): Promise<ResolvedBuild> => {
     const target = lineage.targetOf(revision);
     const text = formatTarget(target, registry.targets);
-    const found = builds.get(revision.id) ?? (await findBuild({ text, target }, options));
+    const found = builds.get(revision.id) ?? (await findBuild({ text, target }, { ...options, plan: launched }));
     builds.set(revision.id, found);
     return found;
   };

@@ -47,6 +47,7 @@ export async function saveBisection(bisection: Bisection, repeat: Repeat): Promi
   const evidence = [
     ...interruptEvidence(SUBJECT, series.context.interruption.by),
     ...waivedEvidence(builds, bisection),
+    ...(bisection.dropped ?? []),
   ];
   const outcome = decideOutcome([SUBJECT], [{ subject: SUBJECT, ...answer, summary: headline }, ...evidence]);
   // A branch may have moved by the time that the command is used.

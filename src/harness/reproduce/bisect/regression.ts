@@ -23,6 +23,8 @@ export interface RegressionQuestion {
   readonly phase: Phase;
   /** The duration of each run's measured phase. Default: that of `compare`. */
   readonly durationMs: number | undefined;
+  /** Whether the delays that cover the phase apply. Default: no. */
+  readonly keepFaults?: true | undefined;
 }
 
 interface PlannedPair extends Omit<Duet, "status"> {
@@ -39,12 +41,13 @@ export class RegressionSymptom implements Symptom {
   readonly #question: RegressionQuestion;
   readonly #options: FindOptions;
 
-  constructor(session: Session, question: RegressionQuestion) {
+  /** The plan of `session` and the phase of `question` are those of a `ComparedPlan`. */
+  constructor(session: Session, question: RegressionQuestion, pluginArguments: readonly string[]) {
     const { series, plan, registry, folder } = session;
     this.name = question.limit.text;
     this.#session = session;
     this.#question = question;
-    this.#options = { ...series.context, plan, registry, reportsDir: folder };
+    this.#options = { ...series.context, plan, registry, reportsDir: folder, pluginArguments };
   }
 
   get difference(): Symptom["difference"] {
@@ -108,10 +111,10 @@ export class RegressionSymptom implements Symptom {
   async #capacityOf(end: Revision): Promise<number> {
     const { plan, series, folder } = this.#session;
     const { phase, durationMs = MEASURED_MS } = this.#question;
-    const { runtime, target } = await this.#session.build(end);
+    const build = await this.#session.build(end);
     const status = (state: string): void => series.context.progress.status(`capacity of ${end.title}: ${state}`);
-    const load = { ...capacityPlan(plan, phase, durationMs), target };
-    const { capacityPerSecond, reasons } = await runAlone(folder, runtime, load, status, this.#options);
+    const load = capacityPlan(plan, phase, durationMs);
+    const { capacityPerSecond, reasons } = await runAlone(folder, build, load, status, this.#options);
     if (capacityPerSecond > 0) return capacityPerSecond;
     throw new RunError(`cannot measure the capacity of ${end.title}: ${reasons[0]?.summary}`, "inconclusive");
   }

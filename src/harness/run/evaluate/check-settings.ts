@@ -54,7 +54,7 @@ export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measur
 }
 
 /** Derives the liveness check's options from `plan`. Errors are counted per interval of `intervals`. */
-export function livenessOptionsOf(
+function livenessOptionsOf(
   plan: Plan,
   registry: Registry,
   intervals: LivenessOptions["intervals"],

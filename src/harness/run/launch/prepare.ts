@@ -7,7 +7,7 @@ import type { Runtime, RuntimeOptions } from "./model.ts";
 import { refuseImpossible } from "./possible.ts";
 
 /** The flags with which a member serves CPU profiles. */
-export const PROFILE_FLAGS = { "--enable-pprof": true } as const;
+const PROFILE_FLAGS = { "--enable-pprof": true } as const;
 
 export interface PlanRuntimeOptions
   extends LoadedPlan,

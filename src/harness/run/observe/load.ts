@@ -73,8 +73,8 @@ export interface LoadContext {
   readonly isTrial?: boolean;
   /** Takes the place of the first phase, which must be the only one, and of its faults. */
   readonly session?: ((session: Session) => Promise<void>) | undefined;
-  /** Called when a preload has ended. The first phase waits for it, so that two loads can start together. */
-  readonly preloaded?: (() => Promise<void>) | undefined;
+  /** Awaited before each phase, with its faults in place, and after the last, so that two loads can keep in step. */
+  readonly inStep?: (() => Promise<void>) | undefined;
   /** Called once all clients are connected, before the first request. `readings` returns what is measured so far. */
   readonly opened?: (driver: LoadDriver, live: LiveMeter, readings: () => ServerReadings & HostReadings) => void;
   /** The period before the first fault, if the recorder has released it. */
@@ -214,7 +214,6 @@ async function preload(context: LoadContext, driver: LoadDriver, live: LiveMeter
   }, STATUS_INTERVAL_MS);
   await driver.preload(isExternal(plan.target)).finally(() => clearInterval(display));
   live.skip(driver.recorder.operations);
-  await context.preloaded?.();
 }
 
 /** Audits the cluster from now on if the run is checked in epochs. Returns the function that ends that. */
@@ -307,6 +306,7 @@ async function afterLoad(
   runs: PhaseRun[],
 ): Promise<readonly AppRecord[]> {
   const { plan, registry, journal, signal, progress } = context;
+  await context.inStep?.();
   const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan, registry) };
   const settled = signal.aborted ? null : await settle(settling, driver, sharesStore(plan));
   if (settled !== null) runs.push(settled.finalReads);
@@ -329,6 +329,7 @@ async function afterLoad(
 }
 
 async function runGroup(driver: LoadDriver, group: PhaseGroup, context: LoadContext): Promise<readonly PhaseRun[]> {
+  await context.inStep?.();
   if (group.length > 1 && context.isProfiled !== true) return await driver.alternate(group);
   const runs: PhaseRun[] = [];
   for (const phase of group) if (!context.signal.aborted && !driver.hasCrashed) runs.push(await driver.runPhase(phase));

@@ -6,7 +6,19 @@ import { changeOf, evaluateChange, tailsOf } from "../../../../src/harness/bench
 import type { Pair } from "../../../../src/harness/bench/compare/comparison.ts";
 import { conclude, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
 import { BUDGET_MIN_MS, plannedLooks } from "../../../../src/harness/bench/compare/schedule.ts";
-import { type ByMetric, CAPACITY, CPU, findingsOf, MEMORY, normal, P50, P99, PUT_P50, pairOf } from "./simulated.ts";
+import {
+  type ByMetric,
+  CAPACITY,
+  CPU,
+  findingsOf,
+  MEMORY,
+  normal,
+  P50,
+  P99,
+  PUT_P50,
+  pairOf,
+  WATCH_P50,
+} from "./simulated.ts";
 
 const LIMIT = { text: `${CPU} +5%`, figure: CPU, share: 0.05, required: true };
 const TAILS = { low: 0.01, high: 0.01 };
@@ -49,9 +61,25 @@ test("false alarms and false passes stay at 1 %, within the sampling error of a 
 });
 
 /** The standard deviation of a pair's log ratio for each metric, on a quiet host. */
-const QUIET: ByMetric = { [CPU]: 0.025, [P50]: 0.05, [PUT_P50]: 0.05, [P99]: 0.3, [CAPACITY]: 0.1, [MEMORY]: 0.05 };
+const QUIET: ByMetric = {
+  [CPU]: 0.025,
+  [P50]: 0.05,
+  [PUT_P50]: 0.05,
+  [WATCH_P50]: 0.05,
+  [P99]: 0.3,
+  [CAPACITY]: 0.1,
+  [MEMORY]: 0.05,
+};
 /** A host so noisy that the limits no longer help: only the confidence intervals prevent false alarms. */
-const NOISY: ByMetric = { [CPU]: 0.2, [P50]: 0.5, [PUT_P50]: 0.5, [P99]: 1, [CAPACITY]: 0.5, [MEMORY]: 0.5 };
+const NOISY: ByMetric = {
+  [CPU]: 0.2,
+  [P50]: 0.5,
+  [PUT_P50]: 0.5,
+  [WATCH_P50]: 0.5,
+  [P99]: 1,
+  [CAPACITY]: 0.5,
+  [MEMORY]: 0.5,
+};
 
 /** Counts the outcomes of whole 15-minute comparisons with the default limits, stopping each as a real one would. */
 function comparisons(count: number, spreads: ByMetric, ratios: ByMetric = {}): Readonly<Record<string, number>> {

@@ -14,7 +14,7 @@ import { sectionsMarkdown } from "../../../../src/harness/report/document/markdo
 import { resultPage } from "../../../../src/harness/report/document/page.ts";
 import { HOSTILE } from "../../report/example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
-import { type ByMetric, CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf } from "./simulated.ts";
+import { type ByMetric, CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf, WATCH_P50 } from "./simulated.ts";
 
 /** Pairs with these ratios of B to A, plus or minus 1 %. */
 function pairsWith(ratios: ByMetric, count = 10): readonly Pair[] {
@@ -56,7 +56,15 @@ function comparisonOf(findings: ComparisonFindings, targetOfB = "ts"): Compariso
 }
 
 test("a significant regression in any default metric fails, and leads the headline", () => {
-  const regressions = { [CPU]: 1.1, [P50]: 1.3, [PUT_P50]: 1.3, [P99]: 2, [CAPACITY]: 0.7, [MEMORY]: 1.3 };
+  const regressions = {
+    [CPU]: 1.1,
+    [P50]: 1.3,
+    [PUT_P50]: 1.3,
+    [WATCH_P50]: 1.3,
+    [P99]: 2,
+    [CAPACITY]: 0.7,
+    [MEMORY]: 1.3,
+  };
   for (const [metric, ratio] of Object.entries(regressions)) {
     const { exitCode, headline, outcome } = conclude(findingsOf(pairsWith({ [metric]: ratio })));
     assert.deepEqual([exitCode, outcome.reasons.length], [1, 1], metric);
@@ -81,7 +89,7 @@ test("waiver ungated-metric stops at an undecided CPU limit or --limit", () => {
   assert.equal(open.exitCode, 3);
   assert.deepEqual(undecided(open.judged), [CPU]);
   assert.ok((open.judged.find(({ figure }) => figure === CPU)?.pairsNeeded ?? 0) > 0);
-  for (const metric of [P50, PUT_P50, P99, CAPACITY, MEMORY]) {
+  for (const metric of [P50, PUT_P50, WATCH_P50, P99, CAPACITY, MEMORY]) {
     const { exitCode, judged, outcome } = conclude(findingsOf(noisy(metric)));
     assert.equal(exitCode, 0);
     assert.deepEqual(undecided(judged), [metric]);

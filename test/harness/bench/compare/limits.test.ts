@@ -7,15 +7,24 @@ import { PHASE as phase, PLAN as plan } from "./simulated.ts";
 
 test("the default limits are the documented ones, and --limit replaces one and makes it required", () => {
   const texts = (...explicit: string[]): readonly string[] =>
-    withDefaultLimits(phase, readLimits(explicit, plan, phase).limits).map(
+    withDefaultLimits(plan, phase, readLimits(explicit, plan, phase).limits).map(
       (one) => one.text + (one.required ? "!" : ""),
     );
   const [cpu, p99] = ["request.steady.cpu +5%!", "request.steady.p99 +50%"];
-  const medians = ["request.steady.p50 +20%", "put.steady.p50 +20%"];
+  const medians = ["request.steady.p50 +20%", "put.steady.p50 +20%", "watch.steady.p50 +20%"];
   const rest = ["request.steady.capacity -20%", "member.steady.memory +20%"];
-  assert.equal(withDefaultLimits({ ...phase, name: "Busy hour" }, [])[0]?.figure, "request.busy-hour.cpu");
+  assert.equal(withDefaultLimits(plan, { ...phase, name: "Busy hour" }, [])[0]?.figure, "request.busy-hour.cpu");
   assert.deepEqual(texts(), [cpu, ...medians, p99, ...rest]);
   assert.deepEqual(texts("request.steady.p99.0 +9%"), [cpu, "request.steady.p99.0 +9%!", ...medians, ...rest]);
+});
+
+test("watch delivery has no default limit without watchers, or without writes", () => {
+  const unwatched = withDefaultLimits({ ...plan, clients: { ...plan.clients, watchersPerMember: 0 } }, phase, []);
+  const readOnly = withDefaultLimits(plan, { ...phase, mix: { "get-linearizable": 1 } }, []);
+  assert.deepEqual(
+    [...unwatched, ...readOnly].filter(({ figure }) => figure.startsWith("watch")),
+    [],
+  );
 });
 
 test("a limit names a metric of the measured phase, and how much worse it may be", () => {

@@ -15,6 +15,7 @@ export const PHASE = comparedPhase(PLAN) as Phase;
 export const CPU = "request.steady.cpu";
 export const P50 = "request.steady.p50";
 export const PUT_P50 = "put.steady.p50";
+export const WATCH_P50 = "watch.steady.p50";
 export const P99 = "request.steady.p99";
 export const CAPACITY = "request.steady.capacity";
 export const MEMORY = "member.steady.memory";
@@ -22,7 +23,7 @@ export const MEMORY = "member.steady.memory";
 export type ByMetric = Readonly<Record<string, number>>;
 
 const UNITS = new Map<string, MetricUnit>([
-  ...[CPU, P50, PUT_P50, P99].map((name) => [name, "ns"] as const),
+  ...[CPU, P50, PUT_P50, WATCH_P50, P99].map((name) => [name, "ns"] as const),
   [CAPACITY, "per-second"],
   [MEMORY, "bytes"],
 ]);
@@ -52,7 +53,7 @@ export function findingsOf(pairs: readonly Pair[], limits: readonly string[] = [
   return {
     names,
     phase: PHASE.name,
-    limits: withDefaultLimits(PHASE, readLimits(limits, PLAN, PHASE).limits),
+    limits: withDefaultLimits(PLAN, PHASE, readLimits(limits, PLAN, PHASE).limits),
     thresholds: [],
     looks: 1,
     evidence: names.map((name) => ({ subject: safetySubject(name), kind: "pass", summary: "passed" })),
