@@ -18,7 +18,7 @@ export type Observation =
   | { readonly kind: "clean"; readonly waived?: readonly Evidence[] }
   | { readonly kind: "failed"; readonly run?: string }
   /** The metric's value on the good end, `a`, and on the build that ran beside it, `b`. */
-  | { readonly kind: "measured"; readonly a: number; readonly b: number }
+  | { readonly kind: "measured"; readonly a: number; readonly b: number; readonly waived?: readonly Evidence[] }
   | { readonly kind: "inconclusive"; readonly reason: string; readonly run?: string }
   | { readonly kind: "unbuildable"; readonly reason: string };
 
@@ -36,7 +36,12 @@ export interface BisectionRecord {
 const observation = z.discriminatedUnion("kind", [
   z.object({ kind: z.literal("clean"), waived: z.array(EVIDENCE).optional() }),
   z.object({ kind: z.literal("failed"), run: fileName.optional() }),
-  z.object({ kind: z.literal("measured"), a: z.number().positive(), b: z.number().positive() }),
+  z.object({
+    kind: z.literal("measured"),
+    a: z.number().positive(),
+    b: z.number().positive(),
+    waived: z.array(EVIDENCE).optional(),
+  }),
   z.object({ kind: z.literal("inconclusive"), reason: text, run: fileName.optional() }),
   z.object({ kind: z.literal("unbuildable"), reason: text }),
 ]);

@@ -1,4 +1,6 @@
 /** Follows the regression of one metric through the builds of a bisection, with the paired runs of `compare`. */
+import { rmSync } from "node:fs";
+import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
 import type { BenchResult } from "../../bench/compare/bench.ts";
 import type { Limit } from "../../bench/compare/comparison.ts";
@@ -9,6 +11,7 @@ import { pairedMetrics } from "../../bench/compare/metrics.ts";
 import { type FindOptions, type ResolvedBuild, runAlone } from "../../bench/compare/qualify.ts";
 import { percentilesIn } from "../../metrics/thresholds.ts";
 import { formatChange, plural } from "../../model/format.ts";
+import { isFailure } from "../../model/outcome.ts";
 import type { Phase } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { resultOf } from "../../run/series/series.ts";
@@ -30,6 +33,9 @@ export interface RegressionQuestion {
 interface PlannedPair extends Omit<Duet, "status"> {
   readonly builds: Readonly<Record<"a" | "b", ResolvedBuild>>;
 }
+
+type Side = Pick<BenchResult, "reasons" | "run">;
+type DiscardedPair = Extract<Observation, { kind: "inconclusive" }>;
 
 /** A change that explains less of the whole regression than this is probably not its only cause. */
 const SOLE_CAUSE_SHARE = 2 / 3;
@@ -60,11 +66,12 @@ export class RegressionSymptom implements Symptom {
     const runs = resultOf(
       await series.run(`pair ${series.runs + 1}`, ({ status }) => runDuet({ ...duet, status }, this.#options)),
     );
-    const [reason] = [...runs.b.reasons, ...runs.a.reasons];
-    if (reason !== undefined) return { kind: "inconclusive", reason: reason.summary };
+    const discarded = discardedPair(runs.a, runs.b);
+    if (discarded !== null) return this.#withOneRun(revision, discarded, [runs.a, runs.b]);
+    const waived = [...runs.b.waived, ...runs.a.waived].map(({ details: _details, ...evidence }) => evidence);
     const a = this.#valueIn(runs.a);
     const b = this.#valueIn(runs.b);
-    if (a > 0 && b > 0) return { kind: "measured", a, b };
+    if (a > 0 && b > 0) return { kind: "measured", a, b, ...(waived.length > 0 && { waived }) };
     return { kind: "inconclusive", reason: `${this.#question.limit.figure} was not measured; try a longer --duration` };
   }
 
@@ -87,6 +94,15 @@ export class RegressionSymptom implements Symptom {
       diagnose({ ...(await this.#duetOf(good, bad)), status }, this.#options),
     );
     return { text: `${sizes}${advice} Below, A is its good side and B its bad side.`, diagnosis };
+  }
+
+  /** Removes the pair's failed runs, except the first of this build, which is enough to see what it does. */
+  #withOneRun(revision: Revision, { run, ...discarded }: DiscardedPair, sides: readonly Side[]): Observation {
+    const kept = this.#pairsOf(revision).some((earlier) => "run" in earlier) ? undefined : run;
+    for (const side of sides)
+      if (side.run !== undefined && side.run !== kept)
+        rmSync(join(this.#session.folder, side.run), { recursive: true, force: true });
+    return kept === undefined ? discarded : { ...discarded, run: kept };
   }
 
   #pairsOf({ id }: Revision): readonly Observation[] {
@@ -115,6 +131,12 @@ export class RegressionSymptom implements Symptom {
     const status = (state: string): void => series.context.progress.status(`capacity of ${end.title}: ${state}`);
     const load = capacityPlan(plan, phase, durationMs);
     const { capacityPerSecond, reasons } = await runAlone(folder, build, load, status, this.#options);
+    for (const { kind, summary, details = [] } of reasons.filter((reason) => isFailure(reason.kind))) {
+      const text = [`capacity run of ${end.title}: ${summary}`, ...details].join("\n  ");
+      // A build can be fast by being wrong, and every other build is measured against the ends.
+      if (kind === "violation") throw new RunError(text, "safety");
+      series.context.progress.log(`warning: ${text}`);
+    }
     if (capacityPerSecond > 0) return capacityPerSecond;
     throw new RunError(`cannot measure the capacity of ${end.title}: ${reasons[0]?.summary}`, "inconclusive");
   }
@@ -124,6 +146,17 @@ export class RegressionSymptom implements Symptom {
     const { limit, phase } = this.#question;
     return pairedMetrics(run, this.#session.plan, phase).find(({ name }) => name === limit.figure)?.value ?? 0;
   }
+}
+
+/** Why a pair is no measurement, or null if both runs passed. A failure takes precedence over a doubt. */
+export function discardedPair(good: Side, tested: Side): DiscardedPair | null {
+  const all = [
+    ...tested.reasons.map((reason) => ({ ...reason, run: tested.run })),
+    ...good.reasons.map((reason) => ({ ...reason, summary: `on the good end: ${reason.summary}`, run: good.run })),
+  ];
+  const first = all.find(({ kind }) => isFailure(kind)) ?? all[0];
+  if (first === undefined) return null;
+  return { kind: "inconclusive", reason: first.summary, ...(first.run !== undefined && { run: first.run }) };
 }
 
 function changeText(logRatio: number): string {

@@ -29,7 +29,7 @@ export function waivedInCleanRuns(
 ): readonly Evidence[] {
   const all = builds.flatMap(({ title, observations }) =>
     observations
-      .flatMap((observation) => (observation.kind === "clean" ? (observation.waived ?? []) : []))
+      .flatMap((observation) => ("waived" in observation ? (observation.waived ?? []) : []))
       .map((piece) => ({ ...piece, summary: `First on ${title}: ${piece.summary}` })),
   );
   return mergeEvidence(all);
@@ -45,7 +45,11 @@ export function discardedRuns(
   if (reasons.length === 0) return [];
   const action = isSkipped ? "Skipped" : `Discarded ${plural(reasons.length, "run")} of`;
   const summary = `${action} ${title}: ${reasons.at(-1)}`;
-  return [
-    waive("discarded-run", { subject: title, kind: "inconclusive", cause: "no-result", summary }, reasons.length),
-  ];
+  const details = observations.flatMap((observation) =>
+    observation.kind === "inconclusive" && observation.run !== undefined
+      ? `kept as ${observation.run}: ${observation.reason}`
+      : [],
+  );
+  const doubt: Evidence = { subject: title, kind: "inconclusive", cause: "no-result", summary };
+  return [waive("discarded-run", { ...doubt, ...(details.length > 0 && { details }) }, reasons.length)];
 }
