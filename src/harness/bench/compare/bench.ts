@@ -145,7 +145,7 @@ export class Bench implements ClusterTarget {
 
   /**
    * Checks and measures the load, with `percentiles` in addition to the standard ones. It blocks the thread, so no
-   * other load may be running. A failed run is kept as a run folder in `runsDir`, and an inconclusive one keeps its logs.
+   * other load may be running. A failed run is kept as a run folder in `runsDir`; an inconclusive one keeps its logs.
    */
   async evaluate(runsDir: string, percentiles: readonly number[] = []): Promise<BenchResult> {
     const { events } = this.journal;

@@ -29,7 +29,7 @@ export function comparedPhase({ phases }: Plan): Phase | null {
   return phases.find(({ loop, measured }) => measured && loop.kind === "open") ?? null;
 }
 
-/** The phase's name in metric names: "busy-hour" for "Busy hour", unless a run names it after `faults` that cover it. */
+/** The phase's name in metric names: "busy-hour" for "Busy hour", unless a run names it after its `faults`. */
 export function metricScopeOf(phase: Phase, faults: Plan["faults"] = []): string {
   const [first = ""] = planMetrics({ phases: [phase], faults }).keys();
   return splitMetricName(first)?.where ?? phase.name;

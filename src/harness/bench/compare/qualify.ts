@@ -156,7 +156,7 @@ export function capacityEvidence(run: BenchResult, name: string): readonly Evide
   return [...reasons, ...waivedIn(run, subject)];
 }
 
-/** A build that gave wrong responses can still be run, and the safety run tells whether it takes overload to get them. */
+/** A build that gave wrong responses can still run, and its safety run shows whether it does so under other load. */
 function allowsSafetyRun(evidence: readonly Evidence[]): boolean {
   return evidence.every(({ kind }) => kind === "violation" || statusOf(kind) === "PASS");
 }
