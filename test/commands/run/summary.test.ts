@@ -17,7 +17,7 @@ test("the summary table has columns only for the operation classes that occurred
   const headOf = (shown: typeof stretches): string | undefined =>
     summaryText({ ...samples, stretches: shown }, readVerdict(EXAMPLE), null, "report.html")
       .split("\n")
-      .find((line) => /^ +(\w|$)/.test(line) && !/PASS |Not exercised/.test(line));
+      .find((line) => /^ +(\w|$)/.test(line) && !/PASS |Availability|Not exercised/.test(line));
   assert.match(headOf(stretches) ?? "", /^ +linearizable get +serializable get +put +watch delivery$/);
   const nothing = { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null };
   const written = stretches.map((interval) => ({

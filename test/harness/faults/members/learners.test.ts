@@ -11,7 +11,13 @@ test("`defragment` picks only voters, in turn and all at once", async (t) => {
     maintenance: { status: async () => ({ dbSize: 0 }), defragment: async () => picked.push(member) },
   }));
   const cluster = { members: ["n1", "n2", "n3"].map((name) => ({ name, pid: 1 })), revisions: async () => ({}) };
-  const context = { cluster, interrupted: t.signal, undo: () => undefined, metric: () => undefined };
+  const context = {
+    cluster,
+    interrupted: t.signal,
+    undo: () => undefined,
+    metric: () => undefined,
+    maintain: (call) => call(),
+  };
   const firstRound = async (together?: number): Promise<readonly string[]> => {
     const fault = await DEFRAGMENT.inject({ everyMs: 1, together }, context);
     await fault.sustain(AbortSignal.abort());
