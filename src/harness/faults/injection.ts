@@ -221,9 +221,8 @@ export class Injection {
 
   /** Behind a proxy or on a shared database, faultline cannot tell which clients depend on which process. */
   #consequenceOf({ consequence }: ActiveFault): Consequence | undefined {
-    return clientsTalkToVoters(this.#options.cluster) || (consequence && explainsNothing(consequence))
-      ? consequence
-      : undefined;
+    if (consequence === undefined || explainsNothing(consequence)) return consequence;
+    return clientsTalkToVoters(this.#options.cluster) ? consequence : undefined;
   }
 
   async #injectNested(planned: Injected, ended: AbortSignal): Promise<void> {
