@@ -247,7 +247,7 @@ export function benchEvidence(
     const summary = "No request succeeded in the capacity phase";
     reasons.push({ ...ABOUT_RUN, kind: "inconclusive", cause: "unresponsive", summary });
   }
-  return { reasons, waived: ofRun.filter(({ kind, waived }) => kind === "warning" && waived !== undefined) };
+  return { reasons, waived: ofRun.filter(({ kind, waived }) => statusOf(kind) === "PASS" && waived !== undefined) };
 }
 
 function withDetails(reasons: readonly Evidence[], details: readonly string[]): readonly Evidence[] {
