@@ -14,6 +14,13 @@ export interface DeliveredEvent
   readonly previous?: (Omit<ObservedKeyValue, "value"> & { readonly value: number }) | null;
 }
 
+/** When a watcher on `member` received a revision. */
+export interface Delivery {
+  readonly member: string;
+  readonly revision: number;
+  readonly atNs: number;
+}
+
 const DELETION = 1;
 const HAS_CREATE_REVISION = 2;
 const HAS_RESPONSE = 4;
@@ -43,6 +50,7 @@ export class WatchEvents {
   readonly #lease: LeaseColumn;
   readonly #previousLease: LeaseColumn;
   #length = 0;
+  #firstRow = 0;
 
   constructor(texts: OperationTexts = newTexts()) {
     this.texts = texts;
@@ -65,8 +73,14 @@ export class WatchEvents {
     return this.#length;
   }
 
+  /** @internal The first row that has not been freed. */
+  get firstRow(): number {
+    return this.#firstRow;
+  }
+
   /** @internal Frees the rows before `row`. The other rows keep their numbers. */
   release(row: number): void {
+    this.#firstRow = Math.max(this.#firstRow, row);
     this.#columns.release(row);
   }
 

@@ -2,7 +2,6 @@
 
 import { assert } from "../../base/assert.ts";
 import { sum } from "../../base/sum.ts";
-import type { Operations } from "../history/operations.ts";
 import type { Recorder } from "../history/recorder.ts";
 import type { RecoveryFailure } from "../model/account.ts";
 import type { PhaseGroup } from "../model/alternation.ts";
@@ -10,7 +9,7 @@ import type { RecordCustom } from "../model/history.ts";
 import type { Phase } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
 import type { CatchUpOptions } from "./catch-up.ts";
-import { continueLoad } from "./continued-load.ts";
+import { continueLoad, type LoadObserver } from "./continued-load.ts";
 import { readInitialRevision } from "./initial-revision.ts";
 import { LoadError } from "./kind.ts";
 import type { Mix } from "./mix.ts";
@@ -226,10 +225,13 @@ export class LoadDriver {
     return [...requestOwedProgress(this.#watchers.all, sinceNs), ...this.#workloads.outstanding()];
   }
 
-  /** Closes the workloads and watchers, which ends the history and the account. */
-  endWorkloads(): void {
+  /**
+   * Closes the workloads and watchers, which ends the history. The first `keptWatchers` keep their streams for
+   * `continueLoad`, because a store may be late only on the watches that were open during a fault.
+   */
+  endWorkloads(keptWatchers = 0): void {
     this.#workloads.close();
-    this.#watchers.close();
+    this.#watchers.end(keptWatchers);
   }
 
   /** Whether the operation mix may use this key, which excludes those that workloads reserve. */
@@ -259,8 +261,8 @@ export class LoadDriver {
   }
 
   /** Sends the operation mix of `phase` outside the history and the metrics. Call `endWorkloads` first. */
-  async continueLoad(phase: Phase, watch: (operations: Operations) => Promise<void>): Promise<void> {
-    await continueLoad(this.#senders, phase, watch);
+  async continueLoad(phase: Phase, observe: LoadObserver): Promise<void> {
+    await continueLoad(this.#senders, this.#watchers, phase, observe);
   }
 
   /** The current counters, for a progress display. Each call starts a new interval for `perSecond`. */

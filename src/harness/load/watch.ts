@@ -8,7 +8,7 @@ import { WatchCreateRequest, WatchRequest, type WatchResponse } from "../../prot
 import { type Event, EventType, type KeyValue } from "../../proto/gen/mvccpb.ts";
 import { Watch } from "../../proto/gen/rpc.ts";
 import type { Recorder, WatcherDetail } from "../history/recorder.ts";
-import type { DeliveredEvent } from "../history/watch-events.ts";
+import type { DeliveredEvent, Delivery } from "../history/watch-events.ts";
 import { CANCELED_PREFIX, type WatchSelection } from "../model/history.ts";
 import type { WatchStart } from "../model/plan.ts";
 import type { Profile } from "../model/store-traits.ts";
@@ -66,6 +66,9 @@ export interface WatcherOptions {
 export class Watcher {
   readonly #options: WatcherOptions;
   readonly #link: Link;
+  /** Null once the watcher has left the history. */
+  #recorder: Recorder | null;
+  #onDelivery: ((delivery: Delivery) => void) | null = null;
   /** The open watchers that use the link. The last one closes it. */
   readonly #sharers: Set<Watcher>;
   #stream: ClientStream<WatchRequest> | null = null;
@@ -97,6 +100,7 @@ export class Watcher {
   /** With `host`, which must have the same `link` and not have connected yet, the watcher shares its connection. */
   constructor(options: WatcherOptions, host?: Watcher) {
     this.#options = options;
+    this.#recorder = options.recorder;
     this.#nextRevision = options.fromRevision;
     this.#oldestRevision = options.fromRevision;
     this.#sharers = host === undefined ? new Set() : host.#sharers;
@@ -139,9 +143,9 @@ export class Watcher {
 
   /** Sends a progress request, if the plan enables them. The response is handled like any progress notification. */
   requestProgress(): void {
-    const { recorder, watcher, nowNs, progressEveryMs } = this.#options;
-    if (!this.#open || progressEveryMs === null) return;
-    recorder.watcher(watcher, nowNs(), "progress-requested", this.seenRevision, "");
+    const { watcher, nowNs, progressEveryMs } = this.#options;
+    if (!this.#open || progressEveryMs === null || this.#recorder === null) return;
+    this.#recorder?.watcher(watcher, nowNs(), "progress-requested", this.seenRevision, "");
     this.#stream?.send(WatchRequest.create({ requestUnion: { kind: "progressRequest", value: {} } }));
   }
 
@@ -163,6 +167,23 @@ export class Watcher {
     this.#keepsWatch = true;
   }
 
+  /**
+   * Ends the watch in the history, but keeps its stream, whose events go to `onDelivery` from now on. The watchers that
+   * share its connection are closed.
+   */
+  divert(onDelivery: (delivery: Delivery) => void): void {
+    this.stopRewatching();
+    this.#ended("the run ended");
+    this.#recorder = null;
+    this.#options.link.accountant?.watchStreams.end();
+    this.#onDelivery = onDelivery;
+    for (const other of this.#sharers) {
+      if (other === this) continue;
+      other.close();
+      other.#stream?.cancel();
+    }
+  }
+
   close(): void {
     this.#closed = true;
     this.#reopen?.cancel();
@@ -174,8 +195,8 @@ export class Watcher {
   }
 
   #watch(connection: Connection): void {
-    const { prevKv, start, link, profile, recorder, watcher, member } = this.#options;
-    recorder.placeWatcher(watcher, member);
+    const { prevKv, start, link, profile, watcher, member } = this.#options;
+    this.#recorder?.placeWatcher(watcher, member);
     const startRevision = this.#startRevision();
     const token = link.login?.token;
     if (start !== "next") this.#isRestarting = true;
@@ -248,12 +269,12 @@ export class Watcher {
 
   #received(stream: ClientStream<WatchRequest>, startRevision: number, response: WatchResponse): void {
     if (this.#closed || this.#stream !== stream) return;
-    const { recorder, watcher, member, nowNs, prevKv, profile } = this.#options;
+    const { watcher, member, nowNs, prevKv, profile } = this.#options;
     const atNs = nowNs();
     const revision = response.header?.revision ?? 0;
     const place = { response: this.#responses++ };
     const anomaly = watchAnomaly(response, { watchId: this.#watchId, prevKv, profile });
-    if (response.header !== null) recorder.identity(member, response.header, this.#streamStartNs, atNs);
+    if (response.header !== null) this.#recorder?.identity(member, response.header, this.#streamStartNs, atNs);
     if (response.created && !response.canceled && this.#watchId === null) {
       this.#watchId = response.watchId;
       this.#open = true;
@@ -262,15 +283,17 @@ export class Watcher {
       this.#watchedFrom = startRevision;
       this.#isRestarting = false;
       const detail = { ...place, selects: this.#selects(), watchId: watchNumber(response.watchId) };
-      recorder.watcher(watcher, atNs, "opened", this.#nextRevision, "", detail);
+      this.#recorder?.watcher(watcher, atNs, "opened", this.#nextRevision, "", detail);
     }
-    if (anomaly !== null) recorder.watcher(watcher, atNs, "unexpected", revision, anomaly, place);
+    if (anomaly !== null) this.#recorder?.watcher(watcher, atNs, "unexpected", revision, anomaly, place);
     for (const [i, event] of response.events.entries()) {
       const [before, after] = [response.events[i - 1], response.events[i + 1]];
       // A transaction may delete a key and put it again; the pair is recorded as one change.
       if (event.kv === null || (after !== undefined && isRewrite(event, after))) continue;
       const deletion = before !== undefined && isRewrite(before, event) ? before : null;
-      this.#event(atNs, event, event.kv, place.response, deletion);
+      if (this.#onDelivery === null) this.#event(atNs, event, event.kv, place.response, deletion);
+      else this.#onDelivery({ member, revision: event.kv.modRevision, atNs });
+      this.#nextRevision = Math.max(this.#nextRevision, event.kv.modRevision + 1);
     }
     if (response.canceled) {
       const { compactRevision, cancelReason } = response;
@@ -283,7 +306,7 @@ export class Watcher {
       this.#oldestRevision = Math.max(this.#oldestRevision, compactRevision);
       stream.cancel();
     } else if (!response.created && response.events.length === 0) {
-      recorder.watcher(watcher, atNs, "progress", revision, "", place);
+      this.#recorder?.watcher(watcher, atNs, "progress", revision, "", place);
       this.#notifiedNs = atNs;
       this.#nextRevision = Math.max(this.#nextRevision, revision + 1);
     }
@@ -291,7 +314,7 @@ export class Watcher {
 
   /** Records an event. `deleted` is the deletion of the same key in the same revision, if a put follows one. */
   #event(atNs: number, { type, prevKv }: Event, kv: KeyValue, response: number, deleted: Event | null): void {
-    const { recorder, watcher, workload } = this.#options;
+    const { watcher, workload } = this.#options;
     const deletion = type === EventType.DELETE;
     const event = {
       kind: deletion ? "delete" : "put",
@@ -305,8 +328,11 @@ export class Watcher {
     const whole = withLeaseOf(kv, deleted === null ? event : ({ ...event, anew: true } as const));
     const shown = deleted?.prevKv ?? prevKv;
     const { prevKv: wantsPrevious } = this.#options;
-    recorder.event(watcher, atNs, wantsPrevious ? { ...whole, previous: shown && this.#previous(shown) } : whole);
-    this.#nextRevision = Math.max(this.#nextRevision, kv.modRevision + 1);
+    this.#recorder?.event(
+      watcher,
+      atNs,
+      wantsPrevious ? { ...whole, previous: shown && this.#previous(shown) } : whole,
+    );
   }
 
   #previous(kv: KeyValue): NonNullable<DeliveredEvent["previous"]> {
@@ -339,11 +365,11 @@ export class Watcher {
    * it is always recorded.
    */
   #refused(startRevision: number, reason: string, detail: WatcherDetail): void {
-    const { recorder, watcher, nowNs } = this.#options;
+    const { watcher, nowNs } = this.#options;
     const isCompacted = detail.compactRevision !== undefined;
     const kind = reason.startsWith(CANCELED_PREFIX) ? "canceled" : "broken";
     if (isCompacted || !this.#refusals.has(kind))
-      recorder.watcher(watcher, nowNs(), "refused", startRevision, reason, detail);
+      this.#recorder?.watcher(watcher, nowNs(), "refused", startRevision, reason, detail);
     if (isCompacted) this.#refusals.clear();
     else this.#refusals.add(kind);
   }
@@ -351,8 +377,8 @@ export class Watcher {
   #ended(reason: string, detail: WatcherDetail = {}): void {
     if (!this.#open) return;
     this.#open = false;
-    const { recorder, watcher, nowNs } = this.#options;
-    recorder.watcher(watcher, nowNs(), "closed", this.seenRevision, reason, detail);
+    const { watcher, nowNs } = this.#options;
+    this.#recorder?.watcher(watcher, nowNs(), "closed", this.seenRevision, reason, detail);
   }
 }
 

@@ -1,4 +1,6 @@
 /** Owns the watchers of a load: starts them, lets them catch up after the last phase, and closes them. */
+
+import type { Delivery } from "../history/watch-events.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { NO_LANE } from "./calls.ts";
 import { type CatchUpOptions, waitForWatchers } from "./catch-up.ts";
@@ -9,6 +11,8 @@ import type { Watcher } from "./watch.ts";
 import { startWatchers } from "./watchers.ts";
 
 export class WatcherGroup {
+  /** Receives the events of the watchers that `end` has kept. */
+  onDelivery: ((delivery: Delivery) => void) | null = null;
   readonly #senders: Senders;
   #watchers: readonly Watcher[] = [];
 
@@ -44,8 +48,10 @@ export class WatcherGroup {
     return senders.until(timeoutMs, () => this.#watchers.every((watcher) => watcher.open));
   }
 
-  close(): void {
-    for (const watcher of this.#watchers) watcher.close();
+  /** Ends all watches in the history, and closes all but the first `kept` watchers. It may be called again. */
+  end(kept: number): void {
+    for (const watcher of this.#watchers.slice(0, kept)) watcher.divert((delivery) => this.onDelivery?.(delivery));
+    for (const watcher of this.#watchers.slice(kept)) watcher.close();
   }
 
   /** Resolves with whether all watchers but those on `down` members caught up, without a pause of `idleMs`. */

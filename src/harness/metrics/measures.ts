@@ -333,7 +333,8 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     ...TIME,
     label: "degradation",
     definition:
-      "The median latency that the faults added for good, or 0 if latency fell again. It needs load before the first fault.",
+      "The largest lasting rise in the median latency of an operation class or of watch delivery, at the load from before the first fault.",
+    revision: 2,
     aggregation: "single value",
     subjects: ["request"],
     only: "run",

@@ -110,7 +110,7 @@ export interface RecoveryFailure {
 
 /** Requests that take far longer after the faults than before them. */
 export interface Slowdown {
-  /** The requests' operation class, the member that they went to, or both: "put on n2". */
+  /** The requests' operation class, the member that they went to, or both: "put on n2", "watch delivery on n2". */
   readonly subject: string;
   /** Their median latencies. */
   readonly beforeNs: number;
@@ -123,4 +123,6 @@ export interface LatencyAfterFaults {
   readonly continuedNs: number;
   /** The slowdowns that remained. */
   readonly slowdowns: readonly Slowdown[];
+  /** The measure `degradation`. Where a stored run lacks it, the measure was the largest of the slowdowns. */
+  readonly degradationNs?: number;
 }

@@ -695,6 +695,25 @@ for (const workers of [1, 2])
     );
   });
 
+test("kept watchers deliver a continued load on their old streams, outside the history", async () => {
+  // Beyond 100 on a member, a watcher shares the connection of a kept one.
+  const clients = { ...plan.clients, watchersPerMember: 101 };
+  await withDriver(
+    async ({ driver }) => {
+      driver.endWorkloads(MEMBERS);
+      const recorded = () => structuredClone([[...driver.recorder.records()], driver.recorder.account.entries]);
+      const before = recorded();
+      await driver.continueLoad({ ...open, durationMs: Number.MAX_SAFE_INTEGER }, (_, deliveries) =>
+        eventually(() => new Set(deliveries.map(({ member }) => member)).size === MEMBERS, "an event from each member"),
+      );
+      driver.endWorkloads();
+      assert.deepEqual(recorded(), before);
+      assert.equal(driver.recorder.watchers.filter(({ what }) => what === "closed").length, 101 * MEMBERS);
+    },
+    { plan: { ...plan, clients } },
+  );
+});
+
 test("a continued load reaches the store, but neither the history nor the counters", async () => {
   await withDriver(async ({ driver, events }) => {
     await driver.continueLoad({ ...open, durationMs: Number.MAX_SAFE_INTEGER }, (operations) =>

@@ -97,7 +97,8 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
   "elections-without-fault": [[CAMPAIGNS, { "cluster.run.elections-without-fault": 1 }]],
   recovery: [[refusing("n2"), { "request.run.recovery": 2 * SECOND }]],
   degradation: [
-    [SLOW_FOR_GOOD, { "request.run.degradation": 400 * MS }],
+    // The rise of 400 ms, less three round trips between the sites.
+    [SLOW_FOR_GOOD, { "request.run.degradation": (400 - 3 * PLAN.topology.rttMs) * MS }],
     [FROZEN, { "request.run.degradation": 0 }],
   ],
   failover: [[HANDOVER, { "app.run.failover": 3 * SECOND }]],

@@ -4,7 +4,8 @@ import { capacityIn } from "../../../src/harness/bench/compare/samples.ts";
 import { staleness, stalenessIn } from "../../../src/harness/checks/staleness.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
-import { healthyPeriodOf, recentSlowdowns } from "../../../src/harness/metrics/degradation.ts";
+import { healthyPeriodOf, largestRiseNs, latencyChanges } from "../../../src/harness/metrics/degradation.ts";
+import { latenciesOf, latestRows } from "../../../src/harness/metrics/latest-latencies.ts";
 import { metricOf, metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { OPERATIONS } from "../../../src/harness/model/operations.ts";
@@ -123,18 +124,20 @@ function watchEventsOf(operations: Operations, { watchLagNs }: Scenario): WatchE
 export function simulate(scenario: Scenario) {
   const operations = historyOf(scenario);
   const endNs = END_NS * (scenario.stretch ?? 1);
-  const healthy = healthyPeriodOf(operations, CUT.startNs, PLAN);
+  const watchEvents = watchEventsOf(operations, scenario);
+  const healthy = healthyPeriodOf({ operations, watchEvents }, CUT.startNs, PLAN);
   assert.ok(healthy !== null);
-  const slowdowns = [...recentSlowdowns(operations, CUT.endNs, MEMBERS, healthy).values()].filter(Boolean);
+  const changes = latencyChanges(latenciesOf(operations, latestRows(operations, CUT.endNs), [], endNs), healthy);
+  const latency = { slowdowns: [], degradationNs: largestRiseNs(changes, healthy) };
   const events = [
     { atNs: 0, kind: "phase-started", phase: "steady" },
     { atNs: CUT.startNs, kind: "fault-injected", fault: "cut", members: ["n2"], description: "" },
     { atNs: CUT.endNs, kind: "fault-healed", fault: "cut" },
     { atNs: endNs, kind: "phase-ended", phase: "steady" },
-    { atNs: endNs, kind: "recovery-probed", startNs: endNs, members: MEMBERS, failures: [], latency: { slowdowns } },
+    { atNs: endNs, kind: "recovery-probed", startNs: endNs, members: MEMBERS, failures: [], latency },
     ...(scenario.events ?? []),
   ].sort((a, b) => a.atNs - b.atNs);
-  const recorder = { operations, watchEvents: watchEventsOf(operations, scenario), account: { entries: [] } };
+  const recorder = { operations, watchEvents, account: { entries: [] } };
   const recorded = {
     plan: { ...PLAN, phases: [{ ...PLAN.phases[0], durationMs: endNs / MS }] },
     registry: BUILT_IN,

@@ -20,13 +20,22 @@ export class WatchStreams {
   readonly #open = new Map<string, number>();
   #timer: Timer | null = null;
   #dueMs = 0;
+  #hasEnded = false;
 
   constructor(clock: Clock, add: AddNow) {
     this.#clock = clock;
     this.#add = add;
   }
 
+  /** Stops counting. The seconds of a stream that outlives the load would dilute the breaks during it. */
+  end(): void {
+    this.#hasEnded = true;
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
   opened(member: string): void {
+    if (this.#hasEnded) return;
     this.#open.set(member, (this.#open.get(member) ?? 0) + 1);
     if (this.#timer === null) this.#schedule();
   }
@@ -45,6 +54,7 @@ export class WatchStreams {
    * caused it. Only the liveness check knows of elections.
    */
   broke(member: string, reason: string): void {
+    if (this.#hasEnded) return;
     if (isCompacted(reason) || isStaleToken(reason) || reason.includes(ETCD_MESSAGES.permissionDenied)) return;
     this.#add({ member, outcome: "failed", reason, count: 1 });
   }

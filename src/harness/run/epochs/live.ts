@@ -122,7 +122,7 @@ export class LiveEpochs {
     onCustom(recorder.otherRecords.filter((record) => record.type === "custom"));
     if (this.#healthyPeriod !== undefined) return;
     const fault = journal.events.find(({ kind }) => kind === "fault-injected");
-    if (fault !== undefined) this.#healthyPeriod = healthyPeriodOf(recorder.operations, fault.atNs, plan);
+    if (fault !== undefined) this.#healthyPeriod = healthyPeriodOf(recorder, fault.atNs, plan);
   }
 
   #complete(span: EpochSpan, measure: () => Measurements): void {

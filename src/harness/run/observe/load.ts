@@ -21,6 +21,7 @@ import { LoadDriver } from "../../load/driver.ts";
 import type { LoadMember } from "../../load/kind.ts";
 import type { PhaseRun } from "../../load/phase-runner.ts";
 import { saturatedPhases } from "../../load/saturation.ts";
+import { timedWatchers } from "../../metrics/latest-latencies.ts";
 import { LiveMeter } from "../../metrics/live.ts";
 import { type PhaseGroup, phaseGroups } from "../../model/alternation.ts";
 import { hasFailedPreload } from "../../model/data-set.ts";
@@ -319,7 +320,7 @@ async function afterLoad(
     if (hasUnknownOutcome(driver)) await lateWrites(progress);
     await driver.cleanUp();
   }
-  driver.endWorkloads();
+  driver.endWorkloads(plan.faults.length > 0 ? timedWatchers(plan) : 0);
   const appRecords = hasFailedPreload(journal.events) ? [] : ((await observer?.finish()) ?? []);
   // The probe comes last, because its writes could refresh a stale cache in a member or an application.
   const isProbed = areStreamsServed && !hasFailedPreload(journal.events);

@@ -99,6 +99,7 @@ export const EVENT: Format<StoredEvent> = format(
       latency: z
         .object({
           continuedNs: number,
+          degradationNs: number.optional(),
           slowdowns: z.array(z.object({ subject: text, beforeNs: number, afterNs: number })),
         })
         .optional(),
