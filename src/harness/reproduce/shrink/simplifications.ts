@@ -114,7 +114,9 @@ function withoutRepetition(plan: Plan, index: number): Plan {
 function resets(plan: Plan, key: string, defaults: Plan): readonly Simplify[] {
   if (!SECTIONS.includes(key)) return [(from) => withValue(from, key, defaults[key])];
   const sectionOf = (from: Plan) => (from[key] ?? {}) as Readonly<Record<string, unknown>>;
-  return Object.keys(sectionOf(plan)).map((name) => (from) => ({
+  // A plan without checks may follow a liveness failure, and a correct store's overload must not pass for that.
+  const names = Object.keys(sectionOf(plan)).filter((name) => name !== "mayOverload" || plan.checks.length > 0);
+  return names.map((name) => (from) => ({
     ...from,
     [key]: withValue(sectionOf(from), name, sectionOf(defaults)[name]),
   }));
