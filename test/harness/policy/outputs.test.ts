@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { repeatResult } from "../../../src/commands/run/repeat.ts";
 import { verdictLines } from "../../../src/commands/run/summary.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
 import { junitOf } from "../../../src/harness/report/ci/junit.ts";
@@ -61,4 +62,12 @@ test("JSON, JUnit and annotations count the waivers", () => {
 test("neither line is shown for a plain pass, or for a doubt beside a failure", () => {
   for (const facts of [{}, { checks: [THREW], crashed: ["n1"] }])
     assert.deepEqual(policyLines(verdictOf(facts).outcome), []);
+});
+
+test("the note on what faults explain does not turn a skipped test case into a passed one", () => {
+  const warning = { subject: "plan", kind: "warning", summary: "undecided" } as const;
+  const note = waive("explained-by-fault", { ...warning, kind: "liveness" });
+  const junitWith = (...evidence) => junitOf("own", decideOutcome([], evidence));
+  assert.match(junitWith(warning, note), /<skipped/);
+  assert.doesNotMatch(junitWith(warning, note, { ...warning, kind: "pass" }), /<skipped/);
 });

@@ -1,5 +1,5 @@
 /** An outcome as JUnit XML: one test case per subject. */
-import { type Evidence, evidenceOf, type Outcome, statusOf } from "../../model/outcome.ts";
+import { type Evidence, evidenceOf, isNotable, type Outcome, statusOf } from "../../model/outcome.ts";
 import { type Html, html, raw } from "../document/html.ts";
 
 interface JunitCase {
@@ -50,7 +50,7 @@ function caseOf(evidence: readonly Evidence[]): JunitCase {
 function resultOf(evidence: readonly Evidence[]): JunitCase["result"] {
   const [{ kind }] = evidence as [Evidence];
   if (statusOf(kind) !== "PASS") return statusOf(kind) === "FAIL" ? "failure" : "error";
-  return kind === "known" || evidence.every((one) => one.kind === "warning") ? "skipped" : "";
+  return kind === "known" || evidence.every(isNotable) ? "skipped" : "";
 }
 
 function waiverProperties({ waived }: Outcome): Html | null {
