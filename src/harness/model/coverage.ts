@@ -3,7 +3,7 @@
 /** Every field is a count, so that the coverage of several runs is their sum. */
 export interface AvailabilityCoverage {
   readonly runs: number;
-  /** The requests of the measured phases, and those of them that no fault excused. */
+  /** The requests of the measured phases, and those of them that neither a fault nor the plan excused. */
   readonly requests: number;
   readonly checkedRequests: number;
   /** The runs in which a quorum had to serve without its former leader. */

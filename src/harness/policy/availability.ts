@@ -103,6 +103,8 @@ export class Availability {
       case "caught-up":
         return this.#catchUp(event.members);
       case "member-started":
+        // A fault that restarts several members heals only with the last, which may take seconds more.
+        return this.#down.delete(event.member) || this.takenOut.includes(event.member);
       case "member-removed":
         return this.#down.delete(event.member);
       case "member-refused":

@@ -9,7 +9,7 @@ import type { Operations } from "../../history/operations.ts";
 import type { Interval, Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { classesOf } from "../../metrics/tally.ts";
-import { type AccountEntry, MIX, WATCH_STREAM } from "../../model/account.ts";
+import { type AccountEntry, type KnownShape, MIX, WATCH_STREAM } from "../../model/account.ts";
 import { EXPLAINABLE_ERRORS, type ExplainableError } from "../../model/consequence.ts";
 import {
   classifyError,
@@ -34,6 +34,26 @@ const UNSETTLED_SLOT_NS = 1e9;
 const REASONS_MAX = 100;
 /** All streams of a member break when it exits, up to this long before the run records the exit. */
 const EXIT_NOTICE_NS = 2e9;
+/** The shapes that a store over its quota must serve. Go etcd may refuse any transaction, even one that only reads. */
+const NEED_NO_SPACE: ReadonlySet<string> = new Set<KnownShape>([
+  "get-linearizable",
+  "get-serializable",
+  "connect",
+  "range",
+  "count",
+  "first-page",
+  "later-page",
+  "historical-read",
+  "range-stream",
+  "delete",
+  "range-delete",
+  "compaction",
+  "lease-keepalive",
+  "lease-time-to-live",
+  "lease-revoke",
+  "watch-from-now",
+  "watch-from-revision",
+]);
 
 export interface ErrorContext {
   /** The measured intervals, sorted by time. */
@@ -290,10 +310,12 @@ class Series {
     return this.firstSuccessNs < (startNs + endNs) / 2;
   }
 
-  /** Adds requests, unless a fault explains their error. */
+  /** Adds requests, unless a fault explains their error. A quota explains it only if they need space. */
   add(result: Result, count: number, startNs: number, endNs: number): void {
     if (typeof result === "string" || !this.#isExplained(result, { startNs, endNs }))
       this.addChecked(result, count, startNs, endNs);
+    else if (NEED_NO_SPACE.has(this.#source.shape) && classifyError(result.reason) === "no-space")
+      this.addChecked({ ...result, cause: "defect" }, count, startNs, endNs);
   }
 
   #isExplained(error: ClassifiedError, span: Span): boolean {

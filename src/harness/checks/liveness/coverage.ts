@@ -6,9 +6,10 @@ import { coverageText } from "../../model/coverage.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { waive } from "../../policy/waivers.ts";
+import { limitOf } from "./allowances.ts";
 import type { Gap } from "./batches.ts";
 import type { Disruptions } from "./disruptions.ts";
-import { ERRORS_MIN, type LimitContext, limitOf, STRAY_ERRORS_MAX } from "./error-limits.ts";
+import { ERRORS_MIN, type LimitContext, STRAY_ERRORS_MAX } from "./error-limits.ts";
 import { gapRates } from "./error-rates.ts";
 import { doubt, evidence, oneLine } from "./texts.ts";
 
@@ -18,8 +19,10 @@ const LOCAL_SHAPES = /^(get-serializable|watch-.*)$/;
 export interface Coverage {
   /** The requests of the measured intervals, and those of them in the gaps that have been added. */
   readonly requests: number;
+  readonly unexcused: number;
+  /** The unexcused requests, less those that the plan itself allows to fail. */
   readonly checked: number;
-  /** The start of the latest gap with a request. */
+  /** The start of the latest gap with a checked request. */
   readonly lastCheckedNs: number;
   /** The requests that needed a new leader while the former one was away. */
   readonly failoverRequests: number;
@@ -27,7 +30,7 @@ export interface Coverage {
   readonly failedFailover?: { readonly text: string; readonly isStalled: boolean } | undefined;
 }
 
-export const NO_COVERAGE: Coverage = { requests: 0, checked: 0, lastCheckedNs: -1, failoverRequests: 0 };
+export const NO_COVERAGE: Coverage = { requests: 0, unexcused: 0, checked: 0, lastCheckedNs: -1, failoverRequests: 0 };
 
 /** Adds the requests of these gaps to those that were checked. */
 export function withGaps(earlier: Coverage, gaps: readonly Gap[], context: LimitContext): Coverage {
@@ -35,22 +38,24 @@ export function withGaps(earlier: Coverage, gaps: readonly Gap[], context: Limit
 }
 
 function withGap(coverage: Coverage, gap: Gap, context: LimitContext): Coverage {
-  const checked = sum(gap.batches.filter(({ shape }) => shape !== WATCH_STREAM).map(({ count }) => count));
-  if (checked === 0) return coverage;
+  const rates = gapRates(gap).filter(({ member, shape }) => member === null && shape !== WATCH_STREAM);
+  const limited = rates.filter((rate) => limitOf(rate, context.allowances) < 1);
+  const checked = sum(limited.map(({ requests, overload, overQuota }) => requests - overload - overQuota));
   const counted = {
     ...coverage,
+    unexcused: coverage.unexcused + sum(rates.map(({ requests }) => requests)),
     checked: coverage.checked + checked,
-    lastCheckedNs: Math.max(coverage.lastCheckedNs, gap.startNs),
+    lastCheckedNs: checked === 0 ? coverage.lastCheckedNs : Math.max(coverage.lastCheckedNs, gap.startNs),
   };
   return context.disruptions.failovers.overlaps(gap) ? withFailover(counted, gap, context) : counted;
 }
 
-function withFailover(coverage: Coverage, gap: Gap, { thresholds }: LimitContext): Coverage {
+function withFailover(coverage: Coverage, gap: Gap, { allowances }: LimitContext): Coverage {
   const batches = gap.batches.filter(({ shape, result }) => !LOCAL_SHAPES.test(shape) && result !== "expected");
   const rates = gapRates({ ...gap, batches }).filter(({ member }) => member === null);
-  const limited = rates.filter((rate) => limitOf(rate, thresholds) < 1);
+  const limited = rates.filter((rate) => limitOf(rate, allowances) < 1);
   const requests = sum(limited.map((rate) => rate.requests - rate.overload));
-  const failing = limited.filter((rate) => rate.errors / rate.requests > limitOf(rate, thresholds));
+  const failing = limited.filter((rate) => rate.errors / rate.requests > limitOf(rate, allowances));
   const errors = sum(failing.map((rate) => rate.errors));
   const counted = { ...coverage, failoverRequests: coverage.failoverRequests + requests };
   const [worst] = failing.toSorted((a, b) => b.errors - a.errors);
@@ -73,7 +78,7 @@ export function unprovenFailover({ failedFailover }: Coverage): Evidence[] {
 
 /** The note on what the faults have excused. A run without faults or without load has none. */
 export function coverageEvidence(counted: Coverage, { spans }: Disruptions): Evidence[] {
-  const { requests, checked, lastCheckedNs, failoverRequests } = counted;
+  const { requests, unexcused, checked, lastCheckedNs, failoverRequests } = counted;
   const last = spans.spans.at(-1);
   if (last === undefined || requests === 0) return [];
   const coverage = {
@@ -84,5 +89,5 @@ export function coverageEvidence(counted: Coverage, { spans }: Disruptions): Evi
     runsWithLoadAfterFaults: Number(lastCheckedNs >= last.endNs),
   };
   const note = { ...evidence("liveness", coverageText(coverage)), coverage };
-  return [waive("explained-by-fault", note, requests - checked)];
+  return [waive("explained-by-fault", note, requests - unexcused)];
 }

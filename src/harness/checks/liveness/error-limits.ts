@@ -1,22 +1,20 @@
 /** Compares error rates with their limits, and keeps what the verdict needs of them once their requests are gone. */
 
 import { groupBy } from "../../../base/group-by.ts";
-import { type Span, slugOf } from "../../metrics/intervals.ts";
+import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { MIX, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
 import { isRefusal } from "../../model/etcd-errors.ts";
 import { formatCount, plural } from "../../model/format.ts";
-import { standardName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import type { Threshold } from "../../model/threshold.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
+import { type Allowances, ERROR_RATE_MAX, limitOf } from "./allowances.ts";
 import { type ErrorContext, type Gap, isClosed, WINDOW_STEPS } from "./batches.ts";
 import { type Disruptions, excusedMembers } from "./disruptions.ts";
 import { type ErrorRate, gapRates, windowRates } from "./error-rates.ts";
 import type { Stalls } from "./stalls.ts";
 import { doubt, failure, oneLine, percent, quorumText, SYMPTOMS_MAX, seconds } from "./texts.ts";
 
-const ERROR_RATE_MAX = 0.05;
 /** Minimum number of errors that can fail a run, whatever the error rate. */
 export const ERRORS_MIN = 10;
 /** A workload may send a shape only a few times, and one election can fail this many without a fault. */
@@ -75,7 +73,7 @@ const NONE_EVALUATED: EvaluatedRates = {
 };
 
 export interface LimitContext extends Pick<ErrorContext, "disruptions" | "stalls" | "epoch"> {
-  readonly thresholds: readonly Threshold[];
+  readonly allowances: Allowances;
   readonly cpuSaturation?: readonly Span[] | undefined;
 }
 
@@ -90,7 +88,7 @@ export function evaluateRates(
     .flatMap(gapRates)
     .filter(({ member }) => member === null);
   const planned = rates
-    .filter((rate) => !isOverLimit(rate, context.thresholds))
+    .filter((rate) => !isOverLimit(rate, context.allowances))
     .map((rate) => ({ ...rate, errors: rate.errors + rate.overload + rate.overQuota }))
     .filter((rate) => exceeds(rate, rate.errors, ERROR_RATE_MAX));
   const sums = [...earlier.shapes, ...rates.map((rate) => shapeSumOf(rate, context))];
@@ -122,13 +120,13 @@ export function troubledSpans(
 
 function* excessesIn(
   gap: Gap,
-  { thresholds, cpuSaturation = [], stalls, epoch, disruptions }: LimitContext,
+  { allowances, cpuSaturation = [], stalls, epoch, disruptions }: LimitContext,
 ): Iterable<Excess> {
   function* among(rates: readonly ErrorRate[], isWindow: boolean, shareMin = 0): Iterable<Excess> {
     for (const rate of rates) {
       const share = rate.errors / rate.requests;
-      if (share < shareMin || !isOverLimit(rate, thresholds)) continue;
-      const limit = effectiveLimit(rate, thresholds);
+      if (share < shareMin || !isOverLimit(rate, allowances)) continue;
+      const limit = effectiveLimit(rate, allowances);
       // A threshold bounds the errors of a whole interval, and lets one window have them all.
       if (isWindow && limit > ERROR_RATE_MAX) continue;
       const explained = hangsAlone(rate, rates, stalls) ? rate.halted : rate.starved;
@@ -137,7 +135,7 @@ function* excessesIn(
         shape: shapeLabel(rate),
         isWindow,
         isOfMember: rate.member !== null,
-        isExcused: !isOverLimit(rate, thresholds, rate.errors - explained),
+        isExcused: !isOverLimit(rate, allowances, rate.errors - explained),
         share,
         text: rateText(rate, limit, disruptions),
         remark: saturationText(rate, cpuSaturation),
@@ -172,10 +170,10 @@ export function checkRates({ excesses: [worst, ...rest] }: EvaluatedRates, stall
   return [{ ...failure(symptoms, worst.isExcused ? stalls.excuse : null), stuck: worst.shape }];
 }
 
-function shapeSumOf(rate: ErrorRate, { thresholds, disruptions }: LimitContext): ShapeSum {
+function shapeSumOf(rate: ErrorRate, { allowances, disruptions }: LimitContext): ShapeSum {
   const { workload, shape, requests, errors, overload, overQuota, starved, reason, endNs } = rate;
   // A fault takes effect a moment before it is recorded, so a few errors just before it prove nothing.
-  const isSuspect = errors / requests > limitOf(rate, thresholds) && !disruptions.exempt.touches(endNs, endNs);
+  const isSuspect = errors / requests > limitOf(rate, allowances) && !disruptions.exempt.touches(endNs, endNs);
   const suspect = isSuspect ? errors : 0;
   const suspectStarved = isSuspect ? starved : 0;
   return {
@@ -219,13 +217,13 @@ function exceeds(rate: ErrorRate, errors: number, limit: number): boolean {
 }
 
 /** A threshold measures the mix, so for a workload it excuses only the errors that the mix can cause by its load. */
-function effectiveLimit(rate: ErrorRate, thresholds: readonly Threshold[]): number {
+function effectiveLimit(rate: ErrorRate, allowances: Allowances): number {
   const isDefective = rate.workload !== MIX && exceeds(rate, rate.defects, ERROR_RATE_MAX);
-  return isDefective ? ERROR_RATE_MAX : limitOf(rate, thresholds);
+  return isDefective ? ERROR_RATE_MAX : limitOf(rate, allowances);
 }
 
-function isOverLimit(rate: ErrorRate, thresholds: readonly Threshold[], errors = rate.errors): boolean {
-  const limit = effectiveLimit(rate, thresholds);
+function isOverLimit(rate: ErrorRate, allowances: Allowances, errors = rate.errors): boolean {
+  const limit = effectiveLimit(rate, allowances);
   // A threshold bounds the errors of all members together, and lets one member have them all.
   return (rate.member === null || limit === ERROR_RATE_MAX) && exceeds(rate, errors, limit);
 }
@@ -247,25 +245,6 @@ function saturationText(rate: ErrorRate, cpuSaturation: readonly Span[]): string
   const share = 1 - new SpanSet(cpuSaturation).freeNs(rate) / (rate.endNs - rate.startNs);
   if (share < 0.5 || isRefusal(rate.reason)) return "";
   return `; the run itself saturated the CPU for ${percent(share)} of that time, so the load may be too high for this host`;
-}
-
-/**
- * The error-rate limit: the default, or a higher one from the plan's thresholds. A lower threshold is enforced
- * separately.
- */
-export function limitOf(
-  { workload, shape, interval }: Pick<ErrorRate, "workload" | "shape" | "interval">,
-  thresholds: readonly Threshold[],
-): number {
-  // A load that is allowed to cause errors goes on causing them during a fault of its phase.
-  const phase = interval.faults.length > 0 ? [slugOf(interval.phase.name)] : [];
-  const metrics = [...(workload === MIX ? [shape] : []), "request"].flatMap((what) =>
-    [interval.name, ...phase, WHOLE_RUN].map((at) => `${what}.${at}.errors`),
-  );
-  const own = thresholds.filter(
-    ({ figure, comparison }) => comparison.startsWith("<") && metrics.includes(standardName(figure)),
-  );
-  return Math.max(ERROR_RATE_MAX, ...own.map(({ limit }) => limit));
 }
 
 function rateText(rate: ErrorRate, limit: number, disruptions: Disruptions): string {

@@ -3,9 +3,8 @@ import { isWithin } from "../../metrics/intervals.ts";
 import type { AccountEntry } from "../../model/account.ts";
 import { plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import type { Threshold } from "../../model/threshold.ts";
+import { type Allowances, limitOf } from "./allowances.ts";
 import type { ErrorContext } from "./batches.ts";
-import { limitOf } from "./error-limits.ts";
 import { seeksCapacity } from "./error-rates.ts";
 import type { Stalls } from "./stalls.ts";
 import { doubt, seconds } from "./texts.ts";
@@ -23,14 +22,14 @@ export interface Drops {
 /** Adds the drops in a segment's account to the `earlier` ones. */
 export function countDrops(
   account: readonly AccountEntry[],
-  { intervals, thresholds, stalls, epoch, mayOverload }: ErrorContext & { readonly thresholds: readonly Threshold[] },
+  { intervals, allowances, stalls, epoch, mayOverload }: ErrorContext & { readonly allowances: Allowances },
   earlier: Drops = { first: null, count: 0, areHalted: true, unsettled: [] },
 ): Drops {
   const dropped = [...earlier.unsettled, ...account].filter(({ workload, shape, heldUpBy, startNs }) => {
     if (heldUpBy !== "generator" || mayOverload === true) return false;
     const interval = intervals.find((span) => isWithin(startNs, span));
     if (interval === undefined || seeksCapacity(interval.phase)) return false;
-    return limitOf({ workload, shape, interval }, thresholds) < 1;
+    return limitOf({ workload, shape, interval }, allowances) < 1;
   });
   const settled = dropped.filter(({ endNs }) => endNs < epoch.settledNs);
   return {

@@ -13,10 +13,10 @@ import { pastAndFinalMembers } from "../../model/membership.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
 import type { Starvation } from "../../model/samples.ts";
-import type { Threshold } from "../../model/threshold.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Epoch, WHOLE_HISTORY } from "../epochs/epoch.ts";
 import { MemberClocks } from "../member-clocks.ts";
+import type { Allowances } from "./allowances.ts";
 import { type Batch, countRequests, isClosed } from "./batches.ts";
 import { type Coverage, coverageEvidence, NO_COVERAGE, unprovenFailover, withGaps } from "./coverage.ts";
 import { type Disruptions, disruptionsOf, ELECTION_REACH } from "./disruptions.ts";
@@ -42,14 +42,10 @@ export const RECOVERY_ELECTIONS: number = WAIVER_LIMITS.recovery.elections;
 /** What is due may take this long plus two election timeouts, which is etcd's own request timeout. */
 const GRACE_NS = 5e9;
 
-export interface LivenessOptions {
+export interface LivenessOptions extends Allowances {
   /** The measured intervals, sorted by time. */
   readonly intervals: readonly Interval[];
   readonly faults: readonly PlannedFault[];
-  /** For each fault that only changes clocks, by its name: the rate of the monotonic clock. Default: none. */
-  readonly clockRates?: ReadonlyMap<string, number>;
-  /** The plan's thresholds. One on `errors` raises the error-rate limit for the requests that it covers. */
-  readonly thresholds: readonly Threshold[];
   readonly electionTimeoutMs: number;
   readonly deadlineMs: number;
   /** Whether the plan sets a quota that the store may have reached, so that it may reject writes. */
@@ -154,6 +150,7 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
   const stalls = new Stalls(epoch.isLast ? options.starvation : starvation, recoveryNs);
   const context = {
     ...options,
+    allowances: options,
     disruptions,
     members: pastAndFinalMembers(header.members, events),
     deadlineNs: options.deadlineMs * 1e6,

@@ -62,7 +62,7 @@ export const QUOTA: FaultKind<Quota> = {
       async sustain(ended) {
         // The large puts come as fast as the store takes them, and so hold up the plan's load as maintenance does.
         await context.maintain(() => fill(recovery, context, ended));
-        await compareHashes(context);
+        await context.maintain(() => compareHashes(context));
         await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
       },
       verifyAtEnd: async () => ((await recovery.isFull()) ? null : "no member reports the NOSPACE alarm"),

@@ -66,6 +66,7 @@ function livenessOptionsOf(
     faults: plan.faults,
     clockRates: clockRatesOf(plan.faults, registry.faults),
     thresholds: readThresholds(plan).thresholds,
+    hasHealthyInterval: hasHealthyInterval(plan),
     electionTimeoutMs: electionTimeoutMsOf(plan, registry),
     deadlineMs: plan.clients.deadlineMs,
     mayOverload: plan.clients.mayOverload,

@@ -1,6 +1,7 @@
 /** A fault excuses only what it explains: who must serve under each consequence, and how much a verdict has checked. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { limitOf } from "../../../../src/harness/checks/liveness/allowances.ts";
 import { disruptionsOf } from "../../../../src/harness/checks/liveness/disruptions.ts";
 import { DELAY, MAINTENANCE } from "../../../../src/harness/model/consequence.ts";
 import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
@@ -90,6 +91,11 @@ test("a member that is back counts towards a quorum once it has caught up, but m
   assert.equal(kindOf({ events, put: onMember("n1", 1, 40) }), "liveness");
 });
 
+test("a member's restart is a change, even if its fault heals only later", () => {
+  const started = { atNs: 85 * S, kind: "member-started", member: "n1", pid: 1 };
+  assert.equal(periods([...fault(N1_AWAY, 5, 90), started]), "5-15 85-100");
+});
+
 test("drops are excused only while a member is away", () => {
   const dropsAt = (second) => {
     const dropped = { workload: "mix", shape: "put", member: "n2", outcome: "not-sent", heldUpBy: "store" };
@@ -133,6 +139,16 @@ test("a quota explains only the lack of space", () => {
   assert.equal(kindOf({ events, put: between(5, 20, DEADLINE_REASON) }), "liveness");
 });
 
+test("a quota does not explain the refusal of a request that needs no space", () => {
+  const kindWith = (shape) => {
+    const refused = { workload: "api", shape, member: "n2", outcome: "failed", reason: NO_SPACE };
+    const account = [{ ...refused, count: 50, startNs: 10 * S, endNs: 10 * S }];
+    return kindOf({ events: [...fault({ errors: ["no-space"] }, 5, 20), PROBED], account, hasQuota: true });
+  };
+  for (const shape of ["put", "lease-grant", "read-only-txn"]) assert.equal(kindWith(shape), "pass", shape);
+  for (const shape of ["range", "delete", "lease-keepalive"]) assert.equal(kindWith(shape), "liveness", shape);
+});
+
 test("a load that may overload the store excuses fewer errors than a threshold of 100 %", () => {
   const kindWith = (reason, plan) => kindOf({ put: (_, __, i) => i % 2 === 0 && reason, ...plan });
   for (const reason of [DEADLINE_REASON, NO_LEADER, "unknown: raft proposal dropped"])
@@ -146,6 +162,35 @@ test("a load that may overload the store excuses fewer errors than a threshold o
 test("the errors that a threshold allows in a phase are allowed during its faults", () => {
   const scenario = { events: fault(N1_AWAY, 5, 35), put: between(5, 35, NO_LEADER) };
   assert.equal(kindOf({ ...scenario, thresholds: ["request.steady.errors <= 100%"] }), "pass,planned-errors");
+});
+
+test("a fault keeps its allowed errors beside another, and a clock's jump inherits none", () => {
+  const events = [...fault({}, 1, 39, "outer"), ...fault(N1_AWAY, 5, 35)];
+  const run = runOf({ events, put: between(5, 35, NO_LEADER), thresholds: ["request.steady.errors <= 100%"] });
+  const interval = run.liveness.intervals.find(({ name }) => name === "outer+f");
+  const limitWith = (name, more = {}) => {
+    const thresholds = [{ ...run.liveness.thresholds[0], figure: `request.${name}.errors` }];
+    return limitOf({ workload: "mix", shape: "put", interval }, { thresholds, ...more });
+  };
+  assert.equal(limitWith("outer"), 1);
+  assert.equal(limitWith("other"), 0.05);
+  assert.equal(limitWith("steady", { clockRates: new Map(interval.faults.map((name) => [name, 1])) }), 0.05);
+});
+
+test("a threshold on the interval healthy raises the limit of open loops", () => {
+  const scenario = {
+    events: fault(N1_AWAY, 4, 24),
+    put: (_, __, i) => i % 10 === 0 && NO_LEADER,
+    thresholds: ["request.healthy.errors < 20%"],
+    hasHealthyInterval: true,
+  };
+  assert.equal(kindOf(scenario), "pass,planned-errors");
+  assert.equal(kindOf({ ...scenario, put: between(35, 40, NO_LEADER) }), "liveness");
+  assert.equal(kindOf({ ...scenario, hasHealthyInterval: false }), "liveness");
+  const { liveness } = runOf(scenario);
+  const [open] = liveness.intervals;
+  const interval = { ...open, phase: { ...open.phase, loop: { kind: "closed", concurrency: 1 } } };
+  assert.equal(limitOf({ workload: "mix", shape: "put", interval }, liveness), 0.05);
 });
 
 test("a failover in which the few requests failed is no pass", () => {
@@ -168,9 +213,16 @@ test("a verdict says how much it has checked, without a warning", () => {
   ]);
   const lineOf = (scenario) => policyLines(outcomeOf(scenario)).join();
   assert.match(lineOf({ events: [leader("n2", 0, 2), ...fault(N1_AWAY, 4, 24)] }), /but no failover$/);
-  assert.match(lineOf({ events: FAILOVER, thresholds: ["request.run.errors <= 100%"] }), /but no failover$/);
   assert.match(lineOf({ events: [leader("n1", 0, 2), ...fault(N1_AWAY, 30, 35)] }), /75 %.*no failover and no load/);
   assert.equal(lineOf({}), "");
+});
+
+test("requests that the plan allows to fail are neither checked nor explained by a fault", () => {
+  for (const plan of [{ thresholds: ["request.run.errors <= 100%"] }, { mayOverload: true, put: () => NO_LEADER }]) {
+    const outcome = outcomeOf({ events: FAILOVER, ...plan });
+    assert.match(policyLines(outcome).at(-1), /on 0 % of the requests, with no failover and no load/);
+    assert.equal(outcome.waived.find(({ by }) => by === "explained-by-fault").count, 1200 - 480);
+  }
 });
 
 test("a series adds up what its runs have checked", () => {
