@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { z } from "zod";
 import { parseDurationMs } from "../../base/duration.ts";
 import { fixedWithinMs } from "../apps/model/checks.ts";
-import { IDLE, type Target } from "../model/plan.ts";
+import { IDLE, isFileTarget, type Plan, type Target } from "../model/plan.ts";
 import { withWorkloadNames } from "../model/workload-keys.ts";
 import { standardize } from "./aliases.ts";
 import {
@@ -35,11 +35,26 @@ export function fromStoredPlan(value: unknown, schema: JsonSchema, targets: Targ
   return fromStored(Object.fromEntries(tagged), schema);
 }
 
+/**
+ * The plan as bisections and suites hash it: without the fields that only restate a default or a target file. The
+ * hashes that 0.3.0 stored lack these fields, and depend on the order of the others.
+ */
+export function withoutDerivedFields(plan: Plan): object {
+  const { apps, target } = plan;
+  const roles = isFileTarget(target) && target.roles.map(({ settings: _, ...role }) => role);
+  return {
+    ...plan,
+    ...(apps && { apps: apps.map(withoutDefaultWithin) }),
+    ...(roles && { target: { ...target, roles } }),
+  };
+}
+
 /** The default of an application's `leads.within` follows the TTL, which no written duration does. */
 function withoutDefaultWithin(app: unknown): unknown {
   if (!isFields(app) || !isFields(app["leads"])) return app;
-  const { withinMs, withinAddsTtl: _, ...leads } = app["leads"];
-  return { ...app, leads: fixedWithinMs(app["leads"]) === undefined ? leads : { ...leads, withinMs } };
+  const { withinAddsTtl: _, ...leads } = app["leads"];
+  const { withinMs: _withinMs, ...withoutLimit } = leads;
+  return { ...app, leads: fixedWithinMs(app["leads"]) === undefined ? withoutLimit : leads };
 }
 
 /** An idle phase is written without a loop and a mix. */

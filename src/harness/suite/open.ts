@@ -7,6 +7,7 @@ import { filesystemOf, inspectMachine } from "../host/environment.ts";
 import { plural } from "../model/format.ts";
 import { isFileTarget } from "../model/plan.ts";
 import type { Shard } from "../model/suite-run.ts";
+import { withoutDerivedFields } from "../plan/record.ts";
 import { RunError } from "../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../run/folder.ts";
 import type { SeriesContext } from "../run/series/series.ts";
@@ -121,7 +122,8 @@ export function digestOf({ entries, against, known, failsOnRegression, accepted,
   const plans = entries.map((entry) => {
     const { part, name, scale, targets, thresholds, limits, metrics, includeKnownBugs, isOptional, plan } = entry;
     const target = isFileTarget(plan.target) ? { ...plan.target, source: "" } : plan.target;
-    const hashed = { ...plan, target, plugins: plan.plugins?.map((file) => pluginHashes.get(file)) };
+    const plugins = plan.plugins?.map((file) => pluginHashes.get(file));
+    const hashed = { ...withoutDerivedFields({ ...plan, target }), plugins };
     return {
       part,
       name,

@@ -9,6 +9,7 @@ import { EnvironmentError } from "../../model/exit.ts";
 import { plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
+import { withoutDerivedFields } from "../../plan/record.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { exitCodeOfError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
@@ -96,20 +97,25 @@ function narrowed({
   return { ...compared, question: { ...question, phase } };
 }
 
+/** What `--resume` compares with a record. It must stay the same for a command that an earlier release ran. */
+export function questionHash(
+  goodId: string,
+  badId: string,
+  { question, plan, good }: Pick<BisectOptions, "question" | "plan" | "good">,
+): string {
+  // The path of the repository may be written in another way next time.
+  const hashed = { ...withoutDerivedFields(plan), seed: 0, target: { ...good, source: null } };
+  const asked = JSON.stringify([goodId, badId, question, hashed]);
+  return createHash("sha256").update(asked).digest("hex");
+}
+
 /** Builds both ends before it creates a folder, so that a mistaken command leaves nothing behind. */
 async function openSession(lineage: Lineage, plan: Plan, options: BisectOptions): Promise<Session> {
   const { registry, resume, reportsDir, budgetMs } = options;
   const line = goodToBad(lineage);
   const good = line[0] as Revision;
   const bad = line.at(-1) as Revision;
-  // The path of the repository may be written in another way next time.
-  const asked = [
-    good.id,
-    bad.id,
-    options.question,
-    { ...options.plan, seed: 0, target: { ...options.good, source: null } },
-  ];
-  const question = createHash("sha256").update(JSON.stringify(asked)).digest("hex");
+  const question = questionHash(good.id, bad.id, options);
   const record: BisectionRecord =
     resume === undefined ? { version: 1, question, seed: plan.seed, builds: {} } : resumeRecord(resume, question);
   const earlierRuns = sum(Object.values(record.builds).map(({ observations }) => observations.length));

@@ -1,0 +1,39 @@
+/** Bisections and suites store a hash of the parsed plan. A new default must not change what 8f0eb037 stored. */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { questionHash } from "../../../src/harness/reproduce/bisect/bisect.ts";
+import { digestOf } from "../../../src/harness/suite/open.ts";
+import { temporaryDirectory } from "../cluster/support.ts";
+
+const WRITTEN = {
+  name: "p",
+  leases: { count: 2, ttl: "9s", keepAliveEvery: "1s" },
+  phases: [{ name: "p", open: { ratePerSecond: 10 }, duration: "5s", mix: { put: 1 } }],
+  apps: [
+    { name: "default", command: ["app"], leads: { from: "leading" } },
+    { name: "fixed", command: ["app"], leads: { from: "leading", within: "30s" } },
+  ],
+};
+const TARGET_FILE = {
+  name: "own",
+  roles: [{ name: "store", command: ["etcd", "--listen-client-urls={client}", "--election-timeout=500"] }],
+};
+
+function planOf(written) {
+  return parsePlan(JSON.stringify(written), "p", () => 1, BUILT_IN);
+}
+
+test("a bisection asks the question that its record holds", () => {
+  const options = { question: { failure: null }, plan: planOf(WRITTEN), good: { kind: "ts" } };
+  assert.equal(questionHash("a", "b", options), "ac9127cfbc24cbe79ad3a9a0cc99af349596a6311d07544285f060a3678e54ac");
+});
+
+test("a suite keeps its digest", (t) => {
+  const target = join(temporaryDirectory(t), "target.yaml");
+  writeFileSync(target, JSON.stringify(TARGET_FILE));
+  assert.equal(digestOf({ entries: [{ plan: planOf({ ...WRITTEN, target }) }] }), "ed3b3fe307ab2f83");
+});
