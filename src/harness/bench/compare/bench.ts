@@ -16,6 +16,7 @@ import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import type { MemberProfile } from "../../model/profile.ts";
 import type { Samples } from "../../model/samples.ts";
 import { withTarget } from "../../plan/overrides.ts";
+import { crashWith } from "../../policy/identify.ts";
 import { waive } from "../../policy/waivers.ts";
 import type { Registry } from "../../registry.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
@@ -258,7 +259,8 @@ function withDetails(reasons: readonly Evidence[], details: readonly string[]): 
 function crashEvidence(event: RunEvent): readonly Evidence[] {
   if (event.kind !== "member-exited") return [];
   const cause = event.reason ?? event.signal ?? `exit code ${event.code}`;
-  return [{ ...ABOUT_RUN, kind: "crash", summary: `${event.member} crashed (${cause})` }];
+  const summary = `${event.member} crashed (${cause})`;
+  return [{ ...ABOUT_RUN, kind: "crash", summary, failures: [crashWith(event.reason)] }];
 }
 
 function statusOnly(status: (text: string) => void): Progress {

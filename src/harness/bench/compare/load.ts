@@ -5,7 +5,7 @@ import { planMetrics } from "../../metrics/known.ts";
 import { samplesNeeded } from "../../metrics/percentiles.ts";
 import { withNames } from "../../model/fault-names.ts";
 import { splitMetricName, standardName } from "../../model/metric.ts";
-import type { Phase, Plan } from "../../model/plan.ts";
+import { isIdle, type Phase, type Plan } from "../../model/plan.ts";
 
 const CONCURRENCY = { warmUp: 30, capacity: 60 } as const;
 /**
@@ -26,7 +26,8 @@ export const NO_COMPARED_PHASE = "builds are compared at a fixed rate, but the p
 
 /** The phase that builds are compared on: the plan's first measured open-loop phase. Null if it has none. */
 export function comparedPhase({ phases }: Plan): Phase | null {
-  return phases.find(({ loop, measured }) => measured && loop.kind === "open") ?? null;
+  // An idle phase is stored as an open loop, but has no mix to run.
+  return phases.find((phase) => phase.measured && phase.loop.kind === "open" && !isIdle(phase)) ?? null;
 }
 
 /** The phase's name in metric names: "busy-hour" for "Busy hour", unless a run names it after its `faults`. */

@@ -27,6 +27,12 @@ test("a violation counts, and a threshold of the plan does not", () => {
   assert.deepEqual(benchEvidence(decideOutcome([], [missed, violation]), [], 100).reasons, [violation]);
 });
 
+test("the exit of a member carries the identity of its crash", () => {
+  const exit = { kind: "member-exited", member: "n1", crashed: true, reason: "entry 7 is missing" };
+  const [crash] = benchEvidence(decideOutcome([], []), [exit], 100).reasons;
+  assert.deepEqual(crash?.failures, [{ kind: "crash", site: "entry N is missing" }]);
+});
+
 test("unequal hit rates are reported as unlike work", () => {
   const warningAt = (rateOfB: number): string | undefined => {
     const { a, b, ...pair } = pairOf(() => 1);

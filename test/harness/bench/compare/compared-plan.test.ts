@@ -31,6 +31,13 @@ function warningsOf({ dropped }: ComparedPlan): readonly string[] {
   return dropped.map(({ summary }) => summary);
 }
 
+test("an idle phase is never compared", () => {
+  const idle = { name: "idle", duration: "5s" };
+  const apps = [{ name: "worker", command: ["worker"] }];
+  assert.equal(compared({ apps, phases: [idle, STEADY] }).phase.name, "steady");
+  assert.equal(comparedPhase(parsed({ name: "p", apps, phases: [idle] })), null);
+});
+
 test("the keys are preloaded, unless the plan declines or a preload is impossible", () => {
   const isPreloaded = (written: object): boolean => compared(written).plan.keys.preload === true;
   assert.equal(isPreloaded({}), true);
