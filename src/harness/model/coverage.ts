@@ -32,5 +32,5 @@ export function coverageText(coverage: AvailabilityCoverage): string {
     return `${share}, including a failover${runsWithLoadAfterFaults > 0 ? " and" : ", but no"} load after the last fault`;
   return runsWithLoadAfterFaults > 0
     ? `${share}, including load after the last fault, but no failover`
-    : `${share}, with no failover and no load after the last fault`;
+    : `${share}, but not across a failover or after the last fault`;
 }

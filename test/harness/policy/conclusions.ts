@@ -1,4 +1,5 @@
 /** The real conclusion of each command, given one run's verdict. Any other run that the command needs passes. */
+
 import assert from "node:assert/strict";
 import { conclude as concludeCapacity } from "../../../src/harness/bench/capacity/conclude.ts";
 import { prepareCapacity } from "../../../src/harness/bench/capacity/prepare.ts";
@@ -11,7 +12,13 @@ import { planOf } from "../../../src/harness/bench/read-modes/plan.ts";
 import { measureReadModes } from "../../../src/harness/bench/read-modes/series.ts";
 import { conclude as concludeVary } from "../../../src/harness/bench/vary/conclude.ts";
 import { runRounds } from "../../../src/harness/bench/vary/rounds.ts";
-import { type Evidence, evidenceOf, type Outcome, withEvidence } from "../../../src/harness/model/outcome.ts";
+import {
+  type Evidence,
+  evidenceOf,
+  isNotable,
+  type Outcome,
+  withEvidence,
+} from "../../../src/harness/model/outcome.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { observationOf } from "../../../src/harness/reproduce/bisect/failure.ts";
@@ -53,8 +60,8 @@ function resultOf(verdict: Verdict): RunResult {
   return { verdict, samples: { command: "again", run: "run", durationNs: 1 }, reportPath: "" } as RunResult;
 }
 
-function withoutPasses({ outcome }: Verdict): readonly Evidence[] {
-  return evidenceOf(outcome).filter(({ kind }) => kind !== "pass");
+function notableEvidence({ outcome }: Verdict): readonly Evidence[] {
+  return evidenceOf(outcome).filter(isNotable);
 }
 
 export const repeat: Conclusion = async (verdict) => {
@@ -117,7 +124,7 @@ export function capacityRun(capacityPerSecond: number): Conclusion {
 
 export function discardedPairs(times: number): Conclusion {
   return (verdict) => {
-    const discarded = Array.from({ length: times }, () => ({ evidence: withoutPasses(verdict) }));
+    const discarded = Array.from({ length: times }, () => ({ evidence: notableEvidence(verdict) }));
     return concludeComparison({ ...COMPARED, discarded }).outcome;
   };
 }
@@ -143,7 +150,7 @@ export const fixed: Conclusion = async (verdict) => {
  */
 export function bisectedRun(source: Evidence["source"]): Conclusion {
   return (verdict) => {
-    const evidence = withoutPasses(verdict).map((piece) => ({ ...piece, source }));
+    const evidence = notableEvidence(verdict).map((piece) => ({ ...piece, source }));
     const observation = observationOf({ ...trialOf(verdict, []), evidence }, EXPIRY);
     const isClean = observation.kind === "clean";
     const kept = isClean
@@ -194,7 +201,7 @@ function attemptOf(verdict: Verdict, part: Attempt["part"], seed: number): Attem
     version: null,
     build: null,
     folder: null,
-    evidence: withoutPasses(verdict),
+    evidence: notableEvidence(verdict),
     failures: failuresOf(verdict),
     broken: [],
     rules: {},

@@ -3,7 +3,7 @@
 import type { RunEvent } from "../../model/events.ts";
 import { SIGNAL_EXITS } from "../../model/exit.ts";
 import type { Failure } from "../../model/failure.ts";
-import { type Evidence, evidenceOf, type Status } from "../../model/outcome.ts";
+import { type Evidence, evidenceOf, isNotable, type Status } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { waive } from "../../policy/waivers.ts";
@@ -15,7 +15,7 @@ export interface Trial {
   readonly status: Status;
   readonly failures: readonly Failure[];
   readonly doubts: readonly TrialDoubt[];
-  /** The run's evidence other than passes, and other than a signal that the series reports itself. */
+  /** The run's notable evidence, other than a signal that the series reports itself. */
   readonly evidence: readonly Evidence[];
 }
 
@@ -40,7 +40,7 @@ export function trialOf(
 ): Omit<TrialRecord, "plan" | "folder"> {
   const unverified = events.filter((event) => event.kind === "fault-unproven");
   const evidence = evidenceOf(verdict.outcome).filter(
-    ({ kind }) => kind !== "pass" && !(hasEndedEarly && kind in SIGNAL_EXITS),
+    (piece) => isNotable(piece) && !(hasEndedEarly && piece.kind in SIGNAL_EXITS),
   );
   return {
     status: verdict.outcome.status,

@@ -213,14 +213,17 @@ test("a verdict says how much it has checked, without a warning", () => {
   ]);
   const lineOf = (scenario) => policyLines(outcomeOf(scenario)).join();
   assert.match(lineOf({ events: [leader("n2", 0, 2), ...fault(N1_AWAY, 4, 24)] }), /but no failover$/);
-  assert.match(lineOf({ events: [leader("n1", 0, 2), ...fault(N1_AWAY, 30, 35)] }), /75 %.*no failover and no load/);
+  assert.match(
+    lineOf({ events: [leader("n1", 0, 2), ...fault(N1_AWAY, 30, 35)] }),
+    /75 %.*not across a failover or after/,
+  );
   assert.equal(lineOf({}), "");
 });
 
 test("requests that the plan allows to fail are neither checked nor explained by a fault", () => {
   for (const plan of [{ thresholds: ["request.run.errors <= 100%"] }, { mayOverload: true, put: () => NO_LEADER }]) {
     const outcome = outcomeOf({ events: FAILOVER, ...plan });
-    assert.match(policyLines(outcome).at(-1), /on 0 % of the requests, with no failover and no load/);
+    assert.match(policyLines(outcome).at(-1), /on 0 % of the requests, with not across a failover or after/);
     assert.equal(outcome.waived.find(({ by }) => by === "explained-by-fault").count, 1200 - 480);
   }
 });
