@@ -64,7 +64,7 @@ const PATTERNS: readonly (readonly [ErrorClass, RegExp])[] = [
   ["not-election-leader", /election: not leader/],
   ["no-user", /user name is empty/],
   // The Lock and Election services pass etcd's errors on with the status Unknown.
-  ["lost-leader", /etcdserver: (no leader|leader changed)|^unavailable:.*(leader|lessor)/],
+  ["lost-leader", /etcdserver: (no leader|leader changed)|not a primary lessor|^unavailable:.*(leader|lessor)/],
   ["dropped-proposal", /raft proposal dropped/],
   ["lost-connection", /^unavailable:.*(connect|stream|transport|GOAWAY|no response)|^cancell?ed:|context canceled/],
   ["unavailable", /^unavailable:/],

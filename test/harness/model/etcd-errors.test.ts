@@ -59,3 +59,7 @@ test("the exact messages are those that a server sends", () => {
   const sent: string[] = Object.values(ETCD_ERRORS).map(({ message }) => message);
   for (const message of Object.values(ETCD_MESSAGES)) assert.ok(sent.includes(message), message);
 });
+
+test("a keepalive that Go etcd's deposed leader rejects with the status Unknown has lost its leader", () => {
+  assert.equal(classifyError("unknown: not a primary lessor"), "lost-leader");
+});
