@@ -24,7 +24,7 @@ import { hasWarmTime } from "./warm-up.ts";
 
 const LATE_CAVEAT = "the load generator's scheduling delay may be 10 % or more of it";
 const WARMING_CAVEAT = "the members were still warming up";
-export const SATURATED_CAVEAT = "a lower bound, because the load generator was saturated";
+const SATURATED_CAVEAT = "a lower bound, because the load generator was saturated";
 
 /** One subject in one interval of a plan. */
 export interface PlannedScope extends Omit<MetricName, "measure"> {

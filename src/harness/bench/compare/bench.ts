@@ -15,6 +15,7 @@ import { ABOUT_RUN, type Evidence, evidenceOf, isFailure, type Outcome, statusOf
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import type { MemberProfile } from "../../model/profile.ts";
 import type { Samples } from "../../model/samples.ts";
+import type { StalenessSummary } from "../../model/verdict.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { crashWith } from "../../policy/identify.ts";
 import { waive } from "../../policy/waivers.ts";
@@ -34,7 +35,7 @@ import { Profiler } from "../../run/observe/profiler.ts";
 import { toWriteError } from "../../run/write-error.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { type EvaluatedRun, keepFailedRun } from "./failed-run.ts";
-import { capacityIn, measuringOnly, samplesOfLoop } from "./samples.ts";
+import { capacityCaveatIn, capacityIn, measuringOnly, samplesOfLoop } from "./samples.ts";
 
 export interface BenchResult {
   /** Why the run is not a valid measurement: a violation, a crash, a liveness failure, or something inconclusive. */
@@ -45,8 +46,10 @@ export interface BenchResult {
   readonly samples: Samples | null;
   /** Successful requests per second in the measured closed-loop phase. */
   readonly capacityPerSecond: number;
-  /** Whether the load generator was saturated in that phase. */
-  readonly wasSaturated?: boolean;
+  /** Why that rate may mislead: the load generator was saturated, or the host stalled. */
+  readonly capacityCaveat?: string | undefined;
+  /** The staleness of the serializable reads in the open-loop phase. */
+  readonly staleness?: readonly StalenessSummary[];
   readonly durationMs: number;
   /** The measured open-loop phase, if the run had one. */
   readonly observed?: ObservedPhase | undefined;
@@ -176,7 +179,8 @@ export class Bench implements ClusterTarget {
       waived,
       samples,
       capacityPerSecond,
-      wasSaturated: closed.environment.saturated !== undefined,
+      capacityCaveat: capacityCaveatIn(closed),
+      staleness: evaluated.verdict.staleness,
       durationMs,
       observed: span && { span, events, buckets, server: load.server, topology: plan.topology, profiles },
       profilerNotes: this.#profilerNotes,

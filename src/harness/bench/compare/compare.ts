@@ -3,7 +3,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
-import { evaluateRunThresholds, percentilesIn } from "../../metrics/thresholds.ts";
+import { percentilesIn } from "../../metrics/thresholds.ts";
 import { preloadMs } from "../../model/data-set.ts";
 import type { Metric, MetricUnit } from "../../model/metric.ts";
 import { type Evidence, interruptEvidence, isFailure } from "../../model/outcome.ts";
@@ -19,7 +19,7 @@ import { type ComparisonFindings, conclude, isDecided } from "./conclude.ts";
 import { diagnose, diagnoseAfter } from "./diagnose.ts";
 import { runDuet } from "./duet.ts";
 import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
-import { pairedMetrics } from "./metrics.ts";
+import { evaluatePairedThresholds, pairedMetrics } from "./metrics.ts";
 import type { CompareOptions } from "./options.ts";
 import {
   findBuild,
@@ -186,7 +186,7 @@ class ComparisonRunner {
     const ofB = this.#metrics(b);
     const caveats = caveatsOf([...ofA, ...ofB], leadershipCaveat(a.observed, b.observed));
     this.#pairs.push({ first, seed, a: valuesOf(ofA), b: valuesOf(ofB), caveats });
-    this.#thresholdRuns.push(evaluateRunThresholds(thresholds, b.samples, { staleness: [] }));
+    this.#thresholdRuns.push(evaluatePairedThresholds(thresholds, b, this.#options.phase));
     return "measured";
   }
 

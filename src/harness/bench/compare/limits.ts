@@ -2,7 +2,7 @@
 import { nearest } from "../../../base/nearest.ts";
 import { knownMetrics, unitOf } from "../../metrics/known.ts";
 import { MEASURES, measureOf } from "../../metrics/measures.ts";
-import { type MetricUnit, standardName } from "../../model/metric.ts";
+import { type MetricUnit, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Limit } from "./comparison.ts";
@@ -32,9 +32,13 @@ export function comparedMetrics(
   phase: Phase,
   metricsOf: typeof knownMetrics,
 ): ReadonlyMap<string, MetricUnit> {
-  // A comparison does not measure by member or site.
+  // A comparison does not measure by member or site, or the interval `healthy`.
   const { phases, faults } = steadyPlan(plan, phase, 1, phase.durationMs);
-  return new Map(metricsOf({ phases, faults })).set(capacityMetric(phase), MEASURES.capacity.unit);
+  const intervals = [metricScopeOf(phase), WHOLE_RUN];
+  const metrics = [...metricsOf({ phases, faults })].filter(([name]) =>
+    intervals.includes(splitMetricName(name)?.where ?? ""),
+  );
+  return new Map(metrics).set(capacityMetric(phase), MEASURES.capacity.unit);
 }
 
 /**

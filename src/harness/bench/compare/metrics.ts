@@ -1,25 +1,37 @@
 /** The metrics of one run of a pair, which `compare` and `bisect` share. */
 
 import { planMetrics, unitOf } from "../../metrics/known.ts";
-import { measureOf, SATURATED_CAVEAT } from "../../metrics/measures.ts";
 import { metricOf, metricsOf, withTimeouts } from "../../metrics/metrics.ts";
-import { readThresholds } from "../../metrics/thresholds.ts";
+import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import type { Metric } from "../../model/metric.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
-import type { Threshold } from "../../model/threshold.ts";
+import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import type { BenchResult } from "./bench.ts";
 import { capacityMetric } from "./limits.ts";
-import { pairPlan } from "./load.ts";
+import { metricScopeOf, pairPlan } from "./load.ts";
 
 /** The metrics of the compared phase, with timeouts in their latencies, and its capacity. None if no load ran. */
 export function pairedMetrics(run: BenchResult, plan: Plan, phase: Phase): readonly Metric[] {
-  const { samples, capacityPerSecond, wasSaturated } = run;
+  const { samples, capacityPerSecond, capacityCaveat } = run;
   if (samples === null) return [];
   const capacity = metricOf(capacityMetric(phase), capacityPerSecond, 1);
   return [
     ...withTimeouts(metricsOf(samples, { staleness: [] }), samples, plan),
-    wasSaturated ? { ...capacity, caveat: SATURATED_CAVEAT } : capacity,
+    capacityCaveat === undefined ? capacity : { ...capacity, caveat: capacityCaveat },
   ];
+}
+
+/** Evaluates thresholds on one of B's runs. None if no load ran. */
+export function evaluatePairedThresholds(
+  thresholds: readonly Threshold[],
+  { samples, staleness = [] }: BenchResult,
+  phase: Phase,
+): readonly ThresholdResult[] {
+  if (samples === null) return [];
+  // The compared phase is the only open loop, and keeps its name under a kept delay.
+  const window = metricScopeOf(phase);
+  const stretchStaleness = staleness.map((reads) => ({ ...reads, window }));
+  return evaluateRunThresholds(thresholds, samples, { staleness, stretchStaleness });
 }
 
 /**
@@ -38,10 +50,7 @@ export function readPairedThresholds(
   const { thresholds, errors } = readThresholds({ ...paired, phases, thresholds: texts });
   const measured = planMetrics({ phases, faults: paired.faults });
   const undecidable = thresholds
-    .filter(
-      ({ figure }) =>
-        unitOf(figure, measured) === undefined || measureOf(figure)?.subjects.includes("get-serializable"),
-    )
+    .filter(({ figure }) => unitOf(figure, measured) === undefined)
     .map(({ figure }) => ({ message: `a comparison does not measure ${figure}; put this threshold on a run` }));
   return { thresholds, errors: [...errors, ...undecidable] };
 }

@@ -1,7 +1,10 @@
 /** Computes what a comparison measures in one run: the samples at the fixed rate, and the capacity. */
+
+import { metricsOf } from "../../metrics/metrics.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import { keysPerRange } from "../../model/data-set.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { WHOLE_RUN } from "../../model/metric.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import { measurementsOf, type Recorded, samplesWith } from "../../run/evaluate/samples.ts";
@@ -46,4 +49,9 @@ export function capacityIn({ total, capacity: [phase] }: Samples): number {
   const perSecond = ok / (total.durationNs / 1e9);
   const meanNs = latency.meanNs ?? null;
   return meanNs === null || phase === undefined ? perSecond : Math.min(perSecond, (phase.concurrency * 1e9) / meanNs);
+}
+
+/** Whatever makes the closed loop's throughput doubtful does so for its capacity. */
+export function capacityCaveatIn(samples: Samples): string | undefined {
+  return metricsOf(samples, { staleness: [] }).find(({ name }) => name === `request.${WHOLE_RUN}.throughput`)?.caveat;
 }
