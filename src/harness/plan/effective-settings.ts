@@ -38,16 +38,18 @@ export interface EffectiveSettings {
 export type ConfiguredPlan = Pick<Plan, "flags" | "env"> & Partial<Pick<Plan, "target">>;
 
 /**
- * Resolves the settings as etcd does: a configuration file disables all flags and variables, the last flag overrides
- * earlier ones, and a variable counts only if it is not empty and has no flag. What is unknown, as in an external
- * cluster, has etcd's default. `laterFlags` follow the plan's on the command line, and are keyed with their dashes.
+ * Resolves the settings as etcd does: the last flag overrides earlier ones, and a variable counts only if it is not
+ * empty and has no flag. What is unknown, as in an external cluster, has etcd's default. `laterFlags` follow the plan's
+ * on the command line, and are keyed with their dashes.
+ *
+ * With a configuration file, etcd ignores all flags and variables. The plan's still count here, because they are the
+ * only way to tell the harness what that file sets.
  */
 export function effectiveSettings(plan: ConfiguredPlan, laterFlags: PlanFlags = {}): EffectiveSettings {
   const roles = storeRolesOf(plan);
   const textOf = (name: SettingFlag): string | undefined => {
     // A store starts before the proxy in front of it, so the first role with a value decides.
     for (const [index, role] of roles.entries()) {
-      if (role.hasConfigFile) continue;
       // Every role gets the plan's variables, but only the one that serves the clients gets its flags.
       const planFlag = index === roles.length - 1 ? (laterFlags[`--${name}`] ?? plan.flags?.[name]) : undefined;
       const flag = planFlag ?? role.flags?.[name];

@@ -103,8 +103,14 @@ test("the store behind a proxy counts, and a database behind the store does not"
   assert.deepEqual(["range", "tcp"].map(compacts), [true, false]);
 });
 
-test("a configuration file disables flags and variables, and may turn on auto-compaction", (t) => {
+test("a configuration file disables the role's flags, and may turn on auto-compaction", (t) => {
   const own = role(["--config-file", "{data}/etcd.yaml", "--election-timeout=3000"]);
-  const plan = storedPlan(t, [own], { env: { ETCD_QUOTA_BACKEND_BYTES: 1000 } });
-  assert.deepEqual(effectiveSettings(plan), { ...DEFAULTS, mayAutoCompact: true });
+  assert.deepEqual(effectiveSettings(storedPlan(t, [own])), { ...DEFAULTS, mayAutoCompact: true });
+});
+
+test("a plan can state what a configuration file sets", (t) => {
+  const fields = { flags: { "election-timeout": 5000, "enable-v2": true }, env: { ETCD_QUOTA_BACKEND_BYTES: 8e9 } };
+  const plan = storedPlan(t, [role(["--config-file", "{data}/etcd.yaml"])], fields);
+  const { electionTimeoutMs, servesV2, quota } = effectiveSettings(plan);
+  assert.deepEqual([electionTimeoutMs, servesV2, quota], [5000, true, 8e9]);
 });
