@@ -145,7 +145,7 @@ export class Watcher {
   requestProgress(): void {
     const { watcher, nowNs, progressEveryMs } = this.#options;
     if (!this.#open || progressEveryMs === null || this.#recorder === null) return;
-    this.#recorder?.watcher(watcher, nowNs(), "progress-requested", this.seenRevision, "");
+    this.#recorder.watcher(watcher, nowNs(), "progress-requested", this.seenRevision, "");
     this.#stream?.send(WatchRequest.create({ requestUnion: { kind: "progressRequest", value: {} } }));
   }
 

@@ -31,7 +31,11 @@ const EXAMPLES: Record<ErrorClass, string[]> = {
   "no-election-leader": ["unknown: election: no leader"],
   "not-election-leader": ["unknown: election: not leader"],
   "no-user": [ETCD_ERRORS.userEmpty.message],
-  "lost-leader": ["unavailable: etcdserver: no leader", "unknown: etcdserver: leader changed"],
+  "lost-leader": [
+    "unavailable: etcdserver: no leader",
+    "unknown: etcdserver: leader changed",
+    "unknown: not a primary lessor",
+  ],
   "dropped-proposal": ["unknown: raft proposal dropped"],
   "lost-connection": [NOT_CONNECTED_REASON, "unavailable: the connection is closed", "unknown: context canceled"],
   unavailable: ["unavailable: etcdserver: unhealthy cluster"],
@@ -58,8 +62,4 @@ test("no delay explains any other error, even with the status Unavailable", () =
 test("the exact messages are those that a server sends", () => {
   const sent: string[] = Object.values(ETCD_ERRORS).map(({ message }) => message);
   for (const message of Object.values(ETCD_MESSAGES)) assert.ok(sent.includes(message), message);
-});
-
-test("a keepalive that Go etcd's deposed leader rejects with the status Unknown has lost its leader", () => {
-  assert.equal(classifyError("unknown: not a primary lessor"), "lost-leader");
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { readEvents } from "../../../src/harness/stored/run-files.ts";
+import { readEvents, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { Workspace } from "../../support/faultline.ts";
 
 const PUTS = `
@@ -50,10 +50,18 @@ test("a store that fails 95 % of puts at once fails every output, however fast t
 });
 
 test("a store that lets 95 % of puts time out meets no latency threshold", async (t) => {
-  const { code, stdout } = await run(t, PUTS, "mutant:hanging-puts");
+  const { code, stdout, folder } = await run(t, PUTS, "mutant:hanging-puts");
   assert.equal(code, 1, stdout);
   assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*deadline/);
-  assert.match(stdout, /^ {2}FAIL +Threshold missed: put\.steady\.p50 < 1s/m);
+  // One stall of the host can cover this short load, and leave no median outside it. A median of null is a timeout.
+  const puts = readSamples(folder).stretches?.[0]?.classes.find((summary) => summary.class === "put");
+  const outsideStalls = puts?.latency.outsideStalls;
+  if (outsideStalls === undefined || outsideStalls.latenciesNs["p50"] === null) {
+    assert.match(stdout, /^ {2}FAIL +Threshold missed: put\.steady\.p50 < 1s/m);
+  } else {
+    const [threshold] = readVerdict(folder).thresholds ?? [];
+    assert.deepEqual([threshold?.verdict, threshold?.onlyInStalls], ["inconclusive", true], stdout);
+  }
 });
 
 test("a member that refuses to start on a truncated database is not a failure", async (t) => {
