@@ -4,7 +4,7 @@
  */
 
 import { groupBy } from "../../base/group-by.ts";
-import { isLeaseNotFound } from "../model/etcd-errors.ts";
+import { provesLeaseAbsent } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatCount, formatRoughDuration, formatTimestamp, plural } from "../model/format.ts";
 import type { LeaseRecord } from "../model/history.ts";
@@ -218,7 +218,7 @@ function endOf(own: readonly LeaseRecord[], terms: Terms, excused: Excused): Lea
     const { action, outcome, startNs } = record;
     if (action === "revoke" && outcome.kind === "ok") return true;
     if (startNs < grantedNs || isAlive(record)) return false;
-    if (outcome.kind !== "ok") return action === "revoke" && isLeaseNotFound(outcome.reason);
+    if (outcome.kind !== "ok") return action === "revoke" && provesLeaseAbsent(outcome.reason);
     if (!excused.includes("stale-lease-view")) return true;
     return !terms.mayBeStale(record, action === "keepalive" ? grantedNs : undefined);
   };

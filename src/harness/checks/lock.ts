@@ -2,7 +2,7 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
-import { classifyError, isLeaseNotFound } from "../model/etcd-errors.ts";
+import { classifyError, provesLeaseAbsent } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
 import { formatTimestamp, plural } from "../model/format.ts";
 import { type LeaseRecord, type LockRecord, NOT_CONNECTED_REASON, type QueueHead } from "../model/history.ts";
@@ -316,7 +316,7 @@ function* proclaimedValues(attempts: Attempts, queue: readonly LockRecord[]): It
  */
 function mayHaveWritten({ action, outcome }: LockRecord): boolean {
   if (outcome.kind !== "failed") return true;
-  return action === "campaign" && outcome.reason !== NOT_CONNECTED_REASON && !isLeaseNotFound(outcome.reason);
+  return action === "campaign" && outcome.reason !== NOT_CONNECTED_REASON && !provesLeaseAbsent(outcome.reason);
 }
 
 /**

@@ -100,6 +100,11 @@ export function isLeaseNotFound(reason: string): boolean {
   return classifyError(reason) === "lease-not-found";
 }
 
+/** Like `isLeaseNotFound`, for the checks. They report a violation on this evidence, so it must be in etcd's words. */
+export function provesLeaseAbsent(reason: string): boolean {
+  return reason.endsWith("requested lease not found");
+}
+
 /** Whether a correct cluster returns this error while it cannot serve, besides timeouts and backpressure. */
 export function isUnavailable(reason: string): boolean {
   const errorClass = classifyError(reason);
