@@ -70,6 +70,8 @@ export interface Measure {
   readonly whyMissing?: string;
   /** Which of several runs decides a threshold: the worst, if a single event sets the value. Default: median. */
   readonly overRuns?: "median" | "worst";
+  /** Values below this are noise, and count as equal when runs are compared. Default: the floor of its unit. */
+  readonly floor?: number;
   /** Raised when a correction changes the values, so that a suite does not compare them with older ones. Default: 1. */
   readonly revision?: number;
 }
@@ -338,6 +340,8 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     aggregation: "single value",
     subjects: ["request"],
     only: "run",
+    // On a healthy store, the difference of two medians scatters around 0.
+    floor: 100e6,
     isPlanned: hasLoadBeforeFaults,
     read: ({ run }) => ({ value: run.degradationNs }),
   },

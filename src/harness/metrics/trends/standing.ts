@@ -15,7 +15,7 @@ import { meetsThreshold } from "../thresholds.ts";
 import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS } from "./baseline.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
 import { changedKeys, planVersionsOf } from "./plan-versions.ts";
-import { comparableGroups, conditionsOf, FLOORS, hostKind } from "./trends.ts";
+import { comparableGroups, conditionsOf, floorOf, hostKind } from "./trends.ts";
 
 /** The fields of a suite run that assign its values to a series. */
 export type SeriesRun = Pick<SuiteRun, "suite" | "startedAt" | "machine" | "runs" | "label" | "shard">;
@@ -247,6 +247,6 @@ function covers({ plan, target, metric }: Acceptance, series: MetricSeries): boo
   return isMetric && (plan ?? series.plan) === series.plan && (target ?? series.target) === series.target;
 }
 
-function flooredValue({ value, unit }: SuiteMetric): number {
-  return Math.max(value, FLOORS[unit]);
+function flooredValue(metric: SuiteMetric): number {
+  return Math.max(metric.value, floorOf(metric));
 }

@@ -1,4 +1,5 @@
 /** Builds the time series of the trend dashboard from the suite history, and finds their change points. */
+
 import type { MetricUnit } from "../../model/metric.ts";
 import {
   type PlanFingerprint,
@@ -9,6 +10,7 @@ import {
   testedBuild,
 } from "../../model/suite-run.ts";
 import { type ChangePoint, changePoints } from "../../stats/change-points.ts";
+import { measureOf } from "../measures.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
 import { planVersionsOf } from "./plan-versions.ts";
 
@@ -64,6 +66,11 @@ export const FLOORS: Readonly<Record<MetricUnit, number>> = {
   "count-per-hour": 1,
   "ns-per-hour": 100_000,
 };
+
+/** The floor of a metric, in its unit. */
+export function floorOf({ name, unit }: Pick<SuiteMetric, "name" | "unit">): number {
+  return measureOf(name)?.floor ?? FLOORS[unit];
+}
 
 /** Number of suite runs by which a detected change point may be off. */
 const NEARBY_RUNS = 3;
@@ -130,8 +137,8 @@ export function hostKind({ cpu, cores, node, filesystem }: SuiteHost): string {
   return `${cpu}, ${cores} cores, Node ${node.split(".")[0]}, ${filesystem}`;
 }
 
-function stepsAmong(points: readonly TrendPoint[], { unit, better }: Trend["metric"]): readonly TrendChange[] {
-  const found = changePoints(points.map(({ value }) => Math.max(value, FLOORS[unit])));
+function stepsAmong(points: readonly TrendPoint[], { name, unit, better }: Trend["metric"]): readonly TrendChange[] {
+  const found = changePoints(points.map(({ value }) => Math.max(value, floorOf({ name, unit }))));
   return found.map(({ index, before, after, pValue }, i) => {
     const from = found[i - 1]?.index ?? 0;
     const to = found[i + 1]?.index ?? points.length;

@@ -7,7 +7,7 @@ import { sum } from "../../../base/sum.ts";
 import { busyHost } from "../../metrics/indicative.ts";
 import { overlapNs } from "../../metrics/intervals.ts";
 import { largest } from "../../metrics/server.ts";
-import { FLOORS } from "../../metrics/trends/trends.ts";
+import { FLOORS, floorOf } from "../../metrics/trends/trends.ts";
 import { type Metric, type MetricName, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import type { BucketSummary, TimeBucket } from "../../model/samples.ts";
@@ -44,7 +44,7 @@ export interface RunDifference {
 export function differenceOf(pair: RunPair, a: Metric, b: Metric): RunDifference {
   const name = splitMetricName(a.name) as MetricName;
   const [ratio, noise] = [b.value / a.value, noiseOf(pair, name)];
-  const floored = Math.max(b.value, FLOORS[b.unit]) / Math.max(a.value, FLOORS[a.unit]);
+  const floored = Math.max(b.value, floorOf(b)) / Math.max(a.value, floorOf(a));
   const factor = Math.max(floored, 1 / floored);
   const direction = floored > 1 === (a.better === "lower") ? "worse" : "better";
   if (noise !== null && factor > noise) return { ratio, noise, kind: direction, unproven: "" };

@@ -1,6 +1,6 @@
 /** Describes an open regression, for a suite's outcome and for the trend dashboard. */
 import type { MetricPoint, MetricSeries, Regression, SeriesRun } from "../../metrics/trends/standing.ts";
-import { FLOORS, hostKind } from "../../metrics/trends/trends.ts";
+import { floorOf, hostKind } from "../../metrics/trends/trends.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { testedBuild } from "../../model/suite-run.ts";
 
@@ -13,10 +13,11 @@ export function regressionSize({ before, after }: Pick<Regression, "before" | "a
 
 /** The baseline or the current level. */
 export function levelText(regression: Regression, which: "before" | "after"): string {
-  const [value, { unit }] = [regression[which], regression.first.measured];
-  // Tiny values, such as no errors at all, were raised to the unit's floor, so show them as "at most". The margin
+  const value = regression[which];
+  const { measured } = regression.first;
+  // Tiny values, such as no errors at all, were raised to their floor, so show them as "at most". The margin
   // covers the logarithm's rounding.
-  return `${value < FLOORS[unit] * 1.001 ? "at most " : ""}${formatMetric({ value, unit })}`;
+  return `${value < floorOf(measured) * 1.001 ? "at most " : ""}${formatMetric({ ...measured, value })}`;
 }
 
 /** The builds between which the regression began, and the Node versions if they differ too. */

@@ -103,3 +103,11 @@ test("a metric that is often zero has change points too: an error rate going fro
     ["night-10"],
   );
 });
+
+test("degradation has no change point as long as it stays within the noise around 0", () => {
+  const stepsAt = (ms) => {
+    const values = Array.from({ length: 40 }, (_, i) => (i < 20 ? 1e6 : ms * 1e6) + (i % 3) * 1e3);
+    return stepsOf(values.map((value, i) => suiteRunOf(i, { name: "request.run.degradation", value }))).length;
+  };
+  assert.deepEqual([8, 400].map(stepsAt), [0, 1]);
+});
