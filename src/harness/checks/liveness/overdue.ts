@@ -2,7 +2,7 @@
 
 import type { RunHistory } from "../../history/run-history.ts";
 import type { Call, CallResult } from "../../model/calls.ts";
-import type { WatcherRecord } from "../../model/history.ts";
+import type { LockRecord, WatcherRecord } from "../../model/history.ts";
 import { EXPIRIES_PER_SECOND, isAlive, ttlOf } from "../lease.ts";
 import { headOf, isAcquire } from "../lock.ts";
 import { isExcused } from "./disruptions.ts";
@@ -14,6 +14,10 @@ const PROGRESS_REQUESTS_MIN = 3;
 const PROGRESS_REQUESTS_MAX = 10_000;
 /** How many leases, streams and waiters that seem to have ended are carried, in case that they show up again. */
 const ENDED_MAX = 1000;
+/** Reads of an empty wait queue that are further apart say nothing of the time between them. */
+const VACANCY_GAP_NS = 3e9;
+/** How many past vacancies are kept for the calls that have not ended yet. */
+const VACANCIES_MAX = 100;
 
 export type LivenessHistory = Pick<RunHistory, "header" | "operations" | "events"> &
   Partial<Pick<RunHistory, "leases" | "locks" | "watchers" | "lists" | "calls" | "identities" | "custom">>;
@@ -26,6 +30,8 @@ export interface Duties {
   readonly known: number;
   /** For each lease whose Lock or Campaign call may not have ended, when a read first showed it at the head. */
   readonly heads: readonly (readonly [lease: string, sinceNs: number])[];
+  /** The latest periods in which a wait queue was empty. Default: none. */
+  readonly vacancies?: readonly Vacancy[];
 }
 
 /** The waits that a segment shows to be too long, as far as `health` is known, and the duties that remain. */
@@ -41,7 +47,12 @@ export function findWaits(
   const search = { run, health, carried, report };
   return {
     waits,
-    duties: { leases: lateExpiries(search), ...unansweredProgress(search), heads: lateHandovers(search) },
+    duties: {
+      leases: lateExpiries(search),
+      ...unansweredProgress(search),
+      heads: lateHandovers(search),
+      vacancies: unqueuedCalls(search),
+    },
   };
 }
 
@@ -302,4 +313,48 @@ function lateHandovers({ run: { locks = [] }, health, carried, report }: Search)
     report({ duty: LOCK_HANDOVER, member, startNs, endNs, limitNs: health.graceNs, what });
   }
   return [...heads].slice(-ENDED_MAX);
+}
+
+/** A period in which every read found the wait queue `name` empty. */
+interface Vacancy {
+  readonly name: string;
+  readonly startNs: number;
+  readonly endNs: number;
+  /** Whether the next read can prolong it. */
+  readonly isOpen: boolean;
+}
+
+/**
+ * Lock and Campaign calls that stayed blocked while their wait queue was empty. Such a call has no deadline and is
+ * never seen first in the queue, so nothing else shows that the store ignores it.
+ */
+function unqueuedCalls({ run: { locks = [] }, health, carried, report }: Search): readonly Vacancy[] {
+  const { vacancies = [] } = carried;
+  const open = new Map(vacancies.filter(({ isOpen }) => isOpen).map((vacancy) => [vacancy.name, vacancy]));
+  const long = vacancies.filter(({ isOpen }) => !isOpen);
+  const addRead = (read: LockRecord): void => {
+    const { name } = read;
+    const last = open.get(name);
+    const isEmpty = headOf(read) === undefined;
+    if (last !== undefined && isEmpty && read.endNs - last.endNs <= VACANCY_GAP_NS) {
+      open.set(name, { ...last, endNs: Math.max(last.endNs, read.startNs) });
+      return;
+    }
+    if (last !== undefined && last.endNs - last.startNs > health.graceNs) long.push({ ...last, isOpen: false });
+    if (long.length > VACANCIES_MAX) long.shift();
+    if (isEmpty) open.set(name, { name, startNs: read.endNs, endNs: read.endNs, isOpen: true });
+    else open.delete(name);
+  };
+  for (const record of locks) {
+    const { lease, name, member, action, outcome } = record;
+    if (action === "leader" && outcome.kind === "ok") addRead(record);
+    if (!isAcquire(record) || record.endNs - record.startNs <= health.graceNs) continue;
+    const what = `the wait queue of ${name} was empty, but ${member} did not answer the ${action} call of lease ${lease}`;
+    for (const vacancy of [...long, ...open.values()].filter((one) => one.name === name)) {
+      const startNs = Math.max(vacancy.startNs, record.startNs);
+      const endNs = Math.min(vacancy.endNs, record.endNs);
+      if (startNs < endNs) report({ duty: LOCK_HANDOVER, member, startNs, endNs, limitNs: health.graceNs, what });
+    }
+  }
+  return [...long, ...open.values()];
 }

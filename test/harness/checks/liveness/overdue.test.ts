@@ -178,6 +178,28 @@ test("the first waiter must get the lock", () => {
   assert.equal(kindOf({ locks: waitsUntil(35), events: fault(21, 22) }), "pass");
 });
 
+test("a call must not stay blocked while its wait queue is empty", () => {
+  const record = { type: "lock", name: "l", lease: "b2", outcome: { kind: "ok", revision: 4 } } as const;
+  const empty = (...seconds: number[]) => seconds.map((second) => ({ ...record, action: "leader", ...at(second) }));
+  const leader = { lease: "a1", value: "", createRevision: 3, modRevision: 3 };
+  const held = (second: number) => ({ ...empty(second)[0], outcome: { ...record.outcome, leader } });
+  const call = { ...record, action: "lock", ...at(40), startNs: 0 };
+  const reads = empty(2, 4, 6, 8, 10);
+  assert.match(
+    evidenceOf({ locks: [...reads, call] })?.summary ?? "",
+    /^Liveness failure: the wait queue of l was empty, but n1 did not answer the lock call of lease b2 in 8\.0 s/,
+  );
+  assert.equal(kindOf({ locks: [...reads, held(11), ...empty(12), call] }), "liveness");
+  assert.equal(kindOf({ locks: [...empty(2, 4, 6, 8), call] }), "pass");
+  assert.equal(kindOf({ locks: [...empty(2, 4), held(5), ...empty(6, 8, 10), call] }), "pass");
+  assert.equal(kindOf({ locks: [...empty(2, 39), call] }), "pass");
+  assert.equal(kindOf({ locks: [...reads, { ...call, startNs: 4 * S }] }), "pass");
+  assert.equal(kindOf({ locks: [...reads, { ...call, name: "other" }] }), "pass");
+  assert.equal(kindOf({ locks: [...reads, call], events: fault(5, 6) }), "pass");
+  const failed = reads.map((read) => ({ ...read, outcome: { kind: "failed", reason: "not connected" } }));
+  assert.equal(kindOf({ locks: [...failed, call] }), "pass");
+});
+
 test("only a granted lease is due, and neither a read, a revoked lease nor the first term extends its deadline", () => {
   assert.equal(
     kindOf({ leases: [leaseRecord("grant", 0, 0, "unknown"), ...[1, 20].map((second) => aliveAt(second)[1])] }),

@@ -148,7 +148,7 @@ export abstract class Contenders {
       while (!ended.aborted)
         if (!(await this.#attempt(client % members.length, prng, pauses))) await pauses.wait(RETRY_MS);
     });
-    await Promise.all([...clients, this.#examineLongWaits(pauses)]);
+    await Promise.all([...clients, ...members.map((_, member) => this.#examineLongWaits(member, pauses))]);
   }
 
   /** Closes the connections, streams and timer. May be called more than once. */
@@ -215,12 +215,13 @@ export abstract class Contenders {
   }
 
   /**
-   * Reads the queue in which the oldest waiter makes no progress. Otherwise only holders read a queue, and a store
-   * that elects none would leave no evidence that a turn was due.
+   * Reads the queue in which a member's oldest waiter makes no progress. Otherwise only holders read a queue, and a
+   * store that elects none would leave no evidence that a turn was due. Each member has its own reads, because the
+   * oldest waiter of all is often on a member that a fault has taken out.
    */
-  async #examineLongWaits(pauses: Pauses): Promise<void> {
+  async #examineLongWaits(member: number, pauses: Pauses): Promise<void> {
     while (!pauses.over) {
-      const [oldest] = this.#waiters;
+      const oldest = [...this.#waiters].find((waiter) => waiter.member === member);
       await pauses.wait(LONG_WAIT_MS);
       if (oldest !== undefined && this.#waiters.has(oldest) && !pauses.over) await this.readHead(oldest);
     }
