@@ -298,6 +298,11 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
   }
 
   reset(call: ClientRpc, code: number, byPeer: boolean): void {
+    // A server on grpc-go cancels the stream at its deadline, and that can arrive before the local timer has fired.
+    if (byPeer && code === ErrorCode.CANCEL && this.#deadlines.isDue(call)) {
+      call.expired();
+      return;
+    }
     const reached = code !== ErrorCode.REFUSED_STREAM || !byPeer;
     const text = byPeer ? `the server reset the stream (code ${code})` : `HTTP/2 stream error (code ${code})`;
     this.finish(call, new GrpcError(byPeer ? codeOfReset(code) : StatusCode.INTERNAL, text, reached));

@@ -49,6 +49,11 @@ export class Deadlines {
     if (this.#timer === null || tick < this.#timerTick) this.#arm(nowMs, tick);
   }
 
+  /** Whether the item has a pending deadline that has passed. */
+  isDue(item: Expiring): boolean {
+    return item.slot >= 0 && item.deadlineMs <= this.#clock.monotonicMs();
+  }
+
   /** Does nothing if the item has no pending deadline. */
   remove(item: Expiring): void {
     if (item.slot < 0) return;

@@ -27,9 +27,9 @@ interface Rig {
 /**
  * Creates a connection whose server is scripted by the test. `settings` is its SETTINGS payload, or null to send none.
  */
-function rig(settings: string | null = ""): Rig {
+function rig(settings: string | null = "", clock = nodeClock): Rig {
   const [near, far] = MemoryStream.pair();
-  const connection = new GrpcConnection(near, { clock: nodeClock });
+  const connection = new GrpcConnection(near, { clock });
   const peer = new RawPeer(far);
   peer.skipPreface = true;
   if (settings !== null) peer.send(FrameType.SETTINGS, 0, 0, settings);
@@ -111,6 +111,22 @@ describe("a client's call", () => {
     peer.send(FrameType.RST_STREAM, 0, 1, "00000007");
     await fails(ended, StatusCode.UNAVAILABLE, false);
     connection.close();
+  });
+
+  it("takes a CANCEL from the deadline on as a timeout, even before its own timer has fired", async () => {
+    for (const [nowMs, code] of [
+      [999, StatusCode.CANCELLED],
+      [1000, StatusCode.DEADLINE_EXCEEDED],
+    ]) {
+      const clock = new ManualClock();
+      const { connection, peer } = rig("", clock);
+      const ended = call(connection, "hello", { timeoutMs: 1000 });
+      await peer.frame(OPENED(1));
+      clock.nowMs = nowMs;
+      peer.send(FrameType.RST_STREAM, 0, 1, "00000008");
+      await fails(ended, code, true);
+      connection.close();
+    }
   });
 
   it("fails with reached=true on RST_STREAM with CANCEL or INTERNAL_ERROR", async () => {
