@@ -9,7 +9,7 @@ import { Accountant } from "../../../src/harness/load/account/accountant.ts";
 import { AccountedChannel } from "../../../src/harness/load/account/channel.ts";
 import { CancelledInFlight } from "../../../src/harness/load/outcomes.ts";
 import { PutRequest, RangeRequest, TxnRequest, WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
-import { KV, Lease, Lock, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
+import { Election, KV, Lease, Lock, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
 import { slowTest } from "../../support/effort.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
@@ -78,6 +78,9 @@ test("an error is expected only for a request that can cause it", () => {
   assert.equal(call(KV.Put, PutRequest.create({ key }), noLease), "put failed");
   assert.equal(call(Lock.Lock, {}, COMPACTED), "lock expected");
   assert.equal(call(Lock.Unlock, {}, COMPACTED), "unlock failed");
+  const notLeader = new GrpcError(StatusCode.UNKNOWN, "election: not leader");
+  assert.equal(call(Election.Campaign, {}, notLeader), "campaign expected");
+  assert.equal(call(Election.Resign, {}, notLeader), "resign failed");
   assert.equal(call(Maintenance.Status, {}, null), "Maintenance/Status ok");
 });
 

@@ -40,7 +40,8 @@ const STATE_ERRORS: ReadonlyMap<string, readonly ErrorClass[]> = new Map([
   [KV.Compact.path, OUT_OF_HISTORY],
   [Lease.LeaseRevoke.path, ["lease-not-found"]],
   [Lock.Lock.path, WAIT_ENDED],
-  [Election.Campaign.path, WAIT_ENDED],
+  // etcd-ts tells a candidate whose lease expired in the queue that it does not lead.
+  [Election.Campaign.path, [...WAIT_ENDED, "not-election-leader"]],
   [Election.Proclaim.path, ["not-election-leader", "lease-not-found"]],
   [Election.Leader.path, ["no-election-leader"]],
 ]);
