@@ -230,6 +230,8 @@ function isOverLimit(rate: ErrorRate, allowances: Allowances, errors = rate.erro
 
 /** Whether nearly all requests of a shape failed while the same members served another. A slow host delays both. */
 function hangsAlone(rate: ErrorRate, rates: readonly ErrorRate[], stalls: Stalls): boolean {
+  // A new connection needs several round trips within one deadline, so a slow host fails it before any other shape.
+  if (rate.shape === "connect") return false;
   const isServed = ({ requests, errors, overload }: ErrorRate): boolean =>
     requests >= ERRORS_MIN && errors + overload <= requests * ERROR_RATE_MAX;
   return (

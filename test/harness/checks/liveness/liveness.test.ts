@@ -392,6 +392,12 @@ test("a slow host does not explain a shape that hangs while another that needs a
   assert.equal(kindBeside("delete", "slow-disk"), "liveness");
 });
 
+test("a slow host does explain new connections that time out while the open ones are served", () => {
+  const account = entries({ workload: "mix", shape: "connect", outcome: "unknown", reason: DEADLINE_REASON });
+  assert.equal(kindOf({ account, starvation: stalled("neighbours") }), "inconclusive");
+  assert.equal(kindOf({ account }), "liveness");
+});
+
 test("a stall explains the probe's timeouts, unless a shape never succeeded while writes did", () => {
   const kindAfter = (starvation, ...failures: Partial<RecoveryFailure>[]) => {
     const timeout = { shape: "campaign", member: "n1", reason: DEADLINE_REASON, successes: 0 };
