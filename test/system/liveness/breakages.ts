@@ -11,14 +11,6 @@ export interface Breakage {
   readonly from: "start" | "leader-change";
 }
 
-/**
- * Stores that serve every shape of request and are broken all the same. From the first leader change on, "stuck-keys"
- * refuses writes to the keys that were written before, and "slow" takes 600 ms longer for every write. "elects"
- * transfers leadership eight times, about once a second from the first write on.
- */
-export const AILMENTS = ["stuck-keys", "slow", "elects"] as const;
-export type Ailment = (typeof AILMENTS)[number];
-
 /** The key whose value, a `Breakage` as JSON or null, replaces a running server's. */
 export const CONTROL_KEY = "breakage";
 

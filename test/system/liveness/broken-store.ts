@@ -1,9 +1,18 @@
-/** Runs a plan of `suite release` on a broken store. */
+/** Runs a broken store under the plan that must expose it. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type CommandResult, faultline } from "../../support/faultline.ts";
-import { type Ailment, type Breakage, SHAPES } from "./breakages.ts";
+import { AILMENTS, type Ailment } from "./ailments.ts";
+import { type Breakage, SHAPES } from "./breakages.ts";
+
+export function nameOf(breakage: Breakage | Ailment): string {
+  return typeof breakage === "string" ? breakage : `${breakage.shape} ${breakage.how} ${breakage.from}`;
+}
+
+export function planOf(breakage: Breakage | Ailment): string {
+  return typeof breakage === "string" ? AILMENTS[breakage].plan : SHAPES[breakage.shape][2];
+}
 
 /** Writes a package for `--target ts=DIR` into `folder`, and returns the path of its server. */
 export function writeBrokenPackage(folder: string, breakage: Breakage | Ailment | null): string {
@@ -11,7 +20,7 @@ export function writeBrokenPackage(folder: string, breakage: Breakage | Ailment 
   mkdirSync(join(main, ".."), { recursive: true });
   writeFileSync(join(folder, "package.json"), JSON.stringify({ name: "faultline", version: "0.0.0", type: "module" }));
   const [file, serve] =
-    typeof breakage === "string" ? ["./ailing-server.js", "serveAiling"] : ["./broken-server.js", "serveBroken"];
+    typeof breakage === "string" ? ["./ailments.js", "serveAiling"] : ["./broken-server.js", "serveBroken"];
   const server = JSON.stringify(new URL(file, import.meta.url).href);
   writeFileSync(main, `import { ${serve} } from ${server};\n${serve}(${JSON.stringify(breakage)});\n`);
   return main;
@@ -21,7 +30,7 @@ export async function runOnBroken(breakage: Breakage | Ailment, ...flags: readon
   const folder = mkdtempSync(join(tmpdir(), "faultline-broken-"));
   try {
     writeBrokenPackage(folder, breakage);
-    const plan = typeof breakage === "string" ? "quickstart" : SHAPES[breakage.shape][2];
+    const plan = planOf(breakage);
     return await faultline("run", plan, "--target", `ts=${folder}`, "--out", join(folder, "reports"), ...flags);
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -1,34 +1,41 @@
 /**
- * Runs a plan of `suite release`, with that suite's thresholds, on each broken store. Exits with 1 if one passes.
+ * Runs a plan of `suite release`, with that suite's thresholds, on each broken store. Exits with 1 if one passes, or if
+ * one of the `AILMENTS` fails for another cause than its own.
  *   npm run test:liveness -- [--only TEXT] [--jobs N] [-- FLAG...]
  * `--only` selects the breakages whose name, such as "lock silence start", has TEXT. `--jobs` (default: 2) run at once.
- * The flags are those of `faultline run`.
+ * The flags are those of `faultline run`. The plan `failover` runs without them, because its rates are under test too.
  */
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { parse } from "yaml";
-import { AILMENTS, BREAKAGES } from "./breakages.ts";
-import { runOnBroken } from "./broken-store.ts";
+import { AILMENTS, type Ailment } from "./ailments.ts";
+import { BREAKAGES, type Breakage } from "./breakages.ts";
+import { nameOf, planOf, runOnBroken } from "./broken-store.ts";
 
 const { values, positionals } = parseArgs({
   options: { only: { type: "string", default: "" }, jobs: { type: "string", default: "2" } },
   allowPositionals: true,
 });
-const nameOf = (breakage) =>
-  typeof breakage === "string" ? breakage : `${breakage.shape} ${breakage.how} ${breakage.from}`;
 const { thresholds } = parse(readFileSync("workloads/release.yaml", "utf8"));
-const flags = [...thresholds.flatMap((text) => ["--threshold", text]), ...positionals];
-const left = [...AILMENTS, ...BREAKAGES].filter((breakage) => nameOf(breakage).includes(values.only));
+const gate = thresholds.flatMap((text) => ["--threshold", text]);
+const left = [...Object.keys(AILMENTS), ...BREAKAGES].filter((breakage) => nameOf(breakage).includes(values.only));
 if (left.length === 0) throw new Error(`no breakage has "${values.only}" in its name`);
 const codes = new Map<number | null, number>();
 
+function isExposed(breakage: Breakage | Ailment, code: number | null, stdout: string): boolean {
+  // 69: the store is too broken for the load to start. Any other code is a pass, or a fault of this test.
+  if (typeof breakage !== "string") return [1, 2, 3, 69].includes(code);
+  // A stall of the host turns the same evidence into INCONCLUSIVE.
+  return [1, 3].includes(code) && AILMENTS[breakage].cause.test(stdout);
+}
+
 async function work(): Promise<void> {
   for (let breakage = left.shift(); breakage !== undefined; breakage = left.shift()) {
-    const { code, stdout, stderr } = await runOnBroken(breakage, ...flags);
+    const flags = planOf(breakage) === "failover" ? [] : positionals;
+    const { code, stdout, stderr } = await runOnBroken(breakage, ...gate, ...flags);
     codes.set(code, (codes.get(code) ?? 0) + 1);
     console.log(`${nameOf(breakage)}: exit code ${code}: ${stdout.split("\n")[0] || stderr.trim().split("\n").at(-1)}`);
-    // 69: the store is too broken for the load to start. Any other code is a pass, or a fault of this test.
-    if (![1, 2, 3, 69].includes(code)) {
+    if (!isExposed(breakage, code, stdout)) {
       console.log(`  again: npm run test:liveness -- --only '${nameOf(breakage)}'`);
       process.exitCode = 1;
     }

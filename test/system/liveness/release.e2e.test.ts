@@ -1,10 +1,11 @@
 /** A fixed subset of `npm run test:liveness`, on shortened plans. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { AILMENTS, type Ailment } from "./ailments.ts";
 import type { Breakage } from "./breakages.ts";
-import { runOnBroken } from "./broken-store.ts";
+import { nameOf, runOnBroken } from "./broken-store.ts";
 
-const SUBSET: readonly (readonly [Breakage, readonly string[], RegExp])[] = [
+const SUBSET: readonly (readonly [Breakage | Ailment, readonly string[], RegExp])[] = [
   // A split vote at the launch breaks the store from the start. The early fault then leaves too few errors before it to
   // fail the load, so the probe still names the cause.
   [
@@ -19,11 +20,23 @@ const SUBSET: readonly (readonly [Breakage, readonly string[], RegExp])[] = [
     ["--duration", "3s", "--members", "1", "--set", "faults=[]"],
     /watch-progress failed on n1 .*none of its progress requests was answered/,
   ],
+  // With this election timeout, the quorum must serve from 7 s after the kill.
+  [
+    "no-failover",
+    [
+      "flags={ heartbeat-interval: 50, election-timeout: 500 }",
+      "clients.deadline=1s",
+      "phases.steady.duration=13s",
+      "faults=[{ kill: { member: leader }, phase: steady, at: 1s, duration: 11s }]",
+      "thresholds=[]",
+    ].flatMap((setting) => ["--set", setting]),
+    AILMENTS["no-failover"].cause,
+  ],
 ];
 
 describe("a broken store", { concurrency: true }, () => {
   for (const [breakage, flags, cause] of SUBSET)
-    test(`${breakage.shape}: ${breakage.how} from the ${breakage.from}`, async () => {
+    test(nameOf(breakage), async () => {
       const { code, stdout, stderr } = await runOnBroken(breakage, "--seed", "1", "--rate", "100", ...flags);
       // A starved host can make the same evidence inconclusive, or only the errors of the load beside it.
       assert.equal(code, /^VERDICT INCONCLUSIVE.*The host starved the run/s.test(stdout) ? 3 : 1, stdout + stderr);
