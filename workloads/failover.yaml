@@ -18,14 +18,14 @@ kubernetes: { apiServers: 3, pageKeys: 80, listEvery: 250ms, compactEvery: 1h, k
 api: { clients: 6, ratePerSecond: 30, mix: { put: 1, watch: 1, watch-past: 1 } }
 
 phases:
-  - name: steady
+  - name: failover
     open: { ratePerSecond: 45 }
     duration: 91s
     mix: { get-linearizable: 1, get-serializable: 1, range: 1, put: 1, update: 1 }
 
 faults:
-  - { kill: { member: leader }, phase: steady, at: 6s, duration: 25s }
-  - { partition: { isolate: leader }, phase: steady, at: 39s, duration: 25s }
+  - { kill: { member: leader }, phase: failover, at: 6s, duration: 25s }
+  - { partition: { isolate: leader }, phase: failover, at: 39s, duration: 25s }
 
 # A quorum that waits for the lost member before each write would meet the deadline, and still be useless.
 thresholds: [put.kill-leader.p50 < 1s]

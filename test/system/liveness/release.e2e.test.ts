@@ -26,8 +26,8 @@ const SUBSET: readonly (readonly [Breakage | Ailment, readonly string[], RegExp]
     [
       "flags={ heartbeat-interval: 50, election-timeout: 500 }",
       "clients.deadline=1s",
-      "phases.steady.duration=13s",
-      "faults=[{ kill: { member: leader }, phase: steady, at: 1s, duration: 11s }]",
+      "phases.failover.duration=13s",
+      "faults=[{ kill: { member: leader }, phase: failover, at: 1s, duration: 11s }]",
       "thresholds=[]",
     ].flatMap((setting) => ["--set", setting]),
     AILMENTS["no-failover"].cause,
