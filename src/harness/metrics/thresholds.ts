@@ -215,7 +215,7 @@ function coverageOf(
     return {};
   const instead = joinMetricName({
     ...parts,
-    where: own.loop === "open" && healthy !== undefined ? HEALTHY : WHOLE_RUN,
+    where: own.loop === "open" && (healthy?.durationNs ?? 0) > own.durationNs ? HEALTHY : WHOLE_RUN,
   });
   return { partial: { coveredNs: own.durationNs, phaseNs: sum(ofPhase.map(({ durationNs }) => durationNs)), instead } };
 }

@@ -3,7 +3,7 @@
 /** Every field is a count, so that the coverage of several runs is their sum. */
 export interface AvailabilityCoverage {
   readonly runs: number;
-  /** The requests of the measured phases, and those of them that neither a fault nor the plan excused. */
+  /** The requests of the measured phases, and those of them that neither a fault nor the plan allowed to time out. */
   readonly requests: number;
   readonly checkedRequests: number;
   /** The runs in which a quorum had to serve without its former leader. */
@@ -29,7 +29,7 @@ export function coverageText(coverage: AvailabilityCoverage): string {
   if (runs > 1)
     return `${share} of ${runs} runs with faults: after a failover in ${runsWithFailover}, and after the last fault in ${runsWithLoadAfterFaults}`;
   if (runsWithFailover > 0)
-    return `${share}, including a failover${runsWithLoadAfterFaults > 0 ? " and" : ", but no"} load after the last fault`;
+    return `${share}, including a failover${runsWithLoadAfterFaults > 0 ? " and load" : ", but not"} after the last fault`;
   return runsWithLoadAfterFaults > 0
     ? `${share}, including load after the last fault, but no failover`
     : `${share}, but not across a failover or after the last fault`;

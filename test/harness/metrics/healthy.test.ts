@@ -129,3 +129,8 @@ test("a threshold on healthy cannot pass without healthy time, or in an interrup
   const events = [{ atNs: END_NS, kind: "interrupted", signal: "SIGINT" }] as const;
   assert.equal(gated({ events }, "put.healthy.p50 < 1s", longer).reason, "the run was interrupted");
 });
+
+test("healthy is no alternative to a phase's name if it covers no more", () => {
+  const unhealed = { atNs: 11e9, kind: "fault-injected", fault: "other", members: [], description: "" } as const;
+  assert.equal(gated({ events: [unhealed] }, "put.steady.p50 < 1s").partial.instead, "put.run.p50");
+});

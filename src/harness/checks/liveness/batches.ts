@@ -82,8 +82,11 @@ interface ClassifiedError {
   readonly stall: "halt" | "slowdown" | null;
 }
 
-/** How a request ended. `queued` is a success that took over half the deadline. */
-type Result = "ok" | "queued" | "expected" | ClassifiedError;
+/**
+ * How a request ended. `queued` is a success that took over half the deadline. `excusable` is no error either, but a
+ * fault would have explained its timeout.
+ */
+type Result = "ok" | "queued" | "excusable" | "expected" | ClassifiedError;
 
 type Source = Pick<AccountEntry, "workload" | "shape" | "member">;
 
@@ -312,8 +315,10 @@ class Series {
 
   /** Adds requests, unless a fault explains their error. A quota explains it only if they need space. */
   add(result: Result, count: number, startNs: number, endNs: number): void {
-    if (typeof result === "string" || !this.#isExplained(result, { startNs, endNs }))
-      this.addChecked(result, count, startNs, endNs);
+    if (typeof result === "string") {
+      const isExcusable = this.#context.disruptions.explained.get("timeout")?.touches(startNs, endNs) === true;
+      this.addChecked(isExcusable ? "excusable" : result, count, startNs, endNs);
+    } else if (!this.#isExplained(result, { startNs, endNs })) this.addChecked(result, count, startNs, endNs);
     else if (NEED_NO_SPACE.has(this.#source.shape) && classifyError(result.reason) === "no-space")
       this.addChecked({ ...result, cause: "defect" }, count, startNs, endNs);
   }

@@ -20,7 +20,7 @@ export interface Coverage {
   /** The requests of the measured intervals, and those of them in the gaps that have been added. */
   readonly requests: number;
   readonly unexcused: number;
-  /** The unexcused requests, less those that the plan itself allows to fail. */
+  /** The unexcused requests, less those that the plan or a fault allows to time out. */
   readonly checked: number;
   /** The start of the latest gap with a checked request. */
   readonly lastCheckedNs: number;
@@ -37,13 +37,17 @@ export function withGaps(earlier: Coverage, gaps: readonly Gap[], context: Limit
   return gaps.reduce((coverage, gap) => withGap(coverage, gap, context), earlier);
 }
 
-function withGap(coverage: Coverage, gap: Gap, context: LimitContext): Coverage {
-  const rates = gapRates(gap).filter(({ member, shape }) => member === null && shape !== WATCH_STREAM);
+function withGap(coverage: Coverage, whole: Gap, context: LimitContext): Coverage {
+  const requests = whole.batches.filter(({ shape }) => shape !== WATCH_STREAM);
+  // A success has checked nothing if a store that hangs would have passed too.
+  const batches = context.mayOverload === true ? [] : requests.filter(({ result }) => result !== "excusable");
+  const gap = { ...whole, batches };
+  const rates = gapRates(gap).filter(({ member }) => member === null);
   const limited = rates.filter((rate) => limitOf(rate, context.allowances) < 1);
-  const checked = sum(limited.map(({ requests, overload, overQuota }) => requests - overload - overQuota));
+  const checked = sum(limited.map((rate) => rate.requests - rate.overload - rate.overQuota));
   const counted = {
     ...coverage,
-    unexcused: coverage.unexcused + sum(rates.map(({ requests }) => requests)),
+    unexcused: coverage.unexcused + sum(requests.map(({ count }) => count)),
     checked: coverage.checked + checked,
     lastCheckedNs: checked === 0 ? coverage.lastCheckedNs : Math.max(coverage.lastCheckedNs, gap.startNs),
   };

@@ -72,7 +72,7 @@ const NONE_EVALUATED: EvaluatedRates = {
   delayed: [],
 };
 
-export interface LimitContext extends Pick<ErrorContext, "disruptions" | "stalls" | "epoch"> {
+export interface LimitContext extends Pick<ErrorContext, "disruptions" | "stalls" | "epoch" | "mayOverload"> {
   readonly allowances: Allowances;
   readonly cpuSaturation?: readonly Span[] | undefined;
 }

@@ -129,7 +129,7 @@ export function seeksCapacity({ loop }: Phase): boolean {
 /** Tells the causes that come from deliberate overload, given the requests that may have overloaded the store. */
 function overloadOf(phase: Phase, load: readonly Batch[]): (cause: Cause) => boolean {
   const isQueued = load.reduce((sum, { result, count }) => sum + (result === "queued" ? count : 0), 0) >= QUEUED_MIN;
-  const isServed = load.some(({ result }) => result === "ok" || result === "queued");
+  const isServed = load.some(({ result }) => result === "ok" || result === "queued" || result === "excusable");
   return (cause) =>
     seeksCapacity(phase) && (cause === "delay" ? isQueued : (cause === "backpressure" || cause === "drop") && isServed);
 }
