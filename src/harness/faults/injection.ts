@@ -8,14 +8,15 @@ import { clientsTalkToVoters } from "../cluster/cluster.ts";
 import { type Consequence, explainsNothing } from "../model/consequence.ts";
 import { NEW_LEADER_METRIC } from "../model/election-cause.ts";
 import type { FaultMetric, RunEvent, Unverified } from "../model/events.ts";
-import type { PlannedFault } from "../model/plan.ts";
+import type { PlannedFault, ProxyChoice } from "../model/plan.ts";
 import { type ActiveFault, type FaultContext, type FaultKind, UnverifiedError } from "./fault.ts";
 import { ImpactMeter, type LoadProgressSource } from "./impact.ts";
 import { MaintenanceCalls } from "./maintenance-calls.ts";
 import { UndoList } from "./undo.ts";
 
 export interface InjectionOptions
-  extends Pick<FaultContext, "cluster" | "apps" | "topology" | "toxiproxy" | "proxy" | "putLarge"> {
+  extends Pick<FaultContext, "cluster" | "apps" | "topology" | "toxiproxy" | "putLarge"> {
+  readonly proxy?: ProxyChoice | undefined;
   readonly nowNs: LoadProgressSource["nowNs"];
   /**
    * Returns the revision of the latest change that the load has observed. Absent if faultline does not generate the
@@ -92,8 +93,7 @@ export class Injection {
     return injection;
   }
 
-  /**
-   * The injected fault, or null if injecting it failed. */
+  /** The injected fault, or null if injecting it failed. */
   get active(): ActiveFault | null {
     return this.#effect;
   }
