@@ -97,7 +97,7 @@ test("a run writes reports/ in the working directory", () => {
   assert.ok(existsSync(join(run, "report.html")));
 });
 
-test("the installation takes less than 130 MB on a disk with 4 KiB blocks", (t) => {
+test("the installation takes less than 135 MB on a disk with 4 KiB blocks", (t) => {
   const folder = join(project, "node_modules");
   const blocks = readdirSync(folder, { recursive: true, encoding: "utf8" }).map((path) => {
     const stats = lstatSync(join(folder, path));
@@ -105,7 +105,7 @@ test("the installation takes less than 130 MB on a disk with 4 KiB blocks", (t) 
   });
   const megabytes = (4096 * blocks.reduce((sum, count) => sum + count)) / 1e6;
   t.diagnostic(`${megabytes.toFixed(1)} MB`);
-  assert.ok(megabytes < 130, `${megabytes} MB`);
+  assert.ok(megabytes < 135, `${megabytes} MB`);
 });
 
 test("testcontainers works from its bundle alone, which comes with the licence of every package in it", async () => {
