@@ -82,6 +82,8 @@ export type Evidence = Classification & {
   readonly stuck?: string;
   /** For the note of the waiver `explained-by-fault`: how much was left to check. */
   readonly coverage?: AvailabilityCoverage;
+  /** For a warning: it is to be expected in this run, so it is displayed only with the details. */
+  readonly isRemark?: true;
   /** Set by `waive`: the waiver, the kind that it lowered, and the number of occurrences (default: 1). */
   readonly waived?: { readonly by: WaiverName; readonly kind: EvidenceKind; readonly count?: number };
 };

@@ -1,10 +1,11 @@
 /** Runs the steps of all searches within one budget, always refining the search whose bracket is widest. */
-import { saturationWarning } from "../../load/saturation.ts";
+
 import type { RateStep } from "../../model/capacity.ts";
 import { formatRate } from "../../model/format.ts";
 import { type Evidence, isFailure } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Environment } from "../../model/samples.ts";
+import { saturationWarning } from "../../report/text/warnings.ts";
 import type { Progress } from "../../run/hooks.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series/series.ts";
 import { median } from "../../stats/median.ts";

@@ -66,6 +66,7 @@ const evidence = z.object({
   failures: z.array(FAILURE).optional(),
   stuck: text.optional(),
   coverage: coverage.optional(),
+  isRemark: z.literal(true).optional(),
   waived: z.object({ by: z.enum(WAIVER_NAMES), kind, count: number.optional() }).optional(),
 });
 
