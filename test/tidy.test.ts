@@ -367,6 +367,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   "src/harness/metrics": ["src/harness/stats", "src/base", "src/harness/model", "src/harness/history"],
   "src/harness/report": [
+    "src/harness/policy",
     "src/harness/secrets",
     "src/base",
     "src/env/node",

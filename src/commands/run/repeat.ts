@@ -6,9 +6,8 @@ import { EXIT } from "../../harness/model/exit.ts";
 import { formatCount, formatDuration } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
-import { policyLines } from "../../harness/report/text/policy.ts";
 import type { RepeatedRun, RepeatResult } from "../../harness/run/series/repeat.ts";
-import { blockLines, statusLine } from "../shared/outcome-text.ts";
+import { statusLine } from "../shared/outcome-text.ts";
 import { paint } from "../shared/table.ts";
 import { leaseLines } from "./lease-text.ts";
 
@@ -22,16 +21,18 @@ export function repeatResult(
   const { outcome, runs, violations } = result;
   const headline = headlineOf(outcome, `All ${formatCount(times)} runs passed`);
   const rate = rateText(result);
+  const example = runs.find(({ exitCode }) => exitCode !== EXIT.pass && exitCode === outcome.exitCode);
   const table = repeatTable(metrics);
   const notes = caveatNotes(metrics);
-  const lines = metrics.length === 0 ? [] : [...blockLines(table), ...notes, ""];
   return {
     name,
     outcome,
     headline,
-    sections: [{ blocks: [table, ...notes, rate] }],
     // The lines of the runs precede it, and have shown the evidence.
-    terminal: { text: ["", ...lines, ...policyLines(outcome), statusLine(outcome, headline), rate].join("\n") },
+    proof: [rate],
+    ...(example?.report ? { report: example.report } : {}),
+    ...(example === undefined ? {} : { terminal: { footer: [["repeat", example.command]] } }),
+    sections: [{ blocks: [table, ...notes] }],
     json: { planned: times, exitCode: outcome.exitCode, broken: violations, runs, metrics },
   };
 }

@@ -178,7 +178,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
         },
         commandOf: (seed) => line.repeat({ ...ALONE, seed }),
         onRun: async (one, number) => {
-          if (!options.json) await print(redact(runLines(one, number, times).join("\n")));
+          if (!options.json && !options.quiet) await print(redact(runLines(one, number, times).join("\n")));
         },
       },
       context,

@@ -3,6 +3,13 @@
 import { redact } from "../../harness/secrets/known.ts";
 import { printable } from "./printable.ts";
 
+let isShown = true;
+
+/** Turns all progress of this process on or off, for `--quiet`. */
+export function showProgress(isWanted: boolean): void {
+  isShown = isWanted;
+}
+
 /**
  * Writes timestamped log lines and a status line. On a terminal the status is redrawn in place; otherwise it is logged
  * every few seconds.
@@ -21,12 +28,14 @@ export class Progress {
 
   /** Prints a permanent line, such as the start of a phase or a fault. */
   log(text: string): void {
+    if (!isShown) return;
     this.#clear();
     this.#out.write(`${this.#clock()} ${printable(redact(text))}\n`);
   }
 
   /** Updates the status line. Safe to call frequently. */
   status(text: string): void {
+    if (!isShown) return;
     if (this.#terminal) {
       this.#clear();
       this.#out.write(`${this.#clock()} ${printable(redact(text))}`.slice(0, (this.#out.columns ?? 80) - 1));

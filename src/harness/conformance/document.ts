@@ -68,7 +68,6 @@ export function conformanceDocument(result: ConformanceResult, command: string):
     targets: written,
     // The headline is the first reason, and the table shows the rows.
     evidence: outcome.reasons.slice(1).filter(({ source }) => source?.type !== "row"),
-    terminal: { headlineLast: true },
     page: { title: "Conformance with etcd", style: STYLE },
     sections: [
       ...matrixSections(targets),

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { repeatResult } from "../../../src/commands/run/repeat.ts";
 import { verdictLines } from "../../../src/commands/run/summary.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { DOUBTS } from "../../../src/harness/model/doubts.ts";
 import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
@@ -27,7 +28,7 @@ const verdict = verdictOf({
   liveness: [waive("stalled-host", OUTAGE)],
 });
 const { outcome } = verdict;
-const WAIVED = "Waived: deviation (140), stalled-host (1)";
+const WAIVED = "Waived: a known defect of Go etcd (140 times); unavailability while the host stalled";
 
 test("the terminal, the pages and Markdown name the causes and count the waivers", async () => {
   const document = { name: "own", headline: "", outcome, json: {}, sections: [] };
@@ -45,7 +46,8 @@ test("the terminal, the pages and Markdown name the causes and count the waivers
     dashboard: dashboardPage({ folder: "", suiteRuns: history, history, missing: [], others: null }, new Set()),
   };
   for (const [name, text] of Object.entries(outputs))
-    for (const line of [WAIVED, "Causes: check-threw, host-stall"]) assert.ok(text.includes(line), `${name}: ${line}`);
+    for (const line of [WAIVED, DOUBTS["check-threw"].meaning, DOUBTS["host-stall"].meaning])
+      assert.ok(text.includes(line), `${name}: ${line}`);
 });
 
 test("JSON, JUnit and annotations count the waivers", () => {

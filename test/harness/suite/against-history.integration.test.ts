@@ -61,7 +61,10 @@ test("a fivefold regression fails once it is confirmed, names its size and build
   const confirmed = slow[2] as DecidedSuiteRun;
   const sentence =
     "Regression in put.steady.p99 of steady on ts: 5.00 times (5.00 ms to 25.0 ms) since 2026-01-07, between 1.0 (aaaaaaa) and 1.0 (bbbbbbb)";
-  assert.ok(terminalText(suiteRunResult(confirmed, "")).split("\n")[0]?.includes(sentence), confirmed.headline);
+  assert.ok(
+    terminalText(suiteRunResult(confirmed, ""), { quiet: true }).split("\n")[0]?.includes(sentence),
+    confirmed.headline,
+  );
   assert.ok(annotationsOf(confirmed.outcome)[0]?.includes(sentence));
   assert.match(
     readFileSync(join(fake.reports, "index.html"), "utf8"),

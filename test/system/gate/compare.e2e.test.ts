@@ -72,7 +72,7 @@ async function failing(name: string, b: string, cause: RegExp): Promise<Comparis
     junit,
   );
   assert.equal(code, 1, stderr + stdout);
-  const [first = ""] = stdout.split("\n");
+  const [first = ""] = /^FAIL .*/m.exec(stdout) ?? [];
   assert.match(first, /^FAIL {2}/);
   assert.match(first, cause);
   assert.match(readFileSync(junit, "utf8"), /failures="[1-9]/);
@@ -99,7 +99,7 @@ test("a violation that only the compared plan provokes fails the comparison, and
   ];
   const { code, stdout, stderr } = await faultline("compare", "mutant:ignore-compares", "ts", ...short);
   assert.equal(code, 2, stderr + stdout);
-  assert.match(stdout, /^FAIL {2}capacity run of mutant:ignore-compares: Consistency violation \(linearizable\)/);
+  assert.match(stdout, /^FAIL {2}capacity run of mutant:ignore-compares: Consistency violation \(linearizable\)/m);
   const kept = /report: (.*)\/report\.html/.exec(stdout)?.[1] ?? assert.fail(stdout);
   assert.equal((await faultline("check", kept)).code, 2);
 });

@@ -45,7 +45,7 @@ checks: [watch]
 }
 
 function assertEnded({ code, stdout, stderr }: CommandResult, exitCode: number, firstLine: RegExp): void {
-  assert.match(stdout.split("\n")[0] ?? "", firstLine, stdout + stderr);
+  assert.match(/^(?:PASS|FAIL|INCONCLUSIVE) .*/m.exec(stdout)?.[0] ?? "", firstLine, stdout + stderr);
   assert.equal(code, exitCode, stdout + stderr);
 }
 

@@ -70,7 +70,6 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
       { title: "Charts", blocks: varyCharts(result) },
       { title: "Runs", only: ["page"], blocks: [runsTable(combinations)] },
     ],
-    terminal: { headlineLast: true },
     page: { about: `${plan}: ${runs} over ${paths.join(", ")}`, style: STYLE },
   };
 }

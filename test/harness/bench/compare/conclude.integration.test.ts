@@ -180,7 +180,7 @@ test("every output shows the outcome and the builds, and escapes user text", asy
   const withoutP99 = pairsWith({ [CPU]: 1.1 }).map((pair) => ({ ...pair, b: { ...pair.b, [P99]: 0 } }));
   const slower = comparisonOf(findingsOf(withoutP99));
   const text = terminalText(comparisonDocument(slower));
-  assert.match(text, /^FAIL {2}Regression in ts against ts=<old>: request\.steady\.cpu \+10\.0 % \(/);
+  assert.match(text, /^FAIL {2}Regression in ts against ts=<old>: request\.steady\.cpu \+10\.0 % \(/m);
   assert.match(text, /^ts: etcd-ts, build 0\.1\.0 \(f09421d-dirty\), label <rc1>$/m);
   assert.match(sectionsMarkdown(comparisonDocument(slower).sections), /label \\<rc1\\>/);
   const page = await comparisonPage(slower);
@@ -196,7 +196,10 @@ test("a comparison whose files cannot be written keeps its result, and is no pas
   const [equal, slower] = [await saved(1), await saved(1.1)];
   const { exitCode, pairs } = equal.json as Comparison;
   assert.deepEqual([equal.outcome.exitCode, exitCode, pairs.length, equal.report], [69, 69, 10, undefined]);
-  assert.match(terminalText(equal), /^INCONCLUSIVE {2}cannot write to \/dev\/null\/compare-1: .*request\.steady\.cpu/s);
+  assert.match(
+    terminalText(equal),
+    /request\.steady\.cpu.*\nINCONCLUSIVE {2}cannot write to \/dev\/null\/compare-1: /s,
+  );
   assert.deepEqual([slower.outcome.exitCode, slower.outcome.reasons.at(-1)?.kind], [1, "environment"]);
 });
 
