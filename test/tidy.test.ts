@@ -696,7 +696,7 @@ test("no code uses a banned API or marker", () => {
 
 test("no file is dead: each is an entry point or imported by another", () => {
   const entries =
-    /^src\/(main|index|(etcd|mutants|etcdctl)\/(main|entry)|client\/node|toxiproxy\/main|.*\/stamp-main|bundle\/(\w+-main|prelude))\.ts$/;
+    /^src\/(main|index|(etcd|mutants|etcdctl)\/(main|entry)|client\/node|toxiproxy\/main|.*\/(stamp|schemas)-main|bundle\/(\w+-main|prelude))\.ts$/;
   const used = new Set<string>();
   for (const file of [...files, ...sourceFiles("test")])
     for (const s of file.imports) if (s.startsWith(".")) used.add(target(file, s));
