@@ -73,6 +73,15 @@ test("the three programs start", () => {
   assert.match(exec(0, "node_modules/.bin/etcdctl-ts version"), /^etcdctl version: /);
 });
 
+test("under npx, init names the installed schema and prints a command with npx", () => {
+  assert.match(exec(0, "npx --silent --no-install faultline init first.yaml"), /: npx faultline run first\.yaml$/m);
+  const schema = "node_modules/faultline/dist/src/schemas/plan.json";
+  assert.ok(
+    readFileSync(join(project, "first.yaml"), "utf8").startsWith(`# yaml-language-server: $schema=${schema}\n`),
+  );
+  assert.ok(existsSync(join(project, schema)));
+});
+
 test("faultline/client needs only endpoints, in plain JavaScript and in strict TypeScript", async (t) => {
   const { endpoint } = await startWithFixedIds(t, "etcd-ts");
   writeFileSync(join(project, "plain.mjs"), CLIENT_PROGRAM);
