@@ -70,7 +70,7 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
       load: async () => (await import("./hunt.ts")).HUNT,
     },
     {
-      usage: "shrink [options] <run>",
+      usage: "shrink [options] [run]",
       description: "reduce a failing run's plan to a minimal one that still fails",
       load: async () => (await import("./shrink.ts")).SHRINK,
     },
@@ -85,7 +85,7 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
       load: async () => (await import("./bisect.ts")).BISECT,
     },
     {
-      usage: "pack [options] <run>",
+      usage: "pack [options] [run]",
       description: "export a run as one small file for a bug report: plan, findings, relevant operations and logs",
       load: async () => (await import("./pack.ts")).PACK,
     },
@@ -97,7 +97,7 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
       load: async () => (await import("./check.ts")).CHECK,
     },
     {
-      usage: "report <folder> [run]",
+      usage: "report [folder] [run]",
       description: "generate the HTML report of a run, a comparison of two runs, or a suite's trend dashboard",
       load: async () => (await import("./report.ts")).REPORT,
     },
