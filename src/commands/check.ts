@@ -8,6 +8,7 @@ import { type Command, defineCommand } from "./shared/command.ts";
 import { argument, choice, option } from "./shared/option.ts";
 import { jsonOption } from "./shared/options.ts";
 import { PLUGIN_OPTIONS, registryOf } from "./shared/plugin-options.ts";
+import { Progress } from "./shared/progress.ts";
 
 export const CHECK: Command = defineCommand({
   name: "check",
@@ -22,7 +23,11 @@ export const CHECK: Command = defineCommand({
     ...PLUGIN_OPTIONS,
   },
   async run(options) {
-    const verdict = redact(await checkPath(options.path, await registryOf(options), options.trust === true, options));
+    const registry = await registryOf(options);
+    const progress = new Progress(process.stderr, { isUsuallyQuick: true });
+    const onProgress = (text: string): void => progress.status(text);
+    const checking = checkPath(options.path, registry, options.trust === true, { ...options, onProgress });
+    const verdict = redact(await checking.finally(() => progress.end()));
     return {
       text: verdictLines(verdict, Number.POSITIVE_INFINITY).join("\n"),
       json: verdict,

@@ -19,11 +19,19 @@ export class Progress {
   readonly #out: NodeJS.WriteStream;
   readonly #startMs = performance.now();
   #lastPlainMs = Number.NEGATIVE_INFINITY;
-  #drawn = false;
+  readonly #quietMs: number;
+  /** The status line that the terminal shows, before redaction. */
+  #drawn: string | null = null;
 
-  constructor(out: NodeJS.WriteStream = process.stderr) {
+  /** `isUsuallyQuick` withholds the status until the command has kept its user waiting. */
+  constructor(
+    out: NodeJS.WriteStream = process.stderr,
+    { isUsuallyQuick = false }: { readonly isUsuallyQuick?: boolean } = {},
+  ) {
     this.#out = out;
     this.#terminal = out.isTTY === true && process.env["TERM"] !== "dumb";
+    const patienceMs = this.#terminal ? TERMINAL_QUIET_MS : PLAIN_EVERY_MS;
+    this.#quietMs = isUsuallyQuick ? patienceMs : 0;
   }
 
   /** Prints a permanent line, such as the start of a phase or a fault. */
@@ -36,13 +44,16 @@ export class Progress {
   /** Updates the status line. Safe to call frequently. */
   status(text: string): void {
     if (!isShown) return;
+    const nowMs = performance.now();
+    if (nowMs - this.#startMs < this.#quietMs) return;
     if (this.#terminal) {
+      const line = `${this.#clock()} ${text}`;
+      if (line === this.#drawn) return;
       this.#clear();
       this.#out.write(`${this.#clock()} ${printable(redact(text))}`.slice(0, (this.#out.columns ?? 80) - 1));
-      this.#drawn = true;
+      this.#drawn = line;
       return;
     }
-    const nowMs = performance.now();
     if (nowMs - this.#lastPlainMs < PLAIN_EVERY_MS) return;
     this.#lastPlainMs = nowMs;
     this.#out.write(`${this.#clock()} ${printable(redact(text))}\n`);
@@ -53,8 +64,8 @@ export class Progress {
   }
 
   #clear(): void {
-    if (this.#drawn) this.#out.write("\r\u001b[2K");
-    this.#drawn = false;
+    if (this.#drawn !== null) this.#out.write("\r\u001b[2K");
+    this.#drawn = null;
   }
 
   #clock(): string {
@@ -62,4 +73,5 @@ export class Progress {
   }
 }
 
+const TERMINAL_QUIET_MS = 500;
 const PLAIN_EVERY_MS = 5000;

@@ -184,6 +184,7 @@ class Run {
             recorder: driver.recorder,
             journal,
             noPage: this.#options.noPage,
+            onProgress: (text) => progress.status(text),
             measure: () => measurementsOf(run, { ...recorded, load: soFar() }),
             onCustom: (records) => this.#quotedSecrets.addOutput(this.#folder, records),
           });
@@ -253,6 +254,7 @@ class Run {
         writeErrors.push(error);
       }
       verdict = finished.check();
+      this.#options.progress.end();
       if (writeErrors.length > 0) throw writeErrors[0];
       await this.#quotedSecrets.finish(folder, verdict);
       writeVerdict(folder, verdict);
