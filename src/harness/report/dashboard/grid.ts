@@ -1,7 +1,8 @@
 /** The dashboard's pass/fail grid of all runs. */
+import { plural } from "../../model/format.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html, raw } from "../document/html.ts";
-import type { SuiteTable } from "./table.ts";
+import type { RunRow, SuiteTable } from "./table.ts";
 import { MONTHS, noiseOf } from "./text.ts";
 
 /** The cell for each outcome. A page has thousands, so they use short class names and omit the optional end tag. */
@@ -22,12 +23,17 @@ export function runsGrid({ suiteRuns, rows }: SuiteTable, index: number): Html {
 <tr><td></td>${months(suiteRuns)}</tr>
 <tr><th scope="col">run</th>${suiteRuns.map(dayHeading)}</tr></thead><tbody>
 ${rows.map(
-  ({ label, runs }) => html`<tr><th scope="row">${label}</th>${raw(
+  ({ label, runs }) => html`<tr><th scope="row">${label}${predecessorsNote(runs)}</th>${raw(
     runs.map((run) => (run === null ? "<td>" : CELLS[run.outcome])).join(""),
   )}</tr>
 `,
 )}</tbody></table></div>
 `;
+}
+
+function predecessorsNote(runs: RunRow["runs"]): Html | null {
+  const count = new Set(runs.flatMap((run) => run?.target ?? [])).size - 1;
+  return count === 0 ? null : html`<div class="soft">and ${plural(count, "earlier build")}</div>`;
 }
 
 /** Month headings, each spanning the columns of that month. */

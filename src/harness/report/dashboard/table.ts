@@ -1,5 +1,6 @@
 /** Arranges the suite history as one table per suite, and finds failure streaks. */
-import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+import { Successions } from "../../metrics/trends/successions.ts";
+import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 
 /** A suite's runs as columns, newest first, with a row for each plan and target. */
 export interface SuiteTable {
@@ -9,7 +10,7 @@ export interface SuiteTable {
 }
 
 export interface RunRow {
-  /** The row's plan and target, such as "steady on etcd@3.7.3". */
+  /** The row's plan and its latest target, such as "steady on etcd@3.7.3". */
   readonly label: string;
   /** One entry per suite run; null if it did not include this plan and target. */
   readonly runs: readonly (SuiteEntry | null)[];
@@ -40,11 +41,13 @@ export function suiteTables(suiteRuns: readonly SuiteRun[]): readonly SuiteTable
 
 function rowsOf(suiteRuns: readonly SuiteRun[]): readonly RunRow[] {
   const rows = new Map<string, (SuiteEntry | null)[]>();
+  const successions = new Successions(suiteRuns.toReversed());
   suiteRuns.forEach((suiteRun, column) => {
     for (const run of suiteRun.runs) {
+      const subject = successions.subjectOf(suiteRun.suite, run);
       // A plan that ran twice in one suite run gets two rows.
-      let label = runSubject(run);
-      for (let i = 2; rows.get(label)?.[column] != null; i++) label = `${runSubject(run)} (${i})`;
+      let label = subject;
+      for (let i = 2; rows.get(label)?.[column] != null; i++) label = `${subject} (${i})`;
       const runs = rows.get(label) ?? new Array<SuiteEntry | null>(suiteRuns.length).fill(null);
       rows.set(label, runs);
       runs[column] = run;

@@ -23,7 +23,10 @@ export function levelText(regression: Regression, which: "before" | "after"): st
 /** The builds between which the regression began, and the Node versions if they differ too. */
 export function onsetText({ last, first, driftedTo }: Regression): string {
   const end = driftedTo ?? first;
-  const [from, to] = [buildOf(last), buildOf(end)];
+  // Binaries that were built without their commit differ only in their paths.
+  const isToldByTarget = buildOf(last) === buildOf(end) && last.run.target !== end.run.target;
+  const from = isToldByTarget ? last.run.target : buildOf(last);
+  const to = isToldByTarget ? end.run.target : buildOf(end);
   const where = from === to ? `on the same build, ${to}` : `between ${from} and ${to}`;
   const builds = driftedTo === null ? where : `a gradual drift ${where}`;
   const [nodeBefore, nodeAfter] = [last.suiteRun.machine.node, end.suiteRun.machine.node];
