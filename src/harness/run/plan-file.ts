@@ -30,6 +30,7 @@ import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { isTargetPath } from "../targets/file/kind.ts";
 import { isSourceTarget } from "../targets/source/spec.ts";
 import { unpackFiles } from "./embedded-files.ts";
+import { withTestedBuild } from "./tested-source.ts";
 
 /** Random seeds have at most six digits, so that they are easy to copy. */
 const SEED_BOUND = 1_000_000;
@@ -67,7 +68,7 @@ export async function loadPlanFile(argument: string, options: PlanFileOptions = 
   const text = options.text ?? (await readInputFile(file));
   const { plan, registry } = await loadPlanText(text, displayName(file), dirname(file), options);
   const alias = file === shippedFile(argument) ? releasedName(argument) : null;
-  return { plan: { ...plan, name: alias ?? plan.name }, registry };
+  return { plan: { ...withTestedBuild(plan, file), name: alias ?? plan.name }, registry };
 }
 
 /** Like `loadPlanFile`, for a plan's text. `name` identifies it in errors; plugin paths are relative to `folder`. */

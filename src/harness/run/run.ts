@@ -52,6 +52,7 @@ import { type LoadResult, runLoad } from "./observe/load.ts";
 import { Profiler, requireProfiledPhase } from "./observe/profiler.ts";
 import type { RunOptions, RunResult } from "./options.ts";
 import { planWarnings } from "./plan-warnings.ts";
+import { atTestedCommits } from "./tested-source.ts";
 import { toWriteError } from "./write-error.ts";
 
 /** What the user is told after stopping a run by force. */
@@ -69,6 +70,8 @@ class Run {
   /** Ends a trial as an interrupt would, once its result is certain. */
   readonly #decided = new AbortController();
   #folder = "";
+  /** The command line that repeats the run. */
+  #command = "";
   /** Null until the load begins. */
   #recording: Recording | null = null;
   readonly #quotedSecrets = new QuotedSecrets();
@@ -111,11 +114,14 @@ class Run {
     const members = `${plural(plan.members, "member")} ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
     progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
     for (const warning of planWarnings(plan, registry)) progress.log(`warning: ${warning}`);
+    const asked = { plan, registry, command: this.#options.command(this.#folder) };
+    const tested = atTestedCommits(asked, runtime?.identity, runtime?.builds.others);
+    this.#command = tested.command;
     let subject: SystemUnderTest;
     let load: LoadResult;
     try {
-      writePlan(this.#folder, plan);
-      writePlanText(this.#folder, planText(plan, registry));
+      writePlan(this.#folder, tested.plan);
+      writePlanText(this.#folder, planText(tested.plan, registry));
       // The probe's writes reveal a full disk before the load starts. A launch makes that probe too.
       if (runtime === null) inspectEnvironment(this.#folder);
       const prng = new Prng(plan.seed);
@@ -197,7 +203,7 @@ class Run {
   }
 
   #recorded(subject: SystemUnderTest): Omit<Recorded, "load"> {
-    const command = this.#options.command(this.#folder);
+    const command = this.#command;
     return { ...this.#options, version: faultlineVersion(), command, subject, journal: this.#journal };
   }
 
@@ -205,7 +211,7 @@ class Run {
     const header = {
       format: 1,
       run,
-      command: this.#options.command(this.#folder),
+      command: this.#command,
       startedAt: this.#journal.startedAt.toISOString(),
       environment: environmentOf({ ...this.#options, version: faultlineVersion(), subject }),
       harness: thisProcess(),

@@ -4,7 +4,7 @@
  */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { nearest } from "../../base/nearest.ts";
 import { MEMBER_NODE_OPTIONS, nodeCommand } from "../../base/node-options.ts";
 import { MUTANT_NAMES } from "../../mutants/names.ts";
@@ -27,6 +27,7 @@ import {
   TargetError,
   type TargetKind,
 } from "./target.ts";
+import { resolveUserPath } from "./user-path.ts";
 import { variedFlags } from "./variations.ts";
 
 const VERSION_TIMEOUT_MS = 20_000;
@@ -160,7 +161,7 @@ async function ownName(mutant: string | null, context: ResolveContext): Promise<
  * dependency is reported before the run. Rejects with `TargetError`.
  */
 async function findInPackage(directory: string, context: ResolveContext): Promise<Executable> {
-  const root = resolve(directory);
+  const root = resolveUserPath(directory, context.environment);
   checkPackage(root);
   const main = join(root, "dist", "src", "etcd", "main.js");
   const advice = "run npm ci && npm run build there";

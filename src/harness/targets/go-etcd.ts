@@ -4,7 +4,7 @@
  */
 
 import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { runCommand } from "../host/exec.ts";
 import { commitText } from "../model/build.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
@@ -27,6 +27,7 @@ import {
   TargetError,
   type TargetKind,
 } from "./target.ts";
+import { resolveUserPath } from "./user-path.ts";
 import { variedFlags } from "./variations.ts";
 
 /**
@@ -218,7 +219,7 @@ async function findSourceBuild(source: GitSource, variant: BuildVariant, context
 
 /** Finds the binary that `etcd=BINARY` names. A relative path starts at the working directory. */
 async function findBinary(name: string, context: ResolveContext): Promise<GoEtcd> {
-  const binary = name.includes("/") ? resolve(name) : name;
+  const binary = name.includes("/") ? resolveUserPath(name, context.environment) : name;
   const etcd = await readVersion(binary, context);
   if (etcd === null) throw new TargetError(`${binary} is not an executable program; ${ADVICE}`);
   return etcd;

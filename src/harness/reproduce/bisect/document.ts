@@ -1,4 +1,5 @@
 /** The result of a bisection, for the terminal, as JSON and as a page. */
+import { shellWord } from "../../../base/shell-word.ts";
 import { diagnosisJson, diagnosisSections } from "../../bench/compare/document.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import { clip, plural } from "../../model/format.ts";
@@ -8,7 +9,7 @@ import { FLAME_STYLE } from "../../report/difference/flame.ts";
 import type { Fact, ResultDocument, ResultSection } from "../../report/document/result.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
-import type { Revision } from "../../targets/lineage.ts";
+import { type Revision, testedAs } from "../../targets/revision.ts";
 import type { Bisection } from "./bisect.ts";
 import { isSkipped, type Tally } from "./policy.ts";
 import { type Observation, observationsOf } from "./record.ts";
@@ -51,7 +52,10 @@ export async function saveBisection(bisection: Bisection, repeat: Repeat): Promi
   ];
   const outcome = decideOutcome([SUBJECT], [{ subject: SUBJECT, ...answer, summary: headline }, ...evidence]);
   // A branch may have moved by the time that the command is used.
-  const ends = { good: targetText(session.good, bisection), bad: targetText(session.bad, bisection) };
+  const ends = {
+    good: targetText(bisection.lineage.divergedGood ?? session.good, bisection),
+    bad: targetText(session.bad, bisection),
+  };
   const footer: Fact[] = answer.cause === "too-few-runs" ? [["resume", repeat({ ...ends, resume: [folder] })]] : [];
   const json = jsonOf(bisection, builds, headline);
   const sections = [
@@ -75,18 +79,23 @@ export async function saveBisection(bisection: Bisection, repeat: Repeat): Promi
   );
 }
 
-function headlineOf({ session, lineage, symptom, result }: Bisection): string {
+function headlineOf(bisection: Bisection): string {
+  const { session, lineage, symptom, result } = bisection;
   const endText = (name: string, { id, title }: Revision): string =>
-    `the ${name} end (${title}: ${resultText(observationsOf(session.record, id), symptom) || "not run"})`;
-  const good = endText("good", session.good);
-  const bad = endText("bad", session.bad);
+    `the ${name} (${title}: ${resultText(observationsOf(session.record, id), symptom) || "not run"})`;
+  const good = endText(lineage.divergedGood === undefined ? "good end" : "merge base", session.good);
+  const bad = endText("bad end", session.bad);
   const tallyAt = ({ id }: Revision): Tally => tallyOf(observationsOf(session.record, id), symptom);
+  const otherBranch = `to search the branch of --good for a fix, use --bad ${shellWord(targetText(session.good, bisection))}`;
   switch (result.kind) {
     case "good-is-bad":
+      if (lineage.divergedGood !== undefined) return `${good} is bad; ${otherBranch}`;
       return tallyAt(session.bad).shown === 0 && tallyAt(session.bad).clean > 0
         ? `${good} is bad, unlike ${bad}; try swapping --good and --bad`
         : `${good} is bad; choose another with --good`;
     case "bad-is-good":
+      if (lineage.divergedGood !== undefined && symptom.kind === "regression")
+        return `${bad} does not exceed the limit against the merge base; ${otherBranch}`;
       return `the ${symptom.kind} does not reproduce on ${bad}`;
     case "good-untestable":
       return `${good} cannot be tested with this plan`;
@@ -137,13 +146,15 @@ function triedBuilds({ session, lineage }: Bisection): readonly TriedBuild[] {
 }
 
 function buildsSection(builds: readonly TriedBuild[], { lineage, symptom, result }: Bisection): ResultSection {
-  const change = result.kind === "found" ? result.candidates[0]?.id : undefined;
+  const change = result.kind === "found" ? result.candidates[0] : undefined;
+  const first = `first ${lineage.isFix ? "fixed" : "bad"}`;
+  const mark = change?.sameBuildAs === undefined ? first : `same build as the ${first}`;
   const rows = builds.map(({ id, title, observations }) => {
     const run = observations.find((observation) => observation.kind === "failed")?.run;
     return [
       clip(title, TITLE_MAX_CHARACTERS),
       { text: resultText(observations, symptom), ...(run !== undefined && { link: `${run}/${RUN_FILES.report}` }) },
-      id === change ? `first ${lineage.isFix ? "fixed" : "bad"}` : "",
+      change !== undefined && id === testedAs(change).id ? mark : "",
     ];
   });
   const columns = [
@@ -174,6 +185,7 @@ function jsonOf(bisection: Bisection, builds: readonly TriedBuild[], text: strin
     merges: location?.merges ?? [],
     good: location && targetText(location.good, bisection),
     bad: location && targetText(location.bad, bisection),
+    ...(lineage.divergedGood && { mergeBase: session.good }),
     builds,
     ...(explanation && { diagnosis: diagnosisJson(explanation.diagnosis) }),
     folder: session.folder,

@@ -17,6 +17,7 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { makeFolder } from "../../run/folder.ts";
 import { refuseImpossible, whyImpossible } from "../../run/launch/possible.ts";
+import { buildRepeatedSource } from "../../run/tested-source.ts";
 import { addQuotedSecrets } from "../../stored/quoted-secrets.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
 import { isSpecific } from "../trials/problems.ts";
@@ -65,6 +66,7 @@ export async function shrinkRun(
   const { series, options } = trials;
   addQuotedSecrets(source);
   refuseImpossible({ plan, registry: options.registry });
+  await buildRepeatedSource(plan, options.registry, series.context);
   const original = recordedFailure(source, wanted) ?? (await firstFailure(plan, trials, wanted));
   if (series.isInterrupted) return null;
   if (original === null)

@@ -11,7 +11,6 @@ import { type CacheSection, cached, SOURCE_BUILDS } from "../cache.ts";
 import { type ResolveContext, TargetError } from "../target.ts";
 import { type Project, type Snapshot, type SourceIdentity, withSnapshot } from "./snapshot.ts";
 
-const ETCD_TS: Project = { name: "etcd-ts", markers: ["src/etcd/main.ts"], untracked: "src" };
 const DEPENDENCIES: CacheSection = { name: "source-dependencies", entriesMax: 3 };
 const STEP_TIMEOUT_MS = 20 * 60_000;
 const LOCK_FILE = "package-lock.json";
@@ -19,6 +18,14 @@ const INPUTS = ["src", "package.json", LOCK_FILE, "tsconfig.json"];
 /** Native modules and V8's code cache depend on these. */
 const PLATFORM = [process.version, process.platform, process.arch];
 const BUNDLER = join("dist", "src", "bundle", "build-main.js");
+
+export const TS_SOURCE: Project = {
+  name: "etcd-ts",
+  markers: ["src/etcd/main.ts"],
+  untracked: ["src"],
+  ignored: [],
+  inputs: INPUTS,
+};
 
 const SERVERS_ONLY = {
   extends: "./tsconfig.original.json",
@@ -31,7 +38,7 @@ export function buildTsSource(
   source: GitSource,
   context: ResolveContext,
 ): Promise<{ readonly root: string; readonly identity: SourceIdentity }> {
-  return withSnapshot(source, ETCD_TS, context, async (snapshot) => {
+  return withSnapshot(source, TS_SOURCE, context, async (snapshot) => {
     const { identity } = snapshot;
     // A cached build needs them too, for its native modules, and they may have been evicted before it.
     const dependencies = await installDependencies(snapshot, context);

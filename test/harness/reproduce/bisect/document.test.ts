@@ -8,7 +8,7 @@ import { saveBisection } from "../../../../src/harness/reproduce/bisect/document
 import { FailureSymptom, observationOf } from "../../../../src/harness/reproduce/bisect/failure.ts";
 import { resumeRecord, saveRecord } from "../../../../src/harness/reproduce/bisect/record.ts";
 import { trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
-import type { Revision } from "../../../../src/harness/targets/lineage.ts";
+import type { Revision } from "../../../../src/harness/targets/revision.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { CRASH, OUTAGE, VALID, verdictOf } from "../failures.ts";
 
@@ -83,4 +83,12 @@ test("the result counts what was waived and discarded, also before the bisection
       "First on old: Consistency violation (watch): out of order",
     ],
   );
+});
+
+test("a bad merge base leads to the search for the fix on the other branch", async (t) => {
+  const bisection = bisectionOf(temporaryDirectory(t), { kind: "good-is-bad" });
+  const lineage = { ...bisection.lineage, divergedGood: { id: "release", title: "" } };
+  const { headline, command } = await saveBisection({ ...bisection, lineage }, ({ good }) => good);
+  assert.match(headline, /^the merge base \(old: .*\) is bad; .* use --bad 'ts@git:\.#c0'$/);
+  assert.equal(command, "ts@git:.#release");
 });
