@@ -154,7 +154,7 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
       keep: options.keep === true,
       profile: options.profile,
       environment: process.env,
-      progress: { log, status: () => undefined, end: () => undefined },
+      progress: { log: (text) => log(text), status: () => undefined, end: () => undefined },
       interruption: interruptionOf(signal),
     });
     return runResultOf(result);

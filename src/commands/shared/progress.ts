@@ -18,6 +18,8 @@ export class Progress {
   readonly #terminal: boolean;
   readonly #out: NodeJS.WriteStream;
   readonly #startMs = performance.now();
+  /** The time 0 of the lines: the command's start, or that of a run's load. Null while that load has not begun. */
+  #originMs: number | null = this.#startMs;
   #lastPlainMs = Number.NEGATIVE_INFINITY;
   readonly #quietMs: number;
   /** The status line that the terminal shows, before redaction. */
@@ -34,11 +36,11 @@ export class Progress {
     this.#quietMs = isUsuallyQuick ? patienceMs : 0;
   }
 
-  /** Prints a permanent line, such as the start of a phase or a fault. */
-  log(text: string): void {
+  /** Prints a permanent line, such as the start of a phase or a fault. `atNs` dates it; default: now. */
+  log(text: string, atNs?: number): void {
     if (!isShown) return;
     this.#clear();
-    this.#out.write(`${this.#clock()} ${printable(redact(text))}\n`);
+    this.#out.write(`${this.#clock(atNs)} ${printable(redact(text))}\n`);
   }
 
   /** Updates the status line. Safe to call frequently. */
@@ -59,6 +61,11 @@ export class Progress {
     this.#out.write(`${this.#clock()} ${printable(redact(text))}\n`);
   }
 
+  /** Dates the following lines by a run's clock, which reads `nowNs`, or null before its load. */
+  setClock(nowNs: number | null): void {
+    this.#originMs = nowNs === null ? null : performance.now() - nowNs / 1e6;
+  }
+
   end(): void {
     this.#clear();
   }
@@ -68,8 +75,10 @@ export class Progress {
     this.#drawn = null;
   }
 
-  #clock(): string {
-    return `${((performance.now() - this.#startMs) / 1000).toFixed(1).padStart(6)}s`;
+  #clock(atNs?: number): string {
+    if (this.#originMs === null) return "  setup";
+    const elapsedMs = atNs === undefined ? performance.now() - this.#originMs : atNs / 1e6;
+    return `${(elapsedMs / 1000).toFixed(1).padStart(6)}s`;
   }
 }
 

@@ -15,7 +15,7 @@ import { type Budget, DEFAULT_STEPS } from "./budget.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
 import { withinTraits } from "./deviations.ts";
 import type { Epoch } from "./epochs/epoch.ts";
-import { Findings } from "./findings.ts";
+import { Findings, withPrecedingFaults } from "./findings.ts";
 import type { AppEvidence, CheckKind, CheckReport } from "./kind.ts";
 import { disruptionsOf } from "./liveness/disruptions.ts";
 import { checkLiveness, type LivenessOptions, RECOVERY_ELECTIONS, stallsOf } from "./liveness/liveness.ts";
@@ -143,7 +143,7 @@ export function verdictOf(
     run: records.header.run,
     traits: records.header.traits,
     planned: options.unplanned ? [] : options.checks,
-    checks,
+    checks: checks.map((result) => withPrecedingFaults(result, records.events)),
     serializableAsLinearizable: checked.hasSerializableReads ? checked.readsVerdict : "unknown",
     interruptedBy: options.interruptedBy,
     crashed: crashes.map(({ member }) => member),

@@ -41,7 +41,8 @@ export type RunEvent = { readonly atNs: number } & (
    * slice, and end after the last.
    */
   | { readonly kind: "slice-started" | "slice-ended"; readonly phase: string }
-  | { readonly kind: "member-started"; readonly member: string; readonly pid: number }
+  /** `downSinceNs` is when the member's previous process exited. Absent for its first one, and up to 0.3.0. */
+  | { readonly kind: "member-started"; readonly member: string; readonly pid: number; readonly downSinceNs?: number }
   /**
    * A member's process exited. `planned` is true if the plan caused that, `crashed` if it ended without any signal from
    * outside.

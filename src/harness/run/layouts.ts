@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { OnProgress } from "../checks/progress.ts";
+import { withKnownBugs } from "../diagnosis/known-bugs.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 import { isInEpochs } from "../stored/epochs/files.ts";
@@ -20,7 +21,7 @@ export function startRecording(options: RecordingOptions): Recording {
 
 /** See `HistoryLayout.check`. */
 export async function checkRunFolder(folder: string, registry: Registry, onProgress?: OnProgress): Promise<Verdict> {
-  return await layoutOf(folder).check(folder, registry, onProgress);
+  return await withKnownBugs(folder, await layoutOf(folder).check(folder, registry, onProgress));
 }
 
 /** Gives a killed run a verdict if it has none, and leaves any other folder as it is. Loads no plugin. */

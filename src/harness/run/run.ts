@@ -7,6 +7,7 @@ import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { identifyStore } from "../cluster/implementation.ts";
+import { withKnownBugs } from "../diagnosis/known-bugs.ts";
 import { inspectEnvironment } from "../host/environment.ts";
 import { thisProcess } from "../host/owner.ts";
 import { faultlineVersion } from "../host/package.ts";
@@ -262,6 +263,7 @@ class Run {
       verdict = finished.check();
       this.#options.progress.end();
       if (writeErrors.length > 0) throw writeErrors[0];
+      verdict = await withKnownBugs(folder, verdict);
       await this.#quotedSecrets.finish(folder, verdict);
       writeVerdict(folder, verdict);
       this.#storeEvent = null;

@@ -1,9 +1,11 @@
 /** Violations and crashes in the report: counterexamples, their surroundings, logs, commands and size. */
+
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { findingLines, withPrecedingFaults } from "../../../src/harness/checks/findings.ts";
 import { anomaly } from "../../../src/harness/checks/record-finding.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { HistoryRecord, LeaseRecord } from "../../../src/harness/model/history.ts";
@@ -69,7 +71,7 @@ test("a counterexample has a lane per client, the reason between the conflicting
   const text = textOf(sectionOf(PAGE, "violations"));
   for (const part of [
     "1. stale read Linearizability · rule Linearizable · at 7.000 s",
-    "By fault: partition 300, outside faults 13.",
+    "This is the first of 313 , and came 2.0 s after partition began . By member: n1 313.",
     "n2 leads term 3 partition (n1) client 3 · n1 put k3 = 7 → revision 9",
     "client 1 · n2 put k3 = 41 → revision 52 2 The read returns revision 9",
     "starts at 4.900 s, when n1 leads term 2",
@@ -252,7 +254,10 @@ test("the commands start faultline as the run did, and name the failure to shrin
     plan: { ...RUN.plan, plugins: ["/my plugin.js"] },
   };
   const text = textOf(sectionOf(await pageOf(run), "violations"));
-  assert.match(text, /^Violations and crashes .* 2\. crash at 9\.000 s n2 crashed: panic at 0 1 more n3 crashed/);
+  assert.match(
+    text,
+    /^Violations and crashes .* 2\. crash at 9\.000 s n2 crashed: panic at 0 It came .* 1 more n3 crashed/,
+  );
   assert.match(text, /Repeat the run node main\.js run steady --seed 7 /);
   assert.match(text, /node main\.js shrink \S+run-\w+ --check 'watch \(Reliable\)' --plugin '\/my plugin\.js' /);
   assert.match(text, /node main\.js shrink \S+ --check crash .* node main\.js pack \S+ > run\.yaml/);
@@ -337,9 +342,14 @@ test("the section stays under 200 KB with many long, incompressible and hostile 
   }
 });
 
-test("anomalies that begin just after a fault healed name that fault", async () => {
-  const textAt = async (atNs: number): Promise<string> =>
-    textOf(await pageOf(withChecks(failedCheck("linearizable", [{ ...STALE_READ, atNs, byFault: { none: 11 } }]))));
-  assert.match(await textAt(8.05 * S), /By fault: outside faults 11 \(the first just after partition\)\./);
-  assert.match(await textAt(11.4 * S), /By fault: outside faults 11\./);
+test("an anomaly is dated by the last injection or heal, and not by the fault that was active", async () => {
+  const latency: RunEvent = { atNs: 2 * S, kind: "fault-injected", fault: "latency", members: [], description: "" };
+  const events = [...RUN.events, latency].sort((a, b) => a.atNs - b.atNs);
+  const textsAt = async (atNs: number): Promise<readonly string[]> => {
+    const check = failedCheck("linearizable", [{ ...STALE_READ, atNs, byFault: { latency: 313 } }]);
+    const terminal = withPrecedingFaults(check, events).findings.flatMap(findingLines).join("\n");
+    return [terminal, textOf(await pageOf({ ...withChecks(check), records: [], events }))];
+  };
+  for (const text of await textsAt(9.3 * S)) assert.match(text, /came 1\.3 s after partition healed/);
+  for (const text of await textsAt(1.5 * S)) assert.doesNotMatch(text, / came |latency \(?313/);
 });

@@ -40,6 +40,8 @@ export interface Band extends Range {
 /** A vertical line through every plot. */
 export interface Mark {
   readonly at: number;
+  /** The end of an alert that lasts, which is shaded from `at` on. */
+  readonly until?: number;
   /** A `note`, such as a leader change, is dashed. An `alert`, such as a violation or a crash, is red. */
   readonly kind: "note" | "alert";
   readonly label: string;

@@ -2,6 +2,7 @@
 import { parse } from "yaml";
 import { Prng } from "../../../base/prng.ts";
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
+import { etcdBuildsOf } from "../../diagnosis/match.ts";
 import { randomSettings } from "../../faults/random-settings.ts";
 import type { Plan, Target } from "../../model/plan.ts";
 import { parsePlan, planText } from "../../plan/plan.ts";
@@ -10,7 +11,6 @@ import { formatTarget } from "../../plan/target.ts";
 import type { KnownIssue } from "../../policy/known-issues.ts";
 import type { Registry } from "../../registry.ts";
 import type { ServerBuild } from "../../targets/target.ts";
-import { etcdBuildsOf } from "../diagnosis/match.ts";
 
 /** A plan, or a part of one, in plan-file syntax. */
 export type Written = Readonly<Record<string, unknown>>;

@@ -2,6 +2,7 @@
 import type { StopSignal } from "../../model/events.ts";
 import { failureName, failureText, severestKind } from "../../model/failure.ts";
 import { formatDuration, plural } from "../../model/format.ts";
+import { matchText } from "../../model/known-bug.ts";
 import {
   classified,
   decideOutcome,
@@ -13,7 +14,6 @@ import {
 } from "../../model/outcome.ts";
 import { type EvaluatedSeries, evaluateSeries } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
-import { matchText } from "../diagnosis/diagnosis.ts";
 import { isDoubt, isSpecific, problemName, problemText } from "../trials/problems.ts";
 import { summarizeSeries } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";

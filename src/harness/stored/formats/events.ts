@@ -25,7 +25,7 @@ const consequence = z.object({ members: texts, clients: texts, errors, errorsDur
 export const EVENT: Format<StoredEvent> = format(
   z.discriminatedUnion("kind", [
     event.extend({ kind: z.enum(["phase-started", "phase-ended", "slice-started", "slice-ended"]), phase: text }),
-    ofMember.extend({ kind: z.literal("member-started"), pid: number }),
+    ofMember.extend({ kind: z.literal("member-started"), pid: number, downSinceNs: number.optional() }),
     ofMember.extend({ kind: z.literal("member-exited"), ...exit, crashed: z.boolean(), reason: text.optional() }),
     ofMember.extend({ kind: z.literal("member-refused"), fault: text.optional(), reason: text.optional() }),
     ofMember.extend({ kind: z.literal("leader"), term: number }),

@@ -1,7 +1,9 @@
 /** The report's section on violations and crashes: each with its counterexample, the logs and the next commands. */
+
 import { join } from "node:path";
 import { shellLine, shellWords } from "../../../../base/shell-word.ts";
 import type { RunEvent } from "../../../model/events.ts";
+import { precedingFault, precedingText } from "../../../model/fault-spans.ts";
 import { clip, formatCount, formatTimestamp, plural } from "../../../model/format.ts";
 import { isExternal, type Plan } from "../../../model/plan.ts";
 import type { Samples } from "../../../model/samples.ts";
@@ -25,8 +27,6 @@ const SHARE_MIN = 0.01;
 const LISTED_MAX = 40;
 const SIMILAR_MAX = 19;
 const BREAKDOWN_MAX = 8;
-/** Requests that a fault held up return within about this time of its end. */
-const JUST_AFTER_NS = 3e9;
 
 interface IncidentContext {
   readonly plan: Plan;
@@ -99,35 +99,23 @@ function heading({ number, title, check, finding, atNs }: Incident): Html {
   return html`<h3>${number}. ${clip(title, 80)} <span class="soft">${clip(facts.join(" · "), 200)}</span></h3>`;
 }
 
-/** How often the anomaly occurred, and where: "313 in all, of which this is the first. By member: n1 313." */
-function breakdown({ count = 1, byMember, byFault, atNs, shownNs }: Finding, events: readonly RunEvent[]): Html | null {
-  if (count <= 1) return null;
-  const part = (
-    name: string,
-    counts: Readonly<Record<string, number>> = {},
-    none = (total: string) => `none ${total}`,
-  ): Html | null => {
-    const all = Object.entries(counts).sort((a, b) => b[1] - a[1]);
-    if (all.length === 0) return null;
-    const parts = all
-      .slice(0, BREAKDOWN_MAX)
-      .map(([key, value]) => (key === "none" ? none(formatCount(value)) : `${clip(key, 60)} ${formatCount(value)}`));
-    return html` <span class="soft">By ${name}:</span> ${parts.join(", ")}${all.length > BREAKDOWN_MAX ? ", …" : ""}.`;
-  };
-  const healed = atNs === null ? null : faultJustBefore(atNs, events);
-  const outside = (total: string): string =>
-    `outside faults ${total}${healed === null ? "" : ` (the first just after ${clip(healed, 60)})`}`;
-  const first = shownNs === undefined || atNs === null ? null : `; the first was at ${formatTimestamp(atNs)}`;
-  return html`<p class="breakdown">This is the ${first === null ? "first" : "clearest"} of <b>${formatCount(count)}</b>${first}.${part("member", byMember)}${part("fault", byFault, outside)}</p>`;
-}
-
-/** The fault that healed last, if that was just before `atNs` and no other fault is active. */
-function faultJustBefore(atNs: number, events: readonly RunEvent[]): string | null {
-  const before = events.filter((event) => event.atNs <= atNs);
-  const heals = before.filter((event) => event.kind === "fault-healed");
-  const isActive = before.filter(({ kind }) => kind === "fault-injected").length > heals.length;
-  const last = heals.at(-1);
-  return isActive || last === undefined || atNs - last.atNs > JUST_AFTER_NS ? null : last.fault;
+/** When, how often and where: "This is the first of 9, and came 1.3 s after partition-n3 healed. By member: n3 9." */
+function breakdown({ count = 1, byMember = {}, atNs, shownNs }: Finding, events: readonly RunEvent[]): Html | null {
+  // Crashes, and the findings of earlier releases, have no `after`.
+  const preceding = atNs === null ? null : precedingFault(events, atNs);
+  const after = preceding === null ? null : html`<b>${clip(precedingText(preceding), 120)}</b>`;
+  if (count <= 1) return after && html`<p class="breakdown">It came ${after}.</p>`;
+  const total = html`<b>${formatCount(count)}</b>`;
+  const which =
+    shownNs === undefined || atNs === null
+      ? html`first of ${total}${after && html`, and came ${after}`}`
+      : html`clearest of ${total}; the first was at ${formatTimestamp(atNs)}${after && html`, ${after}`}`;
+  const members = Object.entries(byMember)
+    .sort((a, b) => b[1] - a[1])
+    .map(([member, times]) => `${clip(member, 60)} ${formatCount(times)}`);
+  const shown = members.length > BREAKDOWN_MAX ? [...members.slice(0, BREAKDOWN_MAX), "…"] : members;
+  const where = shown.length === 0 ? null : html` <span class="soft">By member:</span> ${shown.join(", ")}.`;
+  return html`<p class="breakdown">This is the ${which}.${where}</p>`;
 }
 
 function similarList(similar: readonly Finding[]): Html | null {

@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { basename } from "node:path";
 import { failureText } from "../../../model/failure.ts";
 import { clip, formatCount, formatDuration, formatShare, plural } from "../../../model/format.ts";
+import { type BugMatch, matchText } from "../../../model/known-bug.ts";
 import { evidenceOf, type Outcome } from "../../../model/outcome.ts";
 import { planText } from "../../../plan/plan.ts";
 import type { Registry } from "../../../registry.ts";
@@ -14,7 +15,6 @@ import { counterexampleFigure } from "../../../report/run/incidents/counterexamp
 import { proofOfCounterexample } from "../../../report/run/incidents/details.ts";
 import { redact } from "../../../secrets/known.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
-import { type BugMatch, matchText } from "../../diagnosis/diagnosis.ts";
 import { rateText, type ShrunkPlan } from "../../shrink/shrink.ts";
 import type { TrialRecord } from "../../trials/trial.ts";
 import { type CauseGroup, isUnknown } from "../groups.ts";

@@ -1,11 +1,11 @@
 /** Which symptoms of a run share a cause, and what it takes to name a known bug. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BUGS } from "../../../../src/harness/policy/known-issues.ts";
-import { matchText } from "../../../../src/harness/reproduce/diagnosis/diagnosis.ts";
-import { logParser } from "../../../../src/harness/reproduce/diagnosis/timeline.ts";
-import { crashFrames } from "../../../../src/harness/targets/crash-signature.ts";
-import { OUTAGE } from "../failures.ts";
+import { logParser } from "../../../src/harness/diagnosis/timeline.ts";
+import { matchText } from "../../../src/harness/model/known-bug.ts";
+import { BUGS } from "../../../src/harness/policy/known-issues.ts";
+import { crashFrames } from "../../../src/harness/targets/crash-signature.ts";
+import { OUTAGE } from "../reproduce/failures.ts";
 import { crash, diagnosedRun, event, found, logLine, type Part, pause, put, restart, step } from "./runs.ts";
 
 function causesOf(parts: readonly Part[], version?: string): readonly string[] {

@@ -1,7 +1,5 @@
-/** What a hunt concludes about one failed run: its causes, each with its symptoms and the known bug that it matches. */
-
-import type { Failure } from "../../model/failure.ts";
-import type { Counterexample } from "../../model/verdict.ts";
+/** A failure's match with a bug in the catalogue of Go etcd's defects. */
+import type { Failure } from "./failure.ts";
 
 /**
  * How well a run ties a symptom to a bug's trigger, the strongest first.
@@ -28,19 +26,18 @@ export interface BugMatch {
   readonly plans: readonly string[];
 }
 
-export interface Diagnosis {
-  /** Names the cause, in the same words in every run that has it. Files of findings store it. */
-  readonly cause: string;
-  /** The earliest first. */
+export interface KnownBug extends BugMatch {
+  /** The failures of the run that were traced to it, the earliest first. */
   readonly symptoms: readonly Failure[];
-  /** The earliest symptom in a sentence. Empty if the run's records were not read. */
-  readonly text: string;
-  readonly counterexample: Counterexample | null;
-  readonly match: BugMatch | null;
 }
 
 /** "matches etcd 18667, fixed in 3.7.0", or "resembles etcd 18667". */
 export function matchText({ bug, isAffected, fixedIn }: BugMatch): string {
   if (!isAffected) return `resembles etcd ${bug}`;
   return `matches etcd ${bug}, ${fixedIn === null ? "not fixed in any release" : `fixed in ${fixedIn}`}`;
+}
+
+/** The address of a bug's issue or pull request; null for an unreported bug, whose id is a name. */
+export function issueUrl(bug: string): string | null {
+  return /^\d+$/.test(bug) ? `https://github.com/etcd-io/etcd/issues/${bug}` : null;
 }

@@ -1,22 +1,32 @@
 /** Reads the facts for a diagnosis from a run's folder. */
+
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
-import { readLogEnd } from "../../host/managed-process.ts";
-import type { RunEvent } from "../../model/events.ts";
-import { allRecordsOf } from "../../stored/open-run.ts";
-import { logOf, readEvents, readPlan, readSamples, readVerdict } from "../../stored/run-files.ts";
-import { crashFrames, crashSignature } from "../../targets/crash-signature.ts";
+import { readLogEnd } from "../host/managed-process.ts";
+import type { RunEvent } from "../model/events.ts";
+import type { Verdict } from "../model/verdict.ts";
+import { allRecordsOf } from "../stored/open-run.ts";
+import { HistoryError } from "../stored/reader.ts";
+import { logOf, readEvents, readPlan, readSamples, readVerdict } from "../stored/run-files.ts";
+import { crashFrames, crashSignature } from "../targets/crash-signature.ts";
 import { FACTS_MAX, RequestFacts, type RunFacts } from "./facts.ts";
 import { type LogEntry, logParser } from "./timeline.ts";
 
+/** Reading a night's history again would hold up its verdict. */
+const RECORDS_MAX = 2_000_000;
+
 /** Streams the history and the members' logs. Rejects with `RunFileError` or a system error. */
-export async function readFacts(folder: string): Promise<RunFacts> {
+export async function readFacts(folder: string, verdict: Verdict = readVerdict(folder)): Promise<RunFacts> {
   const events = readEvents(folder).toSorted((a, b) => a.atNs - b.atNs);
   const requests = new RequestFacts();
-  for await (const record of allRecordsOf(folder)) requests.add(record);
+  let records = 0;
+  for await (const record of allRecordsOf(folder)) {
+    requests.add(record);
+    if (++records > RECORDS_MAX) throw new HistoryError(`${folder}: its history is too long`);
+  }
   const log = await readLogs(folder, events);
   const frames = readFrames(folder, events);
-  return { plan: readPlan(folder), verdict: readVerdict(folder), events, log, frames, requests };
+  return { plan: readPlan(folder), verdict, events, log, frames, requests };
 }
 
 async function readLogs(folder: string, events: readonly RunEvent[]): Promise<readonly LogEntry[]> {

@@ -2,11 +2,11 @@
  * How a run shows that the trigger of a known bug occurred. Many bugs share a symptom, so a bug is never named without
  * this evidence. Two have no entry: 13766 needs only a kill, and 19710 is a bug of the proxy.
  */
-import { LEASE_EXPIRY, LOCK_HANDOVER } from "../../checks/liveness/waits.ts";
-import { formatTimestamp } from "../../model/format.ts";
-import { FINAL_PHASE, type OperationRecord } from "../../model/history.ts";
+import { LEASE_EXPIRY, LOCK_HANDOVER } from "../checks/liveness/waits.ts";
+import { formatTimestamp } from "../model/format.ts";
+import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
+import type { BugMatch } from "../model/known-bug.ts";
 import { familyOf, followsDefragment } from "./causes.ts";
-import type { BugMatch } from "./diagnosis.ts";
 import type { RunFacts } from "./facts.ts";
 import type { Onset } from "./onsets.ts";
 import {

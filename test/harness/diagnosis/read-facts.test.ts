@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { test } from "node:test";
-import { readFacts } from "../../../../src/harness/reproduce/diagnosis/read-facts.ts";
-import { deleteEpoch } from "../../../../src/harness/stored/epochs/files.ts";
-import { temporaryDirectory } from "../../cluster/support.ts";
+import { readFacts } from "../../../src/harness/diagnosis/read-facts.ts";
+import { deleteEpoch } from "../../../src/harness/stored/epochs/files.ts";
+import { temporaryDirectory } from "../cluster/support.ts";
 
 const STORED = "test/harness/run/epochs/stored-run";
 

@@ -1,10 +1,10 @@
 /** The input of a diagnosis: the few facts of a run's stored records that tell causes apart. */
-import { executedCalls } from "../../checks/index/calls.ts";
-import { isAcquire } from "../../checks/lock.ts";
-import { isCompacted } from "../../model/etcd-errors.ts";
-import type { CallRecord, HistoryRecord, OperationRecord } from "../../model/history.ts";
-import type { Plan } from "../../model/plan.ts";
-import type { Verdict } from "../../model/verdict.ts";
+import { executedCalls } from "../checks/index/calls.ts";
+import { isAcquire } from "../checks/lock.ts";
+import { isCompacted } from "../model/etcd-errors.ts";
+import type { CallRecord, HistoryRecord, OperationRecord } from "../model/history.ts";
+import type { Plan } from "../model/plan.ts";
+import type { Verdict } from "../model/verdict.ts";
 import type { Timeline } from "./timeline.ts";
 
 export interface RunFacts extends Timeline {

@@ -1,9 +1,10 @@
 /** Matches a symptom of a run with the catalogue of Go etcd's bugs. */
-import { affects, BUGS, firstFixAfter } from "../../policy/known-issues.ts";
-import { matchesAny } from "../../policy/match.ts";
-import { GO_ETCD_FORMAT } from "../../targets/go-etcd.ts";
-import type { ServerBuild } from "../../targets/target.ts";
-import { type BugMatch, STRENGTHS } from "./diagnosis.ts";
+
+import { type BugMatch, STRENGTHS } from "../model/known-bug.ts";
+import { affects, BUGS, firstFixAfter } from "../policy/known-issues.ts";
+import { matchesAny } from "../policy/match.ts";
+import { GO_ETCD_FORMAT } from "../targets/go-etcd.ts";
+import type { ServerBuild } from "../targets/target.ts";
 import type { RunFacts } from "./facts.ts";
 import type { Onset } from "./onsets.ts";
 import { TRIGGERS } from "./triggers.ts";

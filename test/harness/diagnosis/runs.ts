@@ -1,13 +1,14 @@
 /** Builds failed runs from a few findings, events, log lines and requests. All times are in seconds. */
-import { parsePlan } from "../../../../src/harness/plan/plan.ts";
-import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { diagnose } from "../../../../src/harness/reproduce/diagnosis/diagnose.ts";
-import { RequestFacts } from "../../../../src/harness/reproduce/diagnosis/facts.ts";
-import { logParser } from "../../../../src/harness/reproduce/diagnosis/timeline.ts";
-import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
-import type { DiagnosedRun } from "../../../../src/harness/reproduce/hunt/groups.ts";
-import { trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
-import { VALID, verdictOf } from "../failures.ts";
+
+import { diagnose } from "../../../src/harness/diagnosis/diagnose.ts";
+import { RequestFacts } from "../../../src/harness/diagnosis/facts.ts";
+import { logParser } from "../../../src/harness/diagnosis/timeline.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { EMPTY_PLAN } from "../../../src/harness/reproduce/hunt/ground.ts";
+import type { DiagnosedRun } from "../../../src/harness/reproduce/hunt/groups.ts";
+import { trialOf } from "../../../src/harness/reproduce/trials/trial.ts";
+import { VALID, verdictOf } from "../reproduce/failures.ts";
 
 const PLAN = parsePlan(EMPTY_PLAN, "p", () => 1, BUILT_IN);
 

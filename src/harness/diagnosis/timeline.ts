@@ -1,5 +1,5 @@
 /** What the members did during a run, according to their logs and the run's events. */
-import { LOST_POWER, type RunEvent } from "../../model/events.ts";
+import { LOST_POWER, type RunEvent } from "../model/events.ts";
 
 type Activity =
   | "compacted"

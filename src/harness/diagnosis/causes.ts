@@ -3,9 +3,9 @@
  * A name has only what one bug repeats from run to run, so it leaves out the request that happened to notice it.
  */
 
-import { failureText, type Violation } from "../../model/failure.ts";
-import { effectiveSettings } from "../../plan/effective-settings.ts";
-import { type AnomalyClass, WRONG_STATE_CLASSES } from "../../policy/anomaly-classes.ts";
+import { failureText, type Violation } from "../model/failure.ts";
+import { effectiveSettings } from "../plan/effective-settings.ts";
+import { type AnomalyClass, WRONG_STATE_CLASSES } from "../policy/anomaly-classes.ts";
 import type { RunFacts } from "./facts.ts";
 import type { Onset } from "./onsets.ts";
 import { type Absence, leaderPauseBefore, logged, MOMENT_NS, restartsUntil, wasDefragmenting } from "./timeline.ts";

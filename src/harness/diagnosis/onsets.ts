@@ -1,9 +1,9 @@
 /** Finds when and where each symptom of a run first showed. */
-import type { RunEvent } from "../../model/events.ts";
-import { type Failure, failureKey, failureText, type Violation } from "../../model/failure.ts";
-import type { Counterexample, CounterexampleStep } from "../../model/verdict.ts";
-import { crashWith, violationOf } from "../../policy/identify.ts";
-import { matches } from "../../policy/match.ts";
+import type { RunEvent } from "../model/events.ts";
+import { type Failure, failureKey, failureText, type Violation } from "../model/failure.ts";
+import type { Counterexample, CounterexampleStep } from "../model/verdict.ts";
+import { crashWith, violationOf } from "../policy/identify.ts";
+import { matches } from "../policy/match.ts";
 import type { RunFacts } from "./facts.ts";
 
 /** The first occurrence of a symptom. */

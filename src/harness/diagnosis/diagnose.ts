@@ -1,8 +1,9 @@
 /** Traces the symptoms of one run to their causes. This is a pure function of the run's stored records. */
-import { groupBy } from "../../../base/group-by.ts";
-import type { Failure } from "../../model/failure.ts";
+import { groupBy } from "../../base/group-by.ts";
+import type { Failure } from "../model/failure.ts";
+import type { BugMatch } from "../model/known-bug.ts";
 import { causeName, explains, isAlike } from "./causes.ts";
-import type { BugMatch, Diagnosis } from "./diagnosis.ts";
+import type { Diagnosis } from "./diagnosis.ts";
 import type { RunFacts } from "./facts.ts";
 import { type EtcdBuild, matchOf } from "./match.ts";
 import { type Onset, onsetsOf } from "./onsets.ts";
