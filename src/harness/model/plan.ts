@@ -319,6 +319,11 @@ export function isIdle({ mix }: Pick<Phase, "mix">): boolean {
   return Object.keys(mix).length === 0;
 }
 
+/** The planned length of all phases together. */
+export function loadDurationMs({ phases }: Pick<Plan, "phases">): number {
+  return phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
+}
+
 export interface PlannedFault {
   /** Unique in the plan. Identifies the fault in events and reports, and seeds its random number generator. */
   readonly name: string;
