@@ -22,6 +22,7 @@ export type DoubtCause =
   | "not-comparable"
   | "bug-undetected"
   | "no-result"
+  | "partial-suite"
   | "unrecorded";
 
 /** A reason why something cannot pass. `text` is for display. */
@@ -115,6 +116,10 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "no-result": {
     meaning: "A planned check, run, row or shard gave no result.",
     advice: "Look for an earlier error or an exhausted budget, and run the missing part.",
+  },
+  "partial-suite": {
+    meaning: "Only chosen entries of a suite were run.",
+    advice: "Run the suite without `--only` for its verdict.",
   },
   unrecorded: {
     meaning: "The result was stored by an earlier release, and its text does not tell the cause.",

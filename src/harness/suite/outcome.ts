@@ -35,7 +35,7 @@ export function decideSuiteRun(
   const required = runs.filter((run) => run.outcome !== "skipped" || run.exitCode !== EXIT.pass);
   const outcome = decideOutcome(
     [...expected, ...required.map(runSubject)],
-    [...evidence, ...ofRuns, ...noiseWarning(runs)],
+    [...evidence, ...ofRuns, ...partialEvidence(suiteRun), ...noiseWarning(runs)],
   );
   const counts = countsText(runs, outcome);
   const headline = outcome.status === "PASS" ? counts : `${headlineOf(outcome, "").replace(/\.$/, "")}; ${counts}`;
@@ -50,6 +50,13 @@ export function outcomeOfEntry(evidence: readonly Evidence[]): Outcome {
 /** As evidence, a full disk prevents a pass without hiding the failures found so far. */
 export function storageEvidence({ message }: Error): Evidence {
   return { subject: "output", kind: "environment", summary: `cannot store the suite run: ${message}` };
+}
+
+/** A script that reads only the exit code or the JUnit file must not take chosen entries for the whole gate. */
+function partialEvidence({ only }: UndecidedSuiteRun): readonly Evidence[] {
+  if (only === undefined) return [];
+  const summary = `A partial run (only ${only.join(", ")}) does not count as the whole suite`;
+  return [{ subject: "whole suite", kind: "inconclusive", cause: "partial-suite", summary }];
 }
 
 function noiseWarning(runs: readonly SuiteEntry[]): readonly Evidence[] {

@@ -29,6 +29,8 @@ export interface Suite {
   readonly against: string | null;
   /** The plans in the order of `PARTS`. */
   readonly entries: readonly SuitePlan[];
+  /** The names of `entries`, if `--only` has chosen them from the whole suite. */
+  readonly only?: readonly string[];
   readonly known: readonly KnownFailure[];
   /** Whether a confirmed regression fails the suite until it is accepted; otherwise it is a warning. */
   readonly failsOnRegression: boolean;
