@@ -13,6 +13,7 @@ import { recordedFailures } from "../harness/reproduce/trials/runner.ts";
 import { requireSelectable } from "../harness/reproduce/trials/selection.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { addQuotedSecrets } from "../harness/stored/quoted-secrets.ts";
+import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option, toggle, type Values } from "./shared/option.ts";
@@ -67,9 +68,11 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     resume,
     pluginArguments: line.words(PLUGIN_OPTIONS),
   };
-  return await withSeriesContext("stopping", async (context) =>
-    saveBisection(await bisect({ ...request, ...context }), line.repeat),
-  );
+  return await withSeriesContext("stopping", async (context) => {
+    // A regression is measured with a load that is derived from the plan.
+    announce(context, limit === undefined ? [loaded] : [], options.budget);
+    return await saveBisection(await bisect({ ...request, ...context }), line.repeat);
+  });
 }
 
 function failureQuestion({ checks }: Plan, { plan, check, duration, keepFaults }: Options): FailureQuestion {

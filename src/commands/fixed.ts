@@ -12,6 +12,7 @@ import { Series } from "../harness/run/series/series.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
 import { addQuotedSecrets } from "../harness/stored/quoted-secrets.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
+import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option, repeatable, type Values } from "./shared/option.ts";
@@ -69,6 +70,7 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
   const pluginArguments = line.words(PLUGIN_OPTIONS);
   const trials = { registry, reportsDir: options.out, pluginArguments, endsAt: endingAt(known.failure) };
   return await withSeriesContext("stopping", async (context) => {
+    announce(context, [{ plan: plans.new, registry }]);
     // One run at a time: a failure rate depends on the load of the host, which must be the same for both builds.
     const series = new Series(context, { firstSeed: plan.seed });
     const result = await verifyFix(plans, known, new TrialRunner(series, trials));

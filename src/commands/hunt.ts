@@ -24,6 +24,7 @@ import { stockText } from "../harness/reproduce/shrink/stock.ts";
 import { loadPlanFile, randomSeed } from "../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type ShardResults, withShards } from "../harness/worker/fan-out.ts";
+import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { option, toggle, type Values } from "./shared/option.ts";
@@ -105,6 +106,7 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
   const page = new HuntPage({ ...trials, target: targetText, seed, command: line.repeat({ seed }), commandsOf });
   return await withSeriesContext("stopping", async (plainContext) => {
     const context = namingTargets(plainContext, [targetText]);
+    if (options.plans === undefined) announce(context, [], options.budget);
     const documentOf = (result: TargetHuntResult, shards: ShardResults | null = null): ResultDocument => {
       const interruptedBy = context.interruption.by;
       const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });

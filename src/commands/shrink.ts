@@ -10,6 +10,7 @@ import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series/series.ts";
 import { redact } from "../harness/secrets/known.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
+import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { stoppedBy } from "./shared/interrupt.ts";
@@ -60,6 +61,7 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
   if (isExternal(plan.target))
     throw new CommandError("shrink starts a new cluster for each run: pass a --target that faultline can launch");
   return await withSeriesContext("stopping", async (context) => {
+    announce(context, [{ plan, registry }], options.budget);
     const { interruption } = context;
     const { check: wanted, budget: budgetMs = Infinity, out } = options;
     const trials = new TrialRunner(new Series(context, { firstSeed: plan.seed, budgetMs, lanesMax: options.jobs }), {

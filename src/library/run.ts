@@ -18,6 +18,7 @@ import type { Interruption } from "../harness/run/hooks.ts";
 import { type AccessOptions, accessOf, targetOf } from "../harness/run/launch/access.ts";
 import type { RunResult as FinishedRun } from "../harness/run/options.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../harness/run/plan-file.ts";
+import { planWarnings } from "../harness/run/plan-warnings.ts";
 import { runPlan } from "../harness/run-plan.ts";
 import { HISTORY_FORMATS, type HistoryFormat } from "../harness/stored/import/formats.ts";
 import {
@@ -142,6 +143,7 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
   const loaded = isLoaded ? (source as LoadedPlan) : await load(source as PlanSource, options);
   const { log = () => undefined, signal = new AbortController().signal } = options;
   const access = accessOf(loaded, options.access ?? {});
+  for (const warning of planWarnings(loaded.plan, loaded.registry)) log(`warning: ${warning}`);
   const release = guardSignals();
   try {
     const result = await runPlan({

@@ -9,6 +9,7 @@ import { PlanError } from "../../harness/plan/error.ts";
 import { formatTarget, readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { loadPlanFile } from "../../harness/run/plan-file.ts";
+import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { argument, option, type Values } from "../shared/option.ts";
 import { outOption, SET } from "../shared/options.ts";
@@ -65,6 +66,7 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
   const command = line.repeat({ targets: targets.join(","), members: members.join(",") });
   const runCommand = (folder: string): string => commandText(["run", folder, ...line.words(PLUGIN_OPTIONS)]);
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
+    announce(context, [], budget);
     const benchmark = { config, registry, reportsDir: out, command, runCommand };
     return await benchmarkReadModes(benchmark, namingTargets(context, targets));
   });

@@ -15,6 +15,7 @@ import { RunError } from "../../harness/run/error.ts";
 import { refusalOf } from "../../harness/run/launch/possible.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
+import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { argument, option, repeatable, toggle, type Values } from "../shared/option.ts";
@@ -92,6 +93,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       );
   }
   return await withSeriesContext("stopping", async (context) => {
+    announce(context, [{ plan: request.safety, registry: request.registry }], request.budgetMs);
     const comparison = await compare({ ...request, ...namingTargets(context, [a, b]) });
     return await saveComparison(comparison, options.out);
   });

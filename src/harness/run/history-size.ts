@@ -91,7 +91,7 @@ function growthWarnings(plan: Plan): readonly string[] {
   if (plan.phases.some((phase) => phase.measured && canShowGrowth(phase))) return [];
   if (!readThresholds(plan).thresholds.some(({ figure }) => measureOf(figure)?.aggregation === "slope")) return [];
   return [
-    `the run cannot pass: a threshold on growth needs a phase with ${LIFE_MIN_NS / 60e9} minutes of constant load`,
+    `the run cannot pass: a threshold on growth needs a phase with ${LIFE_MIN_NS / 60e9} minutes of constant load; run for longer, or remove it`,
   ];
 }
 

@@ -52,7 +52,6 @@ import { startRecording } from "./layouts.ts";
 import { type LoadResult, runLoad } from "./observe/load.ts";
 import { Profiler, requireProfiledPhase } from "./observe/profiler.ts";
 import type { RunOptions, RunResult } from "./options.ts";
-import { planWarnings } from "./plan-warnings.ts";
 import { atTestedCommits } from "./tested-source.ts";
 import { toWriteError } from "./write-error.ts";
 
@@ -114,7 +113,6 @@ class Run {
     this.#folder = join(reportsDir, run);
     const members = `${plural(plan.members, "member")} ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
     progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
-    for (const warning of planWarnings(plan, registry)) progress.log(`warning: ${warning}`);
     const asked = { plan, registry, command: this.#options.command(this.#folder) };
     const tested = atTestedCommits(asked, runtime?.identity, runtime?.builds.others);
     this.#command = tested.command;

@@ -85,6 +85,10 @@ export const ETCD_TS: TargetKind<EtcdTsTarget> = {
     if (source) return findSourceBuild(source, context);
     return directory === undefined ? ownExecutable(null, context) : findInPackage(directory, context);
   },
+  whyMissing({ directory, source }, { environment }) {
+    const folder = source?.repository ?? directory;
+    return folder === undefined || existsSync(resolveUserPath(folder, environment)) ? null : `${folder} does not exist`;
+  },
   describe({ directory, source }) {
     if (source) return WITH_HOOKS;
     return directory === undefined ? ownBuild(null) : ANY_PACKAGE;

@@ -18,6 +18,8 @@ export interface TargetKind<Stored extends Target = PluginTarget> extends Target
   readonly implementation?: Implementation;
   /** Finds or builds the server, to run it as a process. Rejects with `TargetError` if it is not available. */
   resolve(target: Stored, context: ResolveContext): Executable | Promise<Executable>;
+  /** @internal Why `resolve` is sure to fail on this machine, or null. It must not build or run the target. */
+  whyMissing?(target: Stored, context: ResolveContext): string | null | Promise<string | null>;
   /**
    * Returns what differs from the defaults. Must be quick and have no effects: it is called while a plan is validated,
    * and again with the `identity` of the server that was found.
