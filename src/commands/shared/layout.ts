@@ -59,7 +59,8 @@ function paragraphLines(paragraph: Text, width: number): readonly string[] {
 }
 
 function factLines(facts: readonly Fact[], width: number, indent: string): readonly string[] {
-  const nameWidth = Math.max(NAME_WIDTH_MIN, ...facts.map(([name]) => name.length + GAP));
+  const longest = Math.max(...facts.map(([name]) => name.length));
+  const nameWidth = longest < NAME_WIDTH_MIN ? NAME_WIDTH_MIN : longest + GAP;
   return facts.flatMap(([name, value]) => hanging(indent + oneLine(name).padEnd(nameWidth), value, width));
 }
 

@@ -25,7 +25,6 @@ interface TerminalOptions {
 export function terminalText(result: ResultDocument, options: TerminalOptions = {}): string {
   const { verbose = false, quiet = false, width = Number.POSITIVE_INFINITY } = options;
   const document = withShortTargets(result);
-  if (document.terminal?.text !== undefined) return document.terminal.text;
   const head = headOf(document);
   const sections = sectionsFor("terminal", document.sections)
     .filter((section) => (section.verbose ?? verbose) === verbose)

@@ -99,7 +99,8 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "too-few-samples": {
     meaning: "A metric was not measured, or not precisely enough to compare it with its limit.",
-    advice: "Raise the duration, the rate or `--budget`, or use a lower percentile.",
+    advice:
+      "Collect more samples, with a longer run, a higher rate or, for a series, more `--budget`. A lower percentile needs fewer.",
   },
   "too-few-runs": {
     meaning: "A series has too few conclusive runs for its conclusion.",

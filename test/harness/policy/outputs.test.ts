@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { repeatResult } from "../../../src/commands/run/repeat.ts";
-import { verdictLines } from "../../../src/commands/run/summary.ts";
+import { checkDocument } from "../../../src/commands/run/verdict-document.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { DOUBTS } from "../../../src/harness/model/doubts.ts";
 import { decideOutcome } from "../../../src/harness/model/outcome.ts";
@@ -38,7 +38,7 @@ test("the terminal, the pages and Markdown name the causes and count the waivers
   }));
   const outputs = {
     terminal: terminalText(document),
-    run: verdictLines(verdict).join("\n"),
+    run: terminalText(checkDocument(verdict, null)),
     repeat: terminalText(repeatResult("own", 1, { outcome, runs: [], violations: {} })),
     markdown: resultMarkdown(document),
     page: await resultPage(document),

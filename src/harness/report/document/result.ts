@@ -42,8 +42,6 @@ export interface ResultDocument {
     readonly isVerdict?: boolean;
     /** The last lines: paths and commands, each after its name. */
     readonly footer?: readonly Fact[];
-    /** Replaces the whole rendering, for a summary with a layout of its own. */
-    readonly text?: string;
   };
   readonly page?: {
     /** The main heading. Default: the headline. */
