@@ -70,7 +70,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   };
   return await withSeriesContext("stopping", async (context) => {
     // A regression is measured with a load that is derived from the plan.
-    announce(context, limit === undefined ? [loaded] : [], options.budget);
+    announce(context, limit === undefined ? [loaded] : []);
     return await saveBisection(await bisect({ ...request, ...context }), line.repeat);
   });
 }

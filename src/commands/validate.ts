@@ -7,7 +7,6 @@ import { comparedPlan } from "../harness/bench/compare/compared-plan.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase } from "../harness/bench/compare/load.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
-import { plural } from "../harness/model/format.ts";
 import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
 import { isDeclaredDisposable, isExternal, type Plan } from "../harness/model/plan.ts";
 import { fileKindsOf } from "../harness/plan/file-kind.ts";
@@ -178,7 +177,7 @@ function validatedText({ kind, name, plans, warnings: general = [] }: Validated)
     ),
   ];
   return [
-    `${kind} ${name} has no errors${warnings.length === 0 ? "" : `, but ${plural(warnings.length, "warning")}`}`,
+    `${kind} ${name} has no errors`,
     ...plans.flatMap(({ name, checks, thresholds, metrics }) => [
       ...(kind === "suite" ? ["", name] : []),
       ...list("checks", checks.length === 0 ? [] : [checks.join(", ")]),

@@ -24,7 +24,7 @@ export function announce(
     .flatMap(({ plan, registry }) => planWarnings(plan, registry));
   for (const warning of new Set(warnings)) progress.log(`warning: ${warning}`);
   // Node resets the signal dispositions that it inherits, so SIGHUP arrives under nohup too.
-  if (durationMs >= LONG_COMMAND_MS && !DETACHED_VARIABLES.some((name) => environment[name]))
+  if (durationMs > LONG_COMMAND_MS && !DETACHED_VARIABLES.some((name) => environment[name]))
     progress.log(
       "a dropped SSH connection ends this command, even under nohup: start long ones with setsid or in tmux",
     );

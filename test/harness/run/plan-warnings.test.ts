@@ -12,6 +12,7 @@ phases:
   - { name: steady, open: { ratePerSecond: 150 }, duration: 8s, mix: { get-linearizable: 90, put: 10 } }
 faults:
   - { partition: { isolate: leader }, phase: steady, at: 3s, duration: 3s }`;
+const HOUR_MS = 3_600_000;
 const P99 = "thresholds=put.steady.p99 < 50ms";
 
 function load(...set: string[]) {
@@ -83,7 +84,7 @@ test("a command says a warning once, and how a long one outlives its connection"
     announce({ progress: { log: (line) => lines.push(line) }, environment }, plans, durationMs);
     return lines;
   };
-  assert.equal(announced([await load(P99), await load(P99, "members=5")], 60_000).length, 1);
-  assert.match(announced([], 3_600_000).join(), /even under nohup.*setsid or in tmux/);
-  assert.deepEqual(announced([], 3_600_000, { TMUX: "session" }), []);
+  assert.equal(announced([await load(P99), await load(P99, "members=5")], HOUR_MS).length, 1);
+  assert.match(announced([], 8 * HOUR_MS).join(), /even under nohup.*setsid or in tmux/);
+  assert.deepEqual(announced([], 8 * HOUR_MS, { TMUX: "session" }), []);
 });
