@@ -70,8 +70,8 @@ export interface ImageBuilder {
   fromBinary(binary: string, version: string): Promise<string>;
   /** Uses the official image of an etcd release. Resolves with null if that is not available. */
   fromRelease(version: string): Promise<string | null>;
-  /** Builds a stage of this package's docker/Dockerfile. */
-  fromStage(stage: string): Promise<string>;
+  /** Builds a stage of this package's docker/Dockerfile, from the built package in `root` (default: this one). */
+  fromStage(stage: string, root?: string): Promise<string>;
 }
 
 /** What a server supports beyond partitions, kills and pauses. A fault that needs more is refused before the run. */
