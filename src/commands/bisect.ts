@@ -17,7 +17,7 @@ import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option, toggle, type Values } from "./shared/option.ts";
-import { longBudgetOption, outOption, SET, seedOption, timeBetween } from "./shared/options.ts";
+import { longBudgetOption, outOption, RUNTIME, SET, seedOption, timeBetween } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
@@ -37,6 +37,7 @@ const OPTIONS = {
     timeBetween(1000, 60_000, "must be between 1s and 1m"),
   ),
   keepFaults: toggle("with --limit, measure under the plan's delays that cover its measured phase"),
+  runtime: RUNTIME,
   set: SET,
   budget: longBudgetOption("time limit; the remaining range is then printed").default("2h"),
   resume: option("<dir>", "continue the bisection in this folder, with a new budget"),
@@ -51,12 +52,12 @@ type Options = Values<typeof OPTIONS>;
 export const BISECT: Command = defineCommand({ name: "bisect", options: OPTIONS, run });
 
 async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const { set, seed, limit, resume } = options;
+  const { runtime, set, seed, limit, resume } = options;
   addQuotedSecrets(options.plan);
   const plugins = await pluginsOf(options);
   const good = readLaunchedTarget(options.good, plugins.registry.targets, "faultline: --good");
   const bad = readLaunchedTarget(options.bad, plugins.registry.targets, "faultline: --bad");
-  const loaded = await loadPlanFile(options.plan, { ...plugins, set, seed, target: bad });
+  const loaded = await loadPlanFile(options.plan, { ...plugins, runtime, set, seed, target: bad });
   const request = {
     ...loaded,
     good,

@@ -16,7 +16,7 @@ import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option, repeatable, type Values } from "./shared/option.ts";
-import { outOption, SET } from "./shared/options.ts";
+import { outOption, RUNTIME, SET } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
@@ -34,6 +34,7 @@ const OPTIONS = {
     "the old build failed in k of n earlier runs, so one failure here is enough",
     parseRate,
   ).with({ formerly: "was" }),
+  runtime: RUNTIME,
   set: SET,
   out: outOption("directory for the folders of failed runs"),
   ...outputOptions("print the result as JSON"),
@@ -45,7 +46,7 @@ type Options = Values<typeof OPTIONS>;
 export const FIXED: Command = defineCommand({ name: "fixed", options: OPTIONS, run: fixed });
 
 async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const { set = [], newSet = [] } = options;
+  const { runtime, set = [], newSet = [] } = options;
   if (newSet.length === 0 && (options.old === undefined || options.new === undefined))
     throw new CommandError("faultline: name both builds with --old and --new, or the fix with --new-set");
   addQuotedSecrets(options.plan);
@@ -56,7 +57,7 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
   });
   const text = await readPlanOnce(options.plan);
   const load = (more: readonly string[]): Promise<LoadedPlan> =>
-    loadPlanFile(options.plan, { ...plugins, text, set: [...set, ...more], target: oldTarget, seed: null });
+    loadPlanFile(options.plan, { ...plugins, text, runtime, set: [...set, ...more], target: oldTarget, seed: null });
   const { plan, registry } = await load([]);
   const { plan: changed } = await load(newSet);
   const lost = changedTest(plan, changed);

@@ -28,7 +28,7 @@ import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { option, toggle, type Values } from "./shared/option.ts";
-import { countUpTo, JOBS, longBudgetOption, outOption, SET, seedOption } from "./shared/options.ts";
+import { countUpTo, imposedRuntime, JOBS, longBudgetOption, outOption, SET, seedOption } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "./shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
@@ -65,10 +65,11 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
   const isInPods = fansOut(options);
   if (options.set !== undefined && options.plan === undefined) throw new CommandError("--set requires --plan");
   const plugins = await pluginsOf(options);
+  const runtime = imposedRuntime(options);
   const loaded =
     options.plan === undefined
       ? null
-      : await loadPlanFile(options.plan, { ...plugins, set: options.set, target: options.target });
+      : await loadPlanFile(options.plan, { ...plugins, runtime, set: options.set, target: options.target });
   const { registry } = loaded ?? plugins;
   const targetText = options.target ?? (loaded === null ? "ts" : formatTarget(loaded.plan.target, registry.targets));
   const target = readLaunchedTarget(targetText, registry.targets, "faultline: --target");
@@ -81,6 +82,7 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
   const request = {
     target,
     targetText,
+    runtime,
     base: loaded?.plan,
     findings,
     jobs: options.jobs,
@@ -133,8 +135,8 @@ function reproductionOf(
   line: CommandLine<typeof OPTIONS>,
   isInPods: boolean,
 ): readonly Labelled[] {
-  const { target, plan: base, set, upgradeTo, includeKnownBugs } = OPTIONS;
-  const choices = line.words({ target, plan: base, set, upgradeTo, includeKnownBugs });
+  const { target, plan: base, runtime, set, upgradeTo, includeKnownBugs } = OPTIONS;
+  const choices = line.words({ target, plan: base, runtime, set, upgradeTo, includeKnownBugs });
   // A seed can give another plan here than in a pod, which may lack the privileges for disk faults.
   const args =
     !isInPods && isRepeatedBySeed(plan)

@@ -16,7 +16,7 @@ import { CommandError } from "./shared/exit.ts";
 import { stoppedBy } from "./shared/interrupt.ts";
 import { latestRun, type WantedRun } from "./shared/latest-run.ts";
 import { argument, option, type Values } from "./shared/option.ts";
-import { countUpTo, JOBS, jsonOption, longBudgetOption, SET } from "./shared/options.ts";
+import { countUpTo, JOBS, jsonOption, longBudgetOption, RUNTIME, SET } from "./shared/options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
@@ -29,6 +29,7 @@ const OPTIONS = {
     "the folder of a run with a consistency violation or a crash, or a plan that causes one (default: the latest such run in reports/)",
   ),
   target: option("<target>", `${TARGET_FORMS}: overrides the plan's target`),
+  runtime: RUNTIME,
   set: SET,
   check: option("<name>", "the failure to preserve, if there are several: linearizable, 'watch (Ordered)', crash").with(
     { formerly: "promise" },
@@ -54,6 +55,7 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
   const plugins = await pluginsOf(options);
   const { plan, registry } = await loadPlanFile(source, {
     ...plugins,
+    runtime: options.runtime,
     set: options.set,
     target: options.target,
     seed: null,

@@ -8,7 +8,7 @@ import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench
 import { comparedPhase } from "../harness/bench/compare/load.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
 import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
-import { isDeclaredDisposable, isExternal, type Plan } from "../harness/model/plan.ts";
+import { isDeclaredDisposable, isExternal, type Plan, type Runtime } from "../harness/model/plan.ts";
 import { fileKindsOf } from "../harness/plan/file-kind.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";
@@ -27,11 +27,12 @@ import { whyTargetMissing } from "../harness/targets/missing.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option } from "./shared/option.ts";
-import { jsonOption, SET } from "./shared/options.ts";
+import { imposedRuntime, jsonOption, runtimeOption, SET } from "./shared/options.ts";
 import { PLUGIN_OPTIONS, type PluginOptions, pluginsOf } from "./shared/plugin-options.ts";
 
 interface Options extends PluginOptions {
   readonly target?: string;
+  readonly runtime?: Runtime;
   readonly set?: readonly string[];
   readonly thresholds?: string;
 }
@@ -61,6 +62,7 @@ export const VALIDATE: Command = defineCommand({
   options: {
     file: argument("<file>", "a plan, suite or target file: a file, - for standard input, or a built-in name"),
     target: option("<target>", `the store to test (overrides the file): ${TARGET_FORMS}`),
+    runtime: runtimeOption("means what it does for run or suite"),
     set: SET,
     thresholds: option("<file>", "also validate the thresholds in this file against the available metrics"),
     json: jsonOption("print the result as JSON"),
@@ -87,17 +89,20 @@ export async function validate(argument: string, options: Options): Promise<Vali
   const [kind] = fileKindsOf(value);
   if (options.set !== undefined && (kind === "suite" || kind === "target file"))
     throw new CommandError(`--set applies to a plan, and ${displayName(file)} is a ${kind}`);
+  if (options.runtime !== undefined && kind === "target file")
+    throw new CommandError("--runtime needs a plan: faultline validate PLAN --target FILE --runtime RUNTIME");
   if (kind === "target file") return { kind: "target", name: parseTargetFile(text, displayName(file)).name, plans: [] };
   return kind === "suite" ? await validateSuite(file, text, keys, options) : await validatePlan(file, text, options);
 }
 
 async function validatePlan(file: string, text: string, options: Options): Promise<Validated> {
-  const overrides = { target: options.target, set: options.set, seed: 0, thresholdFile: options.thresholds };
+  const { target, runtime, set } = options;
+  const overrides = { target, runtime, set, seed: 0, thresholdFile: options.thresholds };
   const { plan, registry } = await loadPlanOrAdvise(file, { ...overrides, ...(await pluginsOf(options)), text });
   refuseImpossible({ plan, registry });
   // Validation sends no requests, so remote endpoints do not need the user's confirmation here.
   const disposable = isDeclaredDisposable(plan.target) ? plan.target.name : undefined;
-  if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true, disposable });
+  if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true, disposable, runtime });
   await refuseFlags(plan, registry);
   const plans = [described(plan.name, plan, [], planWarnings(plan, registry))];
   const missing = await whyTargetMissing(plan, registry.targets, process.env);
@@ -122,6 +127,7 @@ async function validateSuite(
     ...(options.target === undefined ? {} : { target: [options.target] }),
     ...(options.thresholds === undefined ? {} : { thresholds: options.thresholds }),
     ...(lacksBaseline ? { against: "ts", isAgainstUnknown: true } : {}),
+    runtime: imposedRuntime(options),
     refusesImpossible: true,
   };
   const suite = await loadSuite(file, overrides, text);

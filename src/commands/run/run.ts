@@ -25,7 +25,7 @@ import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { KUBE_OPTIONS, kubernetesOptionsOf } from "../shared/kubernetes-options.ts";
-import { argument, choice, option, repeatable, section, toggle, type Values } from "../shared/option.ts";
+import { argument, option, repeatable, section, toggle, type Values } from "../shared/option.ts";
 import {
   ACCESS_OPTIONS,
   countUpTo,
@@ -34,6 +34,7 @@ import {
   membersOption,
   outOption,
   PROXY,
+  runtimeOption,
   SET,
   seedOption,
   timeBetween,
@@ -55,11 +56,7 @@ const OPTIONS = {
   ...section("Choose the store:", {
     target: option("<target>", `the store to test (overrides the plan): ${TARGET_FORMS}`),
     upgradeTo: option("<target>", "the build that the plan's upgrade fault upgrades to (overrides the plan)"),
-    runtime: choice("<runtime>", "run the members as processes, as containers or as pods", [
-      "process",
-      "docker",
-      "kubernetes",
-    ]),
+    runtime: runtimeOption("runs them as pods"),
     proxy: PROXY,
   }),
   ...section("Change the plan:", {

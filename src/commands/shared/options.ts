@@ -23,11 +23,22 @@ export const ACCESS_OPTIONS: Declared<Omit<AccessOptions, "runtime" | "proxy">> 
   yes: toggle("confirm sending load to endpoints on other machines"),
 });
 
-export const RUNTIME: Option<Runtime | undefined> = choice(
-  "<runtime>",
-  "run the members as processes or as containers",
-  ["process", "docker"],
-);
+/** `--runtime` of every command that launches a cluster. `inPods` adds `kubernetes`, and says what that does. */
+export function runtimeOption(inPods?: string): Option<Runtime | undefined> {
+  const help = "run the members as processes or as containers";
+  if (inPods === undefined) return choice("<runtime>", help, ["process", "docker"]);
+  return choice("<runtime>", `${help}; kubernetes ${inPods}`, ["process", "docker", "kubernetes"]);
+}
+
+export const RUNTIME: Option<Runtime | undefined> = runtimeOption();
+
+/**
+ * The runtime that `--runtime` gives to all plans of a suite or a hunt. Its other values say only whether the command
+ * works on this machine or in pods, and leave each plan its own runtime.
+ */
+export function imposedRuntime({ runtime }: { readonly runtime?: Runtime }): "docker" | undefined {
+  return runtime === "docker" ? runtime : undefined;
+}
 
 export const PROXY: Option<ProxyChoice | undefined> = choice(
   "<proxy>",

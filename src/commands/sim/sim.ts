@@ -21,7 +21,7 @@ import { shrink } from "../../sim/shrink.ts";
 import { simulate } from "../../sim/simulation.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
-import { option, toggle, type Values } from "../shared/option.ts";
+import { choice, option, section, toggle, type Values } from "../shared/option.ts";
 import { jsonOption, seedOption } from "../shared/options.ts";
 import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS, podCpus } from "../shared/parallel-options.ts";
@@ -53,6 +53,10 @@ const OPTIONS = {
   mutant: option("<name>", "simulate a server with this deliberate bug, to test the checkers", parseMutant),
   json: jsonOption("print the results as JSON"),
   ...PARALLEL_OPTIONS,
+  // A simulation has no members to put into containers.
+  ...section("Kubernetes:", {
+    runtime: choice("<runtime>", "work on this machine (default), or in the pods of a Job", ["process", "kubernetes"]),
+  }),
 };
 type Options = Values<typeof OPTIONS>;
 

@@ -19,7 +19,7 @@ import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { argument, option, repeatable, toggle, type Values } from "../shared/option.ts";
-import { LABEL, longBudgetOption, outOption, seedOption } from "../shared/options.ts";
+import { imposedRuntime, LABEL, longBudgetOption, outOption, seedOption } from "../shared/options.ts";
 import { outputOptions, publishResult } from "../shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "../shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, registryOf } from "../shared/plugin-options.ts";
@@ -64,7 +64,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   if (options.only !== undefined && shard.of > 1)
     throw new CommandError("--only cannot be combined with --shard, because a partial run cannot be merged");
   const plugins = { registry: await registryOf(options), pluginArguments: line.words(PLUGIN_OPTIONS) };
-  const whole = await loadSuite(file, { ...options, ...plugins });
+  const whole = await loadSuite(file, { ...options, ...plugins, runtime: imposedRuntime(options) });
   const suite = options.only === undefined ? whole : withOnly(whole, options.only);
   const share = shareOf(suite, shard);
   if (share.entries.every(({ part }) => part === "mustFail"))
@@ -72,6 +72,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   const isInteractive = isInteractiveTerminal() && !options.list;
   const warnings = await warningsAtStart(share, { environment: process.env, isInPods, isInteractive });
   if (options.list) return suiteListing(share, warnings);
+  if (suite.runtime === "docker") await requireEngine();
   const reportsDir = suite.only === undefined ? options.out : requireConfined(options.out, PARTIAL_FOLDER);
   const targets = suite.entries.flatMap((entry) => entry.targets).concat(suite.against ?? []);
   return await withSeriesContext("stopping the current run", async (plainContext) => {
@@ -105,6 +106,12 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       context.progress.log("interrupted: the same command resumes this suite run, and --new starts over");
     return exitCode;
   });
+}
+
+/** Without an engine, every run would fail in the same way, and the history would record that. */
+async function requireEngine(): Promise<void> {
+  const { connectEngine } = await import("../../harness/runtimes/docker/engine/engine.ts");
+  await connectEngine(process.env);
 }
 
 function readShard(text: string): Shard {

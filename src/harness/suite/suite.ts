@@ -37,6 +37,8 @@ export interface Suite {
   readonly accepted: readonly Acceptance[];
   /** The user's name for the build under test, from `--label`. */
   readonly label: string | null;
+  /** The runtime of all plans and self-checks, from `--runtime`. Default: each has its own. */
+  readonly runtime?: "docker" | undefined;
   /** `--plugin` and `--trust` as they were given; every run gets them. */
   readonly pluginArguments: readonly string[];
   /** A hash of each plugin file that the plans were loaded with, by its path. */

@@ -26,7 +26,7 @@ export const TS_SOURCE: Project = {
   markers: ["src/etcd/main.ts"],
   untracked: ["src"],
   ignored: [],
-  inputs: INPUTS,
+  inputs: [...INPUTS, IMAGE_INPUT],
 };
 
 const SERVERS_ONLY = {
