@@ -1,21 +1,14 @@
 /** The measurements of a run that `--verbose` shows: every interval, and the facts about the whole. */
 
 import { labelledBuildText } from "../../harness/model/build.ts";
-import {
-  formatCount,
-  formatDuration,
-  formatMicros,
-  formatRate,
-  formatShare,
-  NO_VALUE,
-  plural,
-} from "../../harness/model/format.ts";
-import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
+import { formatCount, formatDuration, formatMicros, formatRate, NO_VALUE, plural } from "../../harness/model/format.ts";
+import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
 import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
 import type { IntervalRow } from "../../harness/model/stored-run.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
 import { classIn, intervalDetails } from "../../harness/report/run/intervals.ts";
+import { classesOf, errorRate } from "../../harness/report/run/periods.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
@@ -52,23 +45,6 @@ function intervalBlocks({ stretches: intervals = [] }: Samples): readonly TextBl
     row.classes.length + row.watchDelivery.count === 0 ? [] : rowsOf(row, classes),
   );
   return [{ columns, rows }, ...legendFor(rows)];
-}
-
-/** The operation classes to show: the reads, and the one class that best represents each interval's writes. */
-export function classesOf(intervals: readonly Pick<IntervalRow, "classes">[]): readonly OperationClass[] {
-  const sent = intervals.map(({ classes }) => classes.map((one) => one.class));
-  const isRead = (name: OperationClass): boolean => OPERATIONS[name].request === "get";
-  const writes = sent.map(
-    (names) => names.find((name) => OPERATIONS[name].request === "put") ?? names.find((name) => !isRead(name)),
-  );
-  return [
-    ...OPERATION_CLASSES.filter((name) => isRead(name) && sent.some((names) => names.includes(name))),
-    ...OPERATION_CLASSES.filter((name) => writes.includes(name)),
-  ];
-}
-
-export function errorRate({ ok, failed, unknown }: ClassSummary): string {
-  return formatShare(failed + unknown, ok + failed + unknown);
 }
 
 function rowsOf(row: IntervalRow, classes: readonly OperationClass[]): string[][] {

@@ -2,27 +2,22 @@
 
 import { sum } from "../../base/sum.ts";
 import { metricsOf } from "../../harness/metrics/metrics.ts";
-import { formatCount, formatDuration, formatRate, formatShare, NO_VALUE, plural } from "../../harness/model/format.ts";
+import { formatDuration, formatRate, formatShare, NO_VALUE } from "../../harness/model/format.ts";
 import { standardName } from "../../harness/model/metric.ts";
 import { OPERATIONS } from "../../harness/model/operations.ts";
-import type { CapacitySummary, IntervalSummary, LatencySummary, Samples } from "../../harness/model/samples.ts";
+import type { CapacitySummary, Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
+import { LATENCIES, periodsOf, requestRows, stalenessFacts } from "../../harness/report/run/periods.ts";
+import { checkText } from "../../harness/report/run/verdict-head.ts";
 import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
-import { latencyText, legendFor, MARK } from "../../harness/report/text/indicative.ts";
+import { legendFor, MARK } from "../../harness/report/text/indicative.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { remarksText, thresholdSentence } from "../../harness/report/text/threshold.ts";
-import { classesOf, droppedFacts, electionFacts, errorRate, failoverFacts, named, outageFacts } from "./detail.ts";
-import { checkText } from "./verdict-document.ts";
+import { droppedFacts, electionFacts, failoverFacts, named, outageFacts } from "./detail.ts";
 
-/** More phases than this are shown together. */
-const PHASES_MAX = 4;
 const THRESHOLDS_MAX = 3;
 const FAULT_NAMES_MAX = 2;
-const LATENCIES = ["p50", "p99", "max"] as const;
-
-type Period = readonly [name: string, summary: IntervalSummary | undefined];
-
 /** None after a violation or a crash, because the speed of a broken store would only distract. */
 export function summarySections(samples: Samples, verdict: Verdict): readonly ResultSection[] {
   if (verdict.outcome.reasons.some(({ kind }) => kind === "violation" || kind === "crash")) return [];
@@ -46,19 +41,6 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
   return [checks.map(checkText), table, [{ facts }]].map((blocks) => ({ only: ["terminal"], verbose: false, blocks }));
 }
 
-/** The open-loop time: healthy and during faults, or else by phase. */
-function periodsOf({ overview, healthy, stretches = [] }: Samples): readonly Period[] {
-  if (overview?.loop === "open" && overview.conditions !== undefined) {
-    const { healthy: before, faults, recovery } = overview.conditions;
-    const during: Period = ["during faults", faults];
-    if (healthy !== undefined) return [["healthy", healthy], during];
-    return before === undefined ? [during, ["after faults", recovery]] : [["before faults", before], during];
-  }
-  const open = stretches.filter(({ loop, classes }) => loop === "open" && classes.length > 0);
-  if (open.length > PHASES_MAX && overview !== undefined) return [[plural(open.length, "phase"), overview]];
-  return open.map((interval) => [interval.name, interval]);
-}
-
 function latencyBlocks(samples: Samples): readonly TextBlock[] {
   const rows = periodsOf(samples).flatMap(([name, summary]) =>
     (summary === undefined ? [] : requestRows(summary)).map((row, i) => [i === 0 ? name : "", ...row]),
@@ -72,22 +54,6 @@ function latencyBlocks(samples: Samples): readonly TextBlock[] {
     { columns: ["", { title: "request", kind: "name" }, "ok/s", ...LATENCIES, "errors"], rows },
     legend.join("; "),
   ];
-}
-
-function requestRows(summary: IntervalSummary): readonly (readonly string[])[] {
-  const { classes, watchDelivery } = summary;
-  const times = (latency: LatencySummary): string[] => LATENCIES.map((measure) => latencyText(latency, measure));
-  const shown = classesOf([summary]);
-  return [
-    ...classes
-      .filter((one) => shown.includes(one.class))
-      .map((one) => [OPERATIONS[one.class].label, perSecond(one.perSecond), ...times(one.latency), errorRate(one)]),
-    ...(watchDelivery.count === 0 ? [] : [["watch delivery", "", ...times(watchDelivery), ""]]),
-  ];
-}
-
-function perSecond(rate: number): string {
-  return formatRate(rate).replace("/s", "");
 }
 
 function capacityFacts(samples: Samples): readonly Fact[] {
@@ -124,20 +90,6 @@ function faultFacts(samples: Samples): readonly Fact[] {
     ...(recoveryNs === undefined ? [] : [`recovered ${formatDuration(recoveryNs)} after the last heal`]),
   ];
   return [["faults", parts.join("; ")]];
-}
-
-/** The member whose serializable reads were the most stale during the faults. */
-function stalenessFacts({ staleness }: Verdict): readonly Fact[] {
-  const [worst] = staleness
-    .filter(({ stale, window }) => stale > 0 && window === "during")
-    .sort((a, b) => b.worstNs - a.worstNs);
-  if (worst === undefined) return [];
-  const { member, reads, outdated, worstNs, worstAgeNs } = worst;
-  const text =
-    outdated && worstAgeNs
-      ? `${formatCount(outdated)} of ${formatCount(reads)} serializable reads on ${member} during faults returned a value that was up to ${formatDuration(worstAgeNs)} out of date`
-      : `serializable reads on ${member} were up to ${formatDuration(worstNs)} behind during faults`;
-  return [["stale", `${text}, which that mode allows`]];
 }
 
 function metFacts(samples: Samples, verdict: Verdict): readonly Fact[] {

@@ -2,24 +2,14 @@
 
 import { join } from "node:path";
 import { findingLines } from "../../harness/checks/findings.ts";
-import { clip, plural } from "../../harness/model/format.ts";
-import { type Evidence, isFailure, sourceName } from "../../harness/model/outcome.ts";
+import { issueUrl } from "../../harness/model/known-bug.ts";
 import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
-import type { CheckResult, Verdict } from "../../harness/model/verdict.ts";
+import type { Verdict } from "../../harness/model/verdict.ts";
 import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument, ResultSection } from "../../harness/report/document/result.ts";
-import { besideStatus } from "../../harness/report/text/status.ts";
-import { thresholdSentence } from "../../harness/report/text/threshold.ts";
-import { unresponsiveText } from "../../harness/report/text/unresponsive.ts";
-import { redact } from "../../harness/secrets/known.ts";
+import { checkText, fixSteps, knownBugText, verdictHead } from "../../harness/report/run/verdict-head.ts";
 import { RUN_FILES } from "../../harness/stored/run-files.ts";
 import { commandText } from "../shared/program-text.ts";
-
-/** With these limits, the head fits a screen of 80 by 30. */
-const REASONS_MAX = 3;
-const FINDING_LINES_MAX = 3;
-const LINE_CHARACTERS_MAX = 400;
-const PROOF_CHARACTERS_MAX = 900;
 
 interface VerdictContext {
   /** The run folder; null for a history on its own. */
@@ -31,14 +21,13 @@ interface VerdictContext {
 }
 
 export function verdictDocument(verdict: Verdict, context: VerdictContext): ResultDocument {
-  const { run, outcome, headline, silentPhases = [] } = verdict;
+  const head = verdictHead(verdict, "--verbose lists all");
+  const bugs = (verdict.knownBugs ?? []).flatMap((bug) => [knownBugText(bug, verdict), issueUrl(bug.bug)]);
   return {
-    name: run,
-    outcome,
-    headline,
-    proof: outcome.status === "PASS" ? context.ifPassed : proofOf(verdict),
-    next: stepsOf(verdict, context),
-    warnings: silentPhases.map(unresponsiveText),
+    ...head,
+    name: verdict.run,
+    proof: verdict.outcome.status === "PASS" ? context.ifPassed : [...head.proof, ...bugs],
+    next: [...fixSteps(verdict), ...stepsOf(verdict, context)],
     json: verdict,
     sections: limitSections(verdict),
     terminal: { isVerdict: true },
@@ -59,10 +48,6 @@ export function checkDocument(verdict: Verdict, folder: string | null): ResultDo
   return { ...document, next: [...steps, ...(document.next ?? [])], sections: [findings, ...document.sections] };
 }
 
-export function checkText({ check, summary }: CheckResult): string {
-  return `${check}: ${summary}`;
-}
-
 /** What the checks could not cover. */
 function limitSections(verdict: Verdict): readonly ResultSection[] {
   const { checks, outcome } = verdict;
@@ -75,48 +60,6 @@ function limitSections(verdict: Verdict): readonly ResultSection[] {
     { verbose: true, blocks: [idle.length === 0 ? null : `Not exercised: ${idle.join("; ")}.`] },
     { blocks: [...traits, ...[...unchecked].map((note) => `Note: ${note}`)] },
   ];
-}
-
-/** Doubts beside a failure or a signal usually follow from it, so they are only counted. */
-function proofOf(verdict: Verdict): readonly string[] {
-  const reasons = verdict.outcome.reasons.filter(({ kind }) => isFailure(kind) || kind === "inconclusive");
-  const hasOnlyDoubts = verdict.outcome.reasons.every(({ kind }) => kind === "inconclusive");
-  const proofs: (readonly string[])[] = [];
-  for (const reason of reasons.filter(({ kind }) => hasOnlyDoubts || isFailure(kind)).slice(0, REASONS_MAX)) {
-    // A secret that was cut could no longer be redacted.
-    const lines = reasonLines(reason, verdict).map((line) =>
-      clip(redact(line).replaceAll("\n", " "), LINE_CHARACTERS_MAX),
-    );
-    if (proofs.length > 0 && [...proofs.flat(), ...lines].join("").length > PROOF_CHARACTERS_MAX) break;
-    proofs.push(lines);
-  }
-  const omitted = reasons.length - proofs.length;
-  return [
-    ...proofs.flat(),
-    ...(omitted > 0 ? [`${plural(omitted, "more result")} did not pass; --verbose lists all.`] : []),
-  ];
-}
-
-function reasonLines(reason: Evidence, verdict: Verdict): readonly string[] {
-  const { kind, summary, details = [] } = reason;
-  const check = verdict.checks.find((one) => one.check === sourceName(reason, "check"));
-  if (check !== undefined) return checkLines(check);
-  const threshold = verdict.thresholds?.find(({ text }) => text === sourceName(reason, "threshold"));
-  if (threshold !== undefined) return [thresholdSentence(threshold)];
-  const more = kind === "crash" ? (verdict.crashReasons ?? []).slice(1) : details;
-  return [
-    ...(verdict.headline.includes(summary) ? [] : [besideStatus("INCONCLUSIVE", summary)]),
-    ...more.slice(0, 1).map((line) => `Also: ${line}`),
-  ];
-}
-
-/** The check's summary, and its first finding. */
-function checkLines(check: CheckResult): readonly string[] {
-  const lines = check.findings.slice(0, 1).flatMap(findingLines);
-  const shown = lines.filter(
-    (line, i) => (i < FINDING_LINES_MAX - 1 || i === lines.length - 1) && !check.summary.includes(line),
-  );
-  return [checkText(check), ...shown.map((line) => `  ${line.trimStart()}`)];
 }
 
 function stepsOf(verdict: Verdict, { folder, canShrink = false }: VerdictContext): readonly NextStep[] {

@@ -13,7 +13,7 @@ import { detailedOutcome } from "../../../src/harness/report/ci/run-result.ts";
 import { dashboardPage } from "../../../src/harness/report/dashboard/page.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { resultPage } from "../../../src/harness/report/document/page.ts";
-import { overview } from "../../../src/harness/report/run/overview.ts";
+import { firstScreen } from "../../../src/harness/report/run/first-screen.ts";
 import { policyLines } from "../../../src/harness/report/text/policy.ts";
 import { parseStored } from "../../../src/harness/stored/formats/format.ts";
 import { OUTCOME } from "../../../src/harness/stored/formats/shared.ts";
@@ -42,7 +42,7 @@ test("the terminal, the pages and Markdown name the causes and count the waivers
     repeat: terminalText(repeatResult("own", 1, { outcome, runs: [], violations: {} })),
     markdown: resultMarkdown(document),
     page: await resultPage(document),
-    report: overview({ ...exampleRun(), verdict }, null, []).markup,
+    report: firstScreen({ ...exampleRun(), verdict }, { figure: null }).header.markup,
     dashboard: dashboardPage({ folder: "", suiteRuns: history, history, missing: [], others: null }, new Set()),
   };
   for (const [name, text] of Object.entries(outputs))

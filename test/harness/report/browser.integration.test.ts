@@ -129,7 +129,7 @@ test("the report works in a browser, without errors or network requests", { skip
           "[...document.querySelectorAll('.area svg')].filter((svg) => svg.clientWidth > 200 && svg.children.length > 1).length";
         assert.equal(await page.evaluate(drawn), await page.evaluate("document.querySelectorAll('.plot').length"));
         assert.equal(
-          await page.evaluate("document.querySelector('.tiles').getBoundingClientRect().bottom < 800"),
+          await page.evaluate("document.querySelector('.proof').getBoundingClientRect().bottom < 800"),
           true,
         );
       },
