@@ -1,10 +1,13 @@
 /** `faultline fixed`: its options and its output. */
 
 import { InvalidArgumentError } from "commander";
+import { capitalize } from "../harness/model/format.ts";
 import { isExternal, memberCount } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
-import { listedEvidence, type ResultDocument } from "../harness/report/document/result.ts";
-import { verifyFix } from "../harness/reproduce/trials/fixed.ts";
+import { nextStepsOf } from "../harness/report/document/head.ts";
+import { type Fact, listedEvidence, type NextStep, type ResultDocument } from "../harness/report/document/result.ts";
+import { rateText } from "../harness/reproduce/shrink/shrink.ts";
+import { type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { changedTest } from "../harness/reproduce/trials/same-test.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce } from "../harness/run/plan-file.ts";
@@ -75,10 +78,39 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
     // One run at a time: a failure rate depends on the load of the host, which must be the same for both builds.
     const series = new Series(context, { firstSeed: plan.seed });
     const result = await verifyFix(plans, known, new TrialRunner(series, trials));
-    const document = { name: "fixed", outcome: result.outcome, headline: result.text, json: result, sections: [] };
-    // The headline already is the conclusion.
-    return { ...document, evidence: listedEvidence(document).filter(({ summary }) => summary !== result.text) };
+    return fixedResult(result, line.repeat());
   });
+}
+
+/** `command` repeats the test. */
+export function fixedResult(result: FixedResult, command: string): ResultDocument {
+  const { outcome, text, failure, hidden, report } = result;
+  const bound = hidden === null ? "" : `, so its failure rate is below ${Math.ceil(hidden * 100)} % (95 % confidence)`;
+  const facts: readonly Fact[] = [
+    ["old build", rateText(result.old)],
+    ["new build", result.new.runs === 0 ? "has no conclusive run" : `${rateText(result.new)}${bound}`],
+  ];
+  return {
+    name: "fixed",
+    outcome,
+    headline: result.kind === "fixed" ? `The new build fixes the failure: ${failure}` : capitalize(text),
+    // A missed threshold is no failure in these rates, so they would contradict the headline.
+    proof: outcome.status === "FAIL" && result.new.failed === 0 ? [] : [{ facts }],
+    next: stepsAfter(result),
+    evidence: listedEvidence({ outcome }).filter(({ summary }) => summary !== text),
+    command,
+    ...(report !== undefined && { report }),
+    json: result,
+    sections: [],
+  };
+}
+
+function stepsAfter({ kind, outcome }: FixedResult): readonly NextStep[] {
+  if (kind === "fixed") return [{ text: "Add the plan to your suite, so that the bug cannot return unnoticed." }];
+  if (kind === "broken") return [{ text: "Read the report of the failed run, correct the fix, and repeat this test." }];
+  return outcome.reasons[0]?.cause === "bug-undetected"
+    ? [{ text: "Check that `--old` has the bug, and use a plan that provokes it more often, such as a longer one." }]
+    : nextStepsOf(outcome);
 }
 
 function parseRate(text: string): Rate {

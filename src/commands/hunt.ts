@@ -2,10 +2,9 @@
 
 import { join } from "node:path";
 import { shellLine } from "../base/shell-word.ts";
-import { plural } from "../harness/model/format.ts";
-import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import { formatTarget, readLaunchedTarget } from "../harness/plan/target.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
+import { huntDocument } from "../harness/reproduce/hunt/document.ts";
 import { huntInPods } from "../harness/reproduce/hunt/fan-out.ts";
 import { readFindings, type StoredFindings, writeFindings } from "../harness/reproduce/hunt/findings.ts";
 import type { CauseGroup } from "../harness/reproduce/hunt/groups.ts";
@@ -17,7 +16,7 @@ import {
   savedPlanFile,
   type TargetHuntResult,
 } from "../harness/reproduce/hunt/hunt-target.ts";
-import { huntJson, outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
+import { outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
 import { HuntPage } from "../harness/reproduce/hunt/page/page.ts";
 import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";
 import { stockText } from "../harness/reproduce/shrink/stock.ts";
@@ -105,6 +104,10 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
     ...reproduction(group),
     ...nextCommands(group, targetText, trials.pluginArguments),
   ];
+  const commandOf = (group: CauseGroup): string => {
+    const commands = new Map(commandsOf(group));
+    return commands.get("smallest plan") ?? (commands.get("repeat") as string);
+  };
   const page = new HuntPage({ ...trials, target: targetText, seed, command: line.repeat({ seed }), commandsOf });
   return await withSeriesContext("stopping", async (plainContext) => {
     const context = namingTargets(plainContext, [targetText]);
@@ -112,7 +115,11 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
     const documentOf = (result: TargetHuntResult, shards: ShardResults | null = null): ResultDocument => {
       const interruptedBy = context.interruption.by;
       const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
-      return huntResult(result, shards === null ? ofRuns : withShards(ofRuns, shards), targetText, seed);
+      return huntDocument(result, shards === null ? ofRuns : withShards(ofRuns, shards), {
+        target: targetText,
+        seed,
+        commandOf,
+      });
     };
     const observed = { ...request, onProgress: (soFar: TargetHuntResult) => page.refresh(soFar, documentOf) };
     const { result, shards } = isInPods
@@ -120,13 +127,6 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
       : { result: await huntTarget(observed, trials, context), shards: null };
     return await page.save(result, documentOf(result, shards));
   });
-}
-
-export function huntResult(result: TargetHuntResult, outcome: Outcome, target: string, seed: number): ResultDocument {
-  const tally = `${plural(result.plans, "plan")} on ${target} from seed ${seed}, ${result.passed} of them passed, ${result.partial} more with some faults unverified, ${plural(result.states.length, "state")} reached`;
-  const headline = headlineOf(outcome, `Nothing found: ${tally}`);
-  const sections = [{ blocks: [outcome.status === "PASS" ? null : tally] }];
-  return { name: "hunt", outcome, headline, json: { seed, ...huntJson(result) }, sections, targets: [target] };
 }
 
 function reproductionOf(

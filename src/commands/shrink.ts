@@ -3,6 +3,7 @@
 import { EXIT } from "../harness/model/exit.ts";
 import { isExternal } from "../harness/model/plan.ts";
 import { sharedPlan } from "../harness/plan/secrets.ts";
+import { shrinkDocument } from "../harness/reproduce/shrink/document.ts";
 import { shrinkRun } from "../harness/reproduce/shrink/shrink-run.ts";
 import { recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { selectFailure } from "../harness/reproduce/trials/selection.ts";
@@ -15,9 +16,14 @@ import { type Command, type CommandLine, defineCommand, type Printout } from "./
 import { CommandError } from "./shared/exit.ts";
 import { stoppedBy } from "./shared/interrupt.ts";
 import { latestRun, type WantedRun } from "./shared/latest-run.ts";
-import { argument, option, type Values } from "./shared/option.ts";
+import { terminalWidth } from "./shared/layout.ts";
+import { argument, option, toggle, type Values } from "./shared/option.ts";
 import { countUpTo, JOBS, jsonOption, longBudgetOption, RUNTIME, SET } from "./shared/options.ts";
+import { terminalText } from "./shared/outcome-text.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
+import { print } from "./shared/print.ts";
+import { printable } from "./shared/printable.ts";
+import { commandText } from "./shared/program-text.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
 const RUNS_DEFAULT = 200;
@@ -43,6 +49,7 @@ const OPTIONS = {
   jobs: JOBS,
   out: option("<dir>", "directory for the folder of its runs (default: beside the run, or reports)"),
   json: jsonOption("print the plan and its failure rates as JSON"),
+  quiet: toggle("print no progress"),
   ...PLUGIN_OPTIONS,
 };
 type Options = Values<typeof OPTIONS>;
@@ -77,7 +84,14 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
     if (shrunk === null) return exitCode;
     const { text, supply } = sharedPlan(shrunk.text);
     for (const needed of supply) context.progress.log(`the printed plan needs ${needed}`);
-    return { text: text.trimEnd(), json: { ...redact(shrunk), text }, exitCode };
+    if (options.json) return { text, json: { ...redact(shrunk), text }, exitCode };
+    context.progress.end();
+    await print(text.trimEnd());
+    const runCommand = commandText(["run", shrunk.file, ...line.words(PLUGIN_OPTIONS)]);
+    const document = redact(shrinkDocument(plan, shrunk, runCommand, interruption.by));
+    // Standard output holds only the plan, so that it can be redirected into a file.
+    console.error(`\n${printable(terminalText(document, { width: terminalWidth() }))}`);
+    return exitCode;
   });
 }
 

@@ -4,7 +4,8 @@ import { benchmarkHttp, type HttpMeasurement, type HttpResult } from "../../harn
 import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
-import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { nextStepsOf } from "../../harness/report/document/head.ts";
+import type { NextStep, ResultDocument } from "../../harness/report/document/result.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../harness/run/plan-file.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
@@ -17,7 +18,7 @@ import { withSeriesContext } from "../shared/series-context.ts";
 import { targetsOf, targetsOption } from "./options.ts";
 
 const CONNECTIONS_MAX = 1000;
-const COLUMNS = ["target", "read mode", "reads/s", "p50", "p99", "max", "errors", "server CPU per read"];
+const COLUMNS = ["target", "read mode", "reads/s", "p50", "p99", "max", "errors", "CPU/read"];
 
 const OPTIONS = {
   targets: targetsOption("ts"),
@@ -81,10 +82,30 @@ export function httpResult(
 ): ResultDocument {
   const { command } = request;
   const { outcome, measurements } = result;
-  const headline = headlineOf(outcome, outcome.notes.map(({ summary }) => summary).join("; "));
+  const rates = outcome.notes.map(({ summary }) => summary).join("; ");
+  const headline = headlineOf(outcome, `Reads through the JSON gateway of ${rates}`);
   const legend = measurements.some(({ generatorWasLimit }) => generatorWasLimit)
     ? "≥: limited by the load generator"
     : null;
-  const sections = [{ blocks: [{ columns: COLUMNS, rows: measurements.map(rowOf) }, legend] }];
-  return { name: "bench http", outcome, headline, command, json: { ...request, ...result }, sections };
+  const blocks = [{ columns: COLUMNS, rows: measurements.map(rowOf) }, legend];
+  return {
+    name: "bench http",
+    outcome,
+    headline,
+    ...(outcome.status === "PASS" ? { proof: blocks, sections: [] } : { sections: [{ blocks }] }),
+    next: stepsAfter(result),
+    command,
+    json: { ...request, ...result },
+  };
+}
+
+/** The general advice names a report and options that this benchmark does not have. */
+function stepsAfter({ outcome }: HttpResult): readonly NextStep[] {
+  if (outcome.status === "FAIL")
+    return [
+      {
+        text: "No read may fail without a fault. Check that the store serves the JSON gateway, or try fewer `--connections`.",
+      },
+    ];
+  return outcome.reasons[0]?.cause === "too-few-samples" ? [{ text: "Raise `--duration`." }] : nextStepsOf(outcome);
 }

@@ -3,8 +3,8 @@
 import { caveatNotes, repeatTable } from "../../harness/bench/vary/document.ts";
 import type { MetricSummary } from "../../harness/bench/vary/metrics.ts";
 import { EXIT } from "../../harness/model/exit.ts";
-import { formatCount, formatDuration } from "../../harness/model/format.ts";
-import { headlineOf } from "../../harness/model/outcome.ts";
+import { formatCount, formatDuration, plural } from "../../harness/model/format.ts";
+import { headlineOf, isFailure } from "../../harness/model/outcome.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import type { RepeatedRun, RepeatResult } from "../../harness/run/series/repeat.ts";
 import { statusLine } from "../shared/outcome-text.ts";
@@ -19,7 +19,8 @@ export function repeatResult(
   metrics: readonly MetricSummary[] = [],
 ): ResultDocument {
   const { outcome, runs, violations } = result;
-  const headline = headlineOf(outcome, `All ${formatCount(times)} runs passed`);
+  const headline = answerText(times, result);
+
   const rate = rateText(result);
   const example = runs.find(({ exitCode }) => exitCode !== EXIT.pass && exitCode === outcome.exitCode);
   const table = repeatTable(metrics);
@@ -35,6 +36,16 @@ export function repeatResult(
     sections: [{ blocks: [table, ...notes] }],
     json: { planned: times, exitCode: outcome.exitCode, broken: violations, runs, metrics },
   };
+}
+
+/** Counts runs, because one run can give several reasons. */
+function answerText(times: number, { outcome, runs }: RepeatResult): string {
+  const [first] = outcome.reasons;
+  const alike = runs.filter(({ verdict }) => verdict?.outcome.status === outcome.status).length;
+  if (first === undefined || alike === 0 || !(isFailure(first.kind) || first.kind === "inconclusive"))
+    return headlineOf(outcome, `All ${formatCount(times)} runs passed`);
+  const end = outcome.status === "FAIL" ? "failed" : "could not be decided";
+  return `${formatCount(alike)} of ${plural(runs.length, "run")} ${end}; ${first.summary}`;
 }
 
 /** One line for the run, and below a failed run its violations and the command that repeats it. */

@@ -129,7 +129,7 @@ function regressionEvidence(
   gate: HistoryGate,
 ): Evidence {
   const { first, before, after } = regression;
-  const size = `${formatChange(after / before)} (${levelText(regression, "before")} to ${levelText(regression, "after")})`;
+  const size = `${levelText(regression, "before")} to ${levelText(regression, "after")} (${formatChange(after / before)})`;
   const doubt = doubtText(regression);
   const day = dateOf(first.suiteRun);
   const evidence: Evidence = {

@@ -16,6 +16,7 @@ import {
 import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
 import { evaluateSeries } from "../policy/series.ts";
 import { waive } from "../policy/waivers.ts";
+import { distinctWarnings } from "../report/text/series-warnings.ts";
 
 /** A suite run before it has an outcome. */
 export type UndecidedSuiteRun = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
@@ -107,7 +108,7 @@ function searchEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly 
 function countsText(runs: readonly SuiteEntry[], { notes }: Outcome): string {
   const count = (outcome: SuiteEntry["outcome"]): number => runs.filter((one) => one.outcome === outcome).length;
   const others = (["failed", "inconclusive", "skipped", "known"] as const).filter((outcome) => count(outcome) > 0);
-  const warnings = notes.filter(({ kind }) => kind === "warning").length;
+  const warnings = distinctWarnings(notes).length;
   return [
     `${count("passed")} of ${runs.length} passed`,
     ...others.map((outcome) => `${count(outcome)} ${outcome}`),

@@ -93,7 +93,7 @@ test("each run gets a line, a failed run its repeat command, and the failure rat
   assert.match(printed[1] ?? "", /\n {2}repeat {3}faultline run p --seed 101$/);
   assert.equal(
     printed[4]?.split("\n\n")[0],
-    "FAIL  run 2: Consistency violation (lease): s (and 2 more)\n  2 of 4 runs had a consistency violation: lease in 2; 1 passed; 1 inconclusive",
+    "FAIL  2 of 4 runs failed; run 2: Consistency violation (lease): s\n  2 of 4 runs had a consistency violation: lease in 2; 1 passed; 1 inconclusive",
   );
   assert.match(printed[4] ?? "", /\nrepeat {3}faultline run p --seed 101$/);
 });

@@ -118,7 +118,8 @@ describe("suite and merge", { concurrency: 3 }, () => {
     }));
     const week = [8, 7, 6, 5, 4, 3, 2].map((days) => daysEarlier({ ...slow, runs, label: "fast" }, days));
     writeHistory(reports, [...week, daysEarlier(slow, 1), slow]);
-    const cause = /^FAIL .*Regression in request\.steady\.cpu of .*: [\d.]+ times .* between .*\[fast\] and .*\[slow\]/;
+    const cause =
+      /^FAIL .*Regression in request\.steady\.cpu of .*: .* \([\d.]+ times\) .* between .*\[fast\] and .*\[slow\]/;
     const markdown = join(reports, "summary.md");
     const third = await faultline(...suite, "--github", "--markdown", markdown);
     assertEnded(third, 1, cause);

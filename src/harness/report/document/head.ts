@@ -14,6 +14,7 @@ import {
   statusOf,
 } from "../../model/outcome.ts";
 import { causesOf, policyLines } from "../text/policy.ts";
+import { distinctWarnings } from "../text/series-warnings.ts";
 import { besideStatus } from "../text/status.ts";
 import { isActionable } from "../text/warnings.ts";
 import { listedEvidence, type NextStep, type ResultDocument, sectionsFor, type TextBlock } from "./result.ts";
@@ -106,11 +107,8 @@ export function nextStepsOf(outcome: Outcome): readonly NextStep[] {
 
 /** The warnings that the user can act on, each once. */
 function warningsOf({ warnings = [] }: HeadSource, listed: readonly Evidence[]): readonly Evidence[] {
-  const all = [
-    ...warnings.map((summary): Evidence => ({ subject: summary, kind: "warning", summary })),
-    ...listed.filter((one) => one.kind === "warning" && isActionable(one)),
-  ];
-  return [...new Map(all.map((one) => [one.summary, one])).values()];
+  const given = warnings.map((summary): Evidence => ({ subject: summary, kind: "warning", summary }));
+  return distinctWarnings([...given, ...listed]);
 }
 
 function reasonOf(evidence: Evidence, sentence: string): Reason {

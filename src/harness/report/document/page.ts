@@ -56,7 +56,8 @@ ${proof.map(blockHtml)}${figure}${waivers.map((line) => html`<p class="soft">${l
 ${warnings.map((text) => html`<p class="warning">${text}</p>`)}${next.map(stepHtml)}`;
 }
 
-function stepHtml({ text, command }: NextStep, index: number): Html {
+/** The step with the index 0 begins with "Next". */
+export function stepHtml({ text, command }: NextStep, index: number): Html {
   const parts = splitAtCode(text).map((part, i) => (i % 2 === 0 ? html`${part}` : html`<code>${part}</code>`));
   return html`<p class="next">${index === 0 ? html`<b>Next:</b> ` : null}${parts}</p>${command === undefined ? null : html`<pre class="command">${command}</pre>`}`;
 }
@@ -87,8 +88,9 @@ export function blockHtml(block: Exclude<Block, Chart>): Html {
 }
 
 function textHtml(given: Text): Html {
-  const { text, style, link } = styled(given);
-  const content = link === undefined ? html`${text}` : html`<a href="${hrefOf(link)}">${text}</a>`;
+  const { text, style, link, url } = styled(given);
+  const href = link === undefined ? url : hrefOf(link);
+  const content = href === undefined ? html`${text}` : html`<a href="${href}">${text}</a>`;
   if (style === undefined) return content;
   return style === "code" ? html`<code>${content}</code>` : html`<span class="${CLASSES[style]}">${content}</span>`;
 }

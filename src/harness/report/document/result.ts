@@ -93,6 +93,8 @@ interface StyledText {
   readonly style?: "good" | "bad" | "warning" | "soft" | "code";
   /** A file that a page links to, as a path relative to the page. */
   readonly link?: string;
+  /** A web address that a page links to instead. It must never come from a stored file or from a store. */
+  readonly url?: string;
 }
 
 export function styled(text: Text): StyledText {
