@@ -50,6 +50,11 @@ export function suiteStanding(latest: SuiteRun, history: readonly SuiteRun[]): S
   return { latest, open, metrics: all.length, unchecked: all.filter(({ isChecked }) => !isChecked).length };
 }
 
+/** The subject of a regression's evidence in its suite run's outcome. */
+export function regressionSubject({ run, series }: OpenRegression): string {
+  return `${series.metric} of ${runSubject(run)}`;
+}
+
 /** The id of the chart that shows a regression, or null if it has none. */
 export type ChartOf = (open: OpenRegression) => string | null;
 

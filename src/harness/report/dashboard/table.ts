@@ -1,6 +1,8 @@
 /** Arranges the suite history as one table per suite, and finds failure streaks. */
 import { Successions } from "../../metrics/trends/successions.ts";
-import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
+import { isSameSource } from "../../model/build.ts";
+import { type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
+import { dayOf } from "./text.ts";
 
 /** A suite's runs as columns, newest first, with a row for each plan and target. */
 export interface SuiteTable {
@@ -60,7 +62,7 @@ function rowsOf(suiteRuns: readonly SuiteRun[]): readonly RunRow[] {
  * A row's current failure streak, or null unless its latest conclusive run failed. Skipped and inconclusive runs are
  * ignored.
  */
-export function streakOf({ runs }: RunRow): Streak | null {
+function streakOf({ runs }: RunRow): Streak | null {
   let failures = 0;
   let firstFailed = 0;
   for (const [column, run] of runs.entries()) {
@@ -70,4 +72,23 @@ export function streakOf({ runs }: RunRow): Streak | null {
     firstFailed = column;
   }
   return failures === 0 ? null : { failures, firstFailed, lastPassed: null };
+}
+
+/** Since when a row has failed, and with which builds. Null unless it has a streak. */
+export function streakText(row: RunRow, suiteRuns: readonly SuiteRun[]): string | null {
+  const streak = streakOf(row);
+  if (streak === null) return null;
+  const { failures, firstFailed, lastPassed } = streak;
+  const versionIn = (column: number): string =>
+    testedBuild(row.runs[column] as SuiteEntry, suiteRuns[column] as SuiteRun) ?? "an unknown build";
+  const first = dayOf(suiteRuns[firstFailed] as SuiteRun);
+  const howLong = failures === 1 ? "New failure" : `Failed in ${failures} suite runs, since ${first}`;
+  if (lastPassed === null) return `${howLong}; it has never passed.`;
+  const [before, after] = [versionIn(lastPassed), versionIn(firstFailed)];
+  const passedBuild = row.runs[lastPassed]?.build;
+  const failedBuild = row.runs[firstFailed]?.build;
+  const wasRebuilt = passedBuild !== undefined && failedBuild !== undefined && !isSameSource(passedBuild, failedBuild);
+  const ofSameName = wasRebuilt ? `with another build of ${after}` : `with the same build, ${after}`;
+  const builds = before === after ? ofSameName : `with ${before}; first failed with ${after}`;
+  return `${howLong}; last passed ${dayOf(suiteRuns[lastPassed] as SuiteRun)} ${builds}.`;
 }

@@ -23,6 +23,8 @@ export interface Axis {
   readonly initial?: Range;
   /** The Unix time of the 0 of a `time` axis. With it, the reader can switch to wall-clock time. */
   readonly epochMs?: number | undefined;
+  /** What the tooltip calls single values of the axis, such as the build that was tested on a date. */
+  readonly names?: readonly (readonly [at: number, name: string])[];
   readonly bands?: readonly Band[];
   readonly marks?: readonly Mark[];
 }

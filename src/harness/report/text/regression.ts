@@ -56,10 +56,15 @@ export function planChangeText(keys: readonly string[]): string {
 }
 
 /** The hint with the `accepted` entry that starts a new baseline at the given suite run. */
-export function acceptanceText({ plan, target, metric }: MetricSeries, { startedAt }: SeriesRun): string {
+export function acceptanceText(series: MetricSeries, since: SeriesRun): string {
+  return `to accept it, add to \`accepted\`: ${acceptanceEntry(series, since)}`;
+}
+
+/** The entry of `acceptanceText`, as YAML. */
+export function acceptanceEntry({ plan, target, metric }: MetricSeries, { startedAt }: SeriesRun): string {
   const fields = Object.entries({ plan, target, metric, since: startedAt.replace(/\.\d+Z$/, "Z") });
   const yaml = (text: string): string => (/^\w[\w./@=:-]*\w$/.test(text) ? text : JSON.stringify(text));
-  return `to accept it, add to \`accepted\`: { ${fields.map(([key, value]) => `${key}: ${yaml(value)}`).join(", ")} }`;
+  return `{ ${fields.map(([key, value]) => `${key}: ${yaml(value)}`).join(", ")} }`;
 }
 
 function buildOf({ run, suiteRun }: MetricPoint): string {
