@@ -1,14 +1,16 @@
 /** Builds shell command lines that users can paste to run faultline again. */
+
 import { existsSync, realpathSync } from "node:fs";
 import { basename, delimiter, join, relative } from "node:path";
 import { shellLine } from "../../base/shell-word.ts";
 import { programIn } from "../../harness/host/exec.ts";
+import { NPX_FAULTLINE } from "../../harness/model/npx.ts";
 
 const NAME = "faultline";
 const PACKAGE_PROGRAMS = join("node_modules", ".bin");
 
 /**
- * Returns how the user invoked faultline: "faultline" or "npx faultline" if that starts this same installation from
+ * Returns how the user invoked faultline: by its name or through npx if that starts this same installation from
  * their shell, and otherwise a path, as in "node dist/src/main.js". FAULTLINE_PROGRAM overrides it, for what a process
  * cannot see: a shell's alias, or in a pod of a fan-out the command on the user's machine.
  */
@@ -21,7 +23,7 @@ export function programText(
   if (basename(script) === NAME && existsSync(script)) {
     const isThis = (path: string | null): boolean =>
       path !== null && existsSync(path) && realpathSync(path) === realpathSync(script);
-    if (programsOfNpx(environment).some(isThis)) return `npx ${NAME}`;
+    if (programsOfNpx(environment).some(isThis)) return NPX_FAULTLINE;
     if (isThis(programIn(pathOfShell(environment), NAME))) return NAME;
   }
   return shellLine("node", [relative(".", script)]);

@@ -41,8 +41,8 @@ test("commands say npx only if it needs no download, and do not rely on the PATH
       npm_config_user_agent: "npm",
       npm_config_local_prefix: join(root, project),
     });
-  assert.equal(underNpm("exec", LOCAL, "app"), "npx faultline");
-  assert.equal(underNpm("exec", OF_CLONE, "clone"), "npx faultline");
+  assert.equal(underNpm("exec", LOCAL, "app"), "npx --no-install faultline");
+  assert.equal(underNpm("exec", OF_CLONE, "clone"), "npx --no-install faultline");
   assert.equal(underNpm("exec", OF_CLONE, "app"), byPath(OF_CLONE));
   assert.equal(underNpm("run-script", LOCAL, "app"), byPath(LOCAL));
   assert.equal(underNpm("run-script", GLOBAL, "app"), "faultline");

@@ -273,6 +273,8 @@ test("the commands start faultline as the run did, and name the failure to shrin
   assert.match(text, /node main\.js shrink \S+ --check crash .* node main\.js pack \S+ > run\.yaml/);
   const trusted = await pageOf({ ...run, samples: { ...run.samples, command: "faultline run steady --trust" } });
   assert.match(textOf(incidentsIn(trusted)), /--check crash .* --trust .* pack \S+ --trust > run\.yaml/);
+  const underNpx = await pageOf({ ...run, samples: { ...run.samples, command: "npx --no-install faultline run a" } });
+  assert.match(textOf(underNpx), /npx --no-install faultline shrink /);
   for (const command of ["faultline run p --set 'description=a --trust b'", "touch marker; faultline run p --trust"]) {
     const text = textOf(incidentsIn(await pageOf({ ...run, samples: { ...run.samples, command } })));
     assert.match(text, /bug report\W*faultline pack \S+ > run\.yaml/);

@@ -74,7 +74,10 @@ test("the three programs start", () => {
 });
 
 test("under npx, init names the installed schema and prints a command with npx", () => {
-  assert.match(exec(0, "npx --silent --no-install faultline init first.yaml"), /: npx faultline run first\.yaml$/m);
+  assert.match(
+    exec(0, "npx --silent --no-install faultline init first.yaml"),
+    /: npx --no-install faultline run first\.yaml$/m,
+  );
   const schema = "node_modules/faultline/dist/src/schemas/plan.json";
   assert.ok(
     readFileSync(join(project, "first.yaml"), "utf8").startsWith(`# yaml-language-server: $schema=${schema}\n`),

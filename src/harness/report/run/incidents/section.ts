@@ -5,6 +5,7 @@ import { shellLine, shellWords } from "../../../../base/shell-word.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { precedingFault, precedingText } from "../../../model/fault-spans.ts";
 import { clip, formatCount, formatTimestamp, plural } from "../../../model/format.ts";
+import { NPX_FAULTLINE } from "../../../model/npx.ts";
 import { isExternal, type Plan } from "../../../model/plan.ts";
 import type { Samples } from "../../../model/samples.ts";
 import type { Finding, Verdict } from "../../../model/verdict.ts";
@@ -215,9 +216,10 @@ function commandLine({ samples }: IncidentContext, words: readonly string[]): st
   const recorded = shellWords(samples.command) ?? [];
   const [runner, script = "", subcommand] = recorded;
   const isScript = runner === "node" && subcommand === "run" && !script.startsWith("-");
+  const byName = samples.command.startsWith(`${NPX_FAULTLINE} `) ? NPX_FAULTLINE : "faultline";
   // A plan that needed consent to run needs it to be shrunk, and its applications' files to be packed.
   const trust = recorded.includes("--trust") ? ["--trust"] : [];
-  return shellLine(isScript ? shellLine("node", [script]) : "faultline", [...words, ...trust]);
+  return shellLine(isScript ? shellLine("node", [script]) : byName, [...words, ...trust]);
 }
 
 /** Pairs of a purpose and its command. */
