@@ -66,11 +66,11 @@ export function planLines(plans: readonly ShippedPlan[]): string {
   return plans.map(({ name, description }) => `  ${name.padEnd(width)}  ${description}`).join("\n");
 }
 
-/** The error text for a plan argument that is missing ("") or not found. */
+/** The error text for a plan argument that is not found. Only a missing one ("") gets the long list of plans. */
 export function noSuchPlan(argument: string): string {
-  const others =
-    "A plan is a YAML file, the folder of a run, or a name that `faultline plans` lists, such as quickstart.";
-  return noSuch(argument, "run", "plan", shippedPlans(), others);
+  const plans = shippedPlans();
+  const names = argument === "" ? `one of these:\n${planLines(plans)}` : "a name that `faultline plans` lists.";
+  return noSuch(argument, "run", "plan", plans, `A plan is a YAML file, the folder of a run, or ${names}`);
 }
 
 /** Like `noSuchPlan`, for suites, which are few enough to list. */
