@@ -82,9 +82,9 @@ function comparison(ratios: ByMetric, length = 10, evidence: readonly Evidence[]
 }
 
 const BROKEN_BUILD: Evidence = {
-  subject: "safety run of ts",
+  subject: "capacity run of ts",
   kind: "violation",
-  summary: "safety run of ts: Consistency violation (linearizable): 1 stale read",
+  summary: "capacity run of ts: Consistency violation (linearizable): 1 stale read",
   details: ["report: reports/run-1/report.html"],
 };
 
