@@ -176,7 +176,10 @@ function killedWhileCompactingDelete(
 
 function secondSnapshot(onset: Onset, facts: RunFacts): TriggerEvidence | undefined {
   const process = ownProcess(onset, facts);
-  const pending = logged(facts, "snapshot-received", process).slice(logged(facts, "snapshot-applied", process).length);
+  const received = logged(facts, "snapshot-received", process);
+  // etcd also logs "applied snapshot" while the panic unwinds, so only the entries before the last arrival count.
+  const applied = logged(facts, "snapshot-applied", { ...process, untilNs: received.at(-1)?.atNs ?? onset.atNs });
+  const pending = received.slice(applied.length);
   return shownBy(pending.slice(1), "received a snapshot before it had applied the previous one");
 }
 

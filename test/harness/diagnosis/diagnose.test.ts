@@ -187,6 +187,13 @@ for (const { id } of BUGS.filter((bug) => !["13766", "19710"].includes(bug.id)))
     assert.doesNotMatch(causesOf([...symptoms, ...trigger]).join(), /etcd/);
   });
 
+test("18055 is named although the panic logs the first snapshot as applied, but not if it was applied in time", () => {
+  const parts = [RECEIVED, logLine(4, "received and saved database snapshot")];
+  const failed = crash(6, "failed to open snapshot backend");
+  assert.deepEqual(causesOf([...parts, logLine(5.9, "applied snapshot"), failed], "3.7.5"), ["etcd 18055"]);
+  assert.doesNotMatch(causesOf([...parts, logLine(3, "applied snapshot"), failed], "3.7.5").join(), /etcd/);
+});
+
 test("20426 is named on the sender of a snapshot too, but only if it leads after its own restart", () => {
   const failed = crash(6, "consistent_index isn't equal to snapshot index");
   const elected = event(2, "leader");
