@@ -12,6 +12,7 @@ import type { EtcdSource, GitSource, GoEtcdTarget } from "../model/plan.ts";
 import { knownIssuesOf } from "../policy/known-issues.ts";
 import { withBuildErrors } from "./build-errors.ts";
 import { buildHash, commandChecksums } from "./build-hash.ts";
+import { architectureOptIn } from "./command-line.ts";
 import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
 import { overlayDigest } from "./go-overlay.ts";
 import { buildGoSource } from "./source/build-go.ts";
@@ -281,7 +282,11 @@ async function findRelease(version: string, variant: BuildVariant, context: Reso
 
 /** Runs the binary with `--version`. Resolves with null if there is no such program. */
 async function readVersion(binary: string, { environment, signal }: ResolveContext): Promise<GoEtcd | null> {
-  const output = await runCommand([binary, "--version"], { environment, signal, timeoutMs: VERSION_TIMEOUT_MS });
+  const output = await runCommand([binary, "--version"], {
+    environment: { ...environment, ...architectureOptIn(environment) },
+    signal,
+    timeoutMs: VERSION_TIMEOUT_MS,
+  });
   if (output === null) return null;
   const version = /^etcd Version: (\S+)$/m.exec(output)?.[1];
   if (version === undefined) throw new TargetError(`${binary} does not report an etcd version; ${ADVICE}`);

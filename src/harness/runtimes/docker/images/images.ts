@@ -7,6 +7,7 @@ import { CommandFailure, onPath, runCommand } from "../../../host/exec.ts";
 import { faultlineVersion, PACKAGE_FOLDER } from "../../../host/package.ts";
 import type { LaunchedTarget, ProxyChoice, Target } from "../../../model/plan.ts";
 import { buildHash } from "../../../targets/build-hash.ts";
+import { architectureOptIn } from "../../../targets/command-line.ts";
 import { OFFICIAL_PROGRAM, officialImage } from "../../../targets/go-etcd-image.ts";
 import { describeFound, describeTarget, withHash } from "../../../targets/resolve.ts";
 import type { Program, TargetKind } from "../../../targets/target.ts";
@@ -253,9 +254,10 @@ async function etcdFiles(binary: string, options: ImageOptions): Promise<readonl
  */
 function etcdDockerfile(entrypoint: readonly string[]): string {
   const health = ["node", `${ETCD_ROOT}/health.js`, "http://127.0.0.1:2379/health"];
+  const variables = Object.entries(architectureOptIn({})).map(([name, value]) => `ENV ${name}=${value}\n`);
   return `ARG BASE
 FROM \${BASE}
-COPY files/ ${ETCD_ROOT}/
+${variables.join("")}COPY files/ ${ETCD_ROOT}/
 RUN mkdir /data && chown node:node /data
 RUN ${JSON.stringify([...entrypoint, "--version"])}
 USER node
