@@ -1,5 +1,6 @@
 /** The command table of the `faultline` program. Dispatches a command line and maps errors to exit codes. */
 import { Command, CommanderError } from "commander";
+import { openFilesText } from "../harness/host/open-files.ts";
 import { faultlineVersion } from "../harness/host/package.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { NEWEST_ETCD } from "../harness/model/newest-etcd.ts";
@@ -191,6 +192,11 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     // Commander has already printed its own message. It also throws for --help and --version, which are not errors.
     const isCommanderError = error instanceof CommanderError;
     if (isCommanderError && error.exitCode === 0) return EXIT.pass;
+    // Without a file descriptor, the imports below would fail too.
+    if (openFilesText(error) !== null) {
+      onUncaught(error);
+      throw error;
+    }
     const { exitCodeOf } = await import("./shared/exit.ts");
     const redact = await loadRedact();
     const known = isCommanderError ? EXIT.usage : exitCodeOf(error);

@@ -9,6 +9,7 @@ import { nodeClock } from "../../env/node/clock.ts";
 import { identifyStore } from "../cluster/implementation.ts";
 import { withKnownBugs } from "../diagnosis/known-bugs.ts";
 import { inspectEnvironment } from "../host/environment.ts";
+import { requireSockets } from "../host/open-files.ts";
 import { thisProcess } from "../host/owner.ts";
 import { faultlineVersion } from "../host/package.ts";
 import { ProcessRegistry } from "../host/pid-registry.ts";
@@ -17,7 +18,7 @@ import { sweep } from "../host/sweep.ts";
 import type { RunEvent } from "../model/events.ts";
 import { EXIT, isFullDisk } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
-import { isExternal, type LaunchedTarget } from "../model/plan.ts";
+import { isExternal, type LaunchedTarget, type Plan } from "../model/plan.ts";
 import type { MemberProfile } from "../model/profile.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
@@ -61,6 +62,12 @@ export const FORCED_STOP_AFTERMATH = "unsaved results are lost";
 /** Executes the plan in this process. Rejects as `runPlan` does. */
 export async function runLocally(options: RunOptions): Promise<RunResult> {
   return await unlessForced(new Run(options).execute(), options.interruption, { aftermath: FORCED_STOP_AFTERMATH });
+}
+
+/** The sockets of the mix and the watchers, in the process that has most. A proxy has two for each connection. */
+function socketsOf({ target, runtime, members, clients }: Plan): number {
+  const hasLocalProxy = runtime === "process" && !isExternal(target);
+  return (hasLocalProxy ? 2 : 1) * members * (clients.connectionsPerMember + clients.watchersPerMember);
 }
 
 /** One execution of a plan. Owns the run folder. */
@@ -108,6 +115,7 @@ class Run {
     // A load pod's plan has been accepted on the user's machine, which has the target file.
     if (inPod === undefined) refuseImpossible({ plan, registry, profile });
     if (profile) requireProfiledPhase(plan.phases);
+    requireSockets(socketsOf(plan));
     const runtime = isExternal(plan.target) ? await this.#sweepOnly() : await this.#findRuntime(plan.target);
     const run = inPod?.run ?? makeRunFolder(reportsDir, `${plan.name}-${plan.seed}`, journal.startedAt);
     this.#folder = join(reportsDir, run);
