@@ -63,7 +63,9 @@ export interface RunOptions extends LoadPlanOptions, OutputOptions {
   /** For the runtime "kubernetes": the context, the image, and the other `--kube-` flags of `faultline run`. */
   readonly kubernetes?: KubernetesOptions | undefined;
   /** For an external cluster: the flags of `faultline run` of the same names. */
-  readonly access?: Pick<AccessOptions, "cacert" | "cert" | "key" | "user" | "yes" | "disposable"> | undefined;
+  readonly access?:
+    | Pick<AccessOptions, "cacert" | "cert" | "key" | "user" | "quota" | "yes" | "disposable">
+    | undefined;
 }
 
 export interface RunResult {
@@ -116,7 +118,15 @@ const RUN_FIELDS: z.ZodRawShape = {
     })
     .partial(),
   access: z
-    .strictObject({ cacert: text, cert: text, key: text, user: text, yes: z.literal(true), disposable: text })
+    .strictObject({
+      cacert: text,
+      cert: text,
+      key: text,
+      user: text,
+      quota: text,
+      yes: z.literal(true),
+      disposable: text,
+    })
     .partial(),
 };
 

@@ -11,7 +11,15 @@ import { loadPlanText } from "../../harness/run/plan-file.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { option, type Values } from "../shared/option.ts";
-import { ACCESS_OPTIONS, countUpTo, membersOption, outOption, RUNTIME, timeBetween } from "../shared/options.ts";
+import {
+  ACCESS_OPTIONS,
+  countUpTo,
+  membersOption,
+  outOption,
+  parsePrefix,
+  RUNTIME,
+  timeBetween,
+} from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
@@ -35,6 +43,7 @@ const OPTIONS = {
     "measured time for each read mode and target",
     timeBetween(100, 3_600_000, "expected 100ms to 1h"),
   ).default("10s"),
+  prefix: option("<key>", "the prefix of the key that is read", parsePrefix).default("faultline/"),
   out: outOption("directory for the members' data while they run"),
   ...outputOptions("print the measurements as JSON instead of the table"),
   ...ACCESS_OPTIONS,
@@ -50,7 +59,7 @@ export const HTTP: Command = defineCommand({
 });
 
 async function http(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const { connections, valueBytes, duration: durationMs, out: reportsDir } = options;
+  const { connections, valueBytes, prefix, duration: durationMs, out: reportsDir } = options;
   const targets = await targetsOf(options, (overrides) =>
     loadPlanText(clusterPlanText({}), "bench http", ".", overrides),
   );
@@ -59,7 +68,7 @@ async function http(options: Options, line: CommandLine<typeof OPTIONS>): Promis
       throw new CommandError(`--connections: ${name} needs at least ${plan.members}, one for each member`);
   const command = line.repeat();
   return await withSeriesContext("stopping, and printing the results so far", async (context) => {
-    const result = await benchmarkHttp({ targets, connections, valueBytes, durationMs, reportsDir }, context);
+    const result = await benchmarkHttp({ targets, connections, valueBytes, prefix, durationMs, reportsDir }, context);
     return httpResult(result, { command, connections, valueBytes });
   });
 }

@@ -19,6 +19,7 @@ export const ACCESS_OPTIONS: Declared<Omit<AccessOptions, "runtime" | "proxy">> 
   user: option("<name[:password]>", "user for endpoints with auth enabled (default password: $ETCDCTL_PASSWORD)").with({
     repeatAs: (text) => text.split(":")[0] as string,
   }),
+  quota: option("<size>", "backend quota to stay below, such as 8GiB or none (default: as reported, else 2GiB)"),
   disposable: option("<name>", "confirm that faults may stop and destroy the running cluster of this target file"),
   yes: toggle("confirm sending load to endpoints on other machines"),
 });
@@ -130,4 +131,10 @@ export function countUpTo(max: number, what: string): (text: string) => number {
     if (/^\s*\d+\s*$/.test(text) && count >= 1 && count <= max) return count;
     throw new InvalidArgumentError(`the number of ${what} must be an integer from 1 to ${max}.`);
   };
+}
+
+/** Parses a key prefix. */
+export function parsePrefix(text: string): string {
+  if (/^[!-~]{1,100}$/.test(text)) return text;
+  throw new InvalidArgumentError("expected 1 to 100 printable ASCII characters, without spaces.");
 }

@@ -7,6 +7,7 @@ import { HealthyTime } from "../metrics/healthy.ts";
 import type { TimedPhase } from "../metrics/intervals.ts";
 import type { Doubt } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
+import { deniedChecks } from "../model/events.ts";
 import { formatCount, plural } from "../model/format.ts";
 import type { WindowSummary } from "../model/samples.ts";
 import type { Checked, CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
@@ -142,6 +143,7 @@ export function verdictOf(
     ...checked,
     run: records.header.run,
     traits: records.header.traits,
+    denied: deniedChecks(records.events),
     planned: options.unplanned ? [] : options.checks,
     checks: checks.map((result) => withPrecedingFaults(result, records.events)),
     serializableAsLinearizable: checked.hasSerializableReads ? checked.readsVerdict : "unknown",
@@ -209,7 +211,10 @@ export function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
 
 function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: LivenessOptions | undefined): Doubt[] {
   if (event.kind === "harness-broke") return [{ cause: "harness-failed", text: event.reason }];
-  if (event.kind === "ended-early") return [{ cause: "ended-early", text: `the run ended early: ${event.reason}` }];
+  if (event.kind === "ended-early")
+    return [
+      { cause: event.cause === "quota" ? "near-quota" : "ended-early", text: `the run ended early: ${event.reason}` },
+    ];
   if (event.kind !== "fault-unproven") return [];
   const text = `fault ${event.fault} could not be verified`;
   const stalls = liveness && stallsOf(liveness);

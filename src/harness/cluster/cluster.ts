@@ -98,6 +98,8 @@ export interface Cluster {
   readonly proxyVersion: string;
   /** The users that the harness logs in as. Absent if authentication is disabled. */
   readonly logins?: Logins | undefined;
+  /** The prefix that the harness must keep to. Absent if it has launched the cluster. */
+  readonly keyPrefix?: string | undefined;
   /** The TLS settings for the members' endpoints, if those are https. */
   readonly tls?: TlsOptions | undefined;
   /**

@@ -70,6 +70,8 @@ export interface WorkloadContext {
   client(member: string): EtcdClient;
   /** A prefix for the workload's own keys, outside the key space that the built-in checks observe. */
   readonly keyPrefix: string;
+  /** @internal The start of `keys.prefix` that all keys must have, because the user's rights may end there. */
+  readonly rootPrefix?: string | undefined;
   /** Adds a custom entry to the history. */
   readonly record: RecordCustom;
   /** Nanoseconds since the run began: the clock of the history. */

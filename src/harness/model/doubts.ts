@@ -12,6 +12,8 @@ export type DoubtCause =
   | "fault-unverified"
   | "harness-failed"
   | "ended-early"
+  | "near-quota"
+  | "missing-right"
   | "host-stall"
   | "generator-behind"
   | "unresponsive"
@@ -76,6 +78,14 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "ended-early": {
     meaning: "The run ended before its plan did, at a limit of its history or because of `stopEarly`.",
     advice: "The summary names the limit. Add `epochs: {}` and regular compaction to the plan, or lower the load.",
+  },
+  "near-quota": {
+    meaning: "The load was ended, because it could have filled the quota of an external cluster.",
+    advice: "Use smaller values, a lower rate or a shorter run, or make room in the cluster as the summary says.",
+  },
+  "missing-right": {
+    meaning: "The user of an external cluster lacks a right that one of the plan's checks needs.",
+    advice: "Pass a `--user` who has that right, or remove the check from the plan's `checks`.",
   },
   "host-stall": {
     meaning: "The store or an application was late while the host was measured to stall.",

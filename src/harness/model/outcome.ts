@@ -39,6 +39,7 @@ export type WaiverName =
   | "explained-by-fault"
   | "planned-errors"
   | "damaged-member"
+  | "default-check"
   | "known-failure"
   | "known-bug"
   | "after-known-crash"

@@ -132,9 +132,17 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["liveness"],
     becomes: "warning",
     needs:
-      "The plan sets a quota, has a threshold on `errors`, sets `clients.mayOverload`, or deliberately overloads a store that still responds.",
+      "The plan sets a quota, has a threshold on `errors`, sets `clients.mayOverload`, or deliberately overloads a store that still responds. A run that ended at the quota of an external cluster counts as having set it.",
     limit:
       "It covers the errors of a full or overloaded store, and other errors only as far as the threshold allows. A store that is measured to be far below its quota is not full.",
+  },
+  "default-check": {
+    shown: "a default check that the user may not run",
+    scope: "run",
+    covers: ["missing-right"],
+    becomes: "warning",
+    needs: "Before the load, an external cluster denied the user a request that a default check needs.",
+    limit: "A check that the plan lists in `checks` stays INCONCLUSIVE.",
   },
   "damaged-member": {
     shown: "a member that refused to start on damaged data",

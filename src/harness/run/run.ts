@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
+import { ExternalCluster } from "../cluster/external-cluster.ts";
 import { identifyStore } from "../cluster/implementation.ts";
 import { withKnownBugs } from "../diagnosis/known-bugs.ts";
 import { inspectEnvironment } from "../host/environment.ts";
@@ -15,6 +16,8 @@ import { faultlineVersion } from "../host/package.ts";
 import { ProcessRegistry } from "../host/pid-registry.ts";
 import { makeSparse } from "../host/sparse.ts";
 import { sweep } from "../host/sweep.ts";
+import { LoadError } from "../load/kind.ts";
+import { WATCH_CONNECTIONS_MAX } from "../load/watchers.ts";
 import type { RunEvent } from "../model/events.ts";
 import { EXIT, isFullDisk } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
@@ -39,6 +42,7 @@ import {
 } from "../stored/run-files.ts";
 import { markFinished, markUnfinished } from "../stored/unfinished.ts";
 import { environmentOf, headerOf, measurementsOf, type Recorded } from "./evaluate/samples.ts";
+import { type Precautions, takePrecautions } from "./external/precautions.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { throwIfInterrupted, unlessForced } from "./hooks.ts";
 import { Journal } from "./journal.ts";
@@ -67,7 +71,8 @@ export async function runLocally(options: RunOptions): Promise<RunResult> {
 /** The sockets of the mix and the watchers, in the process that has most. A proxy has two for each connection. */
 function socketsOf({ target, runtime, members, clients }: Plan): number {
   const hasLocalProxy = runtime === "process" && !isExternal(target);
-  return (hasLocalProxy ? 2 : 1) * members * (clients.connectionsPerMember + clients.watchersPerMember);
+  const watching = Math.min(clients.watchersPerMember, WATCH_CONNECTIONS_MAX);
+  return (hasLocalProxy ? 2 : 1) * members * (clients.connectionsPerMember + watching);
 }
 
 /** One execution of a plan. Owns the run folder. */
@@ -160,6 +165,7 @@ class Run {
       onAppOutput?.(event.bytes);
     });
     const implementation = await identifyStore(plan.target, registry.targets, subject.cluster);
+    const precautions = await this.#takePrecautions(subject);
     let profiler: Profiler | null = null;
     try {
       const note = (text: string): void => journal.note(text);
@@ -175,6 +181,7 @@ class Run {
         // The load pod's disk is not the members'.
         diskFolder: isExternal(plan.target) || inPod !== undefined ? undefined : this.#folder,
         session: session && ((given) => session({ ...given, folder: this.#folder })),
+        precautions,
         isProfiled: profile,
         isTrial: this.#options.trial !== undefined,
         recordsSnapshots: this.#options.recordsSnapshots,
@@ -203,10 +210,20 @@ class Run {
           });
         },
       });
+    } catch (error) {
+      // A workload fails to open if the guard stops it.
+      const reason = precautions?.guard?.reason ?? null;
+      throw reason !== null && error instanceof LoadError ? new LoadError(reason) : error;
     } finally {
       this.#recording?.endLoad();
+      await precautions?.guard?.stop();
       this.#profiles = (await profiler?.stop()) ?? [];
     }
+  }
+
+  async #takePrecautions({ cluster }: SystemUnderTest): Promise<Precautions | undefined> {
+    if (!(cluster instanceof ExternalCluster)) return undefined;
+    return await takePrecautions(this.#options, cluster, this.#options.access ?? { tls: {} }, this.#journal);
   }
 
   #recorded(subject: SystemUnderTest): Omit<Recorded, "load"> {

@@ -59,6 +59,13 @@ export async function searchAll(
     const step = stepOf(rate, plan, result);
     // The measurements of an interrupted step are incomplete, but a violation in it is real.
     if (result.verdict.interrupted && step.checks !== "FAIL") break;
+    // A step that the quota guard has cut short says nothing about its rate, and the next would have no room either.
+    const cutShort = checkReasons(result.verdict).find(({ cause }) => cause === "near-quota");
+    if (cutShort !== undefined && step.checks !== "FAIL") {
+      const summary = `${label}: ${cutShort.summary}`;
+      searched.failures.push({ subject: name, kind: "inconclusive", cause: "near-quota", summary });
+      continue;
+    }
     overheadsMs.push(tookMs - step.durationMs);
     searched.steps.push(step);
     const { saturated = [], ...environment } = result.samples.environment;

@@ -28,6 +28,8 @@ export interface Access {
   readonly user?: Credentials | undefined;
   /** The target file declares the cluster disposable, and the user has confirmed that. Default: false. */
   readonly disposable?: boolean;
+  /** The backend quota that the user has stated. Infinite for a store without one. */
+  readonly quotaBytes?: number | undefined;
 }
 
 /** How to use an external cluster. */

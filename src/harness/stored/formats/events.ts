@@ -69,6 +69,7 @@ export const EVENT: Format<StoredEvent> = format(
       waitedNs: number.optional(),
       progressing,
     }),
+    event.extend({ kind: z.literal("check-denied"), check: text, reason: text, isDefault: z.boolean() }),
     event.extend({ kind: z.literal("observed"), check: text, members: z.record(text, text.nullable()), text }),
     event.extend({
       kind: z.literal("preloaded"),
@@ -104,7 +105,11 @@ export const EVENT: Format<StoredEvent> = format(
         })
         .optional(),
     }),
-    event.extend({ kind: z.literal("ended-early"), cause: z.enum(["limit", "violation", "threshold"]), reason: text }),
+    event.extend({
+      kind: z.literal("ended-early"),
+      cause: z.enum(["limit", "quota", "violation", "threshold"]),
+      reason: text,
+    }),
     event.extend({ kind: z.literal("harness-broke"), reason: text }),
     event.extend({ kind: z.literal("note"), text: anyValue as z.ZodType<string> }),
   ]),
