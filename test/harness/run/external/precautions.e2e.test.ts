@@ -74,6 +74,8 @@ test("a user with rights on one prefix passes, and a missing right is named", as
     listed.verdict.outcome.reasons.map(({ cause }) => cause),
     ["missing-right"],
   );
+  const recipes = await runIn("team/", { recipes: { clients: 2, hold: "20ms" } });
+  assert.notEqual(recipes.status, "FAIL", recipes.headline);
   await assert.rejects(runIn("other/"), /user team may not read the keys under other\//);
   await assert.rejects(runIn("shown/"), /user team may not write the keys under shown\//);
   assert.equal((await runIn("shown/", { phases: [READS] })).status, "PASS");
