@@ -135,7 +135,7 @@ test("testcontainers works from its bundle alone, which comes with the licence o
 });
 
 test("bench http finds autocannon, and measures a launched cluster", () => {
-  const output = faultline(0, "bench http --members 1 --connections 2 --duration 100ms");
+  const output = faultline(0, "bench http --members 1 --connections 2 --duration 100ms --verbose");
   assert.match(output, /PASS {2}ts: .*\/s serializable, .*\/s linearizable/);
 });
 
