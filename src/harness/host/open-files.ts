@@ -23,7 +23,7 @@ export function requireSockets(sockets: number, limit: number | null = LIMIT): v
   const needed = sockets + OTHER_DESCRIPTORS;
   if (limit === null || needed <= limit) return;
   throw new EnvironmentError(
-    `the load needs about ${needed} file descriptors, but the limit on open files is ${limit}; raise it with \`ulimit -n\`, or use fewer connections and watchers`,
+    `the load needs about ${needed} file descriptors, but the limit on open files is ${limit}; raise it with \`ulimit -n\`, or use fewer connections`,
   );
 }
 

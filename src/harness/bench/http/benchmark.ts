@@ -1,6 +1,7 @@
 /** Measures the JSON gateway of each target in both read modes, in alternating rounds. */
 import { randomBytes } from "node:crypto";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { requireSockets } from "../../host/open-files.ts";
 import { BUSY_SHARE } from "../../load/saturation.ts";
 import { membersCpuMicros } from "../../metrics/cpu.ts";
 import { formatCount, formatRate } from "../../model/format.ts";
@@ -43,6 +44,8 @@ export interface HttpResult {
 /** Measures one target after the other. A target that fails does not stop the others. */
 export async function benchmarkHttp(options: HttpOptions, context: SeriesContext): Promise<HttpResult> {
   const { targets } = options;
+  // Without a descriptor for each connection, a round never ends.
+  requireSockets(options.connections);
   const series = new Series(context);
   const measurements: HttpMeasurement[] = [];
   const evidence: Evidence[] = [];
