@@ -113,7 +113,7 @@ prototype.emit = function (event, ...args) {
     "load.yaml",
     `{ name: load, members: 1, keys: { prefix: costly/, count: 20 }, phases: [${load}] }`,
   );
-  const args = ["--plan", plan, "--safety-plan", plan, "--duration", "2s", "--budget", "8m", "--json"];
+  const args = ["--plan", plan, "--safety-plan", plan, "--duration", "10s", "--budget", "8m", "--json"];
   const comparison: Comparison = JSON.parse(await project.run([1], "compare", LAST_RELEASE, wasteful, ...args));
   const { judged, others, command } = comparison;
   const added = (measure: string): number => {
