@@ -172,7 +172,11 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "note"; readonly text: string }
 );
 
-export type EarlyEnd = "limit" | "violation" | "threshold";
+/** The kinds of failure that a plan's `stopEarly` can list. */
+export const STOP_CAUSES = ["violation", "crash", "liveness", "threshold"] as const;
+export type StopCause = (typeof STOP_CAUSES)[number];
+
+export type EarlyEnd = "limit" | StopCause;
 
 /** Whether the run ended before its plan did, so that it may lack the final reads and the recovery probe. */
 export function wasCutShort(events: readonly RunEvent[]): boolean {
