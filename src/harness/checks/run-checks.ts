@@ -7,7 +7,6 @@ import { HealthyTime } from "../metrics/healthy.ts";
 import type { TimedPhase } from "../metrics/intervals.ts";
 import type { Doubt } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
-import { deniedChecks } from "../model/events.ts";
 import { formatCount, plural } from "../model/format.ts";
 import type { WindowSummary } from "../model/samples.ts";
 import type { Checked, CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
@@ -16,11 +15,10 @@ import { type Budget, DEFAULT_STEPS } from "./budget.ts";
 import { CHECK_KINDS } from "./catalogue.ts";
 import { withinTraits } from "./deviations.ts";
 import type { Epoch } from "./epochs/epoch.ts";
-import { Findings, withPrecedingFaults } from "./findings.ts";
+import { Findings } from "./findings.ts";
 import type { AppEvidence, CheckKind, CheckReport } from "./kind.ts";
 import { disruptionsOf } from "./liveness/disruptions.ts";
 import { checkLiveness, type LivenessOptions, RECOVERY_ELECTIONS, stallsOf } from "./liveness/liveness.ts";
-import { CheckProgress, type OnProgress } from "./progress.ts";
 import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
 import { unresponsivePhases } from "./unresponsive.ts";
 import { combine, guarded, type VerdictInput } from "./verdict.ts";
@@ -66,20 +64,13 @@ export interface RunChecksOptions {
   readonly liveness?: LivenessOptions;
 }
 
-interface OptionsWithProgress extends RunChecksOptions {
-  readonly progress?: CheckProgress | undefined;
-}
-
 const SEARCH_TIMEOUT_MS = 20_000;
 /** Extra search time per operation, so that a history does not time out merely for being long. */
 const TIMEOUT_PER_OPERATION_MS = 0.01;
 
 /** Runs the named checks over a run's records and returns the verdict, before thresholds. */
-export function runChecks(all: RunRecords | RunHistory, given: RunChecksOptions, onProgress?: OnProgress): Verdict {
+export function runChecks(all: RunRecords | RunHistory, options: RunChecksOptions): Verdict {
   const operations = Operations.of(all.operations);
-  // Staleness is a step too.
-  const steps = 1 + kindsToRun(given).length + (given.liveness === undefined ? 0 : 1);
-  const options = { ...given, progress: onProgress && new CheckProgress(onProgress, operations.length, steps) };
   const watchEvents = WatchEvents.of(all.watchEvents, operations.texts);
   const records = { ...all, operations, watchEvents, events: usableEvents(all.events) };
   let analysed: Analysis | null = null;
@@ -96,18 +87,15 @@ export function runChecks(all: RunRecords | RunHistory, given: RunChecksOptions,
 /** Checks a whole history or, with `epochOf`, one segment. `epochOf` gives each name a state of its own. */
 export function checkRecords(
   history: RunHistory,
-  options: OptionsWithProgress,
+  options: RunChecksOptions,
   analysis: () => Analysis,
   epochOf?: (name: string) => Epoch,
 ): Checked {
   const { operations, events } = history;
-  options.progress?.startStep("staleness");
   const reads = staleness(operations, epochOf?.("staleness"));
   const hasSerializableReads = reads.revisions.length > 0;
-  const checks = resultsOf(history, options, analysis, epochOf);
-  if (options.liveness !== undefined) options.progress?.startStep("liveness");
   return {
-    checks,
+    checks: resultsOf(history, options, analysis, epochOf),
     silentPhases: unresponsivePhases(operations, events, epochOf?.("phases")).filter(
       ({ phase }) => !options.idlePhases?.includes(phase),
     ),
@@ -143,9 +131,8 @@ export function verdictOf(
     ...checked,
     run: records.header.run,
     traits: records.header.traits,
-    denied: deniedChecks(records.events),
     planned: options.unplanned ? [] : options.checks,
-    checks: checks.map((result) => withPrecedingFaults(result, records.events)),
+    checks,
     serializableAsLinearizable: checked.hasSerializableReads ? checked.readsVerdict : "unknown",
     interruptedBy: options.interruptedBy,
     crashed: crashes.map(({ member }) => member),
@@ -158,34 +145,31 @@ export function verdictOf(
   });
 }
 
-export function analysisOptionsOf({ header }: RunHistory, options: OptionsWithProgress): AnalysisOptions {
+export function analysisOptionsOf({ header }: RunHistory, options: RunChecksOptions): AnalysisOptions {
   // Only the plan tells whether faultline recorded every compaction of a run.
   const { checks, hasUnrecordedCompactions = header.run !== "", compactingFaults = [], isShared = false } = options;
   const unrecorded = { anyTime: hasUnrecordedCompactions, faults: compactingFaults, isShared };
-  return { checks, budgetFor: (operations) => budgetOf(options, operations), unrecorded, progress: options.progress };
+  return { checks, budgetFor: (operations) => budgetOf(options, operations), unrecorded };
 }
 
 function resultsOf(
   history: RunHistory,
-  options: OptionsWithProgress,
+  options: RunChecksOptions,
   analysis: () => Analysis,
   epochOf?: (check: string) => Epoch,
 ): CheckResult[] {
   const { leases = 1, apps } = options;
   const run = (kind: CheckKind): CheckResult => {
-    options.progress?.startStep(kind.name);
     const budget = budgetOf(options, history.operations.length);
     return resultOf(kind, kind.check(history, { budget, leases, analysis, apps, epoch: epochOf?.(kind.name) }));
   };
-  return kindsToRun(options).map((kind) => ({
-    ...guarded(kind.name, options.nowMs, () => run(kind)),
-    ...(CHECK_KINDS.includes(kind) ? {} : { label: kind.label }),
-    ...(kind.subject === undefined ? {} : { subject: kind.subject }),
-  }));
-}
-
-function kindsToRun({ checks, kinds = CHECK_KINDS }: RunChecksOptions): readonly CheckKind[] {
-  return checks.flatMap((name) => kinds.filter((kind) => kind.name === name));
+  return options.checks
+    .flatMap((name) => (options.kinds ?? CHECK_KINDS).filter((kind) => kind.name === name))
+    .map((kind) => ({
+      ...guarded(kind.name, options.nowMs, () => run(kind)),
+      ...(CHECK_KINDS.includes(kind) ? {} : { label: kind.label }),
+      ...(kind.subject === undefined ? {} : { subject: kind.subject }),
+    }));
 }
 
 /** Expands the short form of a result, and gives a cause to a plugin's `unknown`. */
@@ -211,10 +195,7 @@ export function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
 
 function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: LivenessOptions | undefined): Doubt[] {
   if (event.kind === "harness-broke") return [{ cause: "harness-failed", text: event.reason }];
-  if (event.kind === "ended-early")
-    return [
-      { cause: event.cause === "quota" ? "near-quota" : "ended-early", text: `the run ended early: ${event.reason}` },
-    ];
+  if (event.kind === "ended-early") return [{ cause: "ended-early", text: `the run ended early: ${event.reason}` }];
   if (event.kind !== "fault-unproven") return [];
   const text = `fault ${event.fault} could not be verified`;
   const stalls = liveness && stallsOf(liveness);
@@ -234,7 +215,7 @@ function serializableAsLinearizable(lags: Float64Array, analysis: () => Analysis
   }
 }
 
-function budgetOf(options: OptionsWithProgress, operations: number): Budget {
+function budgetOf(options: RunChecksOptions, operations: number): Budget {
   if (options.budget !== undefined) return options.budget;
   const {
     nowMs,
@@ -245,9 +226,7 @@ function budgetOf(options: OptionsWithProgress, operations: number): Budget {
   let startedMs: number | null = null;
   const expired = (): boolean => {
     startedMs ??= nowMs();
-    const atMs = nowMs();
-    options.progress?.tick(atMs);
-    return atMs - startedMs > timeoutMs;
+    return nowMs() - startedMs > timeoutMs;
   };
   return { steps, expired };
 }

@@ -10,16 +10,13 @@ import { accountedBy } from "./account/channel.ts";
 import type { FailedRead } from "./account/failed-reads.ts";
 import { WORKLOAD_KINDS } from "./catalogue.ts";
 import type { LoadMember, ShapeProbes, Workload, WorkloadContext, WorkloadKind } from "./kind.ts";
-import type { LoadOptions } from "./options.ts";
 
 /** The part of a workload's context that the driver supplies. */
-export type DriverContext = Omit<WorkloadContext, "client" | "keyPrefix" | "accountant"> &
-  Pick<LoadOptions, "writeBudget">;
+export type DriverContext = Omit<WorkloadContext, "client" | "keyPrefix" | "accountant">;
 
-/** A prefix of the workload's own that is neither inside `runPrefix` nor contains it. Both start with `root`. */
-export function workloadPrefix(workload: string, runPrefix: string, root = ""): string {
-  const rest = runPrefix.slice(root.length);
-  return `${root}${rest.startsWith("~") ? "_" : "~"}${workload}/${rest}`;
+/** A prefix of the workload's own that is neither inside `runPrefix` nor contains it. */
+export function workloadPrefix(workload: string, runPrefix: string): string {
+  return `${runPrefix.startsWith("~") ? "_" : "~"}${workload}/${runPrefix}`;
 }
 
 export class Workloads {
@@ -47,7 +44,7 @@ export class Workloads {
       });
       this.#accountants.push(accountant);
       const shared = { ...given, accountant };
-      const keyPrefix = workloadPrefix(kind.name, shared.keys.prefix, shared.rootPrefix);
+      const keyPrefix = workloadPrefix(kind.name, shared.keys.prefix);
       const clients = new Map<LoadMember, EtcdClient>();
       // A workload may still use the name of a member that has been removed since.
       const initial = new Map(shared.members.map((member) => [member.name, member]));

@@ -27,7 +27,6 @@ export class Journal {
   startLoad(): void {
     [this.startedAt, this.originMs] = [new Date(), nodeClock.monotonicMs()];
     this.#events = this.events.map((event) => ({ ...event, atNs: 0 }));
-    this.#progress.setClock?.(0);
   }
 
   /** Nanoseconds since the time 0. */
@@ -43,7 +42,7 @@ export class Journal {
       );
     if (event.kind === "member-started" && event.atNs === 0) return;
     if (event.kind === "phase-ended" || event.kind === "interrupted" || isBookkeeping(event)) return;
-    this.#progress.log(eventText(event), event.atNs);
+    this.#progress.log(eventText(event));
   };
 
   note(text: string): void {

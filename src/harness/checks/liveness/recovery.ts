@@ -32,8 +32,9 @@ export function checkRecovery(
     if (event.kind === "converged") {
       const { atNs, waitedNs = 0, progressing } = event;
       const symptom = unservedText(run, event, disruptions);
-      const wait = { startNs: atNs - waitedNs, endNs: atNs };
-      return symptom === null ? [] : [failure([symptom], excuse(stalls.explainsWait(wait), progressing), wait)];
+      return symptom === null
+        ? []
+        : [failure([symptom], excuse(stalls.explainsWait({ startNs: atNs - waitedNs, endNs: atNs }), progressing))];
     }
     const { startNs, atNs: endNs } = event;
     const failures = event.failures.filter(({ member }) => !disruptions.lostNs.has(member));
@@ -44,7 +45,7 @@ export function checkRecovery(
       return `${what} in ${seconds(endNs - startNs)} of probing after the load; ${errorText(own)}`;
     });
     const isStalled = failures.every((failed) => isStalledProbe(failed, event, stalls));
-    return symptoms.length === 0 ? [] : [failure(symptoms, excuse(isStalled), { startNs, endNs })];
+    return symptoms.length === 0 ? [] : [failure(symptoms, excuse(isStalled))];
   });
 }
 

@@ -71,7 +71,6 @@ export const SUITE_RUN: Format<SuiteRun> = format(
     outcome: OUTCOME.optional(),
     endedAt: timestamp.optional(),
     shard: z.object({ index: shardNumber, of: shardNumber }).optional(),
-    only: z.array(text).optional(),
     digest: text.optional(),
     label: text.optional(),
     gate: gate.optional(),
