@@ -13,9 +13,10 @@
 
 x-base: &base { BASE: "${FAULTLINE_BASE_IMAGE:-node:24-bookworm-slim}" }
 
+# Only n1 builds the members' image, because parallel builds of one tag can fail with "already exists".
 x-member: &member
-  build: { context: .., dockerfile: docker/Dockerfile, target: etcd-ts, args: *base }
   image: faultline-compose-etcd-ts
+  pull_policy: never
   depends_on: [toxiproxy]
 
 x-cluster: &cluster
@@ -40,6 +41,7 @@ services:
 
   n1:
     <<: *member
+    build: { context: .., dockerfile: docker/Dockerfile, target: etcd-ts, args: *base }
     environment:
       <<: *cluster
       ETCD_NAME: n1

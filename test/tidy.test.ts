@@ -70,6 +70,7 @@ const MODULES = [
   "src/harness/stored",
   "src/harness/checks",
   "src/harness/metrics",
+  "src/harness/diagnosis",
   "src/harness/report",
   "src/harness/registry.ts",
   "src/harness/plugins",
@@ -130,6 +131,7 @@ const LOCAL_RUN: readonly Module[] = [
   "src/harness/stored",
   "src/harness/checks",
   "src/harness/metrics",
+  "src/harness/diagnosis",
   "src/harness/report",
   "src/harness/run",
   "src/harness/targets",
@@ -366,7 +368,18 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/metrics",
   ],
   "src/harness/metrics": ["src/harness/stats", "src/base", "src/harness/model", "src/harness/history"],
+  "src/harness/diagnosis": [
+    "src/base",
+    "src/harness/model",
+    "src/harness/policy",
+    "src/harness/host",
+    "src/harness/plan",
+    "src/harness/targets",
+    "src/harness/stored",
+    "src/harness/checks",
+  ],
   "src/harness/report": [
+    "src/harness/policy",
     "src/harness/secrets",
     "src/base",
     "src/env/node",
@@ -398,6 +411,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/registry.ts",
   ],
   "src/harness/run": [
+    "src/harness/diagnosis",
     "src/harness/secrets",
     "src/harness/runtimes",
     "src/harness/plugins",
@@ -695,7 +709,7 @@ test("no code uses a banned API or marker", () => {
 
 test("no file is dead: each is an entry point or imported by another", () => {
   const entries =
-    /^src\/(main|index|(etcd|mutants|etcdctl)\/(main|entry)|client\/node|toxiproxy\/main|.*\/stamp-main|bundle\/(\w+-main|prelude))\.ts$/;
+    /^src\/(main|index|(etcd|mutants|etcdctl)\/(main|entry)|client\/node|toxiproxy\/main|.*\/(stamp|schemas)-main|bundle\/(\w+-main|prelude))\.ts$/;
   const used = new Set<string>();
   for (const file of [...files, ...sourceFiles("test")])
     for (const s of file.imports) if (s.startsWith(".")) used.add(target(file, s));

@@ -120,7 +120,7 @@ async function writeBundle(program: Program): Promise<readonly string[]> {
   replaceFile(positionsFile(file), positionTable(JSON.parse(text(`${file}.map`))));
   replaceFile(`${file}.licenses.txt`, licences(inputs));
   replaceFile(file, asAscii(text(file)));
-  if (program !== "faultline") writeCodeCache(file);
+  writeCodeCache(file);
   return inputs;
 }
 
@@ -176,6 +176,5 @@ if (process.argv.includes("--servers")) await Promise.all([updateProgram("etcd")
 else
   await Promise.all([
     ...PROGRAMS.map(updateProgram),
-    update("faultline", [bundleFile("faultline")], () => writeBundle("faultline")),
     update("testcontainers", [TESTCONTAINERS_FILE], writeTestcontainers),
   ]);

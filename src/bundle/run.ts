@@ -7,10 +7,9 @@ import type { Script } from "node:vm";
 
 const fs = process.getBuiltinModule("node:fs");
 
-/** The programs that are bundled with a code cache. Each is a folder of src/ with an entry.ts. */
-export const PROGRAMS = ["etcd", "etcdctl", "mutants"] as const;
-/** faultline has no cache: a command runs so little of its bundle that loading one saves hardly any time. */
-export type Program = (typeof PROGRAMS)[number] | "faultline";
+/** The programs that are bundled. Except for faultline, each is a folder of src/ with an entry.ts. */
+export const PROGRAMS = ["etcd", "etcdctl", "mutants", "faultline"] as const;
+export type Program = (typeof PROGRAMS)[number];
 
 /** A cache file starts with a CRC-32 of the bundle and of the rest of the file. */
 export const CHECKSUM_BYTES = 4;

@@ -13,10 +13,11 @@ import { recordedFailures } from "../harness/reproduce/trials/runner.ts";
 import { requireSelectable } from "../harness/reproduce/trials/selection.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { addQuotedSecrets } from "../harness/stored/quoted-secrets.ts";
+import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option, toggle, type Values } from "./shared/option.ts";
-import { longBudgetOption, outOption, SET, seedOption, timeBetween } from "./shared/options.ts";
+import { longBudgetOption, outOption, RUNTIME, SET, seedOption, timeBetween } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
@@ -36,6 +37,7 @@ const OPTIONS = {
     timeBetween(1000, 60_000, "must be between 1s and 1m"),
   ),
   keepFaults: toggle("with --limit, measure under the plan's delays that cover its measured phase"),
+  runtime: RUNTIME,
   set: SET,
   budget: longBudgetOption("time limit; the remaining range is then printed").default("2h"),
   resume: option("<dir>", "continue the bisection in this folder, with a new budget"),
@@ -50,12 +52,12 @@ type Options = Values<typeof OPTIONS>;
 export const BISECT: Command = defineCommand({ name: "bisect", options: OPTIONS, run });
 
 async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const { set, seed, limit, resume } = options;
+  const { runtime, set, seed, limit, resume } = options;
   addQuotedSecrets(options.plan);
   const plugins = await pluginsOf(options);
   const good = readLaunchedTarget(options.good, plugins.registry.targets, "faultline: --good");
   const bad = readLaunchedTarget(options.bad, plugins.registry.targets, "faultline: --bad");
-  const loaded = await loadPlanFile(options.plan, { ...plugins, set, seed, target: bad });
+  const loaded = await loadPlanFile(options.plan, { ...plugins, runtime, set, seed, target: bad });
   const request = {
     ...loaded,
     good,
@@ -67,9 +69,11 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     resume,
     pluginArguments: line.words(PLUGIN_OPTIONS),
   };
-  return await withSeriesContext("stopping", async (context) =>
-    saveBisection(await bisect({ ...request, ...context }), line.repeat),
-  );
+  return await withSeriesContext("stopping", async (context) => {
+    // A regression is measured with a load that is derived from the plan.
+    announce(context, limit === undefined ? [loaded] : []);
+    return await saveBisection(await bisect({ ...request, ...context }), line.repeat);
+  });
 }
 
 function failureQuestion({ checks }: Plan, { plan, check, duration, keepFaults }: Options): FailureQuestion {

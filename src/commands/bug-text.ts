@@ -1,8 +1,12 @@
 /** The message for an unexpected exception. */
+
+import { openFilesText } from "../harness/host/open-files.ts";
 import { EXIT, isFullDisk } from "../harness/model/exit.ts";
 
 /** How an exception that nothing caught ends the command. A full disk can fail any write, such as a log's. */
 export function uncaughtFailure(error: unknown, argv: readonly string[]): [exitCode: number, message: string] {
+  const openFiles = openFilesText(error);
+  if (openFiles !== null) return [EXIT.environment, openFiles];
   return isFullDisk(error) ? [EXIT.environment, (error as Error).message] : [EXIT.bug, bugText(error, argv)];
 }
 

@@ -1,13 +1,17 @@
 /** `faultline check`: checks a run folder (rewriting its verdict.json) or a history file, also another tool's. */
 
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { checkPath } from "../harness/run/check-path.ts";
 import { redact } from "../harness/secrets/known.ts";
 import { HISTORY_FORMATS } from "../harness/stored/import/formats.ts";
-import { verdictLines } from "./run/summary.ts";
+import { RUN_FILES } from "../harness/stored/run-files.ts";
+import { checkDocument } from "./run/verdict-document.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { argument, choice, option } from "./shared/option.ts";
-import { jsonOption } from "./shared/options.ts";
+import { outputOptions } from "./shared/outputs.ts";
 import { PLUGIN_OPTIONS, registryOf } from "./shared/plugin-options.ts";
+import { Progress } from "./shared/progress.ts";
 
 export const CHECK: Command = defineCommand({
   name: "check",
@@ -18,15 +22,15 @@ export const CHECK: Command = defineCommand({
     ),
     format: choice("<format>", "the history's format; guessed by default", HISTORY_FORMATS),
     initial: option("<value>", "the initial value of the registers in a Jepsen history, such as 0; default: nil"),
-    json: jsonOption("print the verdict as JSON"),
+    ...outputOptions("print the verdict as JSON"),
     ...PLUGIN_OPTIONS,
   },
   async run(options) {
-    const verdict = redact(await checkPath(options.path, await registryOf(options), options.trust === true, options));
-    return {
-      text: verdictLines(verdict, Number.POSITIVE_INFINITY).join("\n"),
-      json: verdict,
-      exitCode: verdict.exitCode,
-    };
+    const registry = await registryOf(options);
+    const progress = new Progress(process.stderr, { isUsuallyQuick: true });
+    const onProgress = (text: string): void => progress.status(text);
+    const checking = checkPath(options.path, registry, options.trust === true, { ...options, onProgress });
+    const verdict = redact(await checking.finally(() => progress.end()));
+    return checkDocument(verdict, existsSync(join(options.path, RUN_FILES.samples)) ? options.path : null);
   },
 });

@@ -1,10 +1,13 @@
 /** `faultline fixed`: its options and its output. */
 
 import { InvalidArgumentError } from "commander";
+import { capitalize } from "../harness/model/format.ts";
 import { isExternal, memberCount } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
-import { listedEvidence, type ResultDocument } from "../harness/report/document/result.ts";
-import { verifyFix } from "../harness/reproduce/trials/fixed.ts";
+import { nextStepsOf } from "../harness/report/document/head.ts";
+import { type Fact, listedEvidence, type NextStep, type ResultDocument } from "../harness/report/document/result.ts";
+import { rateText } from "../harness/reproduce/shrink/shrink.ts";
+import { type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { changedTest } from "../harness/reproduce/trials/same-test.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce } from "../harness/run/plan-file.ts";
@@ -12,10 +15,11 @@ import { Series } from "../harness/run/series/series.ts";
 import type { Rate } from "../harness/stats/binomial.ts";
 import { addQuotedSecrets } from "../harness/stored/quoted-secrets.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
+import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option, repeatable, type Values } from "./shared/option.ts";
-import { outOption, SET } from "./shared/options.ts";
+import { outOption, RUNTIME, SET } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
@@ -33,6 +37,7 @@ const OPTIONS = {
     "the old build failed in k of n earlier runs, so one failure here is enough",
     parseRate,
   ).with({ formerly: "was" }),
+  runtime: RUNTIME,
   set: SET,
   out: outOption("directory for the folders of failed runs"),
   ...outputOptions("print the result as JSON"),
@@ -44,7 +49,7 @@ type Options = Values<typeof OPTIONS>;
 export const FIXED: Command = defineCommand({ name: "fixed", options: OPTIONS, run: fixed });
 
 async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const { set = [], newSet = [] } = options;
+  const { runtime, set = [], newSet = [] } = options;
   if (newSet.length === 0 && (options.old === undefined || options.new === undefined))
     throw new CommandError("faultline: name both builds with --old and --new, or the fix with --new-set");
   addQuotedSecrets(options.plan);
@@ -55,7 +60,7 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
   });
   const text = await readPlanOnce(options.plan);
   const load = (more: readonly string[]): Promise<LoadedPlan> =>
-    loadPlanFile(options.plan, { ...plugins, text, set: [...set, ...more], target: oldTarget, seed: null });
+    loadPlanFile(options.plan, { ...plugins, text, runtime, set: [...set, ...more], target: oldTarget, seed: null });
   const { plan, registry } = await load([]);
   const { plan: changed } = await load(newSet);
   const lost = changedTest(plan, changed);
@@ -69,13 +74,43 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
   const pluginArguments = line.words(PLUGIN_OPTIONS);
   const trials = { registry, reportsDir: options.out, pluginArguments, endsAt: endingAt(known.failure) };
   return await withSeriesContext("stopping", async (context) => {
+    announce(context, [{ plan: plans.new, registry }]);
     // One run at a time: a failure rate depends on the load of the host, which must be the same for both builds.
     const series = new Series(context, { firstSeed: plan.seed });
     const result = await verifyFix(plans, known, new TrialRunner(series, trials));
-    const document = { name: "fixed", outcome: result.outcome, headline: result.text, json: result, sections: [] };
-    // The headline already is the conclusion.
-    return { ...document, evidence: listedEvidence(document).filter(({ summary }) => summary !== result.text) };
+    return fixedResult(result, line.repeat());
   });
+}
+
+/** `command` repeats the test. */
+export function fixedResult(result: FixedResult, command: string): ResultDocument {
+  const { outcome, text, failure, hidden, report } = result;
+  const bound = hidden === null ? "" : `, so its failure rate is below ${Math.ceil(hidden * 100)} % (95 % confidence)`;
+  const facts: readonly Fact[] = [
+    ["old build", rateText(result.old)],
+    ["new build", result.new.runs === 0 ? "has no conclusive run" : `${rateText(result.new)}${bound}`],
+  ];
+  return {
+    name: "fixed",
+    outcome,
+    headline: result.kind === "fixed" ? `The new build fixes the failure: ${failure}` : capitalize(text),
+    // A missed threshold is no failure in these rates, so they would contradict the headline.
+    proof: outcome.status === "FAIL" && result.new.failed === 0 ? [] : [{ facts }],
+    next: stepsAfter(result),
+    evidence: listedEvidence({ outcome }).filter(({ summary }) => summary !== text),
+    command,
+    ...(report !== undefined && { report }),
+    json: result,
+    sections: [],
+  };
+}
+
+function stepsAfter({ kind, outcome }: FixedResult): readonly NextStep[] {
+  if (kind === "fixed") return [{ text: "Add the plan to your suite, so that the bug cannot return unnoticed." }];
+  if (kind === "broken") return [{ text: "Read the report of the failed run, correct the fix, and repeat this test." }];
+  return outcome.reasons[0]?.cause === "bug-undetected"
+    ? [{ text: "Check that `--old` has the bug, and use a plan that provokes it more often, such as a longer one." }]
+    : nextStepsOf(outcome);
 }
 
 function parseRate(text: string): Rate {

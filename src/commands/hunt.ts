@@ -2,10 +2,9 @@
 
 import { join } from "node:path";
 import { shellLine } from "../base/shell-word.ts";
-import { plural } from "../harness/model/format.ts";
-import { headlineOf, type Outcome } from "../harness/model/outcome.ts";
 import { formatTarget, readLaunchedTarget } from "../harness/plan/target.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
+import { huntDocument } from "../harness/reproduce/hunt/document.ts";
 import { huntInPods } from "../harness/reproduce/hunt/fan-out.ts";
 import { readFindings, type StoredFindings, writeFindings } from "../harness/reproduce/hunt/findings.ts";
 import type { CauseGroup } from "../harness/reproduce/hunt/groups.ts";
@@ -17,17 +16,18 @@ import {
   savedPlanFile,
   type TargetHuntResult,
 } from "../harness/reproduce/hunt/hunt-target.ts";
-import { huntJson, outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
+import { outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
 import { HuntPage } from "../harness/reproduce/hunt/page/page.ts";
 import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";
 import { stockText } from "../harness/reproduce/shrink/stock.ts";
 import { loadPlanFile, randomSeed } from "../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type ShardResults, withShards } from "../harness/worker/fan-out.ts";
+import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { option, toggle, type Values } from "./shared/option.ts";
-import { countUpTo, JOBS, longBudgetOption, outOption, SET, seedOption } from "./shared/options.ts";
+import { countUpTo, imposedRuntime, JOBS, longBudgetOption, outOption, SET, seedOption } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "./shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
@@ -64,10 +64,11 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
   const isInPods = fansOut(options);
   if (options.set !== undefined && options.plan === undefined) throw new CommandError("--set requires --plan");
   const plugins = await pluginsOf(options);
+  const runtime = imposedRuntime(options);
   const loaded =
     options.plan === undefined
       ? null
-      : await loadPlanFile(options.plan, { ...plugins, set: options.set, target: options.target });
+      : await loadPlanFile(options.plan, { ...plugins, runtime, set: options.set, target: options.target });
   const { registry } = loaded ?? plugins;
   const targetText = options.target ?? (loaded === null ? "ts" : formatTarget(loaded.plan.target, registry.targets));
   const target = readLaunchedTarget(targetText, registry.targets, "faultline: --target");
@@ -80,6 +81,7 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
   const request = {
     target,
     targetText,
+    runtime,
     base: loaded?.plan,
     findings,
     jobs: options.jobs,
@@ -102,13 +104,22 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
     ...reproduction(group),
     ...nextCommands(group, targetText, trials.pluginArguments),
   ];
+  const commandOf = (group: CauseGroup): string => {
+    const commands = new Map(commandsOf(group));
+    return commands.get("smallest plan") ?? (commands.get("repeat") as string);
+  };
   const page = new HuntPage({ ...trials, target: targetText, seed, command: line.repeat({ seed }), commandsOf });
   return await withSeriesContext("stopping", async (plainContext) => {
     const context = namingTargets(plainContext, [targetText]);
+    if (options.plans === undefined) announce(context, [], options.budget);
     const documentOf = (result: TargetHuntResult, shards: ShardResults | null = null): ResultDocument => {
       const interruptedBy = context.interruption.by;
       const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
-      return huntResult(result, shards === null ? ofRuns : withShards(ofRuns, shards), targetText, seed);
+      return huntDocument(result, shards === null ? ofRuns : withShards(ofRuns, shards), {
+        target: targetText,
+        seed,
+        commandOf,
+      });
     };
     const observed = { ...request, onProgress: (soFar: TargetHuntResult) => page.refresh(soFar, documentOf) };
     const { result, shards } = isInPods
@@ -118,21 +129,14 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
   });
 }
 
-export function huntResult(result: TargetHuntResult, outcome: Outcome, target: string, seed: number): ResultDocument {
-  const tally = `${plural(result.plans, "plan")} on ${target} from seed ${seed}, ${result.passed} of them passed, ${result.partial} more with some faults unverified, ${plural(result.states.length, "state")} reached`;
-  const headline = headlineOf(outcome, `Nothing found: ${tally}`);
-  const sections = [{ blocks: [outcome.status === "PASS" ? null : tally] }];
-  return { name: "hunt", outcome, headline, json: { seed, ...huntJson(result) }, sections, targets: [target] };
-}
-
 function reproductionOf(
   { first: { plan, folder }, shrunk }: Example,
   out: string,
   line: CommandLine<typeof OPTIONS>,
   isInPods: boolean,
 ): readonly Labelled[] {
-  const { target, plan: base, set, upgradeTo, includeKnownBugs } = OPTIONS;
-  const choices = line.words({ target, plan: base, set, upgradeTo, includeKnownBugs });
+  const { target, plan: base, runtime, set, upgradeTo, includeKnownBugs } = OPTIONS;
+  const choices = line.words({ target, plan: base, runtime, set, upgradeTo, includeKnownBugs });
   // A seed can give another plan here than in a pod, which may lack the privileges for disk faults.
   const args =
     !isInPods && isRepeatedBySeed(plan)

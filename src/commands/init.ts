@@ -15,6 +15,7 @@ import { argument, firstGiven, option, repeatable, section, type Values } from "
 import { ACCESS_OPTIONS, timeBetween } from "./shared/options.ts";
 import { printable } from "./shared/printable.ts";
 import { commandText } from "./shared/program-text.ts";
+import { schemaComment, schemaFile } from "./shared/schema-files.ts";
 
 const INTERVAL_MS = 30_000;
 /** The share of the interval by which it may be off without a warning. */
@@ -59,7 +60,8 @@ export const INIT: Command = defineCommand({
       console.error(printable(`warning: ${source}: the member restarted between the scrapes, so its rates are rough`));
     const load = rates.length === 0 ? null : observedLoad(rates);
     for (const warning of load?.warnings ?? []) console.error(`warning: ${warning}`);
-    const text = starterPlan(planName(file), load);
+    const forEditors = schemaComment(schemaFile("plan"), file === "-" ? null : file, process.cwd());
+    const text = `${forEditors}\n${starterPlan(planName(file), load)}`;
     if (file === "-") return { text: text.trimEnd() };
     try {
       writeFileSync(file, text, { flag: "wx" });

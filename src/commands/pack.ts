@@ -1,4 +1,4 @@
-/** `faultline pack <run>`: exports a run as one plan file with its evidence, small enough to attach to a bug report. */
+/** `faultline pack [run]`: exports a run as one plan file with its evidence, small enough to attach to a bug report. */
 
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,17 +8,18 @@ import { concludeIfKilled } from "../harness/run/layouts.ts";
 import { RUN_FILES } from "../harness/stored/run-files.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError, cannotWrite } from "./shared/exit.ts";
+import { FINISHED_RUN, latestRun } from "./shared/latest-run.ts";
 import { argument, option, toggle } from "./shared/option.ts";
 import { printable } from "./shared/printable.ts";
 
 export const PACK: Command = defineCommand({
   name: "pack",
   options: {
-    folder: argument("<run>", "a run folder"),
+    folder: argument("[run]", "a run folder (default: the latest in reports/)"),
     out: option("<file>", "output file (default: standard output)"),
     trust: toggle("include the files that the commands of the plan's applications name"),
   },
-  async run({ folder, out, trust }) {
+  async run({ out, trust, folder = latestRun(FINISHED_RUN, trust) }) {
     await concludeIfKilled(folder);
     if (!existsSync(join(folder, RUN_FILES.verdict)))
       throw new CommandError(`${folder} has no ${RUN_FILES.verdict}: expected the folder of a finished run`);

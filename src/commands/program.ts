@@ -1,5 +1,6 @@
 /** The command table of the `faultline` program. Dispatches a command line and maps errors to exit codes. */
 import { Command, CommanderError } from "commander";
+import { openFilesText } from "../harness/host/open-files.ts";
 import { faultlineVersion } from "../harness/host/package.ts";
 import { EXIT } from "../harness/model/exit.ts";
 import { NEWEST_ETCD } from "../harness/model/newest-etcd.ts";
@@ -70,7 +71,7 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
       load: async () => (await import("./hunt.ts")).HUNT,
     },
     {
-      usage: "shrink [options] <run>",
+      usage: "shrink [options] [run]",
       description: "reduce a failing run's plan to a minimal one that still fails",
       load: async () => (await import("./shrink.ts")).SHRINK,
     },
@@ -85,7 +86,7 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
       load: async () => (await import("./bisect.ts")).BISECT,
     },
     {
-      usage: "pack [options] <run>",
+      usage: "pack [options] [run]",
       description: "export a run as one small file for a bug report: plan, findings, relevant operations and logs",
       load: async () => (await import("./pack.ts")).PACK,
     },
@@ -97,7 +98,7 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
       load: async () => (await import("./check.ts")).CHECK,
     },
     {
-      usage: "report <folder> [run]",
+      usage: "report [folder] [run]",
       description: "generate the HTML report of a run, a comparison of two runs, or a suite's trend dashboard",
       load: async () => (await import("./report.ts")).REPORT,
     },
@@ -191,6 +192,11 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     // Commander has already printed its own message. It also throws for --help and --version, which are not errors.
     const isCommanderError = error instanceof CommanderError;
     if (isCommanderError && error.exitCode === 0) return EXIT.pass;
+    // Without a file descriptor, the imports below would fail too.
+    if (openFilesText(error) !== null) {
+      onUncaught(error);
+      throw error;
+    }
     const { exitCodeOf } = await import("./shared/exit.ts");
     const redact = await loadRedact();
     const known = isCommanderError ? EXIT.usage : exitCodeOf(error);

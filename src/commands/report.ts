@@ -1,5 +1,5 @@
 /**
- * `faultline report <folder> [run]`: generates HTML from stored files: a run's report, a comparison of two runs, or the
+ * `faultline report [folder] [run]`: generates HTML from stored files: a run's report, a comparison of two runs, or the
  * index of a reports folder with its suites' trend dashboard.
  */
 
@@ -10,16 +10,17 @@ import { RUN_FILES } from "../harness/stored/run-files.ts";
 import { SUITE_HISTORY_FILE } from "../harness/stored/suite-history.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
+import { FINISHED_RUN, latestRun } from "./shared/latest-run.ts";
 import { argument, toggle } from "./shared/option.ts";
 
 export const REPORT: Command = defineCommand({
   name: "report",
   options: {
-    folder: argument("<folder>", "a run folder, or a reports folder to index"),
+    folder: argument("[folder]", "a run folder, or a reports folder to index (default: the latest run in reports/)"),
     second: argument("[run]", "a second run folder, to compare the two runs side by side"),
     csv: toggle("instead of a page, write one run's metrics and time series into its folder as CSV"),
   },
-  async run({ folder, second, csv }) {
+  async run({ folder = latestRun(FINISHED_RUN), second, csv }) {
     if (csv) {
       if (second !== undefined) throw new CommandError("--csv takes one run");
       await requireFinishedRun(folder);

@@ -9,7 +9,7 @@ import { CommandError } from "./shared/exit.ts";
 import { argument } from "./shared/option.ts";
 import { PLUGIN_OPTIONS, registryOf } from "./shared/plugin-options.ts";
 
-const SCHEMAS: ReadonlyMap<string, (registry: Registry) => object> = new Map([
+export const SCHEMAS: ReadonlyMap<string, (registry: Registry) => object> = new Map([
   ["plan", planJsonSchema],
   ["suite", suiteJsonSchema],
   ["target", targetJsonSchema],

@@ -3,26 +3,39 @@
 import { EXIT } from "../harness/model/exit.ts";
 import { isExternal } from "../harness/model/plan.ts";
 import { sharedPlan } from "../harness/plan/secrets.ts";
+import { shrinkDocument } from "../harness/reproduce/shrink/document.ts";
 import { shrinkRun } from "../harness/reproduce/shrink/shrink-run.ts";
-import { TrialRunner } from "../harness/reproduce/trials/runner.ts";
+import { recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
+import { selectFailure } from "../harness/reproduce/trials/selection.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series/series.ts";
 import { redact } from "../harness/secrets/known.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
+import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { stoppedBy } from "./shared/interrupt.ts";
-import { argument, option, type Values } from "./shared/option.ts";
-import { countUpTo, JOBS, jsonOption, longBudgetOption, SET } from "./shared/options.ts";
+import { latestRun, type WantedRun } from "./shared/latest-run.ts";
+import { terminalWidth } from "./shared/layout.ts";
+import { argument, option, toggle, type Values } from "./shared/option.ts";
+import { countUpTo, JOBS, jsonOption, longBudgetOption, RUNTIME, SET } from "./shared/options.ts";
+import { terminalText } from "./shared/outcome-text.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
+import { print } from "./shared/print.ts";
+import { printable } from "./shared/printable.ts";
+import { commandText } from "./shared/program-text.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
 const RUNS_DEFAULT = 200;
 const RUNS_MAX = 10_000;
 
 const OPTIONS = {
-  run: argument("<run>", "the folder of a run with a consistency violation or a crash, or a plan that causes one"),
+  run: argument(
+    "[run]",
+    "the folder of a run with a consistency violation or a crash, or a plan that causes one (default: the latest such run in reports/)",
+  ),
   target: option("<target>", `${TARGET_FORMS}: overrides the plan's target`),
+  runtime: RUNTIME,
   set: SET,
   check: option("<name>", "the failure to preserve, if there are several: linearizable, 'watch (Ordered)', crash").with(
     { formerly: "promise" },
@@ -36,17 +49,20 @@ const OPTIONS = {
   jobs: JOBS,
   out: option("<dir>", "directory for the folder of its runs (default: beside the run, or reports)"),
   json: jsonOption("print the plan and its failure rates as JSON"),
+  quiet: toggle("print no progress"),
   ...PLUGIN_OPTIONS,
 };
 type Options = Values<typeof OPTIONS>;
 
-/** `faultline shrink <run>`: prints the smallest plan that still fails in the same way. */
+/** `faultline shrink [run]`: prints the smallest plan that still fails in the same way. */
 export const SHRINK: Command = defineCommand({ name: "shrink", options: OPTIONS, run: shrink });
 
 async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Promise<Printout | number> {
+  const source = options.run ?? latestRun(shrinkableRun(options.check), options.trust);
   const plugins = await pluginsOf(options);
-  const { plan, registry } = await loadPlanFile(options.run, {
+  const { plan, registry } = await loadPlanFile(source, {
     ...plugins,
+    runtime: options.runtime,
     set: options.set,
     target: options.target,
     seed: null,
@@ -54,8 +70,9 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
   if (isExternal(plan.target))
     throw new CommandError("shrink starts a new cluster for each run: pass a --target that faultline can launch");
   return await withSeriesContext("stopping", async (context) => {
+    announce(context, [{ plan, registry }], options.budget);
     const { interruption } = context;
-    const { run: source, check: wanted, budget: budgetMs = Infinity, out } = options;
+    const { check: wanted, budget: budgetMs = Infinity, out } = options;
     const trials = new TrialRunner(new Series(context, { firstSeed: plan.seed, budgetMs, lanesMax: options.jobs }), {
       registry,
       reportsDir: out ?? "reports",
@@ -67,6 +84,21 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
     if (shrunk === null) return exitCode;
     const { text, supply } = sharedPlan(shrunk.text);
     for (const needed of supply) context.progress.log(`the printed plan needs ${needed}`);
-    return { text: text.trimEnd(), json: { ...redact(shrunk), text }, exitCode };
+    if (options.json) return { text, json: { ...redact(shrunk), text }, exitCode };
+    context.progress.end();
+    await print(text.trimEnd());
+    const runCommand = commandText(["run", shrunk.file, ...line.words(PLUGIN_OPTIONS)]);
+    const document = redact(shrinkDocument(plan, shrunk, runCommand, interruption.by));
+    // Standard output holds only the plan, so that it can be redirected into a file.
+    console.error(`\n${printable(terminalText(document, { width: terminalWidth() }))}`);
+    return exitCode;
   });
+}
+
+/** A run with a failure that can be shrunk. `check` is the value of `--check`. */
+export function shrinkableRun(check: string | undefined): WantedRun {
+  return {
+    noun: check === undefined ? "run with a consistency violation or a crash" : `run with the failure "${check}"`,
+    fits: (folder) => selectFailure(recordedFailures(folder) ?? [], check) !== null,
+  };
 }

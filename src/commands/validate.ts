@@ -2,36 +2,37 @@
 
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { isDeepStrictEqual } from "node:util";
 import { displayName } from "../env/node/text-files.ts";
-import { placeholderWarnings } from "../harness/apps/runtimes/role.ts";
 import { comparedPlan } from "../harness/bench/compare/compared-plan.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase } from "../harness/bench/compare/load.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
 import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
-import { isDeclaredDisposable, isExternal, type Plan, roleOf } from "../harness/model/plan.ts";
+import { isDeclaredDisposable, isExternal, type Plan, type Runtime } from "../harness/model/plan.ts";
 import { fileKindsOf } from "../harness/plan/file-kind.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";
 import { accessOf } from "../harness/run/launch/access.ts";
 import { refuseFlags } from "../harness/run/launch/extra-targets.ts";
 import { refuseImpossible } from "../harness/run/launch/possible.ts";
-import { findPlan, loadPlanFile, readInputFile } from "../harness/run/plan-file.ts";
+import { findPlan, readInputFile } from "../harness/run/plan-file.ts";
 import { planWarnings } from "../harness/run/plan-warnings.ts";
+import { loadPlanOrAdvise } from "../harness/run/target-remedy.ts";
 import { loadSuite } from "../harness/suite/load.ts";
 import { LISTS } from "../harness/suite/schema.ts";
-import { unknownClassWarnings } from "../harness/suite/validate.ts";
+import { budgetWarnings, entryWarnings, missingTargets } from "../harness/suite/warnings.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { parseTargetFile } from "../harness/targets/file/parse.ts";
+import { whyTargetMissing } from "../harness/targets/missing.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option } from "./shared/option.ts";
-import { jsonOption, SET } from "./shared/options.ts";
+import { imposedRuntime, jsonOption, runtimeOption, SET } from "./shared/options.ts";
 import { PLUGIN_OPTIONS, type PluginOptions, pluginsOf } from "./shared/plugin-options.ts";
 
 interface Options extends PluginOptions {
   readonly target?: string;
+  readonly runtime?: Runtime;
   readonly set?: readonly string[];
   readonly thresholds?: string;
 }
@@ -42,6 +43,8 @@ export interface Validated {
   readonly name: string;
   /** The plan itself, or a suite's entries without its self-checks. Empty for a target file. */
   readonly plans: readonly ValidatedPlan[];
+  /** The targets that this machine lacks, and a suite's budget if it is too short. Absent if there is nothing. */
+  readonly warnings?: readonly string[];
 }
 
 interface ValidatedPlan {
@@ -59,6 +62,7 @@ export const VALIDATE: Command = defineCommand({
   options: {
     file: argument("<file>", "a plan, suite or target file: a file, - for standard input, or a built-in name"),
     target: option("<target>", `the store to test (overrides the file): ${TARGET_FORMS}`),
+    runtime: runtimeOption("means what it does for run or suite"),
     set: SET,
     thresholds: option("<file>", "also validate the thresholds in this file against the available metrics"),
     json: jsonOption("print the result as JSON"),
@@ -85,19 +89,29 @@ export async function validate(argument: string, options: Options): Promise<Vali
   const [kind] = fileKindsOf(value);
   if (options.set !== undefined && (kind === "suite" || kind === "target file"))
     throw new CommandError(`--set applies to a plan, and ${displayName(file)} is a ${kind}`);
+  if (options.runtime !== undefined && kind === "target file")
+    throw new CommandError("--runtime needs a plan: faultline validate PLAN --target FILE --runtime RUNTIME");
   if (kind === "target file") return { kind: "target", name: parseTargetFile(text, displayName(file)).name, plans: [] };
   return kind === "suite" ? await validateSuite(file, text, keys, options) : await validatePlan(file, text, options);
 }
 
 async function validatePlan(file: string, text: string, options: Options): Promise<Validated> {
-  const overrides = { target: options.target, set: options.set, seed: 0, thresholdFile: options.thresholds };
-  const { plan, registry } = await loadPlanFile(file, { ...overrides, ...(await pluginsOf(options)), text });
+  const { target, runtime, set } = options;
+  const overrides = { target, runtime, set, seed: 0, thresholdFile: options.thresholds };
+  const { plan, registry } = await loadPlanOrAdvise(file, { ...overrides, ...(await pluginsOf(options)), text });
   refuseImpossible({ plan, registry });
   // Validation sends no requests, so remote endpoints do not need the user's confirmation here.
   const disposable = isDeclaredDisposable(plan.target) ? plan.target.name : undefined;
-  if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true, disposable });
+  if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true, disposable, runtime });
   await refuseFlags(plan, registry);
-  return { kind: "plan", name: plan.name, plans: [described(plan.name, plan, [], planWarnings(plan, registry))] };
+  const plans = [described(plan.name, plan, [], planWarnings(plan, registry))];
+  const missing = await whyTargetMissing(plan, registry.targets, process.env);
+  return {
+    kind: "plan",
+    name: plan.name,
+    plans,
+    ...(missing !== null && { warnings: [`the target is missing: ${missing}`] }),
+  };
 }
 
 async function validateSuite(
@@ -113,26 +127,29 @@ async function validateSuite(
     ...(options.target === undefined ? {} : { target: [options.target] }),
     ...(options.thresholds === undefined ? {} : { thresholds: options.thresholds }),
     ...(lacksBaseline ? { against: "ts", isAgainstUnknown: true } : {}),
+    runtime: imposedRuntime(options),
     refusesImpossible: true,
   };
-  const { name, entries, known } = await loadSuite(file, overrides, text);
+  const suite = await loadSuite(file, overrides, text);
+  const { name, entries } = suite;
   for (const { plan, registry } of entries) await refuseFlags(plan, registry);
-  const plans = entries.flatMap(({ name, part, plan, registry, thresholds, limits }) => {
+  const plans = entries.flatMap((entry) => {
+    const { name, part, plan, registry, thresholds, limits } = entry;
     const phase = part === "compare" ? comparedPhase(plan) : null;
     if (phase === null)
-      return LISTS.some((one) => one === part)
-        ? [described(name, plan, thresholds, [...planWarnings(plan, registry), ...unknownClassWarnings(known, name)])]
-        : [];
+      return LISTS.some((one) => one === part) ? [described(name, plan, thresholds, entryWarnings(entry, suite))] : [];
     const all = withDefaultLimits(plan, phase, readLimits(limits, plan, phase).limits).map(({ text }) => text);
     const { checks } = comparedPlan(plan, phase, registry).plan;
     return [{ name, checks, thresholds: all, metrics: listed(comparedMetrics(plan, phase, planMetrics)) }];
   });
-  return { kind: "suite", name, plans };
+  const missing = await missingTargets(suite, process.env);
+  const warnings = [...missing.map(({ text }) => text), ...budgetWarnings(suite)];
+  return { kind: "suite", name, plans, ...(warnings.length > 0 && { warnings }) };
 }
 
-function described(name: string, plan: Plan, more: readonly string[], others: readonly string[] = []): ValidatedPlan {
+function described(name: string, plan: Plan, more: readonly string[], others: readonly string[]): ValidatedPlan {
   const thresholds = [...(plan.thresholds ?? []), ...more];
-  const warnings = [...leaderWarnings(plan, thresholds), ...appWarnings(plan), ...others];
+  const warnings = [...others, ...missingFiles(plan)];
   return {
     name,
     checks: plan.checks,
@@ -142,50 +159,42 @@ function described(name: string, plan: Plan, more: readonly string[], others: re
   };
 }
 
-/** These are no errors, because the plan is still of use to commands that do not gate on its thresholds. */
-function leaderWarnings({ target }: Plan, thresholds: readonly string[]): readonly string[] {
-  const role = roleOf(target);
-  if (role?.hasLeader !== false) return [];
-  return thresholds
-    .filter((text) => text.trim().startsWith("cluster."))
-    .map((text) => `${text} is always INCONCLUSIVE, because ${role.name} has no leader`);
-}
-
-/** These are no errors: braces may belong to a script, only `pack` needs `files`, and released plans must load. */
-function appWarnings(plan: Plan): readonly string[] {
-  return (plan.apps ?? []).flatMap((app) => {
-    const { name, dir, files = [], leads } = app;
-    const missing = files.filter((file) => !existsSync(resolve(dir, file)));
-    const warnings = [
-      ...placeholderWarnings(app, plan),
-      ...missing.map((file) => `${file} in \`files\` was not found`),
-    ];
-    if (leads !== undefined && isDeepStrictEqual(leads.from, leads.until))
-      warnings.push("`leads.from` equals `leads.until`, so no line can begin a hold");
-    return warnings.map((warning) => `application ${name}: ${warning}`);
-  });
+/** These are no errors, because only `pack` needs an application's `files`. */
+function missingFiles({ apps = [] }: Plan): readonly string[] {
+  return apps.flatMap(({ name, dir, files = [] }) =>
+    files
+      .filter((file) => !existsSync(resolve(dir, file)))
+      .map((file) => `application ${name}: ${file} in \`files\` was not found`),
+  );
 }
 
 function listed(metrics: ReadonlyMap<string, MetricUnit>): ValidatedPlan["metrics"] {
   return [...metrics].map(([name, unit]) => ({ name, unit }));
 }
 
-function validatedText({ kind, name, plans }: Validated): string {
+function validatedText({ kind, name, plans, warnings: general = [] }: Validated): string {
   if (kind === "target") return `target file ${name} has no errors`;
   const list = (title: string, lines: readonly string[]): readonly string[] =>
     lines.map((line, i) => `  ${(i === 0 ? title : "").padEnd(10)}  ${line}`);
+  const warnings = [
+    ...general,
+    ...plans.flatMap((plan) =>
+      (plan.warnings ?? []).map((text) => (kind === "suite" ? `${plan.name}: ${text}` : text)),
+    ),
+  ];
   return [
     `${kind} ${name} has no errors`,
-    ...plans.flatMap(({ name, checks, thresholds, metrics, warnings = [] }) => [
+    ...plans.flatMap(({ name, checks, thresholds, metrics }) => [
       ...(kind === "suite" ? ["", name] : []),
       ...list("checks", checks.length === 0 ? [] : [checks.join(", ")]),
       ...list("thresholds", thresholds),
-      ...list("warnings", warnings),
       ...list("metrics", metricLines(metrics.map((one) => one.name))),
     ]),
     "",
     "Where p50 is listed, a threshold can name any percentile, such as p99.5.",
     "With several members, a threshold on requests can name one, or a site, as in put@n2.run.errors.",
+    // The metrics fill more than a screen, so the warnings come last.
+    ...warnings.flatMap((warning) => ["", `warning: ${warning}`]),
   ].join("\n");
 }
 

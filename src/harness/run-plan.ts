@@ -25,6 +25,7 @@ export async function runPlan(options: RunOptions): Promise<RunResult> {
 async function executePlan(options: RunOptions): Promise<RunResult> {
   const { plan, onEvent, interruption } = options;
   // A caller that observes the cluster cannot do so from another machine, and is refused by `findRuntime`.
+  options.progress.setClock?.(null);
   const isRemote = plan.runtime === "kubernetes" && onEvent === undefined;
   if (!isRemote || isExternal(plan.target)) return await runLocally(options);
   // Imported lazily, because other runtimes need none of it.

@@ -45,7 +45,7 @@ export function holdCluster(loaded: LoadedPlan, { out, keep, log, report }: Hold
           ...options,
           session: hold,
           command: () => shellLine("node", process.argv.slice(1)),
-          progress: { log, status: () => undefined, end: () => undefined },
+          progress: { log: (text) => log(text), status: () => undefined, end: () => undefined },
         }).then((run) => ({ crashed: run.verdict.crashed ?? [], result: runResultOf(run) }))
       : withManagedCluster({ ...options, log }, async (managed) => {
           await hold(managed);

@@ -18,6 +18,7 @@ import type { Interruption } from "../harness/run/hooks.ts";
 import { type AccessOptions, accessOf, targetOf } from "../harness/run/launch/access.ts";
 import type { RunResult as FinishedRun } from "../harness/run/options.ts";
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../harness/run/plan-file.ts";
+import { planWarnings } from "../harness/run/plan-warnings.ts";
 import { runPlan } from "../harness/run-plan.ts";
 import { HISTORY_FORMATS, type HistoryFormat } from "../harness/stored/import/formats.ts";
 import {
@@ -62,7 +63,9 @@ export interface RunOptions extends LoadPlanOptions, OutputOptions {
   /** For the runtime "kubernetes": the context, the image, and the other `--kube-` flags of `faultline run`. */
   readonly kubernetes?: KubernetesOptions | undefined;
   /** For an external cluster: the flags of `faultline run` of the same names. */
-  readonly access?: Pick<AccessOptions, "cacert" | "cert" | "key" | "user" | "yes" | "disposable"> | undefined;
+  readonly access?:
+    | Pick<AccessOptions, "cacert" | "cert" | "key" | "user" | "quota" | "yes" | "disposable">
+    | undefined;
 }
 
 export interface RunResult {
@@ -115,7 +118,15 @@ const RUN_FIELDS: z.ZodRawShape = {
     })
     .partial(),
   access: z
-    .strictObject({ cacert: text, cert: text, key: text, user: text, yes: z.literal(true), disposable: text })
+    .strictObject({
+      cacert: text,
+      cert: text,
+      key: text,
+      user: text,
+      quota: text,
+      yes: z.literal(true),
+      disposable: text,
+    })
     .partial(),
 };
 
@@ -142,6 +153,7 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
   const loaded = isLoaded ? (source as LoadedPlan) : await load(source as PlanSource, options);
   const { log = () => undefined, signal = new AbortController().signal } = options;
   const access = accessOf(loaded, options.access ?? {});
+  for (const warning of planWarnings(loaded.plan, loaded.registry)) log(`warning: ${warning}`);
   const release = guardSignals();
   try {
     const result = await runPlan({
@@ -154,7 +166,7 @@ export async function run(source: PlanSource | LoadedPlan, options: RunOptions =
       keep: options.keep === true,
       profile: options.profile,
       environment: process.env,
-      progress: { log, status: () => undefined, end: () => undefined },
+      progress: { log: (text) => log(text), status: () => undefined, end: () => undefined },
       interruption: interruptionOf(signal),
     });
     return runResultOf(result);

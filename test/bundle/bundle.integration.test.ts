@@ -31,6 +31,12 @@ test("a member's Node options accept the build's caches, and other V8 flags sile
   assert.equal(rejections(["--no-opt"]), PROGRAMS.map(() => true).join());
 });
 
+test("the cache of faultline is a fraction of its bundle", (t) => {
+  if (!fs.existsSync(cacheFile(bundleFile("etcd")))) return t.skip("another Node release built the package");
+  const bundle = bundleFile("faultline");
+  assert.ok(fs.statSync(cacheFile(bundle)).size < fs.statSync(bundle).size / 3);
+});
+
 test("a cache is ignored unless it is intact, belongs to this source, and only the bundle's owner can write it", (t) => {
   const folder = fs.mkdtempSync(join(tmpdir(), "faultline-bundle-"));
   t.after(() => fs.rmSync(folder, { recursive: true }));
@@ -53,6 +59,7 @@ test("a cache is ignored unless it is intact, belongs to this source, and only t
   );
   const changes: Record<string, () => void> = {
     missing: () => fs.rmSync(cache),
+    "another Node release's": () => fs.renameSync(cache, cache.replace(process.version, "v20.0.0")),
     empty: () => fs.truncateSync(cache),
     damaged: () =>
       fs.writeFileSync(

@@ -12,7 +12,7 @@ function checkInput(...options: readonly string[]) {
 }
 
 test("the format of gzipped standard input is guessed, and a violation exits with 2", () => {
-  const { status, stdout } = checkInput();
+  const { status, stdout } = checkInput("--verbose");
   assert.equal(status, 2);
   assert.doesNotMatch(stdout, /PASS/);
   assert.match(stdout, /linearizable: the register: read 1 \(standard input:1-2\) cannot be linearized/);

@@ -52,10 +52,10 @@ test("a history that is too large for the heap is rejected before memory runs ou
   const file = join(folder, "long");
   writeFileSync(file, [HEADER, PUT, get(false)].join("\n"));
   await assert.rejects(
-    checkHistory(file, BUILT_IN, 180),
+    checkHistory(file, BUILT_IN, { bytesMax: 180 }),
     /long: too many records for Node's heap; run `faultline check` with NODE_OPTIONS=/,
   );
-  assert.equal((await checkHistory(file, BUILT_IN, 200)).verdict, "valid");
+  assert.equal((await checkHistory(file, BUILT_IN, { bytesMax: 200 })).verdict, "valid");
 });
 
 test("a run whose history has been decompressed gets the same verdict", async () => {

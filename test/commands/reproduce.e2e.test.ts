@@ -33,6 +33,7 @@ test("shrink writes a plan for a failed run, and fixed tells the healthy server 
   const { failure, runs, text } = JSON.parse(shrunk.stdout);
   const file = join(run, "shrunk.yaml");
   assert.deepEqual([failure, runs, text], ["linearizable", 3, readFileSync(file, "utf8")]);
+  assert.equal(JSON.parse(shrunk.stdout).file, file);
   assert.equal(readFileSync(join(run, "previous-shrunk.yaml"), "utf8"), "earlier");
   const kept = readdirSync(`${run}-shrink`);
   assert.equal(kept.length, 1);

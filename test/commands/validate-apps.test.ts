@@ -20,8 +20,8 @@ test("misspelt placeholders, missing files and equal patterns draw warnings", as
     "application a: {endpionts} may be a misspelling of {endpoints}",
     "application a: {port.htp} may be a misspelling of {port.http}",
     "application a: {cacert} has no value: set `tls: true`",
-    "application a: absent.txt in `files` was not found",
     "application a: `leads.from` equals `leads.until`, so no line can begin a hold",
+    "application a: absent.txt in `files` was not found",
   ]);
 });
 

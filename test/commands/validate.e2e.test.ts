@@ -33,7 +33,7 @@ compare: [{ plan: steady, limits: [put.steady.p99 +10%] }]
 keep: { suiteRuns: 3 }
 `;
 
-test("a plan is listed with its checks, thresholds and metrics, and its target is not resolved", async () => {
+test("a plan is listed with its checks, thresholds and metrics, and a missing target is only a warning", async () => {
   const { code, stdout, stderr } = await faultline(
     "validate",
     file("mine.yaml", PLAN),
@@ -42,6 +42,7 @@ test("a plan is listed with its checks, thresholds and metrics, and its target i
   );
   assert.deepEqual([code, stderr], [0, ""]);
   assert.match(stdout, /^plan mine has no errors\n {2}checks +linearizable\n {2}thresholds +put\.steady\.p99 < 50ms\n/);
+  assert.match(stdout, /\nwarning: the target is missing: .*\n\nwarning: put\.steady\.p99 .* gets about 300: .*\n$/);
   assert.match(stdout, /^ +put\.after-cut\.\{throughput,errors,p50,.*max,outage\}$/m);
 });
 

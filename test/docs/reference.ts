@@ -189,11 +189,12 @@ function measureRow([name, { subjects, byPlace, definition, only, aggregation, b
   ];
 }
 
-function waiverSection([name, { covers, becomes, needs, limit }]: [string, Waiver]): string {
+function waiverSection([name, { shown, covers, becomes, needs, limit }]: [string, Waiver]): string {
   const result = ["pass", "known", "warning"].includes(becomes) ? becomes : `INCONCLUSIVE (\`${becomes}\`)`;
   return [
     `### ${name}`,
     "",
+    `- **Shown as:** ${shown}`,
     `- **Condition:** ${needs}`,
     `- **Covers:** ${covers.map((covered) => `\`${covered}\``).join(", ")}`,
     `- **Result:** ${result}`,

@@ -10,6 +10,7 @@ import { loadGrid } from "../../harness/plan/grid.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { loadPlanFile, readPlanOnce, readThresholdFile } from "../../harness/run/plan-file.ts";
+import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { argument, option, repeatable, type Values } from "../shared/option.ts";
 import {
@@ -84,6 +85,7 @@ async function capacity(options: Options, line: CommandLine<typeof OPTIONS>): Pr
       ...line.words(PLUGIN_OPTIONS),
     ]);
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
+    announce(context, [], budgetMs);
     const names = targets.map(({ name }) => name);
     return await benchmarkCapacity(prepared, { reportsDir, command, runCommand }, namingTargets(context, names));
   });

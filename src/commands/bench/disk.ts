@@ -1,8 +1,9 @@
 /** `faultline bench disk DIR`: its options and its output. */
 
 import { benchmarkDisk, type DiskResult } from "../../harness/bench/disk/benchmark.ts";
+import { samplesNeeded } from "../../harness/metrics/percentiles.ts";
 import { formatBytes, formatCount, formatDuration } from "../../harness/model/format.ts";
-import { evidenceOf, headlineOf } from "../../harness/model/outcome.ts";
+import { headlineOf } from "../../harness/model/outcome.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { argument, option, type Values } from "../shared/option.ts";
@@ -36,25 +37,37 @@ function disk({ directory, budget }: Options, line: CommandLine<typeof OPTIONS>)
 
 export function diskResult(result: DiskResult, command: string): ResultDocument {
   const { outcome, directory, tests, filesystem, writtenBytes } = result;
-  const warning = outcome.notes.find(({ kind }) => kind === "warning");
-  const headline = headlineOf(
-    outcome,
-    warning === undefined ? `${directory} is fast enough for etcd` : `Fast enough for etcd, but ${warning.summary}`,
-  );
   const rows = tests.map(({ name, latency: { count, p50Ns, p99Ns, maxNs, percentilesNs }, limitNs }) => [
     name,
     formatCount(count),
     ...[p50Ns, percentilesNs?.["p90"] ?? null, p99Ns, maxNs, limitNs].map(formatDuration),
   ]);
-  const blocks = [{ columns: COLUMNS, rows }, `wrote ${formatBytes(writtenBytes)} to ${directory} (${filesystem})`];
+  const proof = [{ columns: COLUMNS, rows }, `Wrote ${formatBytes(writtenBytes)} to ${directory} (${filesystem}).`];
   const json = { command, ...result };
   return {
     name: "bench disk",
     outcome,
-    headline,
+    ...answerOf(result),
+    proof,
     command,
     json,
-    evidence: evidenceOf(outcome),
-    sections: [{ blocks }],
+    sections: [],
   };
+}
+
+function answerOf({ outcome, directory }: DiskResult): Pick<ResultDocument, "headline" | "next"> {
+  const [reason] = outcome.reasons;
+  const disk = `disk of "${directory}"`;
+  if (reason?.kind === "threshold")
+    return {
+      headline: `The ${disk} is too slow for etcd: ${reason.summary}`,
+      next: [{ text: "Put etcd's data on a faster disk, or on one that no other program writes to." }],
+    };
+  if (reason?.cause === "too-few-samples")
+    return {
+      headline: `Cannot tell whether the ${disk} is fast enough for etcd: too few samples for a p99`,
+      next: [{ text: `Raise \`--budget\` until each test has ${formatCount(samplesNeeded("p99"))} operations.` }],
+    };
+  const proviso = outcome.notes.some(({ kind }) => kind === "warning") ? ", but see the warning" : "";
+  return { headline: headlineOf(outcome, `The ${disk} is fast enough for etcd${proviso}`) };
 }

@@ -4,20 +4,29 @@ import { benchmarkHttp, type HttpMeasurement, type HttpResult } from "../../harn
 import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
-import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { nextStepsOf } from "../../harness/report/document/head.ts";
+import type { NextStep, ResultDocument } from "../../harness/report/document/result.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../harness/run/plan-file.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { option, type Values } from "../shared/option.ts";
-import { ACCESS_OPTIONS, countUpTo, membersOption, outOption, RUNTIME, timeBetween } from "../shared/options.ts";
+import {
+  ACCESS_OPTIONS,
+  countUpTo,
+  membersOption,
+  outOption,
+  parsePrefix,
+  RUNTIME,
+  timeBetween,
+} from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { targetsOf, targetsOption } from "./options.ts";
 
 const CONNECTIONS_MAX = 1000;
-const COLUMNS = ["target", "read mode", "reads/s", "p50", "p99", "max", "errors", "server CPU per read"];
+const COLUMNS = ["target", "read mode", "reads/s", "p50", "p99", "max", "errors", "CPU/read"];
 
 const OPTIONS = {
   targets: targetsOption("ts"),
@@ -34,6 +43,7 @@ const OPTIONS = {
     "measured time for each read mode and target",
     timeBetween(100, 3_600_000, "expected 100ms to 1h"),
   ).default("10s"),
+  prefix: option("<key>", "the prefix of the key that is read", parsePrefix).default("faultline/"),
   out: outOption("directory for the members' data while they run"),
   ...outputOptions("print the measurements as JSON instead of the table"),
   ...ACCESS_OPTIONS,
@@ -49,7 +59,7 @@ export const HTTP: Command = defineCommand({
 });
 
 async function http(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const { connections, valueBytes, duration: durationMs, out: reportsDir } = options;
+  const { connections, valueBytes, prefix, duration: durationMs, out: reportsDir } = options;
   const targets = await targetsOf(options, (overrides) =>
     loadPlanText(clusterPlanText({}), "bench http", ".", overrides),
   );
@@ -58,7 +68,7 @@ async function http(options: Options, line: CommandLine<typeof OPTIONS>): Promis
       throw new CommandError(`--connections: ${name} needs at least ${plan.members}, one for each member`);
   const command = line.repeat();
   return await withSeriesContext("stopping, and printing the results so far", async (context) => {
-    const result = await benchmarkHttp({ targets, connections, valueBytes, durationMs, reportsDir }, context);
+    const result = await benchmarkHttp({ targets, connections, valueBytes, prefix, durationMs, reportsDir }, context);
     return httpResult(result, { command, connections, valueBytes });
   });
 }
@@ -81,10 +91,30 @@ export function httpResult(
 ): ResultDocument {
   const { command } = request;
   const { outcome, measurements } = result;
-  const headline = headlineOf(outcome, outcome.notes.map(({ summary }) => summary).join("; "));
+  const rates = outcome.notes.map(({ summary }) => summary).join("; ");
+  const headline = headlineOf(outcome, `Reads through the JSON gateway of ${rates}`);
   const legend = measurements.some(({ generatorWasLimit }) => generatorWasLimit)
     ? "≥: limited by the load generator"
     : null;
-  const sections = [{ blocks: [{ columns: COLUMNS, rows: measurements.map(rowOf) }, legend] }];
-  return { name: "bench http", outcome, headline, command, json: { ...request, ...result }, sections };
+  const blocks = [{ columns: COLUMNS, rows: measurements.map(rowOf) }, legend];
+  return {
+    name: "bench http",
+    outcome,
+    headline,
+    ...(outcome.status === "PASS" ? { proof: blocks, sections: [] } : { sections: [{ blocks }] }),
+    next: stepsAfter(result),
+    command,
+    json: { ...request, ...result },
+  };
+}
+
+/** The general advice names a report and options that this benchmark does not have. */
+function stepsAfter({ outcome }: HttpResult): readonly NextStep[] {
+  if (outcome.status === "FAIL")
+    return [
+      {
+        text: "No read may fail without a fault. Check that the store serves the JSON gateway, or try fewer `--connections`.",
+      },
+    ];
+  return outcome.reasons[0]?.cause === "too-few-samples" ? [{ text: "Raise `--duration`." }] : nextStepsOf(outcome);
 }

@@ -47,8 +47,8 @@ export async function targetsOf(
   const overrides = { ...(await pluginsOf(options)), runtime, proxy, seed, set, scale: { members, workers } };
   const targets = [];
   for (const name of options.targets ?? [null]) {
-    const { plan, registry } = await load({ ...overrides, target: name === null ? null : targetOf(name, options) });
-    targets.push({ name: name ?? formatTarget(plan.target, registry.targets), plan, registry });
+    const loaded = await load({ ...overrides, target: name === null ? null : targetOf(name, options) });
+    targets.push({ name: name ?? formatTarget(loaded.plan.target, loaded.registry.targets), ...loaded });
   }
   const hasExternal = targets.some(({ plan }) => isExternal(plan.target));
   return targets.map((one) => ({

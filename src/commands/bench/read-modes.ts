@@ -3,15 +3,16 @@
 import { InvalidArgumentError } from "commander";
 import { benchmarkReadModes } from "../../harness/bench/read-modes/benchmark.ts";
 import { withinBudget } from "../../harness/bench/read-modes/time.ts";
-import { DEFAULT_WORKLOAD, workloadOf } from "../../harness/bench/read-modes/workload.ts";
+import { defaultWorkloadIn, workloadOf } from "../../harness/bench/read-modes/workload.ts";
 import { MEMBERS_MAX } from "../../harness/model/plan.ts";
 import { PlanError } from "../../harness/plan/error.ts";
 import { formatTarget, readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { loadPlanFile } from "../../harness/run/plan-file.ts";
+import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { argument, option, type Values } from "../shared/option.ts";
-import { outOption, SET } from "../shared/options.ts";
+import { outOption, RUNTIME, SET } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
@@ -33,6 +34,7 @@ const OPTIONS = {
   delays: option("<list>", "one-way delays between members in milliseconds, such as 0,1,5,20", readDelays)
     .default("0,5")
     .with({ isPinned: true }),
+  runtime: RUNTIME,
   set: SET,
   budget: budgetOption("fit the measurements to this time, such as 20m (the defaults take about 7m)"),
   out: outOption("directory for the report, the JSON result and the runs' folders"),
@@ -50,21 +52,22 @@ export const READ_MODES: Command = defineCommand({
 });
 
 async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const { delays: delaysMs, set, budget, out } = options;
+  const { delays: delaysMs, runtime, set, budget, out } = options;
   if (set !== undefined && options.plan === undefined) throw new PlanError("faultline: --set needs a plan to change");
   const plugins = await pluginsOf(options);
   const { plan, registry } =
     options.plan === undefined
       ? { plan: null, registry: plugins.registry }
-      : await loadPlanFile(options.plan, { ...plugins, set, target: options.targets?.[0] ?? null });
+      : await loadPlanFile(options.plan, { ...plugins, runtime, set, target: options.targets?.[0] ?? null });
   const targets = options.targets ?? (plan === null ? DEFAULT_TARGETS : [formatTarget(plan.target, registry.targets)]);
   for (const target of targets) readLaunchedTarget(target, registry.targets, "faultline: --targets");
   const members = options.members ?? (plan === null ? DEFAULT_MEMBERS : [plan.members]);
-  const workload = plan === null ? DEFAULT_WORKLOAD : workloadOf(plan, registry);
+  const workload = plan === null ? defaultWorkloadIn(runtime) : workloadOf(plan, registry);
   const config = withinBudget({ targets, members, delaysMs, workload }, budget);
   const command = line.repeat({ targets: targets.join(","), members: members.join(",") });
   const runCommand = (folder: string): string => commandText(["run", folder, ...line.words(PLUGIN_OPTIONS)]);
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
+    announce(context, [], budget);
     const benchmark = { config, registry, reportsDir: out, command, runCommand };
     return await benchmarkReadModes(benchmark, namingTargets(context, targets));
   });

@@ -15,10 +15,11 @@ import { RunError } from "../../harness/run/error.ts";
 import { refusalOf } from "../../harness/run/launch/possible.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
+import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { argument, option, repeatable, toggle, type Values } from "../shared/option.ts";
-import { LABEL, outOption, SET, seedOption, timeBetween } from "../shared/options.ts";
+import { LABEL, outOption, RUNTIME, SET, seedOption, timeBetween } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf, registryOf } from "../shared/plugin-options.ts";
 import { commandText } from "../shared/program-text.ts";
@@ -32,6 +33,7 @@ const OPTIONS = {
   a: argument("[a]", `the baseline: ${TARGET_FORMS}`),
   b: argument("[b]", "the build under test"),
   plan: option("<plan>", "the plan that supplies the load and its checks").default("steady"),
+  runtime: RUNTIME,
   set: SET,
   keepFaults: toggle("measure under the plan's delays that cover its measured phase (default: no faults)"),
   safetyPlan: option("<plan>", "the plan with faults and checks that each build must pass first").default("safety"),
@@ -92,6 +94,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       );
   }
   return await withSeriesContext("stopping", async (context) => {
+    announce(context, [{ plan: request.safety, registry: request.registry }], request.budgetMs);
     const comparison = await compare({ ...request, ...namingTargets(context, [a, b]) });
     return await saveComparison(comparison, options.out);
   });

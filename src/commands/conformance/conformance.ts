@@ -1,6 +1,5 @@
 /** `faultline conformance`: its options, and where its result goes. */
 
-import { InvalidArgumentError } from "commander";
 import { completeRows, selectRows, tagsOf } from "../../harness/conformance/catalogue.ts";
 import { testConformance } from "../../harness/conformance/conformance.ts";
 import { saveConformance } from "../../harness/conformance/document.ts";
@@ -13,7 +12,7 @@ import { type LoadedPlan, loadPlanText, type PlanFileOptions } from "../../harne
 import { targetsOf, targetsOption } from "../bench/options.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "../shared/command.ts";
 import { choice, option, repeatable, toggle, type Values } from "../shared/option.ts";
-import { ACCESS_OPTIONS, membersOption, outOption, RUNTIME, timeBetween } from "../shared/options.ts";
+import { ACCESS_OPTIONS, membersOption, outOption, parsePrefix, RUNTIME, timeBetween } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
 import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
@@ -53,11 +52,6 @@ export const CONFORMANCE: Command = defineCommand({ name: "conformance", options
 
 function addNames(text: string, before: readonly string[] = []): readonly string[] {
   return [...before, ...text.split(",")];
-}
-
-function parsePrefix(text: string): string {
-  if (/^[!-~]{1,100}$/.test(text)) return text;
-  throw new InvalidArgumentError("expected 1 to 100 printable ASCII characters, without spaces.");
 }
 
 async function conformance(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument | Printout> {

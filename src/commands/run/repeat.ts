@@ -3,12 +3,11 @@
 import { caveatNotes, repeatTable } from "../../harness/bench/vary/document.ts";
 import type { MetricSummary } from "../../harness/bench/vary/metrics.ts";
 import { EXIT } from "../../harness/model/exit.ts";
-import { formatCount, formatDuration } from "../../harness/model/format.ts";
-import { headlineOf } from "../../harness/model/outcome.ts";
+import { formatCount, formatDuration, plural } from "../../harness/model/format.ts";
+import { headlineOf, isFailure } from "../../harness/model/outcome.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
-import { policyLines } from "../../harness/report/text/policy.ts";
 import type { RepeatedRun, RepeatResult } from "../../harness/run/series/repeat.ts";
-import { blockLines, statusLine } from "../shared/outcome-text.ts";
+import { statusLine } from "../shared/outcome-text.ts";
 import { paint } from "../shared/table.ts";
 import { leaseLines } from "./lease-text.ts";
 
@@ -20,20 +19,33 @@ export function repeatResult(
   metrics: readonly MetricSummary[] = [],
 ): ResultDocument {
   const { outcome, runs, violations } = result;
-  const headline = headlineOf(outcome, `All ${formatCount(times)} runs passed`);
+  const headline = answerText(times, result);
+
   const rate = rateText(result);
+  const example = runs.find(({ exitCode }) => exitCode !== EXIT.pass && exitCode === outcome.exitCode);
   const table = repeatTable(metrics);
   const notes = caveatNotes(metrics);
-  const lines = metrics.length === 0 ? [] : [...blockLines(table), ...notes, ""];
   return {
     name,
     outcome,
     headline,
-    sections: [{ blocks: [table, ...notes, rate] }],
     // The lines of the runs precede it, and have shown the evidence.
-    terminal: { text: ["", ...lines, ...policyLines(outcome), statusLine(outcome, headline), rate].join("\n") },
+    proof: [rate],
+    ...(example?.report ? { report: example.report } : {}),
+    ...(example === undefined ? {} : { terminal: { footer: [["repeat", example.command]] } }),
+    sections: [{ blocks: [table, ...notes] }],
     json: { planned: times, exitCode: outcome.exitCode, broken: violations, runs, metrics },
   };
+}
+
+/** Counts runs, because one run can give several reasons. */
+function answerText(times: number, { outcome, runs }: RepeatResult): string {
+  const [first] = outcome.reasons;
+  const alike = runs.filter(({ verdict }) => verdict?.outcome.status === outcome.status).length;
+  if (first === undefined || alike === 0 || !(isFailure(first.kind) || first.kind === "inconclusive"))
+    return headlineOf(outcome, `All ${formatCount(times)} runs passed`);
+  const end = outcome.status === "FAIL" ? "failed" : "could not be decided";
+  return `${formatCount(alike)} of ${plural(runs.length, "run")} ${end}; ${first.summary}`;
 }
 
 /** One line for the run, and below a failed run its violations and the command that repeats it. */

@@ -1,13 +1,21 @@
-/** Turns the result of one run into what `run` and `fetch` publish. */
+/** Turns the result of one run into what `run`, `fetch` and `up` publish. */
 
+import { dirname } from "node:path";
+import { sum } from "../../base/sum.ts";
 import { amendVerdict } from "../../harness/checks/verdict.ts";
 import { metricsOf } from "../../harness/metrics/metrics.ts";
 import type { StopSignal } from "../../harness/model/events.ts";
+import { formatDuration, plural } from "../../harness/model/format.ts";
 import { ABOUT_RUN, interruptEvidence } from "../../harness/model/outcome.ts";
+import type { Samples } from "../../harness/model/samples.ts";
 import { detailedOutcome, metricsSections } from "../../harness/report/ci/run-result.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { environmentRemarks } from "../../harness/report/text/warnings.ts";
 import type { RunResult } from "../../harness/run/options.ts";
-import { summaryText } from "./summary.ts";
+import { detailSections } from "./detail.ts";
+import { leaseLines } from "./lease-text.ts";
+import { summarySections } from "./summary.ts";
+import { verdictDocument } from "./verdict-document.ts";
 
 export function resultOf(
   { samples, verdict: written, leases, reportPath }: RunResult,
@@ -15,13 +23,33 @@ export function resultOf(
 ): ResultDocument {
   // Record a signal that arrived while the report was being written, so that its exit code stops the calling script.
   const verdict = written.interrupted ? written : amendVerdict(written, interruptEvidence(ABOUT_RUN, signal));
+  const document = verdictDocument(verdict, {
+    folder: dirname(reportPath),
+    ifPassed: verdict.checks.length === 0 ? [] : [extentText(samples)],
+    // Only a cluster that faultline has launched has a build name.
+    canShrink: samples.environment.buildName !== undefined,
+  });
   return {
-    name: verdict.run,
+    ...document,
     outcome: detailedOutcome(verdict, samples),
-    headline: verdict.headline,
+    ...(verdict.outcome.status === "PASS" && { next: [{ text: "Open the report for the charts and the details." }] }),
+    warnings: [...(document.warnings ?? []), ...environmentRemarks(samples).warnings],
+    report: reportPath,
     command: samples.command,
-    sections: metricsSections(samples),
-    terminal: { text: summaryText(samples, verdict, leases, reportPath) },
+    sections: [
+      ...document.sections,
+      ...summarySections(samples, verdict),
+      ...detailSections(samples, verdict),
+      { only: ["terminal"], blocks: leases === null ? [] : leaseLines(leases) },
+      ...metricsSections(samples),
+    ],
     json: { samples, verdict, figures: metricsOf(samples, verdict), ...(leases === null ? {} : { leases }) },
   };
+}
+
+/** How much a run that passed has exercised. */
+function extentText({ durationNs, total, environment }: Samples): string {
+  const requests = sum((total?.classes ?? []).map(({ ok, failed, unknown }) => ok + failed + unknown));
+  const load = requests === 0 ? "" : ` and ${plural(requests, "measured request")}`;
+  return `No violation in ${formatDuration(durationNs)}${load} on ${environment.buildName ?? "the cluster"}`;
 }

@@ -1,12 +1,13 @@
 /** `faultline run <plan>`: runs the plan once, repeatedly or with varied settings, and publishes the outcome. */
 
 import { InvalidArgumentError } from "commander";
+import { sum } from "../../base/sum.ts";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { chooseMetrics, type Measured, measure, summarize } from "../../harness/bench/vary/metrics.ts";
 import { scheduleOf, type Variant } from "../../harness/bench/vary/rounds.ts";
 import { varyRuns } from "../../harness/bench/vary/vary.ts";
 import { NEWEST_ETCD } from "../../harness/model/newest-etcd.ts";
-import { isExternal, RATE_MAX } from "../../harness/model/plan.ts";
+import { isExternal, loadDurationMs, RATE_MAX } from "../../harness/model/plan.ts";
 import { DURATION_MAX_MS } from "../../harness/plan/duration.ts";
 import { addVaried, loadGrid, settingsOfCell } from "../../harness/plan/grid.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
@@ -16,13 +17,15 @@ import { accessOf, targetOf } from "../../harness/run/launch/access.ts";
 import type { RunOptions } from "../../harness/run/options.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce, readThresholdFile } from "../../harness/run/plan-file.ts";
 import { repeatRuns } from "../../harness/run/series/repeat.ts";
+import { loadPlanOrAdvise } from "../../harness/run/target-remedy.ts";
 import { runPlan } from "../../harness/run-plan.ts";
 import { redact } from "../../harness/secrets/known.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
+import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { KUBE_OPTIONS, kubernetesOptionsOf } from "../shared/kubernetes-options.ts";
-import { argument, choice, option, repeatable, section, toggle, type Values } from "../shared/option.ts";
+import { argument, option, repeatable, section, toggle, type Values } from "../shared/option.ts";
 import {
   ACCESS_OPTIONS,
   countUpTo,
@@ -31,6 +34,7 @@ import {
   membersOption,
   outOption,
   PROXY,
+  runtimeOption,
   SET,
   seedOption,
   timeBetween,
@@ -52,11 +56,7 @@ const OPTIONS = {
   ...section("Choose the store:", {
     target: option("<target>", `the store to test (overrides the plan): ${TARGET_FORMS}`),
     upgradeTo: option("<target>", "the build that the plan's upgrade fault upgrades to (overrides the plan)"),
-    runtime: choice("<runtime>", "run the members as processes, as containers or as pods", [
-      "process",
-      "docker",
-      "kubernetes",
-    ]),
+    runtime: runtimeOption("runs them as pods"),
     proxy: PROXY,
   }),
   ...section("Change the plan:", {
@@ -141,6 +141,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   const keep = options.keep === true;
   const server = options.metricsListen && (await serveMetrics(options.metricsListen));
   return await withSeriesContext("healing faults, stopping and saving partial results", async (context) => {
+    announce(context, variants, options.budget ?? sum(plans.map(loadDurationMs)) * (times ?? 1));
     if (server !== undefined) context.progress.log(`serving metrics at ${server.url}`);
     const runOf = ({ cell, ...variant }: Runnable, seed: number, reportsDir = out, progress = context.progress) =>
       runPlan({
@@ -178,7 +179,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
         },
         commandOf: (seed) => line.repeat({ ...ALONE, seed }),
         onRun: async (one, number) => {
-          if (!options.json) await print(redact(runLines(one, number, times).join("\n")));
+          if (!options.json && !options.quiet) await print(redact(runLines(one, number, times).join("\n")));
         },
       },
       context,
@@ -200,9 +201,11 @@ async function variantsOf(options: Options): Promise<readonly Runnable[]> {
     thresholds: options.threshold,
     text: await readPlanOnce(argument),
   };
+  // A series goes on without a combination that is refused.
+  const load = options.vary === undefined ? loadPlanOrAdvise : loadPlanFile;
   let listed: readonly string[] | undefined;
   return await loadGrid(vary, async (own) => {
-    let loaded = await loadPlanFile(argument, { ...overrides, set: [...set, ...own] });
+    let loaded = await load(argument, { ...overrides, set: [...set, ...own] });
     if (options.thresholds !== undefined) {
       // This file may be a pipe too.
       listed ??= await readThresholdFile(options.thresholds);

@@ -1,180 +1,104 @@
-/** Formats a run's verdict and its table of metrics for the terminal. */
+/** The few measurements that the terminal shows of a run by default. detail.ts has those of `--verbose`. */
 
-import { findingLines } from "../../harness/checks/findings.ts";
-import { labelledBuildText } from "../../harness/model/build.ts";
-import {
-  formatCount,
-  formatDuration,
-  formatMicros,
-  formatRate,
-  formatShare,
-  NO_VALUE,
-  plural,
-} from "../../harness/model/format.ts";
-import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
-import { evidenceOf } from "../../harness/model/outcome.ts";
-import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
-import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
-import type { IntervalRow } from "../../harness/model/stored-run.ts";
+import { sum } from "../../base/sum.ts";
+import { metricsOf } from "../../harness/metrics/metrics.ts";
+import { formatDuration, formatRate, formatShare, NO_VALUE } from "../../harness/model/format.ts";
+import { standardName } from "../../harness/model/metric.ts";
+import { OPERATIONS } from "../../harness/model/operations.ts";
+import type { CapacitySummary, Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
-import { classIn, intervalDetails } from "../../harness/report/run/intervals.ts";
-import type { LeaseEvidence } from "../../harness/report/run/lease-evidence.ts";
-import { comparisonTexts } from "../../harness/report/text/comparison.ts";
-import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
+import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
+import { LATENCIES, periodsOf, requestRows, stalenessFacts } from "../../harness/report/run/periods.ts";
+import { checkText } from "../../harness/report/run/verdict-head.ts";
+import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
+import { legendFor, MARK } from "../../harness/report/text/indicative.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
-import { itemized, policyLines } from "../../harness/report/text/policy.ts";
-import { storeTexts } from "../../harness/report/text/store.ts";
-import { unresponsiveText } from "../../harness/report/text/unresponsive.ts";
-import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
-import { formatTable, paint } from "../shared/table.ts";
-import { leaseLines } from "./lease-text.ts";
+import { remarksText, thresholdSentence } from "../../harness/report/text/threshold.ts";
+import { droppedFacts, electionFacts, failoverFacts, named, outageFacts } from "./detail.ts";
 
-/**
- * Returns the verdict line, a warning for each phase that got few responses, a line for each piece of evidence, up to
- * `findingsMax` findings of each check, and what the checks could not cover.
- */
-export function verdictLines(verdict: Verdict, findingsMax = 3): string[] {
-  const { outcome, headline, checks, silentPhases = [] } = verdict;
-  const warnings = silentPhases.map((phase) => paint(`  ${unresponsiveText(phase)}`, "yellow"));
-  const findings = checks.flatMap(({ check, findings: own }) =>
-    own
-      .slice(0, findingsMax)
-      .flatMap((finding) => findingLines(finding).map((line, i) => `    ${i === 0 ? `${check}: ` : ""}${line}`)),
+const THRESHOLDS_MAX = 3;
+const FAULT_NAMES_MAX = 2;
+/** None after a violation or a crash, because the speed of a broken store would only distract. */
+export function summarySections(samples: Samples, verdict: Verdict): readonly ResultSection[] {
+  if (verdict.outcome.reasons.some(({ kind }) => kind === "violation" || kind === "crash")) return [];
+  const table = latencyBlocks(samples);
+  const faults = faultFacts(samples);
+  const facts = [
+    ...capacityFacts(samples),
+    ...(faults.length > 0 ? faults : electionFacts(samples)),
+    ...outageFacts(samples),
+    // That a faulted member had errors and an outage is no news.
+    ...named("worst", worstPlaceTexts(samples, faults.length > 0 ? ["p50"] : undefined)),
+    ...failoverFacts(samples),
+    // Beside any other outcome, allowed staleness and met thresholds could be taken for its cause.
+    ...(verdict.outcome.status === "PASS" ? [...stalenessFacts(verdict), ...metFacts(samples, verdict)] : []),
+    ...droppedFacts(samples),
+  ];
+  // The table says nothing about an application, or about a load outside the operation mix.
+  const checks = verdict.checks.filter(
+    ({ verdict, subject }) => verdict === "valid" && (subject === "application" || table.length === 0),
   );
-  const unchecked = new Set(checks.flatMap((check) => check.unchecked ?? []));
-  const idle = checks.flatMap(({ check, notExercised }) =>
-    notExercised ? `${check} (${notExercised.join(", ")})` : [],
+  return [checks.map(checkText), table, [{ facts }]].map((blocks) => ({ only: ["terminal"], verbose: false, blocks }));
+}
+
+function latencyBlocks(samples: Samples): readonly TextBlock[] {
+  const rows = periodsOf(samples).flatMap(([name, summary]) =>
+    (summary === undefined ? [] : requestRows(summary)).map((row, i) => [i === 0 ? name : "", ...row]),
   );
-  const otherTraits = traitNotes(traitsOf(verdict)).filter(
-    (note) => !outcome.notes.some(({ summary }) => summary === note),
+  if (rows.length === 0) return [];
+  const legend = [
+    ...(rows.flat().includes(NO_VALUE) ? [`${NO_VALUE} too few samples`] : []),
+    ...legendFor(rows).map(() => `${MARK} 10 % or more may be the load generator's own delay`),
+  ];
+  return [
+    { columns: ["", { title: "request", kind: "name" }, "ok/s", ...LATENCIES, "errors"], rows },
+    legend.join("; "),
+  ];
+}
+
+function capacityFacts(samples: Samples): readonly Fact[] {
+  const phases = samples.capacity.filter(({ classes }) => classes.length > 0);
+  if (phases.length === 0) return [];
+  const labels = phases.map((phase) => {
+    const only = onlyClassOf(phase);
+    return only === null ? `in ${phase.phase}` : OPERATIONS[only].label;
+  });
+  const areDistinct = new Set(labels).size === labels.length;
+  const rates = phases.map((phase, i) =>
+    capacityText(phase, areDistinct ? `${labels[i]}` : `in ${phase.phase}`, samples),
   );
-  return [
-    `VERDICT ${statusLine(outcome, headline)}`,
-    ...warnings,
-    ...evidenceLines(itemized(evidenceOf(outcome))),
-    ...findings,
-    ...policyLines(outcome).map((line) => `  ${line}`),
-    ...otherTraits.map((note) => `  ${note}`),
-    ...[...unchecked].map((note) => `  Note: ${note}`),
-    ...(idle.length > 0 ? [`  Not exercised: ${idle.join("; ")}.`] : []),
+  // The rates speak for themselves, unless the run cannot tell them apart.
+  const isDecided = samples.comparisons?.every(({ faster }) => faster !== null) === true;
+  return [["peak", rates.join(", ")], ...named("ratio", isDecided ? [] : comparisonTexts(samples))];
+}
+
+function capacityText({ phase, classes }: CapacitySummary, label: string, { environment }: Samples): string {
+  const bound = environment.saturated?.some((one) => one.phase === phase) ? "at least " : "";
+  const errors = sum(classes.map(({ failed, unknown }) => failed + unknown));
+  const share = errors === 0 ? "" : ` (${formatShare(errors, errors + sum(classes.map(({ ok }) => ok)))} errors)`;
+  return `${bound}${formatRate(sum(classes.map((one) => one.perSecond)))} ${label}${share}`;
+}
+
+function faultFacts(samples: Samples): readonly Fact[] {
+  const { stretches = [], recoveryNs } = samples;
+  const names = [...new Set(stretches.flatMap(({ faults }) => faults))];
+  if (names.length === 0) return [];
+  const more = names.length > FAULT_NAMES_MAX ? ` and ${names.length - FAULT_NAMES_MAX} more` : "";
+  const parts = [
+    names.slice(0, FAULT_NAMES_MAX).join(", ") + more,
+    ...electionFacts(samples).map(([, text]) => text),
+    ...(recoveryNs === undefined ? [] : [`recovered ${formatDuration(recoveryNs)} after the last heal`]),
   ];
+  return [["faults", parts.join("; ")]];
 }
 
-/** Returns the summary that is printed at the end of a run. */
-export function summaryText(
-  samples: Samples,
-  verdict: Verdict,
-  leases: LeaseEvidence | null,
-  reportPath: string,
-): string {
-  const intervals = samples.stretches ?? [];
-  const classes = classesOf(intervals);
-  const isWatched = intervals.some(({ watchDelivery }) => watchDelivery.count > 0);
-  const build = labelledBuildText(samples.environment);
-  const columns = ["", ...classes.map((one) => OPERATIONS[one].label), isWatched ? "watch delivery" : ""];
-  const rows = intervals.flatMap((row) =>
-    row.classes.length + row.watchDelivery.count === 0 ? [] : rowsOf(row, classes),
-  );
-  return [
-    ...verdictLines(verdict),
-    "",
-    ...(intervals.some((row) => row.classes.length > 0)
-      ? [formatTable([columns, ...rows]), ...legendFor(rows), ""]
-      : []),
-    ...comparisonTexts(samples).map((text) => `ratio    ${text}`),
-    ...outageLines(samples),
-    ...worstPlaceTexts(samples).map((text) => `worst    ${text}`),
-    ...(samples.recoveryNs === undefined
-      ? []
-      : [
-          `recovery ${formatDuration(samples.recoveryNs)} from the last heal until every member served every request shape`,
-        ]),
-    ...electionLines(samples),
-    ...(samples.failovers ?? []).map(
-      ({ app, count, maxNs }) => `failover ${formatDuration(maxNs)} until ${app} had a new holder (max, n = ${count})`,
-    ),
-    ...stalenessLines(verdict),
-    ...(leases === null ? [] : leaseLines(leases)),
-    ...samples.environment.warnings.map((text) => `warning  ${text}`),
-    ...indicativeLines(samples),
-    ...(build === null ? [] : [`build    ${build}`]),
-    `report   ${reportPath}`,
-    `repeat   ${samples.command}`,
-  ].join("\n");
-}
-
-/**
- * The operation classes that get a column. Writes are represented by puts, or by update transactions if there are no
- * puts.
- */
-function classesOf(rows: readonly IntervalRow[]): readonly OperationClass[] {
-  const has = (one: OperationClass): boolean => rows.some((row) => classIn(row, one) !== undefined);
-  const write = !has("put") && has("update") ? "update" : "put";
-  return (["get-linearizable", "get-serializable", "range", "connect", write] as const).filter(has);
-}
-
-function rowsOf(row: IntervalRow, classes: readonly OperationClass[]): string[][] {
-  const { watchDelivery: delivery, loop, serverCpuMicrosPerOperation: cpu } = row;
-  const line = (label: string, cell: (summary: ClassSummary) => string, watch = ""): string[] => [
-    label,
-    ...classes.map((one) => {
-      const summary = classIn(row, one);
-      return summary === undefined ? "" : cell(summary);
-    }),
-    watch,
-  ];
-  const quantiles = (["p50", "p99", "p99.9"] as const)
-    .map((measure) => {
-      const watched = delivery.count === 0 ? "" : latencyText(delivery, measure);
-      return line(`  ${measure}`, (one) => latencyText(one.latency, measure), watched);
-    })
-    .filter(([, ...cells]) => cells.some((cell) => cell !== "" && cell !== NO_VALUE));
-  const errorRate = ({ ok, failed, unknown }: ClassSummary): string =>
-    formatShare(failed + unknown, ok + failed + unknown);
-  return [
-    line(
-      `${row.name} (${intervalDetails(row)})`,
-      (one) => formatRate(one.perSecond),
-      delivery.count === 0 ? "" : formatCount(delivery.count),
-    ),
-    ...(cpu === null ? [] : [line(`  server CPU per request: ${formatMicros(cpu)}`, () => "")]),
-    ...storeTexts(row).map((text) => line(`  ${text}`, () => "")),
-    ...(loop === "closed" ? [] : [...quantiles, line("  error rate", errorRate)]),
-  ];
-}
-
-function outageLines(samples: Samples): string[] {
-  if (samples.outage === null) return [];
-  const { startNs, endNs } = samples.outage;
-  return [
-    `outage   ${formatDuration(endNs - startNs)} without an acknowledged write on any member, from ${(startNs / 1e9).toFixed(1)} s`,
-  ];
-}
-
-function electionLines({ total, electionsWithoutFault: unprovoked = 0 }: Samples): string[] {
-  const { elections = 0 } = total ?? {};
-  if (elections === 0) return [];
-  const without = unprovoked === 0 ? "" : `, ${formatCount(unprovoked)} without a fault`;
-  return [`leader   ${plural(elections, "election")}${without}`];
-}
-
-function stalenessLines(verdict: Verdict): string[] {
-  return verdict.staleness
-    .filter((one) => one.stale > 0 && one.window === "during")
-    .map(
-      (one) =>
-        `stale    ${formatCount(one.stale)} of ${formatCount(one.reads)} serializable reads on ${one.member} from first fault to last heal were at an old revision, ` +
-        `up to ${formatDuration(one.worstNs)} and ${plural(one.worstRevisions, "revision")} behind` +
-        (one.outdated === undefined ? "" : `; ${formatCount(one.outdated)} returned an outdated value`),
-    );
-}
-
-function indicativeLines(samples: Samples): string[] {
-  const indicative = indicativeText(samples);
-  return [
-    ...(indicative === null ? [] : [`note     ${indicative}`]),
-    ...(samples.unsent > 0
-      ? [`note     ${formatCount(samples.unsent)} dropped requests: too many were already in flight`]
-      : []),
-  ];
+function metFacts(samples: Samples, verdict: Verdict): readonly Fact[] {
+  const { thresholds = [] } = verdict;
+  if (thresholds.length === 0) return [];
+  if (thresholds.length > THRESHOLDS_MAX) return [["met", `all ${thresholds.length} thresholds`]];
+  const caveats = new Map(metricsOf(samples, verdict).map(({ name, caveat }) => [name, caveat]));
+  return thresholds.map((result) => [
+    "met",
+    thresholdSentence(result, remarksText(result, caveats.get(standardName(result.figure)))),
+  ]);
 }

@@ -4,10 +4,12 @@ import * as commander from "commander";
 import { EXIT } from "../../harness/model/exit.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { withPinnedSources } from "../../harness/targets/source/pinned.ts";
+import { CommandError } from "./exit.ts";
 import { type Declarations, flagOf, type Option, type Values } from "./option.ts";
 import { publishResult, publishUnfinished } from "./outputs.ts";
 import { print } from "./print.ts";
 import { commandText } from "./program-text.ts";
+import { showProgress } from "./progress.ts";
 
 /** Adds a command to `parent`. `exit` gets the command's exit code. */
 export type Command = (parent: commander.Command, exit: (code: number) => void) => void;
@@ -60,6 +62,8 @@ export function defineCommand<All extends Declarations>(definition: Definition<A
         values[key] = command.processedArgs[i];
         texts.set(key, [values[key] ?? []].flat());
       }
+      if (values["verbose"] && values["quiet"]) throw new CommandError("--verbose cannot be used with --quiet");
+      showProgress(values["quiet"] !== true);
       publishUnfinished(name, values);
       const path = parent.parent === null ? [name] : [parent.name(), name];
       const result = await withPinnedSources(() => run(values as Values<All>, commandLine(path, options, texts)));

@@ -19,15 +19,27 @@ export const ACCESS_OPTIONS: Declared<Omit<AccessOptions, "runtime" | "proxy">> 
   user: option("<name[:password]>", "user for endpoints with auth enabled (default password: $ETCDCTL_PASSWORD)").with({
     repeatAs: (text) => text.split(":")[0] as string,
   }),
+  quota: option("<size>", "backend quota to stay below, such as 8GiB or none (default: as reported, else 2GiB)"),
   disposable: option("<name>", "confirm that faults may stop and destroy the running cluster of this target file"),
   yes: toggle("confirm sending load to endpoints on other machines"),
 });
 
-export const RUNTIME: Option<Runtime | undefined> = choice(
-  "<runtime>",
-  "run the members as processes or as containers",
-  ["process", "docker"],
-);
+/** `--runtime` of every command that launches a cluster. `inPods` adds `kubernetes`, and says what that does. */
+export function runtimeOption(inPods?: string): Option<Runtime | undefined> {
+  const help = "run the members as processes or as containers";
+  if (inPods === undefined) return choice("<runtime>", help, ["process", "docker"]);
+  return choice("<runtime>", `${help}; kubernetes ${inPods}`, ["process", "docker", "kubernetes"]);
+}
+
+export const RUNTIME: Option<Runtime | undefined> = runtimeOption();
+
+/**
+ * The runtime that `--runtime` gives to all plans of a suite or a hunt. Its other values say only whether the command
+ * works on this machine or in pods, and leave each plan its own runtime.
+ */
+export function imposedRuntime({ runtime }: { readonly runtime?: Runtime }): "docker" | undefined {
+  return runtime === "docker" ? runtime : undefined;
+}
 
 export const PROXY: Option<ProxyChoice | undefined> = choice(
   "<proxy>",
@@ -119,4 +131,10 @@ export function countUpTo(max: number, what: string): (text: string) => number {
     if (/^\s*\d+\s*$/.test(text) && count >= 1 && count <= max) return count;
     throw new InvalidArgumentError(`the number of ${what} must be an integer from 1 to ${max}.`);
   };
+}
+
+/** Parses a key prefix. */
+export function parsePrefix(text: string): string {
+  if (/^[!-~]{1,100}$/.test(text)) return text;
+  throw new InvalidArgumentError("expected 1 to 100 printable ASCII characters, without spaces.");
 }

@@ -1,111 +1,116 @@
-/** Renders a result document for the terminal. */
+/** Renders a result document for the terminal, where it ends on its head. */
 
-import { type Evidence, type Outcome, type Status, statusOf } from "../../harness/model/outcome.ts";
-import {
-  type Fact,
-  listedEvidence,
-  type ResultDocument,
-  sectionsFor,
-  styled,
-  type Text,
-  type TextBlock,
-  withShortTargets,
-} from "../../harness/report/document/result.ts";
-import { policyLines } from "../../harness/report/text/policy.ts";
+import { type Evidence, evidenceOf, type Outcome, type Status } from "../../harness/model/outcome.ts";
+import { evidenceLabel, evidenceText, type Head, headOf } from "../../harness/report/document/head.ts";
+import { type ResultDocument, sectionsFor, styled, withShortTargets } from "../../harness/report/document/result.ts";
+import { itemized } from "../../harness/report/text/policy.ts";
 import { besideStatus } from "../../harness/report/text/status.ts";
-import { formatTable, paint } from "./table.ts";
+import { blockLines, hanging, NAME_WIDTH_MIN } from "./layout.ts";
+import { paint } from "./table.ts";
 
-const COLOURS = { PASS: "green", FAIL: "red", INCONCLUSIVE: "yellow" } as const satisfies Record<Status, string>;
+const COLOURS = { PASS: "green", FAIL: "red", INCONCLUSIVE: "yellow", KNOWN: "yellow", WARNING: "yellow" } as const;
+/** A detail that holds a command or an entry for a file, which a line break would spoil. */
+const TO_PASTE = /^(?:repeat|report)\b|\bfaultline [a-z]| --[a-z]|\{/;
 
-const STYLE_COLOURS = { good: "green", bad: "red", warning: "yellow", soft: null, code: null } as const;
-/** The least width of a fact's name with its padding. Scripts match the line "report   PATH". */
-const NAME_WIDTH_MIN = 9;
+interface TerminalOptions {
+  /** Adds all evidence, and the sections that are marked `verbose`. */
+  readonly verbose?: boolean;
+  /** Leaves only the head. */
+  readonly quiet?: boolean;
+  /** In columns. Default: no limit. */
+  readonly width?: number;
+}
 
-/** The headline with its evidence, the sections, and the footer, with an empty line between them. */
-export function terminalText(result: ResultDocument): string {
+/** The evidence that the head leaves out, the sections, and the head, with an empty line between them. */
+export function terminalText(result: ResultDocument, options: TerminalOptions = {}): string {
+  const { verbose = false, quiet = false, width = Number.POSITIVE_INFINITY } = options;
   const document = withShortTargets(result);
-  const { outcome, headline, sections, report, command, terminal = {} } = document;
-  if (terminal.text !== undefined) return terminal.text;
-  const evidence = listedEvidence(document);
-  const head = [
-    statusLine(outcome, terminal.label === undefined ? headline : `${terminal.label}: ${headline}`),
-    ...evidenceLines(evidence).flatMap((line, i) => [line, ...detailLines(evidence[i] as Evidence, evidence[i + 1])]),
-    ...policyLines(outcome).map((line) => `  ${line}`),
-  ];
-  const body = sectionsFor("terminal", sections).map(({ title, blocks }) => [
-    ...(title === undefined ? [] : [paint(oneLine(title), "bold")]),
-    ...blocks.flatMap(blockLines),
-  ]);
-  const footer = factLines([
-    ...(report === undefined ? [] : [["report", report] as const]),
-    ...(terminal.footer ?? []),
-    ...(command === undefined ? [] : [["repeat", command] as const]),
-  ]);
-  return [...(terminal.headlineLast ? [...body, head] : [head, ...body]), footer]
+  const head = headOf(document);
+  const sections = sectionsFor("terminal", document.sections)
+    .filter((section) => (section.verbose ?? verbose) === verbose)
+    .map(({ title, blocks }) => [
+      ...(title === undefined ? [] : hanging("", title, width).map((line) => paint(line, "bold"))),
+      ...blocks.flatMap((block) => blockLines(block, width, title === undefined ? "" : "  ")),
+    ]);
+  const evidence = evidenceLines(verbose ? allEvidence(document, head) : head.rest, width);
+  return [
+    ...(quiet ? [] : [evidence, ...sections]),
+    headLines(document, head, width),
+    footerLines(document, head, width),
+  ]
     .flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n")))
     .join("\n\n");
 }
 
+function allEvidence({ outcome }: ResultDocument, { rest }: Head): readonly Evidence[] {
+  const all = itemized(evidenceOf(outcome));
+  const summaries = new Set(all.map(({ summary }) => summary));
+  return [...all, ...rest.filter(({ summary }) => !summaries.has(summary))];
+}
+
+function headLines({ terminal = {} }: ResultDocument, head: Head, width: number): readonly string[] {
+  const sentence = terminal.label === undefined ? head.sentence : `${terminal.label}: ${head.sentence}`;
+  return [
+    ...(terminal.isVerdict
+      ? hanging(`VERDICT ${statusPrefix(head.status)}`, sentence, Number.POSITIVE_INFINITY)
+      : hanging(statusPrefix(head.status), sentence, width)),
+    ...head.reasons.flatMap(({ status, text, details }) => [
+      ...(text === null ? [] : hanging(`  ${statusPrefix(status)}`, text, width)),
+      ...detailLines(details, width),
+    ]),
+    ...[...head.proof, ...head.waivers]
+      .flatMap((block) => blockLines(block, width - 2, ""))
+      .map((line) => `  ${line}`.trimEnd()),
+    ...head.warnings.flatMap((text) => hanging(`  ${paint("WARNING", COLOURS.WARNING)}  `, text, width)),
+  ];
+}
+
+/** The next steps, then paths and commands. Those stay on one line each, because scripts read them. */
+function footerLines({ terminal, command }: ResultDocument, { next, report }: Head, width: number): readonly string[] {
+  const places = [
+    ...(report === undefined ? [] : [["report", report] as const]),
+    ...(terminal?.footer ?? []),
+    ...(command === undefined ? [] : [["repeat", command] as const]),
+  ];
+  const nameWidth = Math.max(NAME_WIDTH_MIN, ...places.map(([name]) => name.length + 2));
+  return [
+    ...next.flatMap((step, i) => [
+      ...hanging((i === 0 ? "next" : "").padEnd(nameWidth), step.text, width),
+      ...(step.command === undefined ? [] : [`${" ".repeat(nameWidth)}  ${step.command}`]),
+    ]),
+    ...places.map(([name, value]) => name.padEnd(nameWidth) + styled(value).text),
+  ];
+}
+
+function detailLines(details: readonly string[], width: number): readonly string[] {
+  return details.flatMap((text) => (TO_PASTE.test(text) ? `    ${text}` : blockLines(`    ${text}`, width)));
+}
+
+function statusPrefix(status: Status): string {
+  return `${paint(status, COLOURS[status])}  `;
+}
+
+/** A result in one line, such as "FAIL  n2 crashed". */
+export function statusLine({ status }: Outcome, headline: string): string {
+  return statusPrefix(status) + besideStatus(status, headline);
+}
+
+/** An indented entry for each piece of evidence: its status, subject, summary and details. */
+export function evidenceLines(evidence: readonly Evidence[], width: number = Number.POSITIVE_INFINITY): string[] {
+  const labelWidth = evidence.reduce((most, one) => Math.max(most, evidenceLabel(one).length), 0);
+  return evidence.flatMap((one, i) => {
+    const label = evidenceLabel(one);
+    const padded = label.padEnd(labelWidth);
+    return [
+      ...hanging(`  ${label === "NOTE" ? padded : paint(padded, COLOURS[label])}  `, evidenceText(one), width),
+      ...detailLines(ownDetails(one, evidence[i + 1]), width),
+    ];
+  });
+}
+
 /** Consecutive warnings that have the same command show it once, after the last of them. */
-function detailLines({ kind, details = [] }: Evidence, next: Evidence | undefined): readonly string[] {
+function ownDetails({ kind, details = [] }: Evidence, next: Evidence | undefined): readonly string[] {
   if (kind === "pass" || kind === "known") return [];
   const following = kind === "warning" && next?.kind === "warning" ? (next.details ?? []) : [];
-  return details
-    .filter((detail) => !(detail.startsWith("repeat: ") && following.includes(detail)))
-    .map((detail) => `    ${detail}`);
-}
-
-export function blockLines(block: TextBlock): readonly string[] {
-  if (typeof block === "string" || "text" in block) return [painted(block)];
-  if ("facts" in block) return factLines(block.facts).map((line) => `  ${oneLine(line)}`);
-  const columns = block.columns.map((column) => (typeof column === "string" ? { title: column } : column));
-  const rows = [columns.map(({ title }) => title), ...block.rows.map((row) => row.map(painted))].map((row) =>
-    row.map(oneLine),
-  );
-  return [formatTable(rows, (i) => i === 0 || columns[i]?.kind !== undefined)];
-}
-
-/** A line break or a tab in a user's text would break a table, or pass for a line of ours. */
-function oneLine(text: string): string {
-  return text.replaceAll(/[\n\t]/g, " ");
-}
-
-function factLines(facts: readonly Fact[]): readonly string[] {
-  const width = Math.max(NAME_WIDTH_MIN, ...facts.map(([name]) => name.length + 2));
-  return facts.map(([name, value]) => name.padEnd(width) + painted(value));
-}
-
-function painted(given: Text): string {
-  const { text, style = "soft" } = styled(given);
-  const colour = STYLE_COLOURS[style];
-  return colour === null ? text : paint(text, colour);
-}
-
-/** Returns the first line of a result, such as "FAIL  n2 crashed". */
-export function statusLine({ status }: Outcome, headline: string): string {
-  return `${paint(status, COLOURS[status])}  ${besideStatus(status, headline)}`;
-}
-
-/** An indented line for each piece of evidence: its status, subject and summary. */
-export function evidenceLines(evidence: readonly Evidence[]): string[] {
-  const rows = evidence.map(({ subject, source, kind, summary }) => {
-    const isNote = kind === "known" || kind === "warning";
-    const name = source !== undefined && "name" in source ? source.name : subject;
-    // A passed check's line always starts with the check's name. Other lines start with their subject only if the
-    // summary does not mention it.
-    const hasPrefix = (kind === "pass" && source?.type === "check") || !mentions(summary, name);
-    return {
-      word: isNote ? kind.toUpperCase() : statusOf(kind),
-      colour: isNote ? "yellow" : COLOURS[statusOf(kind)],
-      text: besideStatus(statusOf(kind), hasPrefix ? `${name}: ${summary}` : summary),
-    } as const;
-  });
-  const width = rows.reduce((most, { word }) => Math.max(most, word.length), 0);
-  return rows.map(({ word, colour, text }) => `  ${paint(word.padEnd(width), colour)}  ${text}`);
-}
-
-/** Whether `summary` contains `name` at the end of a word: "1 watcher" does not mention the check "watch". */
-function mentions(summary: string, name: string): boolean {
-  const [, ...following] = summary.toLowerCase().split(name.toLowerCase());
-  return following.some((text) => !/^[a-z]/.test(text));
+  return details.filter((detail) => !(detail.startsWith("repeat: ") && following.includes(detail)));
 }

@@ -19,14 +19,26 @@ import { resultMarkdown } from "../../harness/report/document/markdown.ts";
 import { type ResultDocument, withShortTargets } from "../../harness/report/document/result.ts";
 import { redact } from "../../harness/secrets/known.ts";
 import { CommandError } from "./exit.ts";
+import { terminalWidth } from "./layout.ts";
 import { type Declared, option, section, toggle } from "./option.ts";
 import { jsonOption } from "./options.ts";
 import { terminalText } from "./outcome-text.ts";
 import { print } from "./print.ts";
 import { printable } from "./printable.ts";
 
+interface DetailOptions {
+  readonly verbose?: true;
+  readonly quiet?: true;
+}
+
+/** How much of a result the terminal shows. `outputOptions` includes them. */
+export const DETAIL_OPTIONS: Declared<DetailOptions> = {
+  verbose: toggle("also print every check, note and table").notRepeated(),
+  quiet: toggle("print only the closing block, without progress or tables").notRepeated(),
+};
+
 /** The options that select where and how a result is published. */
-interface OutputOptions {
+interface OutputOptions extends DetailOptions {
   readonly junit?: string;
   readonly markdown?: string;
   readonly github?: true;
@@ -36,6 +48,7 @@ interface OutputOptions {
 /** The options that `publishResult` follows. `jsonHelp` describes `--json`. */
 export function outputOptions(jsonHelp: string): Declared<OutputOptions> {
   return section("Output:", {
+    ...DETAIL_OPTIONS,
     json: jsonOption(jsonHelp),
     junit: option("<file>", "write the outcome as JUnit XML").notRepeated(),
     markdown: option("<file>", "write the outcome as Markdown, for a pull request").notRepeated(),
@@ -74,7 +87,11 @@ export async function publishResult(document: ResultDocument, options: OutputOpt
   const errors = writeFiles(result, options);
   const outcome = (): Outcome => withEvidence(result.outcome, errors.map(outputError));
   try {
-    await print(options.json ? JSON.stringify({ ...result.json, outcome: outcome() }, null, 2) : terminalText(result));
+    await print(
+      options.json
+        ? JSON.stringify({ ...result.json, outcome: outcome() }, null, 2)
+        : terminalText(result, { ...options, width: terminalWidth() }),
+    );
   } catch (error) {
     errors.push((error as Error).message);
   }

@@ -1,15 +1,16 @@
 /** `--runtime kubernetes --parallel N`, for the series that can fan out to pods. */
 
+import type { Runtime } from "../../harness/model/plan.ts";
 import type { SeriesContext } from "../../harness/run/series/series.ts";
 import { kubernetesSettings } from "../../harness/runtimes/kubernetes/settings.ts";
 import type { FanOutRuntime } from "../../harness/worker/fan-out.ts";
 import { CommandError } from "./exit.ts";
 import { KUBE_OPTIONS, type KubeOptions, kubernetesOptionsOf, parseCpus, parseMemory } from "./kubernetes-options.ts";
-import { choice, type Declared, firstGiven, option, section } from "./option.ts";
-import { countUpTo } from "./options.ts";
+import { type Declared, firstGiven, option, section } from "./option.ts";
+import { countUpTo, runtimeOption } from "./options.ts";
 
 interface ParallelOptions extends Omit<KubeOptions, "kubeStorageClass" | "kubeVolumeSize"> {
-  readonly runtime?: "process" | "kubernetes";
+  readonly runtime?: Runtime;
   readonly parallel?: number;
   readonly podCpus?: number;
   /** In MiB. */
@@ -28,11 +29,10 @@ const POD_OPTIONS = {
 // Volumes are only for members that run as pods.
 const { kubeStorageClass: _class, kubeVolumeSize: _size, ...PLACEMENT_OPTIONS } = KUBE_OPTIONS;
 
-export const PARALLEL_OPTIONS: Declared<ParallelOptions> = section("Kubernetes:", {
-  runtime: choice("<runtime>", "work on this machine (default), or in the pods of a Job", ["process", "kubernetes"]),
-  ...POD_OPTIONS,
-  ...PLACEMENT_OPTIONS,
-});
+export const PARALLEL_OPTIONS: Declared<ParallelOptions> = {
+  runtime: runtimeOption("spreads the work over the pods of a Job"),
+  ...section("Kubernetes:", { ...POD_OPTIONS, ...PLACEMENT_OPTIONS }),
+};
 
 /** Whether the command runs in pods. Throws `CommandError` if it does not, but has an option that needs them. */
 export function fansOut(options: ParallelOptions): boolean {

@@ -1,29 +1,23 @@
 /** `faultline sim`: runs the deterministic simulator on many seeds, or traces or shrinks one. */
 
 import { InvalidArgumentError } from "commander";
-import { EXIT } from "../../harness/model/exit.ts";
-import { formatCount } from "../../harness/model/format.ts";
-import {
-  decideOutcome,
-  type Evidence,
-  evidenceOf,
-  headlineOf,
-  interruptEvidence,
-} from "../../harness/model/outcome.ts";
+import { formatCount, plural } from "../../harness/model/format.ts";
+import { interruptEvidence } from "../../harness/model/outcome.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
+import type { ResultDocument } from "../../harness/report/document/result.ts";
 import type { SeriesContext } from "../../harness/run/series/series.ts";
 import { SeedShare, seedsOf, shareSize } from "../../harness/worker/split.ts";
 import { type Mutant, SIMULATED } from "../../mutants/catalogue.ts";
 import { type Edit, formatEdit, NO_EDIT, parseEdit } from "../../sim/edit.ts";
-import { failureLabel, type SeedResult } from "../../sim/model.ts";
+import type { SeedResult } from "../../sim/model.ts";
 import { scenarioOf } from "../../sim/scenario.ts";
 import { shrink } from "../../sim/shrink.ts";
 import { simulate } from "../../sim/simulation.ts";
-import { type Command, defineCommand } from "../shared/command.ts";
+import { type Command, defineCommand, type Printout } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
-import { option, toggle, type Values } from "../shared/option.ts";
+import { choice, option, section, toggle, type Values } from "../shared/option.ts";
 import { jsonOption, seedOption } from "../shared/options.ts";
-import { evidenceLines, statusLine } from "../shared/outcome-text.ts";
+import { DETAIL_OPTIONS } from "../shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS, podCpus } from "../shared/parallel-options.ts";
 import { print } from "../shared/print.ts";
 import { Progress } from "../shared/progress.ts";
@@ -31,7 +25,8 @@ import { withSeriesContext } from "../shared/series-context.ts";
 import { parseShard, shardOfEnvironment } from "../shared/shard.ts";
 import type { SimBatch } from "./parallel.ts";
 import { simulateAll } from "./pool.ts";
-import { SimSummary, summaryText } from "./summary.ts";
+import { failureText, type SimulatedSeeds, seedResult, seedsResult, shrinkStep } from "./result.ts";
+import { SimSummary } from "./summary.ts";
 import { mutantNamed, runSeed } from "./work.ts";
 
 /**
@@ -39,8 +34,6 @@ import { mutantNamed, runSeed } from "./work.ts";
  * values.
  */
 const SEEDS_MAX = 10_000_000;
-/** The subject of the evidence from the seeds themselves. */
-const SEEDS = "seeds";
 
 const OPTIONS = {
   seeds: option("<n>", "number of seeds to simulate, in parallel on all cores", parseCount),
@@ -51,15 +44,20 @@ const OPTIONS = {
   trace: toggle("with --seed: print every event"),
   shrink: toggle("with --seed: search for a minimal schedule with the same failure"),
   mutant: option("<name>", "simulate a server with this deliberate bug, to test the checkers", parseMutant),
+  ...DETAIL_OPTIONS,
   json: jsonOption("print the results as JSON"),
   ...PARALLEL_OPTIONS,
+  // A simulation has no members to put into containers.
+  ...section("Kubernetes:", {
+    runtime: choice("<runtime>", "work on this machine (default), or in the pods of a Job", ["process", "kubernetes"]),
+  }),
 };
 type Options = Values<typeof OPTIONS>;
 
 /** Exits with code 2 if a seed fails, and 3 if a check is inconclusive. */
 export const SIM: Command = defineCommand({ name: "sim", options: OPTIONS, run: sim });
 
-async function sim(options: Options): Promise<number> {
+async function sim(options: Options): Promise<ResultDocument | Printout> {
   if ((options.seed === undefined) === (options.seeds === undefined))
     throw new CommandError("faultline sim: specify exactly one of --seeds N and --seed N");
   if (options.seeds !== undefined) {
@@ -74,7 +72,7 @@ async function sim(options: Options): Promise<number> {
   return simulateOne(options.seed as number, options);
 }
 
-async function simulateMany(count: number, options: Options): Promise<number> {
+async function simulateMany(count: number, options: Options): Promise<ResultDocument> {
   const { base = 1, mutant = null } = options;
   const { shard, from } = options.shard ? { shard: options.shard, from: null } : shardOfEnvironment(process.env);
   const total = shareSize(count, shard);
@@ -98,15 +96,7 @@ async function simulateMany(count: number, options: Options): Promise<number> {
       const shards = await simulateInPods({ base, count, shard, mutant, threads, onBatch }, runtime, context);
       context.progress.end();
       const interrupt = interruptEvidence("sim", context.interruption.by);
-      const outcome = decideOutcome(shards.expected, [...seedEvidence(summary), ...interrupt, ...shards.evidence]);
-      const others = evidenceOf(outcome).filter(({ kind, subject }) => kind !== "pass" && subject !== SEEDS);
-      const status = statusLine(
-        outcome,
-        headlineOf(outcome, `${summary.seeds} seeds in ${shards.expected.length} pods`),
-      );
-      const text = [summaryText(summary, base), status, ...evidenceLines(others)].join("\n");
-      await print(options.json === true ? JSON.stringify({ ...jsonOf(summary, options), outcome }, null, 2) : text);
-      return outcome.exitCode;
+      return seedsResult(totalsOf(summary, options), { ...shards, evidence: [...interrupt, ...shards.evidence] });
     });
   await simulateAll(seedsOf(new SeedShare(base, count, shard).rest), { mutant }, (result) => {
     summary.add(result);
@@ -115,40 +105,25 @@ async function simulateMany(count: number, options: Options): Promise<number> {
     return mutant !== null && result.failure !== null ? "stop" : "continue";
   });
   progress.end();
-  await print(options.json === true ? JSON.stringify(jsonOf(summary, options), null, 2) : summaryText(summary, base));
-  return exitCode(summary.failures.length > 0, summary.undecided.length > 0);
+  return seedsResult(totalsOf(summary, options));
 }
 
-function jsonOf(summary: SimSummary, options: Options): object {
+function totalsOf(summary: SimSummary, options: Options): SimulatedSeeds {
   const { base = 1, mutant = null } = options;
   const failures = summary.failures.map((result) => ({ ...result, repeat: repeatCommand(result.seed, options) }));
   return { base, seeds: summary.seeds, mutant, ...summary.totals(), failures };
 }
 
-function seedEvidence({ failures, undecided, causes }: SimSummary): readonly Evidence[] {
-  return [
-    ...failures.map((result): Evidence => ({ subject: SEEDS, kind: "violation", summary: failureText(result) })),
-    ...undecided.map(
-      (summary, i): Evidence => ({ subject: SEEDS, kind: "inconclusive", cause: causes[i] ?? "unrecorded", summary }),
-    ),
-  ];
-}
-
-async function simulateOne(seed: number, options: Options): Promise<number> {
+async function simulateOne(seed: number, options: Options): Promise<ResultDocument> {
   const lines: string[] = [];
   const trace = options.trace === true ? (line: string) => void lines.push(line) : null;
   const result = await runSeed(seed, options.schedule ?? NO_EDIT, mutantNamed(options.mutant ?? null), trace);
-  const verdict =
-    result.failure === null
-      ? `seed ${seed}: ${result.undecided.length > 0 ? "INCONCLUSIVE" : "PASS"}`
-      : failureText(result);
-  if (options.json === true) lines.push(JSON.stringify(result, null, 2));
-  else lines.push(...result.undecided.map((text) => `seed ${seed}: inconclusive check: ${text}`), verdict);
-  await print(lines.join("\n"));
-  return exitCode(result.failure !== null, result.undecided.length > 0);
+  if (lines.length > 0) await print(lines.join("\n"));
+  const readTrace = { text: "Read the events that `--trace` prints, backwards from the line FAILURE." };
+  return seedResult(result, options.schedule === undefined ? shrinkStep(repeatCommand(seed, options)) : readTrace);
 }
 
-async function shrinkOne(seed: number, options: Options): Promise<number> {
+async function shrinkOne(seed: number, options: Options): Promise<ResultDocument | Printout> {
   const mutant: Mutant | null = mutantNamed(options.mutant ?? null);
   const progress = new Progress();
   const shrunk = await shrink(
@@ -157,33 +132,18 @@ async function shrinkOne(seed: number, options: Options): Promise<number> {
     (runs, edit) => progress.status(`${runs} runs, smallest so far: ${formatEdit(edit)}`),
   );
   progress.end();
-  if (shrunk === null) {
-    await print(options.json === true ? JSON.stringify({ seed, shrunk: null }) : `seed ${seed} does not fail`);
-    return EXIT.pass;
-  }
+  if (shrunk === null) return { text: `seed ${seed} does not fail`, json: { seed, shrunk: null } };
   const { edit, result, runs } = shrunk;
   const repeat = repeatCommand(seed, options, edit);
-  if (options.json === true)
-    await print(JSON.stringify({ seed, schedule: formatEdit(edit), runs, repeat, result }, null, 2));
-  else
-    await print(`${failureText(result)}\nsmallest schedule with this failure, after ${runs} runs:\n${repeat} --trace`);
-  return EXIT.safety;
-}
-
-function failureText({ seed, failure }: SeedResult): string {
-  if (failure === null) return `seed ${seed}: PASS`;
-  return `seed ${seed} failed after ${(failure.atUs / 1e6).toFixed(3)} s: ${failureLabel(failure.kind)}: ${failure.text}`;
+  const text = `Trace the smallest schedule with this failure, found in ${plural(runs, "run")}:`;
+  const json = { seed, schedule: formatEdit(edit), runs, repeat, result };
+  return { ...seedResult(result, { text, command: `${repeat} --trace` }), json };
 }
 
 function repeatCommand(seed: number, options: Options, edit: Edit = NO_EDIT): string {
   const mutant = options.mutant === undefined ? "" : ` --mutant ${options.mutant}`;
   const text = formatEdit(edit);
   return `faultline sim --seed ${seed}${mutant}${text === "" ? "" : ` --schedule "${text}"`}`;
-}
-
-function exitCode(failed: boolean, undecided: boolean): number {
-  if (failed) return EXIT.safety;
-  return undecided ? EXIT.inconclusive : EXIT.pass;
 }
 
 function parseCount(text: string): number {

@@ -104,21 +104,21 @@ function labelOf(name: string): string {
   return LABELS.reduce((text, [part, label]) => text.replace(part, label), name);
 }
 
-export function summaryText(summary: SimSummary, base: number): string {
-  const totals = summary.totals();
-  const { ok, failed, unknown } = totals.operations;
-  const mean = Math.round((ok + failed + unknown) / Math.max(1, summary.seeds));
+/** How often each fault was injected, and each situation arose. */
+export function countersText({ faults, coverage }: SimTotals): string {
   const table = (counts: Readonly<Record<string, number>>): string[][] =>
     Object.entries(counts).map(([name, count]) => [`  ${labelOf(name)}`, formatCount(count)]);
-  const rows = [["faults"], ...table(totals.faults), ["coverage"], ...table(totals.coverage)];
-  const undecided = summary.undecided.length > 0 ? `, ${summary.undecided.length} inconclusive checks` : "";
+  return formatTable([["faults"], ...table(faults), ["coverage"], ...table(coverage)]);
+}
+
+/** How much was simulated in this number of seeds. */
+export function workTexts(totals: SimTotals, seeds: number): readonly string[] {
+  const { ok, failed, unknown } = totals.operations;
+  const mean = Math.round((ok + failed + unknown) / Math.max(1, seeds));
   return [
-    formatTable(rows),
-    ...summary.undecided,
-    `${summary.seeds} seeds from ${base}: ${summary.failures.length} failed${undecided}`,
     `${(totals.simulatedSeconds / 3600).toFixed(1)} simulated hours in ${totals.wallSeconds.toFixed(1)} s, ${totals.seedsPerMinute.toFixed(0)} seeds per minute, ${formatCount(totals.events)} events`,
     `${formatCount(ok + failed + unknown)} operations (${formatCount(ok)} ok, ${formatCount(failed)} failed, ${formatCount(unknown)} unknown); per seed: mean ${mean}, min ${totals.operationsMin}`,
-  ].join("\n");
+  ];
 }
 
 function addAll(totals: Map<string, number>, counts: Readonly<Record<string, number>>): void {

@@ -5,24 +5,29 @@ import { nodeCommand } from "../../base/node-options.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
+import { requireConfined } from "../../harness/stored/confined-path.ts";
 import { runSuiteInPods } from "../../harness/suite/fan-out.ts";
 import { probeHost } from "../../harness/suite/host-probes.ts";
 import { loadSuite } from "../../harness/suite/load.ts";
 import { suiteRunResult } from "../../harness/suite/outputs.ts";
+import { PARTIAL_FOLDER, withOnly } from "../../harness/suite/partial.ts";
 import { runOnce } from "../../harness/suite/run-once.ts";
 import { shareOf, UNSHARDED } from "../../harness/suite/shard.ts";
 import { runSuite } from "../../harness/suite/suite-run.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
-import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
+import { announce } from "../shared/announce.ts";
+import { type Command, type CommandLine, defineCommand, type Printout } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { argument, option, repeatable, toggle, type Values } from "../shared/option.ts";
-import { LABEL, longBudgetOption, outOption, seedOption } from "../shared/options.ts";
+import { imposedRuntime, LABEL, longBudgetOption, outOption, seedOption } from "../shared/options.ts";
 import { outputOptions, publishResult } from "../shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "../shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, registryOf } from "../shared/plugin-options.ts";
 import { programText } from "../shared/program-text.ts";
 import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { parseShard } from "../shared/shard.ts";
+import { suiteListing } from "./list.ts";
+import { isInteractiveTerminal, warningsAtStart } from "./start.ts";
 
 const SHARDS_MAX = 1000;
 
@@ -30,6 +35,8 @@ const OPTIONS = {
   file: argument("[suite]", "a suite file, or the name of a shipped suite: nightly, release"),
   target: repeatable("<target>", `${TARGET_FORMS}: overrides the suite's targets; repeatable`),
   against: option("<target>", "the previous build, which upgrades start from and comparisons use as baseline"),
+  list: toggle("list the entries that would run, and run nothing"),
+  only: repeatable("<entry>", "run only this entry; such a partial run is INCONCLUSIVE at best; repeatable"),
   budget: longBudgetOption("total time limit, such as 30m or 8h; overrides the suite's budget"),
   seed: seedOption("the seed from which the seeds of all runs are derived (default: random)"),
   shard: option("<i/n>", "run as shard i of n: all shards run `search`, and shard 1 also runs the rest", readShard),
@@ -49,17 +56,29 @@ type Options = Values<typeof OPTIONS>;
 /** `faultline suite <file>`: runs plans on targets within a time budget, and compares them with the history. */
 export const SUITE: Command = defineCommand({ name: "suite", options: OPTIONS, run });
 
-async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<number> {
+async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<Printout | number> {
   const { file = "" } = options;
   const shard = options.shard ?? UNSHARDED;
   const [isInPods, sharesNodes] = [fansOut(options), options.sharedNodes === true];
   if (sharesNodes && !isInPods) throw new CommandError("--shared-nodes needs --runtime kubernetes");
+  if (options.only !== undefined && shard.of > 1)
+    throw new CommandError("--only cannot be combined with --shard, because a partial run cannot be merged");
   const plugins = { registry: await registryOf(options), pluginArguments: line.words(PLUGIN_OPTIONS) };
-  const suite = await loadSuite(file, { ...options, ...plugins });
-  if (shareOf(suite, shard).entries.every(({ part }) => part === "mustFail"))
+  const whole = await loadSuite(file, { ...options, ...plugins, runtime: imposedRuntime(options) });
+  const suite = options.only === undefined ? whole : withOnly(whole, options.only);
+  const share = shareOf(suite, shard);
+  if (share.entries.every(({ part }) => part === "mustFail"))
     throw new CommandError(`${file}: nothing to run on this shard: only \`search\` is sharded, and the suite has none`);
+  const isInteractive = isInteractiveTerminal() && !options.list;
+  const warnings = await warningsAtStart(share, { environment: process.env, isInPods, isInteractive });
+  if (options.list) return suiteListing(share, warnings);
+  if (suite.runtime === "docker") await requireEngine();
+  const reportsDir = suite.only === undefined ? options.out : requireConfined(options.out, PARTIAL_FOLDER);
   const targets = suite.entries.flatMap((entry) => entry.targets).concat(suite.against ?? []);
   return await withSeriesContext("stopping the current run", async (plainContext) => {
+    for (const warning of warnings) plainContext.progress.log(`warning: ${warning}`);
+    if (suite.only !== undefined) plainContext.progress.log("this is a partial run, so it is INCONCLUSIVE at best");
+    announce(plainContext, [], suite.budgetMs);
     const context = namingTargets(plainContext, targets);
     const launcher = {
       program: nodeCommand(process.execPath, process.execArgv, process.argv[1] ?? ""),
@@ -67,7 +86,8 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     } as const;
     const common = {
       suite,
-      reportsDir: options.out,
+      reportsDir,
+      baselineDir: options.out,
       seed: options.seed ?? null,
       shard,
       randomSeed,
@@ -81,11 +101,17 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       ? await runSuiteInPods({ ...common, sharesNodes }, await fanOutRuntime(`suite ${suite.name}`, options, context))
       : await runSuite({ ...common, run: (request) => runOnce(request, launcher), probe: probeHost });
     // Publish here, so that the advice after an interrupt is the last line.
-    const exitCode = await publishResult(suiteRunResult(suiteRun, options.out), options);
+    const exitCode = await publishResult(suiteRunResult(suiteRun, reportsDir), options);
     if (context.interruption.by !== null)
       context.progress.log("interrupted: the same command resumes this suite run, and --new starts over");
     return exitCode;
   });
+}
+
+/** Without an engine, every run would fail in the same way, and the history would record that. */
+async function requireEngine(): Promise<void> {
+  const { connectEngine } = await import("../../harness/runtimes/docker/engine/engine.ts");
+  await connectEngine(process.env);
 }
 
 function readShard(text: string): Shard {

@@ -14,6 +14,7 @@ import { clusterPlanText, type ManagedCluster, withManagedCluster } from "../../
 import { type LoadedPlan, loadPlanFile, loadPlanText } from "../../harness/run/plan-file.ts";
 import { runPlan } from "../../harness/run-plan.ts";
 import { resultOf } from "../run/result.ts";
+import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { Interrupt } from "../shared/interrupt.ts";
@@ -76,6 +77,7 @@ async function runCommand(options: Options, line: CommandLine<typeof OPTIONS>): 
   if (options.loop) throw new CommandError("--loop cannot be combined with a command");
   const loaded = await commandPlan(await planOf(options), { command, delayMs, timeoutMs });
   return await withSeriesContext("healing faults, stopping and saving partial results", async (context) => {
+    announce(context, [loaded]);
     const result = await runPlan({
       ...context,
       ...loaded,

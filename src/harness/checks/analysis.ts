@@ -12,6 +12,7 @@ import { type CheckLabels, Findings } from "./findings.ts";
 import { Gaps } from "./gaps/gaps.ts";
 import { IndexedHistory } from "./index/history.ts";
 import type { Continuation } from "./index/past.ts";
+import type { CheckProgress } from "./progress.ts";
 import type { Anomalies, CheckAnomalies } from "./replay/anomalies.ts";
 import { MODEL_CHECKS, type ModelCheck } from "./replay/anomaly.ts";
 import { checkCompactionPace } from "./replay/compaction-pace.ts";
@@ -36,6 +37,7 @@ export interface AnalysisOptions {
   /** Returns the budget of one search over this many operations. */
   readonly budgetFor: (operations: number) => Budget;
   readonly unrecorded: UnrecordedCompactions;
+  readonly progress?: CheckProgress | undefined;
 }
 
 /** What a check adds to the model's result. */
@@ -69,10 +71,12 @@ type CheckTotals = Record<"uses" | "skipped" | "unproven", Readonly<Record<strin
 /** Finds the log of a history, or with `continuation` of a window, and compares every response with it. */
 export function compareWithModel(
   recorded: RunHistory,
-  { budgetFor, unrecorded }: AnalysisOptions,
+  { budgetFor, unrecorded, progress }: AnalysisOptions,
   continuation: Continuation | null = null,
 ): Comparison {
+  progress?.startStage("indexing");
   const history = new IndexedHistory(recorded, continuation);
+  progress?.startStage("ordering");
   const gaps = new Gaps(history);
   const prover = new Prover(gaps);
   const oracle = new Oracle(gaps, prover);
@@ -96,6 +100,7 @@ export function compareWithModel(
     isHopeless: (gap) => prover.isHopeless(gap),
   });
   search.run();
+  progress?.startStage("replaying");
   const replay = replayed();
   return { replay, compactions, anomalies: replay.anomalies, isRefuted: search.isRefuted };
 }

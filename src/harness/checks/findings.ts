@@ -4,6 +4,7 @@ import { partitionPoint } from "../../base/partition-point.ts";
 import type { Span } from "../metrics/intervals.ts";
 import type { DoubtCause } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
+import { precedingFault, precedingText } from "../model/fault-spans.ts";
 import { formatCount, formatTimestamp, plural } from "../model/format.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { CheckResult, CounterexampleStep, Finding, FindingKind } from "../model/verdict.ts";
@@ -176,27 +177,33 @@ export function faultsOver(events: readonly RunEvent[]): (ns: number) => string 
   return (ns) => changes[partitionPoint(changes, ({ atNs }) => atNs <= ns) - 1]?.faults || "none";
 }
 
+/** Adds to each finding the injection or heal that preceded it. */
+export function withPrecedingFaults(result: CheckResult, events: readonly RunEvent[]): CheckResult {
+  const findings = result.findings.map((finding) => {
+    const after = finding.atNs === null ? null : precedingFault(events, finding.atNs);
+    return after === null ? finding : { ...finding, after };
+  });
+  return { ...result, findings };
+}
+
 /**
- * A finding in plain sentences: the anomaly, how often and where its class occurred, and the other steps of its proof.
+ * A finding in plain sentences: the anomaly, the other steps of its proof, and how often, where and when it occurred.
  */
-export function findingLines({
-  text,
-  count: times = 1,
-  byMember = {},
-  byFault = {},
-  counterexample,
-}: Finding): string[] {
+export function findingLines({ text, count: times = 1, byMember = {}, after, counterexample }: Finding): string[] {
   const listed = (counts: Readonly<Record<string, number>>): string =>
     Object.entries(counts)
       .map(([name, number]) => `${name} (${formatCount(number)})`)
       .join(", ");
   const { steps = [], conflict } = counterexample ?? {};
   const context = steps.filter((_, at) => at !== conflict?.wrong && at !== conflict?.against);
-  const where = `  ${plural(times, "time")}. Members: ${listed(byMember)}. Active faults: ${listed(byFault)}.`;
+  const circumstances = [
+    ...(Object.keys(byMember).length === 0 ? [] : [`${plural(times, "time")}. Members: ${listed(byMember)}.`]),
+    ...(after === undefined ? [] : [`${times > 1 ? "The first" : "It"} came ${precedingText(after)}.`]),
+  ];
   return [
     text,
     ...context.map((step) => `  Also: ${sentenceOf(step)}.`),
-    ...(Object.keys(byMember).length > 0 ? [where] : []),
+    ...(circumstances.length === 0 ? [] : [`  ${circumstances.join(" ")}`]),
   ];
 }
 

@@ -1,7 +1,7 @@
 /** Combines the results of a run's checks with its crashes, signals and liveness into its verdict and outcome. */
 
 import type { Doubt, DoubtCause } from "../model/doubts.ts";
-import type { StopSignal } from "../model/events.ts";
+import type { DeniedCheck, StopSignal } from "../model/events.ts";
 import {
   ABOUT_RUN,
   about,
@@ -23,6 +23,8 @@ export interface VerdictInput extends HasTraits {
   /** The checks that the plan requires. One without a result is inconclusive. */
   readonly planned: readonly CheckName[];
   readonly checks: readonly CheckResult[];
+  /** The checks that could not collect their data for lack of a right. */
+  readonly denied?: readonly DeniedCheck[];
   readonly silentPhases: readonly UnresponsivePhase[];
   readonly staleness: readonly StalenessSummary[];
   readonly stretchStaleness?: readonly StalenessSummary<string>[];
@@ -53,14 +55,20 @@ export function combine(input: VerdictInput): Verdict {
   const checks = [
     ...input.checks.map((result) => (hasStoreFailed(input) ? excused(result) : result)),
     ...missing.map((name) => inconclusive(name, "no-result", "The check was planned but did not run.")),
-  ];
+  ].flatMap((result) => unlessDenied(result, input));
   const kinds = checks.map((result) => result.verdict);
   const verdict = worstOf(input.doubts.length > 0 ? [...kinds, "unknown"] : kinds);
   const interrupted = input.interruptedBy !== null;
   const reasons = [...new Set(input.crashReasons)];
   const outcome = decideOutcome(
     input.isUnobserved ? ["liveness"] : checks.map(({ check }) => about("check", check).subject),
-    [...runEvidence(input), ...checks.flatMap(checkEvidence), ...(input.liveness ?? []), ...declaredEvidence(input)],
+    [
+      ...runEvidence(input),
+      ...checks.flatMap(checkEvidence),
+      ...(input.liveness ?? []),
+      ...declaredEvidence(input),
+      ...leftOutEvidence(input),
+    ],
   );
   return {
     run: input.run,
@@ -76,6 +84,22 @@ export function combine(input: VerdictInput): Verdict {
     stretchStaleness: input.stretchStaleness ?? [],
     serializableAsLinearizable: input.serializableAsLinearizable,
   };
+}
+
+/** A denied check names the missing right, or is left out if the plan does not list it. */
+function unlessDenied(result: CheckResult, { denied = [] }: VerdictInput): readonly CheckResult[] {
+  const denial = denied.find(({ check }) => check === result.check);
+  if (denial === undefined || result.cause !== "missing-data") return [result];
+  return denial.isDefault ? [] : [{ ...result, cause: "missing-right", summary: `Not checked: ${denial.reason}.` }];
+}
+
+function leftOutEvidence({ denied = [] }: VerdictInput): readonly Evidence[] {
+  return denied
+    .filter(({ isDefault }) => isDefault)
+    .map(({ check, reason }) => {
+      const summary = `The check ${check} was left out: ${reason}`;
+      return waive("default-check", { ...ABOUT_RUN, kind: "inconclusive", cause: "missing-right", summary });
+    });
 }
 
 function hasStoreFailed({ checks, crashed, liveness = [] }: VerdictInput): boolean {

@@ -5,7 +5,7 @@ import type { ProcessExit } from "../host/managed-process.ts";
 import type { ProcessUsage } from "../host/pid.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
 import { EnvironmentError } from "../model/exit.ts";
-import type { ServerBuild } from "../targets/target.ts";
+import type { BuildName, ServerBuild } from "../targets/target.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { MemberFailpoints } from "./failpoints.ts";
@@ -98,6 +98,8 @@ export interface Cluster {
   readonly proxyVersion: string;
   /** The users that the harness logs in as. Absent if authentication is disabled. */
   readonly logins?: Logins | undefined;
+  /** The prefix that the harness must keep to. Absent if it has launched the cluster. */
+  readonly keyPrefix?: string | undefined;
   /** The TLS settings for the members' endpoints, if those are https. */
   readonly tls?: TlsOptions | undefined;
   /**
@@ -140,7 +142,7 @@ export interface ClusterBuilds {
   /** The plan's target, which all members start with. */
   readonly initial: ServerBuild;
   /** The targets that faults switch members to, keyed as the plan writes them. */
-  readonly others: ReadonlyMap<string, ServerBuild>;
+  readonly others: ReadonlyMap<string, ServerBuild & Partial<BuildName>>;
   /**
    * Returns why this disk fault is impossible in this runtime, or null if it is possible. Absent until the runtime is
    * known.

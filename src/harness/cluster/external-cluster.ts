@@ -2,6 +2,7 @@
 
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
+import { shellWord } from "../../base/shell-word.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import type { Credentials } from "../../client/credentials.ts";
 import { Login } from "../../client/login.ts";
@@ -12,13 +13,15 @@ import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
 import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
-import { classifyError } from "../model/etcd-errors.ts";
+import { classifyError, isDenied } from "../model/etcd-errors.ts";
 import { declares, type HasTraits, traitsOf } from "../model/store-traits.ts";
+import { formatEndpoints, normalizedEndpoint } from "../targets/endpoints.ts";
 import { TargetError } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
 import type { Cluster, ClusterMember, LaunchedCluster } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
+import { Rights } from "./rights.ts";
 
 /** Status requests per endpoint, each on a new connection. Different member IDs reveal a load balancer. */
 const STATUS_REQUESTS = 4;
@@ -62,7 +65,7 @@ export async function connectEndpoints(
     const [first] = seen as [StatusResponse];
     const hasOwnId = Boolean(first.header?.memberId) && !declares(options, "backend-member-ids");
     if (hasOwnId && seen.some((each) => each.header?.memberId !== first.header?.memberId))
-      throw new TargetError(`${endpoint} leads to several members: list the members, not their load balancer`);
+      throw new TargetError(await balancerText(endpoint, options, login));
     if (first.isLearner) throw new TargetError(`${endpoint} is a learner, which does not serve clients`);
     const same = statuses.findIndex((each) => each.header?.memberId === first.header?.memberId);
     if (hasOwnId && same >= 0)
@@ -90,6 +93,36 @@ export async function connectEndpoints(
   }
 }
 
+/** Refuses a load balancer. The members' own addresses are only named, since the user has not agreed to use them. */
+async function balancerText(endpoint: string, options: EndpointsOptions, user: Login | undefined): Promise<string> {
+  const { tls, prng } = options;
+  const client = clientOf([endpoint], { tls, prng, timeoutMs: STATUS_TIMEOUT_MS, pinned: true, user });
+  const listed = await client.cluster.memberList().catch(() => null);
+  client.close();
+  const endpoints = ownEndpointsOf(listed?.members ?? [], endpoint);
+  const target =
+    endpoints === null
+      ? "endpoints=HOST:PORT,... with an address for each member, such as its pod's name under the headless Service"
+      : shellWord(formatEndpoints({ ...options, endpoints }));
+  return `${endpoint} leads to several members: list the members, not their Service or load balancer: --target ${target}`;
+}
+
+/**
+ * For each voting member, a client URL with the scheme of `balancer` that only this member advertises. Null unless
+ * there are several members, and each has one.
+ */
+export function ownEndpointsOf(members: readonly Member[], balancer: string): readonly string[] | null {
+  const { protocol } = new URL(balancer);
+  // A member that has not started yet advertises nothing.
+  const advertised = members
+    .filter(({ isLearner, clientUrls }) => !isLearner && clientUrls.length > 0)
+    .map(({ clientUrls }) => clientUrls.flatMap((url) => normalizedEndpoint(url, "http") ?? []));
+  const isOwn = (url: string): boolean =>
+    url !== balancer && url.startsWith(protocol) && advertised.filter((urls) => urls.includes(url)).length === 1;
+  const own = advertised.flatMap((urls) => urls.find(isOwn) ?? []);
+  return own.length > 1 && own.length === advertised.length ? own.toSorted() : null;
+}
+
 async function fetchStatus(
   endpoint: string,
   tls: TlsOptions,
@@ -109,6 +142,10 @@ async function fetchStatus(
   } catch (error) {
     const { message } = error as Error;
     const advice = classifyError(message) === "no-user" ? "; it has authentication enabled, so pass --user" : "";
+    if (advice === "" && isDenied(message))
+      throw new TargetError(
+        `${endpoint} denies this user the Status request, which faultline needs; early releases of etcd 3.6 require the role root for it`,
+      );
     throw new TargetError(`${endpoint} does not respond: ${message}${advice}`);
   } finally {
     client.close();
@@ -162,17 +199,26 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
   readonly version: string;
   /** The network for connections to `clientEndpoint`, with TLS if needed. */
   readonly network: StreamNetwork;
+  /** The prefix of the keys that `stop` deletes. */
+  readonly keyPrefix: string;
+  readonly rights: Rights;
   readonly #options: Connected;
   #stopping: Promise<void> | null = null;
   #removed = false;
 
   constructor(options: Connected) {
     assert(options.keyPrefix.endsWith("/"), "the run's key prefix ends in a slash");
-    const { login, tls, names, endpoints } = options;
-    super(new Map(endpoints.map((endpoint, i) => [names[i] as string, endpoint])), options.prng.fork(), { tls, login });
+    const { login, tls, names, endpoints, keyPrefix } = options;
+    super(new Map(endpoints.map((endpoint, i) => [names[i] as string, endpoint])), options.prng.fork(), {
+      tls,
+      login,
+      keyPrefix,
+    });
     this.#options = options;
     this.logins = login === undefined ? undefined : { operator: login, clients: [login] };
     this.tls = tls;
+    this.keyPrefix = keyPrefix;
+    this.rights = new Rights(options);
     this.version = options.version;
     this.network = options.network;
     this.members = options.endpoints.map((endpoint, i) => ({
@@ -225,11 +271,11 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
       } catch (error) {
         reason = (error as Error).message;
       }
-      return this.#removed;
+      return this.#removed || isDenied(reason);
     };
-    if (await pollUntil(removeAll, { clock: nodeClock, intervalMs: 200, timeoutMs: REMOVE_TIMEOUT_MS }))
-      log(`removed ${removed} keys with the prefix ${keyPrefix}`);
-    else this.#warnKeysRemain(reason);
+    await pollUntil(removeAll, { clock: nodeClock, intervalMs: 200, timeoutMs: REMOVE_TIMEOUT_MS });
+    if (this.#removed) log(`removed ${removed} keys with the prefix ${keyPrefix}`);
+    else if (this.rights.mayHaveWritten || !isDenied(reason)) this.#warnKeysRemain(reason);
   }
 
   #warnKeysRemain(reason: string): void {

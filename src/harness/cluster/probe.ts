@@ -12,6 +12,7 @@ import type { MemberStatus } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
 import { MemberHttp } from "./member-http.ts";
 import { parseScrape, SCRAPE_PATH, type Scrape } from "./scrape.ts";
+import { type Space, spaceInMetrics, spaceInStatus } from "./space.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
 /** Short, because the poll for a new leader waits for it. */
@@ -23,14 +24,17 @@ const TERM_TIMEOUT_MS = 250;
 const HASH_TIMEOUT_MS = 30_000;
 const HASHED_BYTES_PER_MS = 4000;
 const UNAUTHENTICATED_TIMEOUT_MS = 5000;
-const PROBE_READ = { key: new TextEncoder().encode("faultline/probe"), serializable: false };
+const SPACE_TIMEOUT_MS = 5000;
+
+function probeKeyOf(keyPrefix = "faultline/"): Uint8Array {
+  return new TextEncoder().encode(`${keyPrefix}probe`);
+}
 
 /**
  * A compare-and-swap as kube-apiserver sends it, whose comparison always fails, since no key has the mod revision 1. It
  * is replicated in full to a quorum, but writes nothing.
  */
-export function noOpTxn(bytes: number): Partial<TxnRequest> {
-  const { key } = PROBE_READ;
+export function noOpTxn(bytes: number, key: Uint8Array = probeKeyOf()): Partial<TxnRequest> {
   const put = op.put({ key, value: new Uint8Array(bytes) });
   return { compare: [compare(key, { modRevision: 1 })], success: [put], failure: [op.range({ key })] };
 }
@@ -40,6 +44,8 @@ export interface ProbeOptions {
   readonly tls?: TlsOptions | undefined;
   /** The user to log in as. Required if authentication is enabled. */
   readonly login?: Login | undefined;
+  /** The prefix of the key that is read, on which the user must have rights. Default: "faultline/". */
+  readonly keyPrefix?: string | undefined;
 }
 
 /**
@@ -51,12 +57,14 @@ export class MemberProbe {
   readonly #endpoint: string;
   readonly #tls: TlsOptions;
   readonly #prng: Prng;
+  readonly #key: Uint8Array;
   readonly #client: EtcdClient;
 
-  constructor(endpoint: string, prng: Prng, { tls = {}, login }: ProbeOptions = {}) {
+  constructor(endpoint: string, prng: Prng, { tls = {}, login, keyPrefix }: ProbeOptions = {}) {
     this.#endpoint = endpoint;
     this.#tls = tls;
     this.#prng = prng;
+    this.#key = probeKeyOf(keyPrefix);
     this.#client = this.#connect(login);
     this.http = new MemberHttp(endpoint, tls);
   }
@@ -103,7 +111,7 @@ export class MemberProbe {
 
   /** Whether the member serves a linearizable read in time. Unlike a write, this leaves the store unchanged. */
   async servesLinearizable(timeoutMs: number, onError?: (error: Error) => void): Promise<boolean> {
-    return await succeeds(this.#client.kv.range(PROBE_READ, { timeoutMs }), onError);
+    return await succeeds(this.#client.kv.range({ key: this.#key }, { timeoutMs }), onError);
   }
 
   /** Whether the member commits a write in time. The write has no effect, so the revision does not change. */
@@ -111,7 +119,9 @@ export class MemberProbe {
     const { kv } = this.#client;
     // Unlike a transaction with a put, a delete is accepted by a store that is over its quota.
     const write =
-      profile === "etcd" ? kv.deleteRange({ key: PROBE_READ.key }, { timeoutMs }) : kv.txn(noOpTxn(0), { timeoutMs });
+      profile === "etcd"
+        ? kv.deleteRange({ key: this.#key }, { timeoutMs })
+        : kv.txn(noOpTxn(0, this.#key), { timeoutMs });
     return await succeeds(write, onError);
   }
 
@@ -121,7 +131,7 @@ export class MemberProbe {
   async servesUnauthenticated(): Promise<boolean | null> {
     const anonymous = this.#connect(undefined);
     try {
-      await anonymous.kv.range(PROBE_READ, { timeoutMs: UNAUTHENTICATED_TIMEOUT_MS });
+      await anonymous.kv.range({ key: this.#key }, { timeoutMs: UNAUTHENTICATED_TIMEOUT_MS });
       return true;
     } catch (error) {
       return classifyError((error as Error).message) === "no-user" ? false : null;
@@ -172,13 +182,20 @@ export class MemberProbe {
     return response?.status === 200 ? parseScrape(response.body.toString("latin1")) : null;
   }
 
+  async space(source: "status" | "metrics"): Promise<Space | null> {
+    if (source === "status")
+      return await this.#client.maintenance.status({ timeoutMs: SPACE_TIMEOUT_MS }).then(spaceInStatus, () => null);
+    const response = await this.http.get("/metrics", SPACE_TIMEOUT_MS);
+    return response?.status === 200 ? spaceInMetrics(response.body.toString("latin1")) : null;
+  }
+
   close(): void {
     this.#client.close();
     this.http.close();
   }
 
   async #readRevision(): Promise<number> {
-    const { header } = await this.#client.kv.range(PROBE_READ, { timeoutMs: STATUS_TIMEOUT_MS });
+    const { header } = await this.#client.kv.range({ key: this.#key }, { timeoutMs: STATUS_TIMEOUT_MS });
     return header?.revision ?? 0;
   }
 

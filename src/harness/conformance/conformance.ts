@@ -50,7 +50,11 @@ export async function testConformance(options: ConformanceOptions, context: Seri
   for (const index of series.steps(options.targets.length)) {
     const target = options.targets[index] as BenchTarget;
     const { result, error } = await series.run(null, () =>
-      withSubject(target, options, context, (subject) => testSubject(subject, target, options, context)),
+      withSubject(target, options, context, async (subject) => {
+        const tested = await testSubject(subject, target, options, context);
+        evidence.push(...evidenceOfQuota(target.name, subject));
+        return tested;
+      }),
     );
     if (error !== null) evidence.push(evidenceOfFailure(target.name, error));
     else {
@@ -61,6 +65,11 @@ export async function testConformance(options: ConformanceOptions, context: Seri
   const expected = options.targets.map(({ name }) => name);
   const outcome = decideOutcome(expected, [...interruptEvidence("conformance", context.interruption.by), ...evidence]);
   return { outcome, targets };
+}
+
+function evidenceOfQuota(subject: string, { nearQuota }: Subject): readonly Evidence[] {
+  if (nearQuota?.aborted !== true) return [];
+  return [{ subject, kind: "inconclusive", cause: "near-quota", summary: `The test ended early: ${nearQuota.reason}` }];
 }
 
 /** The evidence of each row, and one piece under the target's own name. `isOneOfMany` adds that name to the rows'. */
@@ -80,9 +89,10 @@ async function testSubject(
   subject: Subject,
   { name, plan }: BenchTarget,
   { rows: selected, complete, loadMs, profile = traitsOf(plan.target).profile }: ConformanceOptions,
-  { progress, interruption: { signal } }: SeriesContext,
+  { progress, interruption }: SeriesContext,
 ): Promise<TargetConformance> {
   const { store, outage, withoutQuorum, description, version, deviations } = subject;
+  const signal = AbortSignal.any([interruption.signal, ...(subject.nearQuota ? [subject.nearQuota] : [])]);
   const crashedIn = new Map<string, Row | undefined>();
   let current: Row | undefined;
   const noteCrashes = (): void => {

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { groupBy } from "../../base/group-by.ts";
-import { headlineOf } from "../model/outcome.ts";
+import { issueUrl } from "../model/known-bug.ts";
 import { type Html, html } from "../report/document/html.ts";
 import type { ResultDocument } from "../report/document/result.ts";
 import { dataTable } from "../report/document/table.ts";
@@ -10,6 +10,7 @@ import { TargetNames } from "../report/text/target-names.ts";
 import { makeRunFolder } from "../run/folder.ts";
 import { saveResult } from "../run/series/save-result.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
+import { conformanceHead } from "./head.ts";
 import { cellText, countsText, isForKubernetes, linesOf, matrixSections } from "./matrix.ts";
 import { type Exchange, type Json, type RowStatus, statusText } from "./result.ts";
 import { groupOf } from "./row.ts";
@@ -55,21 +56,15 @@ export function conformanceDocument(result: ConformanceResult, command: string):
   const { outcome } = result;
   const written = result.targets.map(({ target }) => target);
   const targets = new TargetNames(written).shorten(result.targets);
-  const profiles = [...new Set(targets.map(({ profile }) => profile))].join(" or ");
-  const known = outcome.notes.filter(({ kind }) => kind === "known").length;
-  const apart = known === 0 ? "" : `, apart from ${known} known or declared`;
   const only = ["page"] as const;
   return {
     name: "conformance",
     outcome,
-    headline: headlineOf(outcome, `All selected rows of the profile ${profiles} are supported${apart}`),
+    ...conformanceHead(result),
     command,
     json: { command, report: null, targets: result.targets },
     targets: written,
-    // The headline is the first reason, and the table shows the rows.
-    evidence: outcome.reasons.slice(1).filter(({ source }) => source?.type !== "row"),
-    terminal: { headlineLast: true },
-    page: { title: "Conformance with etcd", style: STYLE },
+    page: { about: "conformance with etcd", style: STYLE },
     sections: [
       ...matrixSections(targets),
       { only, blocks: targets.map(card) },
@@ -119,8 +114,10 @@ ${those.map((row) => rowDetails(row, target))}`;
 }
 
 function rowDetails(result: RowResult, target: number): Html {
-  const { id, title, status, detail, exchanges } = result;
-  const note = html`<span class="note ${status === "supported" ? "soft" : `is-${status}`}">${noteOf(result)}</span>`;
+  const { id, title, status, detail, exchanges, exemption } = result;
+  const url = exemption?.bug === undefined ? null : issueUrl(exemption.bug);
+  const issue = url === null ? null : html` <a href="${url}">Read the issue</a>`;
+  const note = html`<span class="note ${status === "supported" ? "soft" : `is-${status}`}">${noteOf(result)}${issue}</span>`;
   // Show the decisive exchange first, and fold those that led up to it.
   const last = status === "wrong" || status === "unsupported" ? exchanges.at(-1) : undefined;
   const earlier = (last === undefined ? exchanges : exchanges.slice(0, -1)).map((one) => exchange(one, false));

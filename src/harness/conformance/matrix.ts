@@ -11,6 +11,9 @@ const EXEMPTION_TEXTS = { "known-bug": "known bug", "newer-call": "later release
 const STYLES = { supported: "good", unsupported: "warning", wrong: "bad", "not-tested": "soft" } as const;
 const ANSWER_STYLES = { yes: "good", no: "bad", unknown: "warning" } as const;
 
+/** The wrong rows whose exchange Markdown shows too. A pull request comment should be short. */
+const MARKDOWN_ROWS_MAX = 3;
+
 /** One row's results, in the order of the targets. Never empty. */
 type Line = readonly [RowResult, ...RowResult[]];
 
@@ -48,16 +51,21 @@ export function matrixSections(targets: readonly TargetConformance[]): readonly 
     targets.length > 1 ? [] : [row.status === "supported" ? row.title : noteOf(row)];
   const titles = ["row", "Kubernetes", ...targets.map(({ target }) => target), ...(targets.length > 1 ? [] : [""])];
   const columns = titles.map((title) => ({ title, kind: "name" }) as const);
-  const rows = linesOf(targets).map((line) => [
+  const cellsOf = (line: Line): readonly Text[] => [
     line[0].id,
     isForKubernetes(line) ? "yes" : "",
     ...line.map(cell),
     ...notes(line),
-  ]);
+  ];
+  const lines = linesOf(targets);
+  const unusual = lines.filter((line) => line.some(({ status }) => status !== "supported"));
   const only = ["terminal", "markdown"] as const;
   return [
-    { only, blocks: [{ columns, rows }] },
-    ...targets.flatMap(wrongRows),
+    { only, verbose: true, blocks: [{ columns, rows: lines.map(cellsOf) }] },
+    { only: ["terminal"], verbose: false, blocks: [{ columns, rows: unusual.map(cellsOf) }] },
+    ...targets
+      .flatMap(wrongRows)
+      .map((section, i) => (i < MARKDOWN_ROWS_MAX ? { ...section, only, folded: true } : section)),
     ...targets.map((one) => ({
       only,
       title: `${one.target} (${one.description}): ${countsText(one)}`,
@@ -66,7 +74,7 @@ export function matrixSections(targets: readonly TargetConformance[]): readonly 
   ];
 }
 
-/** The request and both responses of each wrong row. Markdown has them in the details of its evidence. */
+/** The request and both responses of each wrong row. */
 function wrongRows({ target, rows }: TargetConformance): readonly ResultSection[] {
   return rows.flatMap((row): ResultSection[] => {
     const last = row.exchanges.at(-1);
@@ -75,6 +83,6 @@ function wrongRows({ target, rows }: TargetConformance): readonly ResultSection[
       (part) => [part, JSON.stringify(last[part])] as const,
     );
     const title = `wrong  ${row.id} on ${target}: ${row.title}`;
-    return [{ only: ["terminal"], title, blocks: [{ text: noteOf(row), style: "bad" }, { facts }] }];
+    return [{ only: ["terminal"], verbose: true, title, blocks: [{ text: noteOf(row), style: "bad" }, { facts }] }];
   });
 }

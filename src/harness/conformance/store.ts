@@ -16,6 +16,7 @@ import type { ClientStreamHandler } from "../../grpc/client-call.ts";
 import type { LeaseGrantResponse } from "../../proto/gen/etcdserverpb.ts";
 import { Auth, Lease, Watch } from "../../proto/gen/rpc.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
+import type { WriteBudget } from "../load/write-budget.ts";
 import type { Scope } from "./scope.ts";
 
 /** The largest response that a row provokes is a watch response of 3 MB. */
@@ -67,6 +68,8 @@ export class Store {
   readonly scope: Scope;
   readonly isDisposable: boolean;
   readonly timeoutMs: number;
+  /** Counts the writes, if the store's quota is guarded. */
+  writeBudget: WriteBudget | undefined;
   readonly #channels: readonly Channel[];
   #token: string | undefined;
 
@@ -100,7 +103,9 @@ export class Store {
   ): Promise<Response> {
     const request = this.#admitted(method, requestOf(method, input));
     const options = { timeoutMs: this.timeoutMs, metadata: metadataOf(token) };
+    const endWrites = this.writeBudget?.sendRequest(method.path, request);
     const response = await this.#channel(via).callUnary(method, request, options);
+    endWrites?.();
     if (method.path === Lease.LeaseGrant.path) this.scope.leases.add((response as LeaseGrantResponse).id);
     return response;
   }

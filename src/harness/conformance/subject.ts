@@ -4,10 +4,12 @@ import { assert } from "../../base/assert.ts";
 import { GrpcError } from "../../grpc/status.ts";
 import { KV, Maintenance } from "../../proto/gen/rpc.ts";
 import type { BenchTarget } from "../bench/target.ts";
+import { isDenied } from "../model/etcd-errors.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, isFileTarget, memberNames, type Plan, type PlannedFault } from "../model/plan.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { RunError } from "../run/error.ts";
+import { guardQuota } from "../run/external/quota-guard.ts";
 import { unlessForced } from "../run/hooks.ts";
 import { clusterPlanText, type ManagedCluster, withManagedCluster } from "../run/managed-cluster.ts";
 import type { InjectedFault } from "../run/observe/on-demand.ts";
@@ -19,6 +21,10 @@ import { cleanUp } from "./runner.ts";
 import { Scope } from "./scope.ts";
 import { channelTo, Store } from "./store.ts";
 import type { StoreFacts } from "./verdict.ts";
+
+/** The largest value that a row writes to a cluster that is not disposable. */
+const LARGEST_WRITE_BYTES = 2 ** 20;
+const RIGHTS_ADVICE = "; pass another --user or --prefix";
 
 export interface SubjectOptions {
   /** The run's keys go below this prefix, in a folder with a random name. */
@@ -33,6 +39,8 @@ export interface SubjectOptions {
 export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "outage" | "withoutQuorum"> {
   /** Describes the store for the report. */
   readonly description: string;
+  /** Aborts before the rows fill an external cluster's quota. Its reason is a sentence for the user. */
+  readonly nearQuota?: AbortSignal;
   /** The members that have crashed so far. */
   crashed(): readonly string[];
 }
@@ -82,20 +90,28 @@ export async function withSubject<Result>(
   if (isExternal(plan.target)) {
     const { endpoints } = plan.target;
     const store = storeAt(endpoints, access.disposable === true);
-    const version = await greet(store, endpoints, target).catch((error: unknown) => {
+    const abandon = (error: unknown): never => {
       store.close();
       throw error;
-    });
+    };
+    const version = await greet(store, endpoints, target).catch(abandon);
+    await requireWriteRight(store).catch(abandon);
+    const full = new AbortController();
+    const guarding = { demand: { largestBytes: LARGEST_WRITE_BYTES }, log, onFull: (why: string) => full.abort(why) };
+    // On a disposable cluster, the rows raise and disarm the alarm themselves.
+    const guard = store.isDisposable ? null : await guardQuota(endpoints, access, guarding).catch(abandon);
+    store.writeBudget = guard?.budget;
     log(`all keys of this run have the prefix ${scope.prefix}`);
     const warn = (reason: string): void => log(`keys with the prefix ${scope.prefix} remain (${reason})`);
     const close = async (): Promise<void> => {
+      await guard?.stop();
       const reason = await cleanUp(store).finally(() => store.close());
       if (reason !== null) warn(reason);
     };
     const description = `external cluster, version ${version ?? "unknown"}, ${store.isDisposable ? "" : "not "}disposable`;
     const subject = { store, description, version, knownIssues: [], deviations, outage: null, crashed: () => [] };
     const kill = (): void => warn("there was no time to remove them");
-    return await unlessForced(body(subject).finally(close), interruption, { kill });
+    return await unlessForced(body({ ...subject, nearQuota: full.signal }).finally(close), interruption, { kill });
   }
   const launch = { plan, registry, reportsDir, keep: false, environment, log, interruption };
   return await withManagedCluster(launch, async (managed) => {
@@ -116,6 +132,16 @@ export async function withSubject<Result>(
     } finally {
       store.close();
     }
+  });
+}
+
+/** Rejects with `RunError` if the user may only read, for which the rows would blame the store. */
+async function requireWriteRight(store: Store): Promise<void> {
+  const { prefix } = store.scope;
+  await store.unary(KV.DeleteRange, { key: `${prefix}probe` }).catch((error: unknown) => {
+    if (!(error instanceof GrpcError)) throw error;
+    if (isDenied(error.message))
+      throw new RunError(`the user may not write the keys under ${prefix}${RIGHTS_ADVICE}`, "environment");
   });
 }
 
@@ -179,6 +205,7 @@ async function greet(
     return (await store.unary(Maintenance.Status, {}).catch(() => null))?.version || null;
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error;
-    throw new RunError(`cannot read ${store.scope.prefix} from ${at}: ${errorText(error)}`, "environment");
+    const advice = isDenied(error.message) ? RIGHTS_ADVICE : "";
+    throw new RunError(`cannot read ${store.scope.prefix} from ${at}: ${errorText(error)}${advice}`, "environment");
   }
 }

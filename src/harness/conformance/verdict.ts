@@ -19,6 +19,8 @@ export interface StoreFacts {
 interface Exemption {
   readonly kind: "known-bug" | "newer-call" | "deviation";
   readonly text: string;
+  /** The id of a known bug in the catalogue. */
+  readonly bug?: string;
 }
 
 export interface RowResult extends RowObservation {
@@ -62,7 +64,7 @@ function exemptionOf(row: Row, { status, detail }: RowObservation, facts: StoreF
     return { kind: "newer-call", text: `added in etcd 3.${since}` };
   if (status !== "wrong" || !symptom?.test(detail)) return null;
   if (bug !== undefined && facts.knownIssues.some((issue) => issue === findBug(bug)?.trigger))
-    return { kind: "known-bug", text: `known bug, etcd issue ${bug}` };
+    return { kind: "known-bug", text: `known bug, etcd issue ${bug}`, bug };
   const isDeclared = deviation !== undefined && facts.deviations.includes(deviation);
   return isDeclared ? { kind: "deviation", text: `declared deviation ${deviation}` } : null;
 }

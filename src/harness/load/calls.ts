@@ -9,6 +9,7 @@ import type { CallHandle, KvResponse, KvWorkload } from "./kv.ts";
 import type { Connection, Link } from "./link.ts";
 import { NoSpaceTracker } from "./no-space.ts";
 import { lacksSpace, outcomeOf, reasonOf } from "./outcomes.ts";
+import type { WriteBudget } from "./write-budget.ts";
 
 /** The limit on operations in flight. With more, the load generator would mostly measure its own queue. */
 export const IN_FLIGHT_MAX = 10_000;
@@ -42,6 +43,8 @@ interface Call {
   readonly startNs: number;
   /** The scheduling delay. */
   readonly lateNs: number;
+  /** What the call counts in the write budget, or 0. */
+  readonly writeBytes: number;
   handle: CallHandle | null;
   /** A dedicated connection that is closed with this call. Null if the call uses its client's connection. */
   own: Connection | null;
@@ -63,6 +66,7 @@ interface CallsOptions {
   readonly inFlightMax?: number;
   /** Default: a tracker that no other thread shares. */
   readonly refusals?: NoSpaceTracker;
+  readonly writeBudget?: WriteBudget | undefined;
 }
 
 /**
@@ -113,7 +117,7 @@ export class Calls {
    * returns.
    */
   begin(phase: number, client: number, wanted: number, key: number, intendedNs: number | null, lane: number): void {
-    const { recorder, links, workload, nowNs } = this.#options;
+    const { recorder, links, workload, writeBudget, nowNs } = this.#options;
     const kind = workload.kindFor(wanted, key);
     const startNs = nowNs();
     if (lane === NO_LANE) this.#outsideLanes++;
@@ -137,6 +141,7 @@ export class Calls {
       lane,
       startNs,
       lateNs: startNs - (intendedNs ?? startNs),
+      writeBytes: writeBudget !== undefined && NEEDS_SPACE[kind] === true ? workload.bytesOfPut(id) : 0,
       handle: null,
       own,
       open: true,
@@ -148,6 +153,7 @@ export class Calls {
     this.#newest = call;
     this.#inFlight++;
     this.#breakEvenSumNs += startNs + call.lateNs;
+    if (call.writeBytes > 0) writeBudget?.send(call.writeBytes);
     call.handle = workload.send(connection, kind, key, id, (error, response) => this.#finish(call, error, response));
   }
 
@@ -203,6 +209,8 @@ export class Calls {
       recorder.fail(call.id, endNs, outcome, reasonOf(error));
       this.tally[outcome]++;
     }
+    if (call.writeBytes > 0 && (error === null || outcomeOf(error) === "failed"))
+      this.#options.writeBudget?.end(call.writeBytes);
     this.#notifyEnded(call.lane, endNs, error === null || error.reached);
   }
 

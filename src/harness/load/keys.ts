@@ -23,12 +23,17 @@ export class Keys {
     this.#digits = String(space.count - 1).length;
   }
 
+  /** The length of every key. */
+  get keyBytes(): number {
+    return this.prefixBytes.length + this.#digits;
+  }
+
   text(index: number): string {
     return this.prefix + String(index).padStart(this.#digits, "0");
   }
 
   bytes(index: number): Uint8Array {
-    const out = new Uint8Array(this.prefixBytes.length + this.#digits);
+    const out = new Uint8Array(this.keyBytes);
     out.set(this.prefixBytes);
     return this.overwrite(out, index);
   }

@@ -12,6 +12,7 @@ import type { Capability } from "../model/capabilities.ts";
 import type { RunEvent } from "../model/events.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import type { RecordCustom } from "../model/history.ts";
+import type { Plan } from "../model/plan.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { WorkloadSpec } from "../plan/workloads.ts";
 import type { Accountant } from "./account/accountant.ts";
@@ -45,7 +46,9 @@ export interface WorkloadKind<Settings = unknown> extends WorkloadSpec<Settings>
   /** @internal The workload compacts regularly and records that, which lets a run in epochs forget old revisions. */
   readonly compacts?: true;
   /** @internal About what the workload adds to the history in a second, if the store keeps up. */
-  recordsPerSecond?(settings: Settings, keyCount: number): Partial<Amounts>;
+  recordsPerSecond?(settings: Settings, plan: Plan): Partial<Amounts>;
+  /** @internal The workload sends on a schedule, so a slow store does not lower `recordsPerSecond`. */
+  readonly isScheduled?: true;
   /** Called once, before the first phase. If it rejects, it must leave nothing open. */
   open(settings: Settings, context: WorkloadContext): Promise<Workload>;
 }
@@ -67,6 +70,8 @@ export interface WorkloadContext {
   client(member: string): EtcdClient;
   /** A prefix for the workload's own keys, outside the key space that the built-in checks observe. */
   readonly keyPrefix: string;
+  /** @internal The start of `keys.prefix` that all keys must have, because the user's rights may end there. */
+  readonly rootPrefix?: string | undefined;
   /** Adds a custom entry to the history. */
   readonly record: RecordCustom;
   /** Nanoseconds since the run began: the clock of the history. */

@@ -147,6 +147,11 @@ export class KvWorkload {
     this.#ranges.resize(perRange);
   }
 
+  /** The size of the key and the value that put `id` writes. */
+  bytesOfPut(id: number): number {
+    return this.#keys.keyBytes + this.#values.sizeOf(id);
+  }
+
   /**
    * The class of operation to send when the mix asks for `kind`. kube-apiserver deletes only an object that it has
    * read, so under its profile a `remove` of a key that is not known to exist is just that read.

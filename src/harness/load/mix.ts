@@ -21,6 +21,7 @@ import { type ClientPicker, type LaneSource, type LoopOptions, runLanes, runOpen
 import type { NoSpaceTracker } from "./no-space.ts";
 import { Arrivals, OperationSource, type Share } from "./schedule.ts";
 import type { Values } from "./values.ts";
+import type { WriteBudget } from "./write-budget.ts";
 
 /** A client of the mix: one connection, pinned to one member. */
 export interface MixClient {
@@ -61,6 +62,7 @@ interface MixOptions {
   /** Gets the operations that are dropped. */
   readonly account: Account;
   readonly refusals?: NoSpaceTracker;
+  readonly writeBudget?: WriteBudget | undefined;
 }
 
 /** Where operations are recorded. */

@@ -10,6 +10,7 @@ import type { RunEvent } from "../model/events.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { LoadMember, WorkloadKind } from "./kind.ts";
+import type { WriteBudget } from "./write-budget.ts";
 
 const OPEN_MS = 10_000;
 const OPEN_MS_PER_WATCHER = 5;
@@ -26,6 +27,10 @@ export interface LoadOptions extends LimitOptions {
   readonly workloads: readonly WorkloadKind[];
   /** The users that the clients log in as, round-robin, and root. Absent if authentication is off. */
   readonly logins?: { readonly clients: readonly Login[]; readonly operator: Login } | undefined;
+  /** Counts the puts of the whole load. Absent unless the store's quota is guarded. */
+  readonly writeBudget?: WriteBudget | undefined;
+  /** The start of the plan's key prefix that the workloads' keys must have too. Default: none. */
+  readonly rootPrefix?: string | undefined;
   readonly network: StreamNetwork;
   /** What `network` was made with, if it speaks TLS. Workers make their own network, and use Node's clock. */
   readonly tls?: TlsOptions | undefined;

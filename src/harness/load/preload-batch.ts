@@ -12,15 +12,17 @@ import type { Keys } from "./keys.ts";
 import type { KvWorkload } from "./kv.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
 import type { Values } from "./values.ts";
+import type { WriteBudget } from "./write-budget.ts";
 
 /** etcd accepts 1.5 MiB in a request by default, but large Raft entries delay its heartbeats. */
-const BATCH_MAX_BYTES = 256 * 1024;
+export const BATCH_MAX_BYTES: number = 256 * 1024;
 
 export interface BatchOptions {
   readonly keys: Keys;
   readonly values: Values;
   readonly workload: Pick<KvWorkload, "created">;
   readonly recorder: Recorder;
+  readonly writeBudget?: WriteBudget | undefined;
   /** The first client of each member. A member's index is also that client's number. */
   readonly clients: readonly Pick<LoadClient, "member" | "link">[];
   readonly nowNs: () => number;
@@ -53,7 +55,7 @@ export async function createBatch(
   client: number,
   timeoutMs: number,
 ): Promise<boolean> {
-  const { keys, values, workload, recorder, nowNs } = options;
+  const { keys, values, workload, recorder, writeBudget, nowNs } = options;
   const { member, link } = options.clients[client] as LoadClient;
   const range = { key: keys.text(batch[0] as number), rangeEnd: `${keys.text(batch.at(-1) as number)}\0` };
   const request: TxnCall = {
@@ -67,6 +69,7 @@ export async function createBatch(
     ...txnRequest({ ...request, success: [] }),
     success: batch.map((key) => op.put({ key: keys.bytes(key), value: Buffer.from(values.write(valueIdOf(key))) })),
   };
+  const endWrites = writeBudget?.sendRequest(KV.Txn.path, message);
   const startNs = nowNs();
   const record = recorder.reserve(startNs);
   const outcome = await new Promise<CallRecord["outcome"]>((resolve) => {
@@ -79,6 +82,7 @@ export async function createBatch(
     });
   });
   record({ type: "call", client, member, request, startNs, endNs: nowNs(), outcome });
+  if (outcome.kind !== "unknown") endWrites?.();
   if (outcome.kind !== "ok" || outcome.response.kind !== "txn" || !outcome.response.succeeded) return false;
   for (const key of batch) workload.created(key, outcome.response.revision);
   return true;

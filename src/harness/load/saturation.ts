@@ -26,7 +26,3 @@ export function saturatedPhases(
 export function wasSaturated(phase: string, { saturated = [] }: Pick<Environment, "saturated">): boolean {
   return saturated.some((one) => one.phase === phase);
 }
-
-export function saturationWarning({ phase, busyPercent }: Saturated[number]): string {
-  return `${phase}: the load generator was the bottleneck (${busyPercent} % busy); the cluster may be faster than measured`;
-}

@@ -9,8 +9,8 @@ import type { Canceller } from "./cancel/canceller.ts";
 import type { LoadMember } from "./kind.ts";
 import { type WatchedKeys, Watcher, type WatcherOptions } from "./watch.ts";
 
-/** Further watchers share these connections. 10,000 then need 100 streams on each, which HTTP/2 servers allow. */
-const CONNECTIONS_PER_MEMBER_MAX = 100;
+/** Per member. Further watchers share them: 10,000 then need 100 streams on each, which HTTP/2 servers allow. */
+export const WATCH_CONNECTIONS_MAX = 100;
 
 interface WatchersOptions
   extends Pick<WatcherOptions, "clock" | "nowNs" | "keys" | "workload" | "recorder" | "fromRevision" | "profile"> {
@@ -44,7 +44,7 @@ export function startWatchers(options: WatchersOptions): Watcher[] {
     watched === 0 ? null : { first: prng.below(keys.count - watched + 1), count: watched };
   const watchers: Watcher[] = [];
   for (let watcher = 0; watcher < clients.watchersPerMember * members.length; watcher++) {
-    const connection = watcher % (CONNECTIONS_PER_MEMBER_MAX * members.length);
+    const connection = watcher % (WATCH_CONNECTIONS_MAX * members.length);
     const member = members[watcher % members.length] as LoadMember;
     const { address, scheme = "http" } = member;
     const own: WatcherOptions = {

@@ -10,13 +10,16 @@ import { accountedBy } from "./account/channel.ts";
 import type { FailedRead } from "./account/failed-reads.ts";
 import { WORKLOAD_KINDS } from "./catalogue.ts";
 import type { LoadMember, ShapeProbes, Workload, WorkloadContext, WorkloadKind } from "./kind.ts";
+import type { LoadOptions } from "./options.ts";
 
 /** The part of a workload's context that the driver supplies. */
-export type DriverContext = Omit<WorkloadContext, "client" | "keyPrefix" | "accountant">;
+export type DriverContext = Omit<WorkloadContext, "client" | "keyPrefix" | "accountant"> &
+  Pick<LoadOptions, "writeBudget">;
 
-/** A prefix of the workload's own that is neither inside `runPrefix` nor contains it. */
-export function workloadPrefix(workload: string, runPrefix: string): string {
-  return `${runPrefix.startsWith("~") ? "_" : "~"}${workload}/${runPrefix}`;
+/** A prefix of the workload's own that is neither inside `runPrefix` nor contains it. Both start with `root`. */
+export function workloadPrefix(workload: string, runPrefix: string, root = ""): string {
+  const rest = runPrefix.slice(root.length);
+  return `${root}${rest.startsWith("~") ? "_" : "~"}${workload}/${rest}`;
 }
 
 export class Workloads {
@@ -44,7 +47,7 @@ export class Workloads {
       });
       this.#accountants.push(accountant);
       const shared = { ...given, accountant };
-      const keyPrefix = workloadPrefix(kind.name, shared.keys.prefix);
+      const keyPrefix = workloadPrefix(kind.name, shared.keys.prefix, shared.rootPrefix);
       const clients = new Map<LoadMember, EtcdClient>();
       // A workload may still use the name of a member that has been removed since.
       const initial = new Map(shared.members.map((member) => [member.name, member]));

@@ -43,7 +43,7 @@ function metricsIn(scopes: readonly PlannedScope[], isIncluded: typeof isPlanned
 }
 
 /** The intervals behind each name. `healthy` gets all open-loop ones, since only a run shows what its faults leave. */
-function intervalsByName(
+export function intervalsByName(
   plan: Pick<Plan, "phases" | "faults">,
   withHealthy: boolean,
 ): ReadonlyMap<string, readonly Interval[]> {

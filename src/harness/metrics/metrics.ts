@@ -6,7 +6,7 @@ import type { Samples } from "../model/samples.ts";
 import { type Measure, measureOf, measuresOf } from "./measures.ts";
 import { type Scope, type Staleness, scopesOf } from "./scopes.ts";
 
-const STALLED_CAVEAT = "a stall of the host affected part of its interval";
+const STALLED_CAVEAT = "its interval also had a stall of the host, which need not be the cause";
 
 /**
  * Every metric of a run under its standard name, each followed by a copy under its older spelling if it has one

@@ -25,6 +25,11 @@ export function meanValueBytes({ valueBytes }: Pick<KeySpace, "valueBytes">): nu
   return weighted / Object.values(valueBytes).reduce((sum, weight) => sum + weight, 0);
 }
 
+/** The size of the largest value, in bytes. */
+export function maxValueBytes({ valueBytes }: Pick<KeySpace, "valueBytes">): number {
+  return typeof valueBytes === "number" ? valueBytes : Math.max(...Object.keys(valueBytes).map(Number));
+}
+
 /** How many values fit in `bytes` on average, from 1 to `max`. */
 export function valuesIn(bytes: number, keys: Pick<KeySpace, "valueBytes">, max: number): number {
   return Math.max(1, Math.min(max, Math.floor(bytes / meanValueBytes(keys))));

@@ -12,6 +12,8 @@ export type DoubtCause =
   | "fault-unverified"
   | "harness-failed"
   | "ended-early"
+  | "near-quota"
+  | "missing-right"
   | "host-stall"
   | "generator-behind"
   | "unresponsive"
@@ -22,6 +24,7 @@ export type DoubtCause =
   | "not-comparable"
   | "bug-undetected"
   | "no-result"
+  | "partial-suite"
   | "unrecorded";
 
 /** A reason why something cannot pass. `text` is for display. */
@@ -76,6 +79,14 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     meaning: "The run ended before its plan did, at a limit of its history or because of `stopEarly`.",
     advice: "The summary names the limit. Add `epochs: {}` and regular compaction to the plan, or lower the load.",
   },
+  "near-quota": {
+    meaning: "The load was ended, because it could have filled the quota of an external cluster.",
+    advice: "Use smaller values, a lower rate or a shorter run, or make room in the cluster as the summary says.",
+  },
+  "missing-right": {
+    meaning: "The user of an external cluster lacks a right that one of the plan's checks needs.",
+    advice: "Pass a `--user` who has that right, or remove the check from the plan's `checks`.",
+  },
   "host-stall": {
     meaning: "The store or an application was late while the host was measured to stall.",
     advice: "Run again. If it recurs, use a runner with dedicated cores and a faster disk.",
@@ -98,7 +109,8 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "too-few-samples": {
     meaning: "A metric was not measured, or not precisely enough to compare it with its limit.",
-    advice: "Raise the duration, the rate or `--budget`, or use a lower percentile.",
+    advice:
+      "Collect more samples, with a longer run, a higher rate or, for a series, more `--budget`. A lower percentile needs fewer.",
   },
   "too-few-runs": {
     meaning: "A series has too few conclusive runs for its conclusion.",
@@ -115,6 +127,10 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "no-result": {
     meaning: "A planned check, run, row or shard gave no result.",
     advice: "Look for an earlier error or an exhausted budget, and run the missing part.",
+  },
+  "partial-suite": {
+    meaning: "Only chosen entries of a suite were run.",
+    advice: "Run the suite without `--only` for its verdict.",
   },
   unrecorded: {
     meaning: "The result was stored by an earlier release, and its text does not tell the cause.",

@@ -92,6 +92,11 @@ export function isBackpressure(reason: string): boolean {
   return classifyError(reason) === "backpressure";
 }
 
+/** Whether the store rejected the request because the client lacks a right, or has not logged in. */
+export function isDenied(reason: string): boolean {
+  return /(etcdserver|auth): permission denied/.test(reason) || classifyError(reason) === "no-user";
+}
+
 export function isCompacted(reason: string): boolean {
   return classifyError(reason) === "compacted";
 }

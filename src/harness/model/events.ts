@@ -41,7 +41,8 @@ export type RunEvent = { readonly atNs: number } & (
    * slice, and end after the last.
    */
   | { readonly kind: "slice-started" | "slice-ended"; readonly phase: string }
-  | { readonly kind: "member-started"; readonly member: string; readonly pid: number }
+  /** `downSinceNs` is when the member's previous process exited. Absent for its first one, and up to 0.3.0. */
+  | { readonly kind: "member-started"; readonly member: string; readonly pid: number; readonly downSinceNs?: number }
   /**
    * A member's process exited. `planned` is true if the plan caused that, `crashed` if it ended without any signal from
    * outside.
@@ -165,14 +166,22 @@ export type RunEvent = { readonly atNs: number } & (
       /** Absent if it was not measured. */
       readonly latency?: LatencyAfterFaults;
     }
-  /** The run ended itself as an interrupt would: at a limit of the harness, or as the plan's `stopEarly` asks. */
+  /** The run ended itself as an interrupt would: at a limit, near a quota, or as the plan's `stopEarly` asks. */
   | { readonly kind: "ended-early"; readonly cause: EarlyEnd; readonly reason: string }
+  /** The user of an external cluster lacks a right that this check needs. `isDefault`: the plan does not list it. */
+  | { readonly kind: "check-denied"; readonly check: string; readonly reason: string; readonly isDefault: boolean }
   /** faultline itself failed, so the run proves nothing. */
   | { readonly kind: "harness-broke"; readonly reason: string }
   | { readonly kind: "note"; readonly text: string }
 );
 
-export type EarlyEnd = "limit" | "violation" | "threshold";
+export type EarlyEnd = "limit" | "quota" | "violation" | "threshold";
+
+export type DeniedCheck = Extract<RunEvent, { kind: "check-denied" }>;
+
+export function deniedChecks(events: readonly RunEvent[]): readonly DeniedCheck[] {
+  return events.filter((event) => event.kind === "check-denied");
+}
 
 /** Whether the run ended before its plan did, so that it may lack the final reads and the recovery probe. */
 export function wasCutShort(events: readonly RunEvent[]): boolean {

@@ -1,5 +1,6 @@
-/** Pairs the events of each fault. */
+/** Pairs the events of each fault, and finds the one that preceded a moment. */
 import type { RunEvent } from "./events.ts";
+import { formatRoughDuration } from "./format.ts";
 
 /** The period in which a fault was active. */
 export interface FaultSpan {
@@ -21,4 +22,25 @@ export function faultSpans(events: readonly RunEvent[]): readonly FaultSpan[] {
     spans.push({ name: fault, members, fromNs: atNs, toNs: nextHealsNs.get(fault) ?? null });
   }
   return spans.reverse();
+}
+
+/** The last injection or heal before some moment. It need not be the cause of what happened then. */
+export interface PrecedingFault {
+  readonly fault: string;
+  readonly step: "began" | "healed";
+  readonly elapsedNs: number;
+}
+
+/** Null if no fault had begun by `atNs`. `events` must be sorted by time. */
+export function precedingFault(events: readonly RunEvent[], atNs: number): PrecedingFault | null {
+  const last = events
+    .filter((event) => event.kind === "fault-injected" || event.kind === "fault-healed")
+    .findLast((event) => event.atNs <= atNs);
+  if (last === undefined) return null;
+  return { fault: last.fault, step: last.kind === "fault-healed" ? "healed" : "began", elapsedNs: atNs - last.atNs };
+}
+
+/** For example "1.3 s after partition-n3 healed". */
+export function precedingText({ fault, step, elapsedNs }: PrecedingFault): string {
+  return `${formatRoughDuration(elapsedNs)} after ${fault} ${step}`;
 }

@@ -107,15 +107,18 @@ export function formatInterval({ low, high }: NonNullable<Metric["interval"]>, u
   return `${formatMetric({ value: low, unit })} to ${formatMetric({ value: high, unit })}`;
 }
 
-/** A ratio as a change: "+12 %", "-76 %", "3.40 times". A dash if either value was zero. */
-export function formatChange(ratio: number): string {
+/**
+ * A ratio as a change: "+12 %", "-76 %", "3.40 times". A dash if either value was zero. By default, a percentage has a
+ * decimal only below 10.
+ */
+export function formatChange(ratio: number, decimals?: number): string {
   if (!Number.isFinite(ratio) || ratio <= 0) return NO_VALUE;
   if (ratio >= 2) return `${significant(ratio)} times`;
   // "-100 %" would claim that nothing is left.
   if (ratio < 0.01) return `-${Math.min(99.9, 100 * (1 - ratio)).toFixed(1)} %`;
   const percent = 100 * (ratio - 1);
-  const size = Math.abs(percent).toFixed(Math.abs(percent) < 9.95 ? 1 : 0);
-  return size === "0.0" ? "0 %" : `${percent < 0 ? "-" : "+"}${size} %`;
+  const size = Math.abs(percent).toFixed(decimals ?? (Math.abs(percent) < 9.95 ? 1 : 0));
+  return Number(size) === 0 ? "0 %" : `${percent < 0 ? "-" : "+"}${size} %`;
 }
 
 /** Whether a ratio exceeds 10% in either direction. Smaller changes are within the noise of single runs. */
@@ -127,6 +130,11 @@ export function isLarge(ratio: number): boolean {
 export function changeKind(ratio: number, better: Metric["better"]): "worse" | "better" | "" {
   if (!isLarge(ratio)) return "";
   return ratio > 1 === (better === "lower") ? "worse" : "better";
+}
+
+/** A clause as the start of a sentence. */
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 /** Shortens a text of unbounded length, such as a key or a store's error, to `max` characters and an ellipsis. */

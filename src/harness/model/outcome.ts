@@ -39,6 +39,7 @@ export type WaiverName =
   | "explained-by-fault"
   | "planned-errors"
   | "damaged-member"
+  | "default-check"
   | "known-failure"
   | "known-bug"
   | "after-known-crash"
@@ -80,8 +81,12 @@ export type Evidence = Classification & {
   readonly failures?: readonly Failure[];
   /** For a liveness failure during the load: what the store left undone, such as "put" or "lease expiry". */
   readonly stuck?: string;
+  /** For a liveness failure: the period of its main symptom, on the run's clock. Absent up to 0.3.0. */
+  readonly window?: { readonly startNs: number; readonly endNs: number };
   /** For the note of the waiver `explained-by-fault`: how much was left to check. */
   readonly coverage?: AvailabilityCoverage;
+  /** For a warning: it is to be expected in this run, so it is displayed only with the details. */
+  readonly isRemark?: true;
   /** Set by `waive`: the waiver, the kind that it lowered, and the number of occurrences (default: 1). */
   readonly waived?: { readonly by: WaiverName; readonly kind: EvidenceKind; readonly count?: number };
 };

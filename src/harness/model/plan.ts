@@ -12,7 +12,9 @@
  *
  * All times are integer nanoseconds since the start of the load, on one monotonic clock, unless a name says otherwise.
  */
+
 import type { App } from "../apps/model/app.ts";
+import type { BuildIdentity } from "./build.ts";
 import type { OperationClass } from "./operations.ts";
 import type { Role } from "./roles.ts";
 import type { HasTraits, StoreTraits } from "./store-traits.ts";
@@ -116,6 +118,8 @@ export interface GitSource {
   readonly repository: string;
   /** A branch, a tag or any other name of a commit. Default: the working tree, with its uncommitted changes. */
   readonly revision?: string;
+  /** What the run that is being repeated built from this source. It is not stored with a plan. */
+  readonly tested?: BuildIdentity;
 }
 
 /** This package's server with one of the seeded bugs in src/mutants. */
@@ -313,6 +317,11 @@ export const IDLE: Pick<Phase, "loop" | "mix"> = {
 
 export function isIdle({ mix }: Pick<Phase, "mix">): boolean {
   return Object.keys(mix).length === 0;
+}
+
+/** The planned length of all phases together. */
+export function loadDurationMs({ phases }: Pick<Plan, "phases">): number {
+  return phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
 }
 
 export interface PlannedFault {

@@ -34,6 +34,8 @@ export interface SuiteRun {
   readonly endedAt?: string;
   /** The shard that this machine ran: 1/1 without `--shard`, and absent in the result of a merge. */
   readonly shard?: Shard;
+  /** The entries that `--only` chose. Such a run is partial, and cannot pass. */
+  readonly only?: readonly string[];
   /** A hash of the suite's plans, targets, thresholds and lists: equal in all shards of one suite run. */
   readonly digest?: string;
   /** The user's name for the build under test, from `--label`. */

@@ -1,6 +1,8 @@
 /** The result of checking a run (verdict.json): each check's findings, the thresholds and the exit code. */
 
 import type { DoubtCause } from "./doubts.ts";
+import type { PrecedingFault } from "./fault-spans.ts";
+import type { KnownBug } from "./known-bug.ts";
 import type { Evidence, Outcome, Status, WaiverName } from "./outcome.ts";
 import type { CheckName } from "./plan.ts";
 import type { WindowSummary } from "./samples.ts";
@@ -70,6 +72,8 @@ export interface Finding {
   /** `count` by the member that responded, and by the fault that was active ("none" outside faults). */
   readonly byMember?: Readonly<Record<string, number>>;
   readonly byFault?: Readonly<Record<string, number>>;
+  /** What preceded `atNs`. Absent before the first fault, and up to 0.3.0. */
+  readonly after?: PrecedingFault;
   readonly counterexample?: Counterexample;
 }
 
@@ -173,6 +177,8 @@ export interface Verdict extends HasTraits {
   readonly crashed?: readonly string[];
   /** The distinct crash signatures. Absent if there are none, and in verdicts of earlier versions. */
   readonly crashReasons?: readonly string[];
+  /** The bugs of Go etcd that the failures match. They waive nothing. Absent if there are none, and up to 0.3.0. */
+  readonly knownBugs?: readonly KnownBug[];
   /** Results of the plan's thresholds, in plan order; absent if it has none. */
   readonly thresholds?: readonly ThresholdResult[];
   readonly checks: readonly CheckResult[];

@@ -37,6 +37,14 @@ export function checkErrors(plan: Plan, kinds: Kinds): readonly ValidationError[
   });
 }
 
+/** The checks that the plan lists although it has no operations for them. */
+export function idleChecks(plan: Plan, kinds: Kinds): readonly string[] {
+  const exercised = exercisedChecks(plan, kinds);
+  return kinds.checks
+    .filter((kind) => plan.checks.includes(kind.name) && !exercised.includes(kind.name) && kind.isIdle?.(plan))
+    .map(({ name }) => name);
+}
+
 function exercisedChecks(plan: Plan, { workloads }: Kinds): readonly string[] {
   return workloads.flatMap((kind) => {
     const settings = settingsOf(plan, kind);

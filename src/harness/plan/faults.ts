@@ -94,7 +94,8 @@ export const KIND_IS_RESERVED = "a fault cannot have a setting named `kind`";
 export const NEEDS_TRIGGER = "`trigger` requires `after` with an event that concerns a current member";
 
 /** A fault as parsed, before its default name and times are filled in. */
-export interface WrittenFault extends Omit<MaybeNamed, "atMs" | "durationMs"> {
+export interface WrittenFault extends Omit<MaybeNamed, "phase" | "atMs" | "durationMs"> {
+  readonly phase: string | undefined;
   readonly atMs: number | undefined;
   readonly durationMs: number | undefined;
 }
@@ -110,7 +111,10 @@ const commonKeys = z.strictObject({
     )
     .describe("Names the fault in reports and metrics. Default: its kind and target, such as `partition-leader`.")
     .optional(),
-  phase: z.string().describe("The name of the phase in which the fault is injected."),
+  phase: z
+    .string()
+    .describe("The name of the phase in which the fault is injected. Default: the only measured phase.")
+    .optional(),
   role: z
     .string()
     .max(30)
@@ -174,12 +178,17 @@ export function faultsSchema(kinds: readonly FaultSpec[]): z.ZodType<readonly Wr
   return z.array(fault).max(100).prefault([]);
 }
 
-/** Fills in default names, and the default times: from the start of the phase to its end. */
+/** Stands for a `phase` that is neither written nor has a default, which `faultErrors` reports. */
+const NO_PHASE = "";
+
+/** Fills in the defaults: names, the only measured phase, and the times from the start of the phase to its end. */
 export function plannedFaults(written: readonly WrittenFault[], phases: readonly Phase[]): readonly PlannedFault[] {
+  const [first, ...others] = phases.filter(({ measured }) => measured);
+  const defaultPhase = first === undefined || others.length > 0 ? NO_PHASE : first.name;
   const timed = written.map((fault) => {
-    const { atMs = 0, durationMs } = fault;
-    const phaseMs = phases.find(({ name }) => name === fault.phase)?.durationMs ?? 0;
-    return { ...fault, atMs, durationMs: durationMs ?? Math.max(0, phaseMs - atMs) };
+    const { phase = defaultPhase, atMs = 0, durationMs } = fault;
+    const phaseMs = phases.find(({ name }) => name === phase)?.durationMs ?? 0;
+    return { ...fault, phase, atMs, durationMs: durationMs ?? Math.max(0, phaseMs - atMs) };
   });
   return withNames(timed, phases);
 }
@@ -276,6 +285,8 @@ function scheduleError(
 ): { readonly setting: "phase" | "at" | "duration"; readonly message: string } | null {
   const phase = phases.find((candidate) => candidate.name === name);
   const names = phases.map((each) => each.name);
+  if (name === NO_PHASE)
+    return { setting: "phase", message: `required unless exactly one phase is measured (one of ${names.join(", ")})` };
   if (phase === undefined)
     return { setting: "phase", message: `no phase is named "${name}" (${names.join(", ")})${suggestion(name, names)}` };
   const phaseMs = phase.durationMs;

@@ -66,25 +66,24 @@ export function planLines(plans: readonly ShippedPlan[]): string {
   return plans.map(({ name, description }) => `  ${name.padEnd(width)}  ${description}`).join("\n");
 }
 
-/**
- * The error text for a plan argument that is missing ("") or not found, with a suggestion and the list of shipped
- * plans.
- */
+/** The error text for a plan argument that is not found. Only a missing one ("") gets the long list of plans. */
 export function noSuchPlan(argument: string): string {
-  const others = "A plan is a YAML file, the folder of a run, or one of these:";
-  return noSuch(argument, "run", "plan", shippedPlans(), others);
+  const plans = shippedPlans();
+  const names = argument === "" ? `one of these:\n${planLines(plans)}` : "a name that `faultline plans` lists.";
+  return noSuch(argument, "run", "plan", plans, `A plan is a YAML file, the folder of a run, or ${names}`);
 }
 
-/** Like `noSuchPlan`, for suites. */
+/** Like `noSuchPlan`, for suites, which are few enough to list. */
 export function noSuchSuite(argument: string): string {
-  return noSuch(argument, "suite", "suite", shippedSuites(), "A suite is a YAML file, or one of these:");
+  const suites = shippedSuites();
+  return noSuch(argument, "suite", "suite", suites, `A suite is a YAML file, or one of these:\n${planLines(suites)}`);
 }
 
+/** `others` says what would be valid, and is left out if there is a suggestion. */
 function noSuch(argument: string, command: string, what: string, all: readonly ShippedPlan[], others: string): string {
-  const meant = argument === "" ? null : nearestOf(argument, all);
-  const problem =
-    argument === "" ? `faultline ${command}: missing argument: a ${what}` : `${argument}: no such ${what}`;
-  return [meant === null ? problem : `${problem}; did you mean ${meant}?`, others, planLines(all)].join("\n");
+  if (argument === "") return `faultline ${command}: missing argument: a ${what}\n${others}`;
+  const meant = nearestOf(argument, all);
+  return `${argument}: no such ${what}${meant === null ? `\n${others}` : `; did you mean ${meant}?`}`;
 }
 
 /** Suggests a similarly named file in the argument's folder, or else a shipped plan, ignoring folder and extension. */

@@ -20,6 +20,8 @@ const WAIVABLE_CAUSES = DOUBT_CAUSES.filter((cause): cause is WaivableCause =>
 );
 
 export interface Waiver {
+  /** What it forgives, as the phrase that follows "Waived:" in a result. */
+  readonly shown: string;
   /** Where it applies. The reference has a section for each scope. */
   readonly scope: "run" | "known" | "series" | "conformance" | "metrics";
   /** The kinds of failure and the causes of doubt that it can lower. */
@@ -73,6 +75,7 @@ const OVERLOADED: readonly Waivable[] = ["host-stall", "generator-behind", "unre
 
 export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   deviation: {
+    shown: "a known defect of Go etcd",
     scope: "run",
     covers: ["violation"],
     becomes: "warning",
@@ -80,6 +83,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "The same behaviour fails any other store, and each deviation has a limit of its own.",
   },
   "declared-deviation": {
+    shown: "a rule of etcd that the target says it does not follow",
     scope: "run",
     covers: ["violation"],
     becomes: "warning",
@@ -88,6 +92,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "Every other rule still applies.",
   },
   "failed-store": {
+    shown: "an application's failure on a store that failed too",
     scope: "run",
     covers: ["violation"],
     becomes: "store-failed",
@@ -96,6 +101,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "It applies only to the checks of an application.",
   },
   "step-down": {
+    shown: "an application that stepped down late, but within its limit",
     scope: "run",
     covers: ["violation"],
     becomes: "warning",
@@ -104,6 +110,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: `The instance must step down within ${STEP_DOWN_MS / 1000} s, within one TTL of a revocation, or within \`leads.stepDown\` if the plan sets that.`,
   },
   "stalled-host": {
+    shown: "unavailability while the host stalled",
     scope: "run",
     covers: ["liveness"],
     becomes: "host-stall",
@@ -111,6 +118,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: `After a freeze or a stop, the waiver lasts for the recovery time. After any other stall, it lasts for at most ${WAIVER_LIMITS.stallBacklogFactor} times the stall's length. Errors that no delay can cause still fail the run. On a host that is only slow, so does a shape of request that fails ${WAIVER_LIMITS.hangingShare * 100} % of its requests while another is served.`,
   },
   "explained-by-fault": {
+    shown: "errors that a fault explains",
     scope: "run",
     covers: ["liveness"],
     becomes: "pass",
@@ -119,15 +127,25 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: `A connected quorum must serve ${WAIVER_LIMITS.recovery.elections} election timeouts after the last change, even if the fault lasts. While a member is away, it has at least ${WAIVER_LIMITS.recovery.whileAway.seconds} s plus ${WAIVER_LIMITS.recovery.whileAway.elections} election timeouts.`,
   },
   "planned-errors": {
+    shown: "errors that the plan provokes or allows",
     scope: "run",
     covers: ["liveness"],
     becomes: "warning",
     needs:
-      "The plan sets a quota, has a threshold on `errors`, sets `clients.mayOverload`, or deliberately overloads a store that still responds.",
+      "The plan sets a quota, has a threshold on `errors`, sets `clients.mayOverload`, or deliberately overloads a store that still responds. A run that ended at the quota of an external cluster counts as having set it.",
     limit:
       "It covers the errors of a full or overloaded store, and other errors only as far as the threshold allows. A store that is measured to be far below its quota is not full.",
   },
+  "default-check": {
+    shown: "a default check that the user may not run",
+    scope: "run",
+    covers: ["missing-right"],
+    becomes: "warning",
+    needs: "Before the load, an external cluster denied the user a request that a default check needs.",
+    limit: "A check that the plan lists in `checks` stays INCONCLUSIVE.",
+  },
   "damaged-member": {
+    shown: "a member that refused to start on damaged data",
     scope: "run",
     covers: ["liveness"],
     becomes: "warning",
@@ -135,6 +153,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "The other members must go on serving if they are a quorum.",
   },
   "stalled-metric": {
+    shown: "a threshold that was not met while the host stalled",
     scope: "run",
     covers: ["threshold", "too-few-samples"],
     becomes: "host-stall",
@@ -144,6 +163,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
       "A latency still fails if the requests outside stalls and their aftermath miss the limit too. Elections outside the stall and its recovery time still count, and so does degradation that outlasts them. If degradation could not be measured, the stall must have taken up one of the two periods that it compares: before the first fault, or after the load.",
   },
   "unsettled-cluster": {
+    shown: "unavailability before the cluster had settled",
     scope: "run",
     covers: ["liveness"],
     becomes: "unsettled",
@@ -152,6 +172,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   },
 
   "known-failure": {
+    shown: "a failure that is listed as known",
     scope: "known",
     covers: ["violation", "crash", "liveness"],
     becomes: "known",
@@ -159,6 +180,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "Every other failure of the same run still counts. A liveness failure can be listed only for a hunt.",
   },
   "known-bug": {
+    shown: "a known bug of this etcd release",
     scope: "known",
     covers: ["violation", "crash", "liveness"],
     becomes: "known",
@@ -168,6 +190,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
       "It covers only the symptoms that the catalogue lists for the bug. It applies neither to a build from source nor with `--include-known-bugs`.",
   },
   "after-known-crash": {
+    shown: "what a known crash left unchecked",
     scope: "known",
     covers: ["nothing-to-check", "missing-data", "fault-unverified"],
     becomes: "warning",
@@ -177,6 +200,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   },
 
   "unlucky-seeds": {
+    shown: "an inconclusive result where other seeds were conclusive",
     scope: "series",
     covers: TOO_LITTLE_PROVEN,
     becomes: "warning",
@@ -185,6 +209,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: `At most 1 run in ${WAIVER_LIMITS.inconclusiveRuns["unlucky-seeds"].oneIn} is inconclusive.`,
   },
   "generated-plans": {
+    shown: "an inconclusive result of a generated plan",
     scope: "series",
     covers: [...TOO_LITTLE_PROVEN, ...OVERLOADED],
     becomes: "warning",
@@ -193,6 +218,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: `At most 1 run in ${WAIVER_LIMITS.inconclusiveRuns["generated-plans"].oneIn} is inconclusive.`,
   },
   "partial-run": {
+    shown: "a fault or a check that a run did not exercise",
     scope: "series",
     covers: ["fault-unverified", "nothing-to-check"],
     becomes: "warning",
@@ -201,6 +227,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: `In a hunt, at most ${WAIVER_LIMITS.partialShare * 100} % of the run's faults may be unverified, and each check may have had nothing to examine in at most that share of its runs. In a pair of runs, every fault must be verified, and the store must have served the load.`,
   },
   "failed-control": {
+    shown: "a verify command that fails without faults too",
     scope: "series",
     covers: ["violation"],
     becomes: "missing-data",
@@ -209,6 +236,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "It covers only `verify`. If the original plan also fails `verify` without faults, the failure counts.",
   },
   "ended-early": {
+    shown: "what was left unchecked in a run that a crash or a signal ended",
     scope: "series",
     covers: [...TOO_LITTLE_PROVEN, "unsettled", "no-result"],
     becomes: "warning",
@@ -216,6 +244,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "The crash or the signal still counts, and so does every failure before it.",
   },
   "measured-again": {
+    shown: "a missed threshold that was measured again",
     scope: "series",
     covers: ["threshold"],
     becomes: "warning",
@@ -223,6 +252,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "If most of those runs miss the threshold, the suite fails.",
   },
   "replaced-runs": {
+    shown: "an inconclusive run that another replaced",
     scope: "series",
     covers: [...TOO_LITTLE_PROVEN, "host-stall", "generator-behind"],
     becomes: "warning",
@@ -230,6 +260,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: `At most ${WAIVER_LIMITS.inconclusiveRuns["replaced-runs"].count} pairs, and one safety run of each build, are discarded, because more could hide a build that is slow whenever the host is busy.`,
   },
   "rate-probe": {
+    shown: "an inconclusive result while searching for the highest rate",
     scope: "series",
     covers: [...TOO_LITTLE_PROVEN, ...OVERLOADED],
     becomes: "warning",
@@ -238,6 +269,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "The checks must pass at the capacity and just beyond it. In `compare`, some request must succeed.",
   },
   "unrelated-result": {
+    shown: "a result that is unrelated to the bisected failure",
     scope: "series",
     covers: ["violation", "threshold", ...WAIVABLE_CAUSES],
     becomes: "warning",
@@ -247,6 +279,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
       "A run is not clean if it has a crash, a liveness failure, a doubt about the run as a whole, a check that threw, or any other violation or doubt in the followed check.",
   },
   "discarded-run": {
+    shown: "a build or a run that was neither good nor bad",
     scope: "series",
     covers: ["no-result"],
     becomes: "warning",
@@ -255,6 +288,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: `A build is skipped after ${WAIVER_LIMITS.discardedRuns} such runs, plus as many again for each conclusive one. The bisection cannot pass if it skips an end, or a build next to the change.`,
   },
   "retried-run": {
+    shown: "a run that was retried because the host stalled",
     scope: "series",
     covers: ["host-stall", "generator-behind", "too-few-samples"],
     becomes: "warning",
@@ -262,6 +296,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: `A suite retries a run at most ${WAIVER_LIMITS.retries} times, within its budget, and never after a failure or any other doubt. The last attempt counts in full.`,
   },
   "optional-entry": {
+    shown: "an optional entry that did not fit into the budget",
     scope: "series",
     covers: ["no-result"],
     becomes: "warning",
@@ -270,6 +305,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   },
 
   "exempt-row": {
+    shown: "a known bug, a declared deviation or a call of a later release",
     scope: "conformance",
     covers: ["violation", "threshold"],
     becomes: "known",
@@ -278,6 +314,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "A wrong response must have the symptom of that bug or deviation.",
   },
   "outside-profile": {
+    shown: "a result outside the store's profile",
     scope: "conformance",
     covers: ["violation", "threshold", "no-result"],
     becomes: "warning",
@@ -286,6 +323,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   },
 
   "ungated-metric": {
+    shown: "a worse or undecided metric that is not a gate",
     scope: "metrics",
     covers: ["regression", "too-few-samples"],
     becomes: "warning",
@@ -295,6 +333,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
       "Thresholds, `--limit` and regressions that `compare` proves still count. `--vary` must measure some metric.",
   },
   "changed-conditions": {
+    shown: "a regression that a changed host or plan may explain",
     scope: "metrics",
     covers: ["regression"],
     becomes: "not-comparable",
@@ -303,6 +342,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "The regression is reported until the metric recovers or you accept it.",
   },
   "noisy-node": {
+    shown: "a timing from a node that other work shared",
     scope: "metrics",
     covers: ["threshold", "regression", "too-few-samples", "host-stall"],
     becomes: "warning",

@@ -3,9 +3,10 @@
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { getHeapStatistics } from "node:v8";
-import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
+import { displayName, readBytes, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { DEFAULT_STEPS } from "../checks/budget.ts";
 import { checkImported } from "../checks/imported/check.ts";
+import type { OnProgress } from "../checks/progress.ts";
 import { excerpt, type ImportedHistory } from "../history/imported.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { loadNamedPlugins } from "../plugins/load.ts";
@@ -28,12 +29,12 @@ const HEAP_SHARE_MAX = 0.75;
 /** Maximum memory outside the heap, where the searches keep their visited configurations. */
 const EXTERNAL_MAX_BYTES = 2 ** 30;
 
-/** What the user says about a history. */
 interface HistoryOptions {
   /** Default: guessed from the content. */
   readonly format?: HistoryFormat | undefined;
   /** The initial value of the registers in a Jepsen history, in EDN or JSON. Default: nil. */
   readonly initial?: string | undefined;
+  readonly onProgress?: OnProgress | undefined;
 }
 
 /** The files in which Jepsen stores a whole test, in binary formats. */
@@ -48,7 +49,7 @@ export async function checkPath(
   path: string,
   registry: Registry,
   trust: boolean,
-  { format, initial }: HistoryOptions = {},
+  { format, initial, onProgress }: HistoryOptions = {},
 ): Promise<Verdict> {
   if (path !== STANDARD_INPUT && !existsSync(path))
     throw new RunError(`${path} does not exist: expected a run folder or a history file`, "usage");
@@ -64,17 +65,19 @@ export async function checkPath(
   };
   const checkOther = (history: ImportedHistory): Verdict => {
     if (history.model !== "register") refuseInitial(`a history of the ${history.model} model`);
-    return checkWithinLimits(history, value);
+    return checkWithinLimits(history, value, onProgress);
   };
   try {
     if ((format ?? "faultline") === "faultline" && (existsSync(historyOf(path)) || isInEpochs(path))) {
       refuseInitial("a run folder");
-      return await checkOwnFolder(path, registry, trust);
+      return await checkOwnFolder(path, registry, trust, onProgress);
     }
-    if (path !== STANDARD_INPUT && statSync(path).isDirectory()) return checkOther(await importFolder(path, format));
+    if (path !== STANDARD_INPUT && statSync(path).isDirectory())
+      return checkOther(await importFolder(path, format, onProgress));
     const source = await openSource(path, format);
-    if (source.format !== "faultline") return checkOther(await importFile(path, source.format, source.bytes));
-    const verdict = await checkHistory(path, registry, undefined, source.bytes);
+    if (source.format !== "faultline")
+      return checkOther(await importFile(path, source.format, withProgress(source.bytes, onProgress)));
+    const verdict = await checkHistory(path, registry, { content: source.bytes, onProgress });
     refuseInitial("one of faultline's histories");
     return verdict;
   } catch (error) {
@@ -86,22 +89,34 @@ export async function checkPath(
 }
 
 /** Checks the folder of a run, or of one of its epochs. */
-async function checkOwnFolder(path: string, given: Registry, trust: boolean): Promise<Verdict> {
+async function checkOwnFolder(
+  path: string,
+  given: Registry,
+  trust: boolean,
+  onProgress?: OnProgress,
+): Promise<Verdict> {
   const epoch = readEpochFacts(path);
   const folder = epoch === null ? path : join(path, "..", "..");
   if (epoch !== null && !isInEpochs(folder))
     throw new HistoryError(`${path} is an epoch outside its run folder, whose plan and events it needs`);
   addSecretsOfRun(folder);
   const registry = await registryOfRun(folder, given, trust);
-  return epoch === null ? await checkRunFolder(folder, registry) : await checkEpochAlone(folder, epoch, registry);
+  return epoch === null
+    ? await checkRunFolder(folder, registry, onProgress)
+    : await checkEpochAlone(folder, epoch, registry);
 }
 
 /** Reads a folder that is not a run folder: a report of etcd's robustness tests, or a Jepsen run. */
-async function importFolder(folder: string, format: HistoryFormat | undefined): Promise<ImportedHistory> {
+async function importFolder(
+  folder: string,
+  format: HistoryFormat | undefined,
+  onProgress?: OnProgress,
+): Promise<ImportedHistory> {
   if (format === "etcd-robustness" || (format === undefined && isRobustnessReport(folder)))
     return await importReportFolder(folder);
   const jepsen = jepsenFileIn(folder, format);
-  if (jepsen !== null) return await importFile(jepsen.file, jepsen.format);
+  if (jepsen !== null)
+    return await importFile(jepsen.file, jepsen.format, withProgress(readBytes(jepsen.file), onProgress));
   const binary = JEPSEN_BINARY_FILES.find((name) => existsSync(join(folder, name)));
   if (binary !== undefined && format === undefined)
     throw new HistoryError(`${folder} is a Jepsen run without history.edn, and its ${binary} is unsupported`);
@@ -112,6 +127,15 @@ async function importFolder(folder: string, format: HistoryFormat | undefined): 
       `${folder} has no ${RUN_FILES.history}: expected the folder of a run whose load started, or of a Jepsen run with history.edn`,
     );
   throw new HistoryError(`${folder} is a folder: expected a file for the format ${format}`);
+}
+
+async function* withProgress(content: AsyncIterable<Uint8Array>, onProgress?: OnProgress): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  for await (const piece of content) {
+    bytes += piece.length;
+    onProgress?.(`reading the history: ${Math.ceil(bytes / 1e6)} MB`);
+    yield piece;
+  }
 }
 
 /**
@@ -128,7 +152,7 @@ async function registryOfRun(folder: string, given: Registry, trust: boolean): P
 }
 
 /** `initial` is as for `checkImported`. */
-function checkWithinLimits(history: ImportedHistory, initial: string | null): Verdict {
+function checkWithinLimits(history: ImportedHistory, initial: string | null, onProgress?: OnProgress): Verdict {
   const nowMs = (): number => performance.now();
   const deadlineMs = nowMs() + SEARCH_TIMEOUT_MS;
   const externalBefore = getHeapStatistics().external_memory;
@@ -138,6 +162,7 @@ function checkWithinLimits(history: ImportedHistory, initial: string | null): Ve
     const atMs = nowMs();
     if (isExpired || atMs < nextPollMs) return isExpired;
     nextPollMs = atMs + MEMORY_POLL_MS;
+    onProgress?.(`searching for a linearization, for at most ${SEARCH_TIMEOUT_MS / 1000} s`);
     const heap = getHeapStatistics();
     isExpired =
       atMs > deadlineMs ||

@@ -15,8 +15,12 @@ export function checkReportsDir(reportsDir: string): void {
  * name is taken. Throws `RunError`.
  */
 export function makeRunFolder(reportsDir: string, label: string, startedAt: Date): string {
-  const stamp = startedAt.toISOString().replace(/[-:]/g, "").replace("T", "-").slice(0, 15);
-  return makeFolder(reportsDir, `${stamp}-${label}`);
+  return makeFolder(reportsDir, `${folderStamp(startedAt)}-${label}`);
+}
+
+/** The time in UTC as a run folder's name starts with it, such as `20261122-170212`. */
+export function folderStamp(time: Date): string {
+  return time.toISOString().replace(/[-:]/g, "").replace("T", "-").slice(0, 15);
 }
 
 /** Creates a folder, with a numeric suffix if `name` is taken, and returns its name. Throws `RunError`. */

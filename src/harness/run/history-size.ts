@@ -1,12 +1,25 @@
 /** Decides before a run whether it keeps one whole history, is checked in epochs, or cannot be held at all. */
+
 import { CHECK_KINDS } from "../checks/catalogue.ts";
 import { type Amounts, amountText, HISTORY_LIMITS, OPERATION_IDS_MAX, RESOURCES } from "../history/limits.ts";
+import type { WorkloadKind } from "../load/kind.ts";
 import { canShowGrowth, LIFE_MIN_NS } from "../metrics/growth.ts";
 import { measureOf } from "../metrics/measures.ts";
 import { readThresholds } from "../metrics/thresholds.ts";
+import { formatCount } from "../model/format.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
-import { asksForEpochs, DEFAULT_EPOCHS, type EpochPlan, isExternal, type Phase, type Plan } from "../model/plan.ts";
+import {
+  asksForEpochs,
+  DEFAULT_EPOCHS,
+  type EpochPlan,
+  isExternal,
+  loadDurationMs,
+  type Phase,
+  type Plan,
+} from "../model/plan.ts";
 import { traitsOf } from "../model/store-traits.ts";
+import { validatePlan } from "../plan/plan.ts";
+import { scaled } from "../plan/scale.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import type { Registry } from "../registry.ts";
 
@@ -14,6 +27,12 @@ import type { Registry } from "../registry.ts";
 const LONG_CLOSED_LOOP_MS = 30 * 60_000;
 /** A shorter run whose workloads' settings would fill a history asks for more than their clients can send. */
 const LONG_WORKLOAD_SECONDS = 300;
+/** The harness's memory in a run in epochs, as measured with 30,000 and 300,000 preloaded keys. */
+const EPOCH_MEMORY = { baseBytes: 270e6, bytesPerKey: 3000 } as const;
+/** With this many keys, that memory reaches 1 GB. */
+const MANY_KEYS = 240_000;
+/** The share of a history that a suggested duration fills. */
+const SUGGESTED_SHARE = 0.9;
 
 /** The epochs of the plan's run, or null if it keeps one whole history. */
 export function epochsOf(plan: Plan, registry: Registry): EpochPlan | null {
@@ -27,23 +46,52 @@ export function whyTooLong(plan: Plan, registry: Registry): string | null {
   const { operations, events } = scheduledAmounts(plan);
   if (operations > OPERATION_IDS_MAX)
     return `plan ${plan.name} sends about ${amountText("operations", operations)}, but a run has at most ${amountText("operations", OPERATION_IDS_MAX)}: lower its rate or its duration`;
-  const excess = excessOf(plan.checks.includes("watch") ? { operations, events } : { operations });
+  const ofPhases = plan.checks.includes("watch") ? { operations, events } : { operations };
+  const scheduled = registry.workloads.filter(({ isScheduled }) => isScheduled);
+  const excess = excessOf(withWorkloads(ofPhases, plan, scheduled));
   // Whether the checker's state outgrows its own limit is not certain, so a plan that asks for epochs may try.
   const obstacle = whyWhole(plan, registry) ?? (asksForEpochs(plan) ? null : whyStateGrows(plan, registry));
   if (excess === null || obstacle === null) return null;
-  return `plan ${plan.name} ${excess}, and it cannot be checked in flat memory: ${obstacle}`;
+  return `plan ${plan.name} ${excess}, and it cannot be checked in flat memory: ${obstacle}${orShorter(plan, registry)}`;
 }
 
 /** What the user should know beforehand about a plan that may end at a limit, or is too short for its thresholds. */
 export function lengthWarnings(plan: Plan, registry: Registry): readonly string[] {
-  return [...limitWarnings(plan, registry), ...growthWarnings(plan)];
+  return [...limitWarnings(plan, registry), ...keyWarnings(plan, registry), ...growthWarnings(plan)];
+}
+
+/** The checker carries every key that has been written from one epoch to the next. */
+function keyWarnings(plan: Plan, registry: Registry): readonly string[] {
+  const { count, preload = false } = plan.keys;
+  const writes = sumOver(plan.phases, (phase) => {
+    const share = writeShareOf(phase);
+    return share > 0 && phase.loop.kind === "closed" ? count : share * requestsOf(phase);
+  });
+  const keys = preload ? count : Math.min(count, Math.round(writes));
+  if (keys < MANY_KEYS || epochsOf(plan, registry) === null) return [];
+  const gigabytes = (EPOCH_MEMORY.baseBytes + keys * EPOCH_MEMORY.bytesPerKey) / 1e9;
+  return [
+    `checking ${formatCount(keys)} keys in epochs takes about ${gigabytes.toFixed(1)} GB of memory: if the host lacks that, add --set keys.count=100000`,
+  ];
+}
+
+/** Ends a sentence with the duration at which the plan fits one history, if there is one. */
+function orShorter(plan: Plan, registry: Registry): string {
+  const amounts = expectedAmounts(plan, registry);
+  const share = Math.max(...RESOURCES.map((name) => (amounts[name] ?? 0) / HISTORY_LIMITS[name]));
+  const closedMs = sumOver(plan.phases, ({ loop, durationMs }) => (loop.kind === "closed" ? durationMs : 0));
+  const minutes = Math.floor(((loadDurationMs(plan) * SUGGESTED_SHARE) / share - closedMs) / 60_000);
+  const shorter = minutes < 1 ? null : scaled(plan, { durationMs: minutes * 60_000 });
+  if (shorter === null || validatePlan(shorter, registry).length > 0)
+    return "; as it is, only a lighter load would fit";
+  return `; as it is, a duration of ${minutes}m would fit`;
 }
 
 function growthWarnings(plan: Plan): readonly string[] {
   if (plan.phases.some((phase) => phase.measured && canShowGrowth(phase))) return [];
   if (!readThresholds(plan).thresholds.some(({ figure }) => measureOf(figure)?.aggregation === "slope")) return [];
   return [
-    `the run cannot pass: a threshold on growth needs a phase with ${LIFE_MIN_NS / 60e9} minutes of constant load`,
+    `the run cannot pass: a threshold on growth needs a phase with ${LIFE_MIN_NS / 60e9} minutes of constant load; run for longer, or remove it`,
   ];
 }
 
@@ -59,12 +107,14 @@ function limitWarnings(plan: Plan, registry: Registry): readonly string[] {
   const excess = excessOf(expectedAmounts(plan, registry));
   if (excess !== null) {
     const obstacle = whyWhole(plan, registry) ?? whyStateGrows(plan, registry);
-    return [`the run may end early: it ${excess}, and it cannot be checked in flat memory: ${obstacle}`];
+    return [
+      `the run may end early: it ${excess}, and it cannot be checked in flat memory: ${obstacle}${orShorter(plan, registry)}`,
+    ];
   }
   const closedMs = sumOver(plan.phases, ({ loop, durationMs }) => (loop.kind === "closed" ? durationMs : 0));
   if (closedMs < LONG_CLOSED_LOOP_MS) return [];
   const limit = amountText("operations", HISTORY_LIMITS.operations);
-  return [`the run ends if its closed loops send more than ${limit}: add \`epochs: {}\` to check it as it goes`];
+  return [`the run ends if its closed loops send more than ${limit}: add --set 'epochs={}' to check it as it goes`];
 }
 
 /** Epochs are checked on a thread that loads no plugin. */
@@ -79,13 +129,12 @@ function whyWhole(plan: Plan, registry: Registry): string | null {
 /** The checker must remember every revision that a member may still serve. */
 function whyStateGrows(plan: Plan, registry: Registry): string | null {
   const workloads = registry.workloads.filter((kind) => settingsOf(plan, kind) !== null);
-  const writes = plan.phases.some(({ mix }) =>
-    OPERATION_CLASSES.some((name) => (mix[name] ?? 0) > 0 && OPERATIONS[name].request !== "get"),
-  );
+  const writes = plan.phases.some((phase) => writeShareOf(phase) > 0);
   if (!writes && workloads.length === 0) return null;
   if (isExternal(plan.target)) return "an external cluster has other clients, whose compactions are not recorded";
-  if (traitsOf(plan.target).deviations.includes("own-compaction")) return "the store compacts on its own schedule";
-  return workloads.some(({ compacts }) => compacts) ? null : "no workload compacts; add `compactions: { every: 1m }`";
+  if (traitsOf(plan.target).deviations.includes("own-compaction"))
+    return "the store compacts on its own schedule, which no setting changes";
+  return workloads.some(({ compacts }) => compacts) ? null : "no workload compacts, so add --set compactions.every=1m";
 }
 
 /** The first limit of a whole history that is exceeded, as a predicate for a sentence about the plan. */
@@ -112,17 +161,27 @@ function scheduledAmounts({ phases, members, keys, clients }: Plan): Pick<Amount
   return { operations: sumOver(phases, requestsOf), events };
 }
 
-/** Adds the workloads' records. Their clients wait for each response, so a slow store gets fewer. */
+/** Adds the workloads' records. Most of their clients wait for each response, so a slow store gets fewer. */
 function expectedAmounts(plan: Plan, registry: Registry): Partial<Amounts> {
-  const amounts: Partial<Record<keyof Amounts, number>> = scheduledAmounts(plan);
-  const seconds = sumOver(plan.phases, ({ durationMs }) => durationMs / 1000);
-  if (seconds < LONG_WORKLOAD_SECONDS) return amounts;
-  for (const kind of registry.workloads) {
+  const isLong = loadDurationMs(plan) >= LONG_WORKLOAD_SECONDS * 1000;
+  const workloads = registry.workloads.filter(({ isScheduled }) => isLong || isScheduled);
+  return withWorkloads(scheduledAmounts(plan), plan, workloads);
+}
+
+function withWorkloads(ofPhases: Partial<Amounts>, plan: Plan, workloads: readonly WorkloadKind[]): Partial<Amounts> {
+  const amounts = { ...ofPhases };
+  const seconds = loadDurationMs(plan) / 1000;
+  for (const kind of workloads) {
     const settings = settingsOf(plan, kind);
-    const rates = settings === null ? undefined : kind.recordsPerSecond?.(settings, plan.keys.count);
+    const rates = settings === null ? undefined : kind.recordsPerSecond?.(settings, plan);
     for (const name of RESOURCES) amounts[name] = (amounts[name] ?? 0) + (rates?.[name] ?? 0) * seconds;
   }
   return amounts;
+}
+
+function writeShareOf({ mix }: Phase): number {
+  const weight = sumOver(OPERATION_CLASSES, (name) => (OPERATIONS[name].request === "get" ? 0 : (mix[name] ?? 0)));
+  return weight === 0 ? 0 : weight / sumOver(Object.values(mix), Number);
 }
 
 function requestsOf({ loop, durationMs }: Phase): number {

@@ -4,12 +4,17 @@ import { RunError } from "./error.ts";
 
 /** Receives a run's progress messages. */
 export interface Progress {
-  /** Prints a permanent line, such as the start of a phase or a fault. */
-  log(text: string): void;
+  /** Prints a permanent line, such as the start of a phase or a fault. `atNs` dates it; default: now. */
+  log(text: string, atNs?: number): void;
   /** Updates the transient status line. Called frequently. */
   status(text: string): void;
   /** Clears the status line. */
   end(): void;
+  /**
+   * Dates the following lines by a run's clock, which reads `nowNs`, or null before its load. Absent where lines have
+   * no time, or that of a whole series.
+   */
+  setClock?(nowNs: number | null): void;
 }
 
 /** Lets the caller stop a run, gracefully or by force. */

@@ -27,6 +27,7 @@ export class Journal {
   startLoad(): void {
     [this.startedAt, this.originMs] = [new Date(), nodeClock.monotonicMs()];
     this.#events = this.events.map((event) => ({ ...event, atNs: 0 }));
+    this.#progress.setClock?.(0);
   }
 
   /** Nanoseconds since the time 0. */
@@ -42,7 +43,7 @@ export class Journal {
       );
     if (event.kind === "member-started" && event.atNs === 0) return;
     if (event.kind === "phase-ended" || event.kind === "interrupted" || isBookkeeping(event)) return;
-    this.#progress.log(eventText(event));
+    this.#progress.log(eventText(event), event.atNs);
   };
 
   note(text: string): void {

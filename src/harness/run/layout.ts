@@ -3,6 +3,7 @@
  * goes (epochs/). Both get their verdict from evaluate/, which knows neither.
  */
 
+import type { OnProgress } from "../checks/progress.ts";
 import type { RecordLists } from "../history/record-lists.ts";
 import type { Recorder } from "../history/recorder.ts";
 import type { HealthyPeriod } from "../metrics/degradation.ts";
@@ -22,7 +23,7 @@ export interface HistoryLayout {
    * Checks a stored run again, and writes its verdict.json. A killed run cannot pass. Rejects with `RunError`,
    * `RunFileError` or a system error.
    */
-  check(folder: string, registry: Registry): Promise<Verdict>;
+  check(folder: string, registry: Registry, onProgress?: OnProgress): Promise<Verdict>;
   /** Gives a killed run a verdict and the other files that it lacks. Rejects as `check` does. */
   concludeKilled(folder: string, registry: Registry): Promise<Verdict>;
 }
@@ -36,6 +37,8 @@ export interface RecordingOptions {
   readonly journal: Journal;
   /** Writes no report while the run goes on. Default: false. */
   readonly noPage?: boolean | undefined;
+  /** Follows the checks that remain when the load has ended. */
+  readonly onProgress?: OnProgress | undefined;
   /** Returns what has been measured so far. */
   readonly measure: () => Measurements;
   /** Receives the custom entries before they leave memory. */

@@ -1,6 +1,9 @@
 /** Chooses between a whole history and epochs: by the plan for a new run, and by its files for a stored one. */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import type { OnProgress } from "../checks/progress.ts";
+import { withKnownBugs } from "../diagnosis/known-bugs.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 import { isInEpochs } from "../stored/epochs/files.ts";
@@ -17,8 +20,8 @@ export function startRecording(options: RecordingOptions): Recording {
 }
 
 /** See `HistoryLayout.check`. */
-export async function checkRunFolder(folder: string, registry: Registry): Promise<Verdict> {
-  return await layoutOf(folder).check(folder, registry);
+export async function checkRunFolder(folder: string, registry: Registry, onProgress?: OnProgress): Promise<Verdict> {
+  return await withKnownBugs(folder, await layoutOf(folder).check(folder, registry, onProgress));
 }
 
 /** Gives a killed run a verdict if it has none, and leaves any other folder as it is. Loads no plugin. */

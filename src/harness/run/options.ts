@@ -17,6 +17,8 @@ export interface RunOptions {
   readonly plan: Plan;
   /** The registry that the plan was parsed with. */
   readonly registry: Registry;
+  /** See `LoadedPlan`. */
+  readonly hasDefaultChecks?: boolean | undefined;
   /** TLS settings and credentials for an external cluster. */
   readonly access?: Access;
   /** Returns the command line that reproduces the run in `folder`, for its report. */

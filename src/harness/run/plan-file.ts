@@ -3,13 +3,16 @@
 import { randomInt } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { nearest } from "../../base/nearest.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import { TextError } from "../../base/text.ts";
 import { displayName, readTextFile, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { refuseUntrustedApps, withAppsIn } from "../apps/plan/apps.ts";
 import { isFileTarget, type Plan, type Target } from "../model/plan.ts";
+import { defaultChecks } from "../plan/checks.ts";
 import { PlanError } from "../plan/error.ts";
+import { isFields } from "../plan/json-schema.ts";
 import { refuseUntrustedEnv } from "../plan/member-env.ts";
 import { refuseUntrustedFlags } from "../plan/member-flags.ts";
 import { type PlanOverrides, withOverrides, withThresholds } from "../plan/overrides.ts";
@@ -30,6 +33,7 @@ import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { isTargetPath } from "../targets/file/kind.ts";
 import { isSourceTarget } from "../targets/source/spec.ts";
 import { unpackFiles } from "./embedded-files.ts";
+import { withTestedBuild } from "./tested-source.ts";
 
 /** Random seeds have at most six digits, so that they are easy to copy. */
 const SEED_BOUND = 1_000_000;
@@ -51,6 +55,8 @@ export interface PlanFileOptions extends PlanOverrides {
 export interface LoadedPlan {
   readonly plan: Plan;
   readonly registry: Registry;
+  /** The plan lists no checks, so a run may leave out one for which its user lacks the right. Default: false. */
+  readonly hasDefaultChecks?: boolean | undefined;
 }
 
 export function randomSeed(): number {
@@ -65,9 +71,9 @@ export async function loadPlanFile(argument: string, options: PlanFileOptions = 
   const file = findPlan(argument);
   if (file === null) throw new PlanError(noSuchPlan(argument));
   const text = options.text ?? (await readInputFile(file));
-  const { plan, registry } = await loadPlanText(text, displayName(file), dirname(file), options);
+  const { plan, ...rest } = await loadPlanText(text, displayName(file), dirname(file), options);
   const alias = file === shippedFile(argument) ? releasedName(argument) : null;
-  return { plan: { ...plan, name: alias ?? plan.name }, registry };
+  return { plan: { ...withTestedBuild(plan, file), name: alias ?? plan.name }, ...rest };
 }
 
 /** Like `loadPlanFile`, for a plan's text. `name` identifies it in errors; plugin paths are relative to `folder`. */
@@ -104,8 +110,16 @@ export async function loadPlanText(
   if (!trust) refuseUntrustedFlags(plan, source);
   addSecretsOfPlan(plan);
   refuseRedacted(plan, source);
-  if (thresholdFile === undefined) return { plan, registry };
-  return { plan: withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile)), registry };
+  const hasDefaultChecks = !isSet(set, "checks") && !listsChecks(readPlanText(text, name).value, { plan, registry });
+  if (thresholdFile !== undefined)
+    plan = withThresholds(plan, await readThresholdFile(thresholdFile), displayName(thresholdFile));
+  return { plan, registry, hasDefaultChecks };
+}
+
+/** Whether the plan as written chooses its checks. A plan.json, whose `target` is a map, also lists the defaults. */
+function listsChecks(written: unknown, { plan, registry }: LoadedPlan): boolean {
+  if (!isFields(written) || written["checks"] == null) return false;
+  return !isFields(written["target"]) || !isDeepStrictEqual(plan.checks, defaultChecks(plan, registry));
 }
 
 /** Throws `PlanError` if the plan would build source code that the overrides do not name. */

@@ -1,9 +1,50 @@
-/** The warnings that follow from a plan alone. `validate` shows them, and so does a run before it launches. */
+/**
+ * What lets a plan run, but may keep it from passing, as far as that follows from the plan alone. `validate` shows
+ * these warnings, and so does each command at its start. A run does not, because its plan may be a generated one.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { placeholderWarnings } from "../apps/runtimes/role.ts";
 import { nemesisWarnings } from "../faults/kinds/nemesis.ts";
-import type { Plan } from "../model/plan.ts";
+import { isExternal, type Plan } from "../model/plan.ts";
+import { idleChecks } from "../plan/checks.ts";
 import type { Registry } from "../registry.ts";
 import { lengthWarnings } from "./history-size.ts";
+import { thresholdWarnings } from "./threshold-warnings.ts";
 
+/** One line for each problem. They are no errors, because such a run can still find a failure. */
 export function planWarnings(plan: Plan, registry: Registry): readonly string[] {
-  return [...lengthWarnings(plan, registry), ...nemesisWarnings(plan, registry.faults)];
+  return [
+    ...thresholdWarnings(plan, registry),
+    ...checkWarnings(plan, registry),
+    ...triggerWarnings(plan),
+    ...lengthWarnings(plan, registry),
+    ...nemesisWarnings(plan, registry.faults),
+    ...appWarnings(plan),
+  ];
+}
+
+function checkWarnings(plan: Plan, registry: Registry): readonly string[] {
+  return idleChecks(plan, registry).map(
+    (name) =>
+      `the check ${name} is likely to be INCONCLUSIVE, because no phase sends requests that it examines: add some to a \`mix\`, or remove it from \`checks\``,
+  );
+}
+
+/** An undisturbed cluster keeps its leader and sends no snapshots. The operator of a running one may disturb it. */
+function triggerWarnings({ faults, target }: Plan): readonly string[] {
+  if (faults.length === 0 || isExternal(target) || faults.some(({ after }) => after === undefined)) return [];
+  return [
+    "the run is likely to be INCONCLUSIVE, because every fault waits for a trigger and none causes one: add a fault without `after`",
+  ];
+}
+
+/** Braces may belong to a script, so a placeholder that looks misspelt is no error. */
+function appWarnings(plan: Plan): readonly string[] {
+  return (plan.apps ?? []).flatMap((app) => {
+    const { name, leads } = app;
+    const warnings = [...placeholderWarnings(app, plan)];
+    if (leads !== undefined && isDeepStrictEqual(leads.from, leads.until))
+      warnings.push("`leads.from` equals `leads.until`, so no line can begin a hold");
+    return warnings.map((warning) => `application ${name}: ${warning}`);
+  });
 }

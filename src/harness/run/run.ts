@@ -6,17 +6,22 @@ import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
+import { ExternalCluster } from "../cluster/external-cluster.ts";
 import { identifyStore } from "../cluster/implementation.ts";
+import { withKnownBugs } from "../diagnosis/known-bugs.ts";
 import { inspectEnvironment } from "../host/environment.ts";
+import { requireSockets } from "../host/open-files.ts";
 import { thisProcess } from "../host/owner.ts";
 import { faultlineVersion } from "../host/package.ts";
 import { ProcessRegistry } from "../host/pid-registry.ts";
 import { makeSparse } from "../host/sparse.ts";
 import { sweep } from "../host/sweep.ts";
+import { LoadError } from "../load/kind.ts";
+import { WATCH_CONNECTIONS_MAX } from "../load/watchers.ts";
 import type { RunEvent } from "../model/events.ts";
 import { EXIT, isFullDisk } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
-import { isExternal, type LaunchedTarget } from "../model/plan.ts";
+import { isExternal, type LaunchedTarget, type Plan } from "../model/plan.ts";
 import type { MemberProfile } from "../model/profile.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
@@ -37,6 +42,7 @@ import {
 } from "../stored/run-files.ts";
 import { markFinished, markUnfinished } from "../stored/unfinished.ts";
 import { environmentOf, headerOf, measurementsOf, type Recorded } from "./evaluate/samples.ts";
+import { type Precautions, takePrecautions } from "./external/precautions.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { throwIfInterrupted, unlessForced } from "./hooks.ts";
 import { Journal } from "./journal.ts";
@@ -51,7 +57,7 @@ import { startRecording } from "./layouts.ts";
 import { type LoadResult, runLoad } from "./observe/load.ts";
 import { Profiler, requireProfiledPhase } from "./observe/profiler.ts";
 import type { RunOptions, RunResult } from "./options.ts";
-import { planWarnings } from "./plan-warnings.ts";
+import { atTestedCommits } from "./tested-source.ts";
 import { toWriteError } from "./write-error.ts";
 
 /** What the user is told after stopping a run by force. */
@@ -62,6 +68,13 @@ export async function runLocally(options: RunOptions): Promise<RunResult> {
   return await unlessForced(new Run(options).execute(), options.interruption, { aftermath: FORCED_STOP_AFTERMATH });
 }
 
+/** The sockets of the mix and the watchers, in the process that has most. A proxy has two for each connection. */
+function socketsOf({ target, runtime, members, clients }: Plan): number {
+  const hasLocalProxy = runtime === "process" && !isExternal(target);
+  const watching = Math.min(clients.watchersPerMember, WATCH_CONNECTIONS_MAX);
+  return (hasLocalProxy ? 2 : 1) * members * (clients.connectionsPerMember + watching);
+}
+
 /** One execution of a plan. Owns the run folder. */
 class Run {
   readonly #options: RunOptions;
@@ -69,6 +82,8 @@ class Run {
   /** Ends a trial as an interrupt would, once its result is certain. */
   readonly #decided = new AbortController();
   #folder = "";
+  /** The command line that repeats the run. */
+  #command = "";
   /** Null until the load begins. */
   #recording: Recording | null = null;
   readonly #quotedSecrets = new QuotedSecrets();
@@ -105,17 +120,20 @@ class Run {
     // A load pod's plan has been accepted on the user's machine, which has the target file.
     if (inPod === undefined) refuseImpossible({ plan, registry, profile });
     if (profile) requireProfiledPhase(plan.phases);
+    requireSockets(socketsOf(plan));
     const runtime = isExternal(plan.target) ? await this.#sweepOnly() : await this.#findRuntime(plan.target);
     const run = inPod?.run ?? makeRunFolder(reportsDir, `${plan.name}-${plan.seed}`, journal.startedAt);
     this.#folder = join(reportsDir, run);
     const members = `${plural(plan.members, "member")} ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
     progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
-    for (const warning of planWarnings(plan, registry)) progress.log(`warning: ${warning}`);
+    const asked = { plan, registry, command: this.#options.command(this.#folder) };
+    const tested = atTestedCommits(asked, runtime?.identity, runtime?.builds.others);
+    this.#command = tested.command;
     let subject: SystemUnderTest;
     let load: LoadResult;
     try {
-      writePlan(this.#folder, plan);
-      writePlanText(this.#folder, planText(plan, registry));
+      writePlan(this.#folder, tested.plan);
+      writePlanText(this.#folder, planText(tested.plan, registry));
       // The probe's writes reveal a full disk before the load starts. A launch makes that probe too.
       if (runtime === null) inspectEnvironment(this.#folder);
       const prng = new Prng(plan.seed);
@@ -147,6 +165,7 @@ class Run {
       onAppOutput?.(event.bytes);
     });
     const implementation = await identifyStore(plan.target, registry.targets, subject.cluster);
+    const precautions = await this.#takePrecautions(subject);
     let profiler: Profiler | null = null;
     try {
       const note = (text: string): void => journal.note(text);
@@ -162,6 +181,7 @@ class Run {
         // The load pod's disk is not the members'.
         diskFolder: isExternal(plan.target) || inPod !== undefined ? undefined : this.#folder,
         session: session && ((given) => session({ ...given, folder: this.#folder })),
+        precautions,
         isProfiled: profile,
         isTrial: this.#options.trial !== undefined,
         recordsSnapshots: this.#options.recordsSnapshots,
@@ -184,19 +204,30 @@ class Run {
             recorder: driver.recorder,
             journal,
             noPage: this.#options.noPage,
+            onProgress: (text) => progress.status(text),
             measure: () => measurementsOf(run, { ...recorded, load: soFar() }),
             onCustom: (records) => this.#quotedSecrets.addOutput(this.#folder, records),
           });
         },
       });
+    } catch (error) {
+      // A workload fails to open if the guard stops it.
+      const reason = precautions?.guard?.reason ?? null;
+      throw reason !== null && error instanceof LoadError ? new LoadError(reason) : error;
     } finally {
       this.#recording?.endLoad();
+      await precautions?.guard?.stop();
       this.#profiles = (await profiler?.stop()) ?? [];
     }
   }
 
+  async #takePrecautions({ cluster }: SystemUnderTest): Promise<Precautions | undefined> {
+    if (!(cluster instanceof ExternalCluster)) return undefined;
+    return await takePrecautions(this.#options, cluster, this.#options.access ?? { tls: {} }, this.#journal);
+  }
+
   #recorded(subject: SystemUnderTest): Omit<Recorded, "load"> {
-    const command = this.#options.command(this.#folder);
+    const command = this.#command;
     return { ...this.#options, version: faultlineVersion(), command, subject, journal: this.#journal };
   }
 
@@ -204,7 +235,7 @@ class Run {
     const header = {
       format: 1,
       run,
-      command: this.#options.command(this.#folder),
+      command: this.#command,
       startedAt: this.#journal.startedAt.toISOString(),
       environment: environmentOf({ ...this.#options, version: faultlineVersion(), subject }),
       harness: thisProcess(),
@@ -253,7 +284,9 @@ class Run {
         writeErrors.push(error);
       }
       verdict = finished.check();
+      this.#options.progress.end();
       if (writeErrors.length > 0) throw writeErrors[0];
+      verdict = await withKnownBugs(folder, verdict);
       await this.#quotedSecrets.finish(folder, verdict);
       writeVerdict(folder, verdict);
       this.#storeEvent = null;

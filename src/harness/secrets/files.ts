@@ -35,7 +35,7 @@ export function filesNamedBy(app: App): readonly NamedFile[] {
     value.startsWith("-") ? [value] : [`${name}=${value}`],
   );
   return [...commandsOf(app), ...variables]
-    .flatMap((words) => words.map((word, i) => namedWord(word, words[i - 1])))
+    .flatMap((words) => words.map((_, i) => namedWord(words, i)))
     .concat(listed.map((written) => ["", written]))
     .map(([option, value]) => {
       const written = value.replace(/^\{dir\}\//, "");

@@ -4,9 +4,21 @@
 export const REDACTED = "_REDACTED_";
 
 const SECRET_WORD =
-  /(passw(or)?ds?|passphrase|_pass$|_pwd$|token|secrets?|credentials?|(api|access|private)_?keys?)(?![a-z])/;
+  /(passw(or)?ds?|passphrase|_pass$|_pwd$|token|oauth2_bearer|secrets?|credentials?|(api|access|private)_?keys?)(?![a-z])/;
 /** The value is NAME:PASSWORD. */
-const LOGIN_NAME = /^(--user|ETCDCTL_USER)$/;
+const LOGIN_NAME = /^(--user|--proxy-user|ETCDCTL_USER)$/;
+/**
+ * curl's -u and -U, also after switches, as in -sSu. They count only in a command of curl, because `docker run -u` and
+ * `date -u` take ordinary values with a colon.
+ */
+const CURL_LOGIN = "-[#\\dfgGiIjJklLnNOpqRsSvZ]{0,20}[uU]";
+const CURL_LOGIN_WORD = new RegExp(`^${CURL_LOGIN}(.*)`, "s");
+const CURL_LOGIN_IN_TEXT = new RegExp(`\\s(?:${CURL_LOGIN}|--(?:proxy-)?user\\b)(?:\\s|\\\\\\n)*`, "g");
+/** Matches from `curl` to the end of its command in a script. */
+const CURL_COMMAND = /\bcurl\s(?:"[^"\n]*"|'[^'\n]*'|\\.|[^\n;|&]){0,4096}/gs;
+/** Matches NAME:PASSWORD as one word of a shell, with quotes around all of it, around its parts, or nowhere. */
+const SHELL_LOGIN =
+  /"[^:"\n]*:((?:[^"\\\n]|\\.)*)"|'[^:'\n]*:([^'\n]*)'|[^\s:]*:(?:"([^"\n]*)"|'([^'\n]*)'|((?:\\.|[^\s"'`<>)])*))/dy;
 /** Settings about a secret, such as --auth-token-ttl, and tokens that grant nothing. */
 const ORDINARY_NAME =
   /_(file|path|dir|url|name|type|ttl|timeout|interval|length|bytes|size|count|rate|stdin)$|^no_|(cluster|fencing)_token$|pull_secret$/;
@@ -63,10 +75,19 @@ export function secretOf(name: string, value: string): string | null {
 }
 
 /** The name and the value of a command's word: `NAME=VALUE`, or a value after its option. The name may be empty. */
-export function namedWord(word: string, previous: unknown): readonly [name: string, value: string] {
+export function namedWord(words: readonly unknown[], index: number): readonly [name: string, value: string] {
+  const word = String(words[index]);
+  const previous = words[index - 1];
+  const followsLogin = typeof previous === "string" && CURL_LOGIN_WORD.exec(previous)?.[1] === "";
+  const login = followsLogin ? word : CURL_LOGIN_WORD.exec(word)?.[1];
+  if (login !== undefined && words.slice(0, index).some(isCurl)) return ["--user", login];
   const option = typeof previous === "string" && /^-[\w.-]+$/.test(previous) && !word.startsWith("--") ? previous : "";
   const [, name, value = ""] = /^([\w.-]+)=(.*)$/s.exec(word) ?? [];
   return name === undefined || mentionsSecret(option) ? [option, word] : [name, value];
+}
+
+function isCurl(word: unknown): boolean {
+  return typeof word === "string" && /(^|\/)curl(:[\w.-]+)?$/.test(word);
 }
 
 /** The secrets that a script, a query string or a configuration file assigns. */
@@ -82,11 +103,18 @@ export function* assignmentsIn(text: string): Generator<Assignment> {
   }
 }
 
-/** The passwords of URLs and the credentials of Authorization headers, which their syntax shows to be secrets. */
+/** The passwords of URLs and of curl, and the credentials of Authorization headers, which their syntax gives away. */
 export function* credentialsIn(text: string): Generator<Omit<Assignment, "name">> {
   for (const pattern of [URL_PASSWORD, AUTHORIZATION])
     for (const { index, 1: before = "", 2: value = "" } of text.matchAll(pattern))
       if (!isOrdinaryValue(value)) yield { value, start: index + before.length };
+  for (const { index, 0: command } of text.matchAll(CURL_COMMAND))
+    for (const option of command.matchAll(CURL_LOGIN_IN_TEXT)) {
+      SHELL_LOGIN.lastIndex = option.index + option[0].length;
+      const [start = 0, end = 0] = SHELL_LOGIN.exec(command)?.indices?.slice(1).find(Boolean) ?? [];
+      const value = command.slice(start, end);
+      if (!isOrdinaryValue(value)) yield { value, start: index + start };
+    }
 }
 
 /** The secrets in settings of any shape, such as a plan, a map of variables or a command. `name` is their key. */
@@ -96,7 +124,7 @@ export function* secretsIn(settings: unknown, name = ""): Generator<string> {
     for (const [i, item] of settings.entries()) {
       yield* secretsIn(item, name);
       if (typeof item !== "string") continue;
-      const secret = secretOf(...namedWord(item, settings[i - 1]));
+      const secret = secretOf(...namedWord(settings, i));
       if (secret !== null) yield secret;
     }
   } else if (typeof settings === "object" && settings !== null) {

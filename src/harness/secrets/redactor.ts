@@ -76,7 +76,7 @@ export class Redactor {
       if (node instanceof Map) return new Map(copy([...node], isQuote) as [unknown, unknown][]);
       if (Array.isArray(node))
         return node.map((item, i) =>
-          copy(typeof item === "string" ? this.#named(item, ...namedWord(item, node[i - 1])) : item, isQuote),
+          copy(typeof item === "string" ? this.#named(item, ...namedWord(node, i)) : item, isQuote),
         );
       if (![Object.prototype, null].includes(Object.getPrototypeOf(node))) return node;
       const fields = Object.entries(node).map(([key, field]) => {

@@ -24,6 +24,14 @@ export async function openRunHistory(
   return { header, records: untilKilled(folder, records) };
 }
 
+/** Reads only the header, and closes the file. Rejects as `openHistory` does. */
+export async function readRunHeader(folder: string): Promise<HistoryHeader> {
+  if (isInEpochs(folder)) return await readEpochsHeader(folder);
+  const { header, records } = await openHistory(historyOf(folder));
+  for await (const _first of records) break;
+  return header;
+}
+
 /** Yields every record of a finished run. Rejects as `openHistory` does, and if an epoch has been deleted. */
 export async function* allRecordsOf(folder: string): AsyncGenerator<HistoryRecord> {
   for (const part of isInEpochs(folder) ? allEpochFolders(folder) : [folder])

@@ -54,6 +54,7 @@ export function historyEvidence(
   return [
     ...regressions,
     ...thresholds,
+    ...targetChangeWarnings(tracked),
     ...planChangeWarnings(tracked),
     ...redefinitionWarnings(tracked),
     ...(gate.failsOnRegression ? uncheckedWarning(unchecked, tracked.length) : []),
@@ -68,10 +69,12 @@ export function missedAgainstBaseline(
   history: readonly SuiteRun[],
 ): readonly string[] {
   const thresholds = gate.thresholds.filter((one) => one.plan === plan);
+  if (thresholds.length === 0) return [];
   const unmeasured = thresholds.map(({ metric }) => metric);
+  // The plan's other targets stay, without their metrics, because they tell which target this one has replaced.
   const runs = current.runs
-    .filter((run) => run.plan === plan && run.target === target)
-    .map((run) => ({ ...run, figures, unmeasured }));
+    .filter((run) => run.plan === plan)
+    .map((run) => (run.target === target ? { ...run, figures, unmeasured } : { ...run, figures: [], unmeasured: [] }));
   const standings = standingsOf({ ...current, runs }, history, gate.accepted);
   return thresholds.flatMap((threshold) => {
     const measured = findMetric(figures, threshold.metric);
@@ -80,6 +83,20 @@ export function missedAgainstBaseline(
       measured !== undefined && evaluateAgainstBaseline(threshold, measured, baseline)?.status === "FAIL";
     return isMissed ? [threshold.text] : [];
   });
+}
+
+/** One warning for each new path or checkout that has taken the place of others. */
+function targetChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evidence[] {
+  const warnings = new Map<string, Evidence>();
+  for (const { run, targetChange } of tracked) {
+    if (targetChange === null) continue;
+    const gone = targetChange.gone.join(" or ");
+    const summary = targetChange.isContinued
+      ? `${run.target} continues the series of ${gone}, which it replaced`
+      : `${run.target} starts a new series, because it is unclear which target replaced ${gone}; to track several builds, give each a path or branch that stays the same`;
+    warnings.set(summary, { subject: `series of ${run.target}`, kind: "warning", summary });
+  }
+  return [...warnings.values()];
 }
 
 /** One warning for each plan that was edited since its metrics were last measured. */
@@ -112,7 +129,7 @@ function regressionEvidence(
   gate: HistoryGate,
 ): Evidence {
   const { first, before, after } = regression;
-  const size = `${formatChange(after / before)} (${levelText(regression, "before")} to ${levelText(regression, "after")})`;
+  const size = `${levelText(regression, "before")} to ${levelText(regression, "after")} (${formatChange(after / before)})`;
   const doubt = doubtText(regression);
   const day = dateOf(first.suiteRun);
   const evidence: Evidence = {

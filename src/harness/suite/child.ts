@@ -58,7 +58,7 @@ export interface ChildEnd {
 
 const GRACE_MS = 60_000;
 /** Matches the timestamp that `Progress` puts before each progress line. */
-const CLOCK = /^\s*\d+\.\ds /;
+const CLOCK = /^\s*(\d+\.\ds|setup) /;
 const ERROR_MAX_LENGTH = 500;
 
 /**

@@ -8,6 +8,7 @@ import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../mode
 import type { Shard, SuiteEntry, SupersededRun } from "../model/suite-run.ts";
 import { evidenceKey, mergeEvidence } from "../policy/series.ts";
 import { covers, waive } from "../policy/waivers.ts";
+import { commandAtCommit } from "../targets/source/tested.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { knownOf, knownText } from "./known.ts";
 import { medianMetrics } from "./metrics.ts";
@@ -160,7 +161,7 @@ function entryOf(
     version,
     ...(build === null ? {} : { build }),
     seed,
-    command,
+    command: commandAtCommit(command, target, build ?? undefined),
     outcome: ({ PASS: passed, FAIL: "failed", INCONCLUSIVE: "inconclusive" } as const)[outcome.status],
     exitCode: outcome.status === "PASS" && known.length > 0 ? shown.exitCode : outcome.exitCode,
     headline: headlineOf(outcome, known.join("; ") || shown.headline),

@@ -29,15 +29,15 @@ import type { Suite } from "./suite.ts";
 import { withThresholds } from "./thresholds.ts";
 
 /** The command-line options that affect how a suite is loaded. */
-export interface LoadSuiteOptions extends Pick<PlanFileOptions, "trust"> {
+export interface LoadSuiteOptions extends Pick<PlanFileOptions, "trust">, Pick<Suite, "runtime"> {
   readonly registry: Registry;
   readonly target?: readonly string[];
   readonly against?: string;
   /** Whether `against` is only a placeholder, so that upgrades cannot be checked against it. Default: false. */
   readonly isAgainstUnknown?: boolean;
   /**
-   * Whether any impossible plan is an error. Default: false, so that only its own run is refused, which a shard or a
-   * short budget may never reach.
+   * Whether any impossible plan is an error. It always is with `runtime`. Default: false, so that only its own run is
+   * refused, which a shard or a short budget may never reach.
    */
   readonly refusesImpossible?: boolean;
   /** The time budget in milliseconds. */
@@ -67,7 +67,7 @@ export async function loadSuite(argument: string, options: LoadSuiteOptions, con
     folder,
     trust: options.trust === true,
   });
-  const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label, pluginArguments };
+  const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label, runtime: options.runtime, pluginArguments };
   if (thresholds === undefined) return suite;
   const extended = withThresholds(suite, await readThresholdFile(thresholds));
   if (extended.errors.length === 0) return extended.suite;
@@ -89,8 +89,14 @@ function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
     try {
       const all = await Promise.all(request.targets.map((target) => load(argument, target, request, options)));
       if (all[0] === undefined) return "no target";
+      // The baseline of a comparison needs an image too.
+      if (options.runtime !== undefined && request.part === "compare" && request.against !== null)
+        await load(argument, request.against, request, options);
       const shipped = shippedFile(argument);
-      const isRevised = shipped !== null && shipped === findPlan(argument) && isRevisedSinceRelease(shipped);
+      // The releases without fingerprints could not override the runtime, so their runs are no baseline for these.
+      const isRevised =
+        options.runtime !== undefined ||
+        (shipped !== null && shipped === findPlan(argument) && isRevisedSinceRelease(shipped));
       const fingerprints = all.map(({ plan, registry }, i) => [
         request.targets[i],
         { ...fingerprintOf(plan, registry), ...(isRevised ? { isRevised } : {}) },
@@ -111,6 +117,7 @@ async function load(
   options: LoadSuiteOptions,
 ): Promise<LoadedPlan> {
   const { part, scale, set, against } = request;
+  const { runtime } = options;
   const isUpgrade = part === "upgrades";
   if (part === "hunts") readLaunchedTarget(target, options.registry.targets, "a hunt");
   const read = (settings: PlanFileOptions): Promise<LoadedPlan> =>
@@ -122,14 +129,15 @@ async function load(
     trust: options.trust,
     target: isUpgrade && against !== null && options.isAgainstUnknown !== true ? against : target,
     upgradeTo: isUpgrade ? target : undefined,
+    runtime,
     seed: 0,
     set,
     scale: scaleOf(scale),
   });
-  accessOf(loaded, {});
+  accessOf(loaded, { runtime });
   // A hunt draws its own faults, and a comparison injects none.
   const faults = part === "hunts" || part === "compare" ? [] : loaded.plan.faults;
-  const whyRefused = options.refusesImpossible === true ? whyImpossible : whyOutsideProfile;
+  const whyRefused = options.refusesImpossible === true || runtime !== undefined ? whyImpossible : whyOutsideProfile;
   const reason = whyRefused({ ...loaded, plan: { ...loaded.plan, faults } });
   if (reason !== null) throw new PlanError(reason);
   return loaded;

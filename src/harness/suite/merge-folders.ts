@@ -75,6 +75,8 @@ function lastSuiteRun(folder: string): SuiteRun {
   const last = suiteRuns.at(-1);
   if (last === undefined)
     throw new RunError(`${folder}: contains no finished suite run; expected the --out directory of a shard`, "usage");
+  if (last.only !== undefined)
+    throw new RunError(`${folder}: its last suite run is partial (--only), so it cannot be merged`, "usage");
   return last;
 }
 

@@ -28,6 +28,8 @@ export interface SuiteRunOptions extends SeriesContext {
   /** The whole suite, of which `shard` runs its share. */
   readonly suite: Suite;
   readonly reportsDir: string;
+  /** The directory whose history has the baselines. Default: `reportsDir`. */
+  readonly baselineDir?: string;
   /** The seed of the suite run. If null, a resumed one keeps its seed and a new one gets a random seed. */
   readonly seed: number | null;
   readonly shard: Shard;

@@ -16,6 +16,7 @@ import {
 import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
 import { evaluateSeries } from "../policy/series.ts";
 import { waive } from "../policy/waivers.ts";
+import { distinctWarnings } from "../report/text/series-warnings.ts";
 
 /** A suite run before it has an outcome. */
 export type UndecidedSuiteRun = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
@@ -35,7 +36,7 @@ export function decideSuiteRun(
   const required = runs.filter((run) => run.outcome !== "skipped" || run.exitCode !== EXIT.pass);
   const outcome = decideOutcome(
     [...expected, ...required.map(runSubject)],
-    [...evidence, ...ofRuns, ...noiseWarning(runs)],
+    [...evidence, ...ofRuns, ...partialEvidence(suiteRun), ...noiseWarning(runs)],
   );
   const counts = countsText(runs, outcome);
   const headline = outcome.status === "PASS" ? counts : `${headlineOf(outcome, "").replace(/\.$/, "")}; ${counts}`;
@@ -50,6 +51,13 @@ export function outcomeOfEntry(evidence: readonly Evidence[]): Outcome {
 /** As evidence, a full disk prevents a pass without hiding the failures found so far. */
 export function storageEvidence({ message }: Error): Evidence {
   return { subject: "output", kind: "environment", summary: `cannot store the suite run: ${message}` };
+}
+
+/** A script that reads only the exit code or the JUnit file must not take chosen entries for the whole gate. */
+function partialEvidence({ only }: UndecidedSuiteRun): readonly Evidence[] {
+  if (only === undefined) return [];
+  const summary = `A partial run (only ${only.join(", ")}) does not count as the whole suite`;
+  return [{ subject: "whole suite", kind: "inconclusive", cause: "partial-suite", summary }];
 }
 
 function noiseWarning(runs: readonly SuiteEntry[]): readonly Evidence[] {
@@ -100,7 +108,7 @@ function searchEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly 
 function countsText(runs: readonly SuiteEntry[], { notes }: Outcome): string {
   const count = (outcome: SuiteEntry["outcome"]): number => runs.filter((one) => one.outcome === outcome).length;
   const others = (["failed", "inconclusive", "skipped", "known"] as const).filter((outcome) => count(outcome) > 0);
-  const warnings = notes.filter(({ kind }) => kind === "warning").length;
+  const warnings = distinctWarnings(notes).length;
   return [
     `${count("passed")} of ${runs.length} passed`,
     ...others.map((outcome) => `${count(outcome)} ${outcome}`),

@@ -4,10 +4,11 @@ import { join } from "node:path";
 import { buildText } from "../model/build.ts";
 import { formatDuration, formatMetric } from "../model/format.ts";
 import { evidenceOf } from "../model/outcome.ts";
-import type { SuiteEntry, SuiteRun } from "../model/suite-run.ts";
+import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
 import { hostNoiseText } from "../report/dashboard/text.ts";
 import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
-import type { ResultDocument } from "../report/document/result.ts";
+import { nextStepsOf } from "../report/document/head.ts";
+import type { NextStep, ResultDocument } from "../report/document/result.ts";
 import { withCaveat } from "../report/text/indicative.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
 import { SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
@@ -24,7 +25,8 @@ export function suiteRunResult(suiteRun: DecidedSuiteRun, reportsDir: string): R
     headline,
     json: suiteRun,
     targets: targetsOfSuiteRun(suiteRun),
-    evidence: evidenceOf(outcome),
+    evidence: evidenceOf(outcome).filter(({ kind }) => kind !== "pass"),
+    next: stepsAfter(suiteRun, reportsDir),
     terminal: {
       label: `${suite}, ${formatDuration(tookMs * 1e6)}`,
       footer: [
@@ -40,9 +42,18 @@ export function suiteRunResult(suiteRun: DecidedSuiteRun, reportsDir: string): R
           noise === "" ? null : { text: `Noisy host: ${noise}`, style: "warning" },
         ],
       },
-      { blocks: [{ columns, rows }] },
+      { verbose: true, blocks: [{ columns, rows }] },
     ],
   };
+}
+
+/** The advice for the first reason, and the report of the run that it comes from. */
+function stepsAfter({ outcome, runs }: DecidedSuiteRun, reportsDir: string): readonly NextStep[] {
+  const subject = outcome.reasons[0]?.subject;
+  const wanted = outcome.status === "FAIL" ? "failed" : "inconclusive";
+  const report = runs.find((run) => runSubject(run) === subject && run.outcome === wanted)?.report;
+  const open = report ? [{ text: `Open the report of ${subject}: \`${join(reportsDir, report)}\`` }] : [];
+  return [...open, ...nextStepsOf(outcome)];
 }
 
 /** For example "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1". Empty if no run recorded a build. */

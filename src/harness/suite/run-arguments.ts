@@ -30,11 +30,12 @@ export function seedOf(suiteSeed: number, job: Job, { index, of }: Shard): numbe
 /** The command-line arguments of a run, without the program itself. */
 export function argumentsOf(
   { part, entry, target }: Pick<Job<PlanSettings>, "part" | "entry" | "target">,
-  { against, label, pluginArguments }: Pick<Suite, "against" | "label" | "pluginArguments">,
+  { against, label, runtime, pluginArguments }: Pick<Suite, "against" | "label" | "runtime" | "pluginArguments">,
   seed: number,
 ): readonly string[] {
   return [
     ...subcommand(part, entry.argument, target, against ?? ""),
+    ...(runtime === undefined ? [] : ["--runtime", runtime]),
     ...Object.entries(entry.scale).flatMap(([name, value]) => [`--${name}`, String(value)]),
     ...entry.set.flatMap((text) => ["--set", text]),
     ...entry.thresholds.flatMap((text) => (refersToBaseline(text) ? [] : ["--threshold", text])),

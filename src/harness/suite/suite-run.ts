@@ -61,14 +61,14 @@ export async function runSuite(options: SuiteRunOptions): Promise<DecidedSuiteRu
  */
 export function concludeSuiteRun(
   current: ReturnType<SuiteRunner["result"]>,
-  { reportsDir, interruption, suite, shard, progress }: Omit<SuiteRunOptions, "run">,
+  { reportsDir, baselineDir = reportsDir, interruption, suite, shard, progress }: Omit<SuiteRunOptions, "run">,
   expected: readonly string[],
   evidence: readonly Evidence[],
 ): DecidedSuiteRun {
   const { by } = interruption;
   // A shard is not compared with the history here; `merge` does that for all shards together.
   const ofHistory =
-    by !== null || shard.of > 1 ? [] : historyEvidence(current, current.gate, readSuiteHistory(reportsDir).suiteRuns);
+    by !== null || shard.of > 1 ? [] : historyEvidence(current, current.gate, readSuiteHistory(baselineDir).suiteRuns);
   const all = [...interruptEvidence("suite", by), ...evidence, ...ofHistory];
   const suiteRun = decideSuiteRun(current, expected, all);
   try {
@@ -127,7 +127,7 @@ export class SuiteRunner {
     this.#share = shareOf(options.suite, options.shard);
     const { failsOnRegression, accepted, entries } = options.suite;
     this.#gate = { failsOnRegression, accepted, thresholds: entries.flatMap(baselineThresholds) };
-    this.#history = readSuiteHistory(options.reportsDir).suiteRuns;
+    this.#history = readSuiteHistory(options.baselineDir ?? options.reportsDir).suiteRuns;
     this.#opened = opened;
     this.#attempts = [...opened.attempts];
     this.#probes = [...opened.probes];
@@ -214,6 +214,7 @@ export class SuiteRunner {
       tookMs: Math.round(this.#series.elapsedMs),
       faultlineVersion,
       shard,
+      ...(suite.only === undefined ? {} : { only: suite.only }),
       digest: digestOf(suite),
       ...(suite.label === null ? {} : { label: suite.label }),
       gate: this.#gate,

@@ -29,12 +29,16 @@ export interface Suite {
   readonly against: string | null;
   /** The plans in the order of `PARTS`. */
   readonly entries: readonly SuitePlan[];
+  /** The names of `entries`, if `--only` has chosen them from the whole suite. */
+  readonly only?: readonly string[];
   readonly known: readonly KnownFailure[];
   /** Whether a confirmed regression fails the suite until it is accepted; otherwise it is a warning. */
   readonly failsOnRegression: boolean;
   readonly accepted: readonly Acceptance[];
   /** The user's name for the build under test, from `--label`. */
   readonly label: string | null;
+  /** The runtime of all plans and self-checks, from `--runtime`. Default: each has its own. */
+  readonly runtime?: "docker" | undefined;
   /** `--plugin` and `--trust` as they were given; every run gets them. */
   readonly pluginArguments: readonly string[];
   /** A hash of each plugin file that the plans were loaded with, by its path. */

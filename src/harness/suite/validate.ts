@@ -1,9 +1,11 @@
 /** Validates a suite against its loaded plans: names, metrics, thresholds, known failures and accepted regressions. */
+
 import { nearest as nearestWord } from "../../base/nearest.ts";
 import { readLimits } from "../bench/compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../bench/compare/load.ts";
 import { STORE_CHECKS } from "../checks/catalogue.ts";
 import { knownMetrics } from "../metrics/known.ts";
+import { canReplace } from "../metrics/trends/successions.ts";
 import type { ValidationError } from "../plan/text.ts";
 import { ANOMALY_CLASSES } from "../policy/anomaly-classes.ts";
 import { ANY_GO_ETCD, LIVENESS, rulesOfCheck } from "./known.ts";
@@ -158,8 +160,9 @@ function acceptedErrors(
       entries.flatMap((one) => one.targets),
       entries.flatMap((one) => [...knownMetrics(one.plan).keys()]),
     ];
+    const mayBeReplaced = target !== undefined && targets.some((one) => canReplace(one, target));
     return [
-      ...(otherTargets ? [] : oneOf("target", `target ${of}`, target, targets)),
+      ...(otherTargets || mayBeReplaced ? [] : oneOf("target", `target ${of}`, target, targets)),
       ...oneOf("metric", `metric ${of}`, metric, metrics),
     ];
   });

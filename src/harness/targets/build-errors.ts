@@ -4,7 +4,8 @@ import { isSystemError } from "../model/exit.ts";
 import { TargetError } from "./target.ts";
 
 /** The first error of Go, tsc, esbuild, Node or npm. Their last line is only a count, a detail or the path of a log. */
-const FIRST_ERROR = /^\S+\.go:\d+:.*|^.*\berror TS\d+:.*|\[ERROR\].*|^\w*Error\b.*|^npm (?:error|ERR!) (?!code )\S.*/m;
+const FIRST_ERROR =
+  /^\S+\.go:\d+:.*|inconsistent vendoring|^.*\berror TS\d+:.*|\[ERROR\].*|^\w*Error\b.*|^npm (?:error|ERR!) (?!code )\S.*/m;
 
 /** Awaits `build`. Rejects with `TargetError`, or with the signal's reason. */
 export async function withBuildErrors<Result>(build: Promise<Result>, signal: AbortSignal): Promise<Result> {

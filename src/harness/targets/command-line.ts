@@ -59,5 +59,15 @@ export function goEtcdFlags(member: MemberSettings): readonly string[] {
  * configure the one under test.
  */
 export function memberEnvironment(environment: NodeJS.ProcessEnv = process.env): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(environment).filter(([name]) => !/^(ETCD|GOFAIL)_/.test(name)));
+  const kept = Object.entries(environment).filter(([name]) => !/^(ETCD|GOFAIL)_/.test(name));
+  return { ...Object.fromEntries(kept), ...architectureOptIn(environment) };
+}
+
+/**
+ * The variable without which etcd 3.4 does not start on arm64, even for `--version`. Later releases ignore it there.
+ * The user's own value is kept, for other architectures.
+ */
+export function architectureOptIn(environment: NodeJS.ProcessEnv, arch: string = process.arch): Record<string, string> {
+  const value = environment["ETCD_UNSUPPORTED_ARCH"] || (arch === "arm64" ? arch : undefined);
+  return value === undefined ? {} : { ETCD_UNSUPPORTED_ARCH: value };
 }

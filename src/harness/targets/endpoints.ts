@@ -28,15 +28,18 @@ export const ENDPOINTS: TargetKind<ExternalTarget> = {
   },
   // Any word is a valid host name, so only a port, a scheme or an IP address counts.
   guess: (text) => (/:\d|^https?:|^localhost$|^\d+(\.\d+){3}/.test(text) ? `${PREFIX}${text}` : null),
-  format(target) {
-    const { profile, deviations } = traitsOf(target);
-    const suffixes = [...(profile === DEFAULT_TRAITS.profile ? [] : [profile]), ...deviations];
-    return [`${PREFIX}${target.endpoints.join(",")}`, ...suffixes].join("+");
-  },
+  format: formatEndpoints,
   resolve() {
     throw new TargetError("an external cluster cannot be launched");
   },
 };
+
+/** The target as `--target` takes it. */
+export function formatEndpoints(target: Omit<ExternalTarget, "kind">): string {
+  const { profile, deviations } = traitsOf(target);
+  const suffixes = [...(profile === DEFAULT_TRAITS.profile ? [] : [profile]), ...deviations];
+  return [`${PREFIX}${target.endpoints.join(",")}`, ...suffixes].join("+");
+}
 
 /**
  * Parses "endpoints=A,B,C", with addresses as etcdctl takes them, and then "+PROFILE" and any "+DEVIATION". Returns

@@ -4,7 +4,7 @@
  */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { nearest } from "../../base/nearest.ts";
 import { MEMBER_NODE_OPTIONS, nodeCommand } from "../../base/node-options.ts";
 import { MUTANT_NAMES } from "../../mutants/names.ts";
@@ -20,13 +20,16 @@ import { pinned } from "./source/pinned.ts";
 import { formatSource, parseSource, whyNotSource } from "./source/spec.ts";
 import {
   type BuildName,
+  type ContainerImage,
   type Executable,
+  type ImageBuilder,
   type MemberSettings,
   type ResolveContext,
   type ServerBuild,
   TargetError,
   type TargetKind,
 } from "./target.ts";
+import { resolveUserPath } from "./user-path.ts";
 import { variedFlags } from "./variations.ts";
 
 const VERSION_TIMEOUT_MS = 20_000;
@@ -41,6 +44,9 @@ export const HEALTHY = "healthy";
  * The folder in which the servers' programs are found by path, because the harness must not import the server's code.
  */
 const SOURCE_ROOT = join(import.meta.dirname, "..", "..");
+
+/** The server of another built package, whose folder is `root`. */
+type FoundPackage = Required<Executable> & { readonly root: string };
 
 const ANY_PACKAGE = {
   dataFormat: "etcd-ts",
@@ -84,9 +90,13 @@ export const ETCD_TS: TargetKind<EtcdTsTarget> = {
     if (source) return findSourceBuild(source, context);
     return directory === undefined ? ownExecutable(null, context) : findInPackage(directory, context);
   },
+  whyMissing({ directory, source }, { environment }) {
+    const folder = source?.repository ?? directory;
+    return folder === undefined || existsSync(resolveUserPath(folder, environment)) ? null : `${folder} does not exist`;
+  },
   describe({ directory, source }) {
-    if (source) return WITH_HOOKS;
-    return directory === undefined ? ownBuild(null) : ANY_PACKAGE;
+    if (source) return sourceBuild(source);
+    return directory === undefined ? ownBuild(null) : packageBuild(directory);
   },
 };
 
@@ -135,11 +145,36 @@ function ownBuild(mutant: string | null): Partial<ServerBuild> {
     flagCheck: [...etcdTsCommand(null), "--version"],
     variations: { ...WITH_HOOKS.variations, ...(mutant === "tiny-knobs" && { seedVariable: "FAULTLINE_KNOBS" }) },
     async image(context, builder) {
-      const variant = variantOf(mutant, context);
-      const image = await builder.fromStage(variant === null ? "etcd-ts" : "etcd-ts-mutant");
-      return { image, args: variant === null ? [] : [variant], ...(await ownName(mutant, context)) };
+      return { ...(await imageOf(variantOf(mutant, context), builder)), ...(await ownName(mutant, context)) };
     },
   };
+}
+
+function packageBuild(directory: string): Partial<ServerBuild> {
+  return {
+    ...ANY_PACKAGE,
+    hasLocalImage: true,
+    async image(context, builder) {
+      const { root, label, identity } = await findInPackage(directory, context);
+      return { ...(await imageOf(null, builder, root)), label, identity };
+    },
+  };
+}
+
+function sourceBuild(source: GitSource): Partial<ServerBuild> {
+  return {
+    ...WITH_HOOKS,
+    hasLocalImage: true,
+    async image(context, builder) {
+      const { root, label, identity } = await findSourceBuild(source, context);
+      return { ...(await imageOf(variantOf(null, context), builder, root)), label, identity };
+    },
+  };
+}
+
+async function imageOf(mutant: string | null, builder: ImageBuilder, root?: string): Promise<ContainerImage> {
+  if (mutant === null) return { image: await builder.fromStage("etcd-ts", root), args: [] };
+  return { image: await builder.fromStage("etcd-ts-mutant", root), args: [mutant] };
 }
 
 async function ownExecutable(mutant: string | null, context: ResolveContext): Promise<Executable> {
@@ -159,8 +194,8 @@ async function ownName(mutant: string | null, context: ResolveContext): Promise<
  * Finds the server in a built checkout or in `node_modules/faultline`. Runs it once with `--version`, so that a missing
  * dependency is reported before the run. Rejects with `TargetError`.
  */
-async function findInPackage(directory: string, context: ResolveContext): Promise<Executable> {
-  const root = resolve(directory);
+async function findInPackage(directory: string, context: ResolveContext): Promise<FoundPackage> {
+  const root = resolveUserPath(directory, context.environment);
   checkPackage(root);
   const main = join(root, "dist", "src", "etcd", "main.js");
   const advice = "run npm ci && npm run build there";
@@ -172,15 +207,15 @@ async function findInPackage(directory: string, context: ResolveContext): Promis
     throw new TargetError(`the etcd-ts in ${root} does not start: ${errorLine(error)}; ${advice}`);
   }
   const identity = await serverIdentity(root, context);
-  return { command: memberCommand(main), label: `etcd-ts ${buildText(identity)}`, identity };
+  return { root, command: memberCommand(main), label: `etcd-ts ${buildText(identity)}`, identity };
 }
 
-async function findSourceBuild(source: GitSource, context: ResolveContext): Promise<Executable> {
+async function findSourceBuild(source: GitSource, context: ResolveContext): Promise<FoundPackage> {
   const building = pinned(formatSource("ts", source), () => buildTsSource(source, context));
   const built = await withBuildErrors(building, context.signal);
   const identity = { ...(await serverIdentity(built.root, context)), ...built.identity };
   const command = etcdTsCommand(variantOf(null, context), join(built.root, "dist", "src"));
-  return { command, label: `etcd-ts ${buildText(identity)}`, identity };
+  return { root: built.root, command, label: `etcd-ts ${buildText(identity)}`, identity };
 }
 
 async function serverIdentity(root: string, context: ResolveContext): Promise<BuildIdentity> {

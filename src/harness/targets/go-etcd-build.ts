@@ -5,7 +5,7 @@ import { makeDirectories } from "../../env/node/directories.ts";
 import { type CommandOptions, runCommand } from "../host/exec.ts";
 import { cacheRoot } from "./cache.ts";
 import { copyWithFailpoints } from "./go-etcd-failpoints.ts";
-import { BUILD_TIMEOUT_MS, goFor, instrumentingGo } from "./go-toolchain.ts";
+import { BUILD_TIMEOUT_MS, goFor, instrumentableGo, instrumentingGo } from "./go-toolchain.ts";
 import { TargetError } from "./target.ts";
 
 const MODULE = "go.etcd.io/etcd/server/v3";
@@ -94,14 +94,15 @@ export async function buildGoProgram(program: GoProgram, folder: string, options
   const command = { ...options, folder: work, timeoutMs: BUILD_TIMEOUT_MS };
   const root = "repository" in main ? join(work, CHECKOUT) : work;
   const build = { ...options, folder: root, usesCgo: program.cgoTags !== undefined, withoutGo: program.withoutGo };
-  const go = goFor(build);
   try {
     if ("source" in main) writeFileSync(join(work, "main.go"), main.source);
     if ("repository" in main) await clone(main.repository, `v${version}`, command);
-    else await go("mod", "init", `faultline/${name}`);
+    // `go mod init` makes the module require the Go that runs it, so that must not be newer than the compiler.
+    const go = program.instrumented === true ? await instrumentableGo(build) : goFor(build);
+    if (root === work) await go("mod", "init", `faultline/${name}`);
     options.log(`building ${name} ${version} from its source: this takes a minute or more, and is cached`);
     if (root === work) await go("get", `${module}@v${version}`);
-    const compiler = program.instrumented === true ? await instrumentingGo(build, join(work, "overlay")) : go;
+    const compiler = program.instrumented === true ? await instrumentingGo(build, join(work, "overlay"), go) : go;
     const copy = program.failpoints === true ? await copyWithFailpoints(module, work, go) : null;
     const flags = program.cgoTags === undefined ? [] : [`-tags=${program.cgoTags.join(",")}`];
     flags.push("-ldflags=-s -w", "-o", root === work ? name : join("..", name));

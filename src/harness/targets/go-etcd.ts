@@ -4,14 +4,15 @@
  */
 
 import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
-import { runCommand } from "../host/exec.ts";
+import { join } from "node:path";
+import { onPath, programIn, runCommand } from "../host/exec.ts";
 import { commitText } from "../model/build.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
 import type { EtcdSource, GitSource, GoEtcdTarget } from "../model/plan.ts";
 import { knownIssuesOf } from "../policy/known-issues.ts";
 import { withBuildErrors } from "./build-errors.ts";
 import { buildHash, commandChecksums } from "./build-hash.ts";
+import { architectureOptIn } from "./command-line.ts";
 import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
 import { overlayDigest } from "./go-overlay.ts";
 import { buildGoSource } from "./source/build-go.ts";
@@ -27,6 +28,7 @@ import {
   TargetError,
   type TargetKind,
 } from "./target.ts";
+import { resolveUserPath } from "./user-path.ts";
 import { variedFlags } from "./variations.ts";
 
 /**
@@ -97,6 +99,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     const etcd = await findGoEtcd(target.source, context, target);
     return { command: [etcd.binary], ...nameOf(etcd, target, context) };
   },
+  whyMissing: (target, context) => whyGoEtcdMissing(target.source, context, target),
   describe(target, identity) {
     const { source, failpoints, instrumented } = target;
     const version = identity?.version ?? (source.kind === "version" ? source.version : undefined);
@@ -218,19 +221,58 @@ async function findSourceBuild(source: GitSource, variant: BuildVariant, context
 
 /** Finds the binary that `etcd=BINARY` names. A relative path starts at the working directory. */
 async function findBinary(name: string, context: ResolveContext): Promise<GoEtcd> {
-  const binary = name.includes("/") ? resolve(name) : name;
+  const binary = name.includes("/") ? resolveUserPath(name, context.environment) : name;
   const etcd = await readVersion(binary, context);
   if (etcd === null) throw new TargetError(`${binary} is not an executable program; ${ADVICE}`);
   return etcd;
 }
 
+/** Why `findGoEtcd` is sure to fail, or null. The only program that this may run is the `etcd` on the PATH. */
+export async function whyGoEtcdMissing(
+  source: EtcdSource,
+  context: ResolveContext,
+  variant: BuildVariant = {},
+): Promise<string | null> {
+  const { environment } = context;
+  if (source.kind === "binary") {
+    const { binary } = source;
+    if (binary.includes("/"))
+      return programIn(["."], resolveUserPath(binary, environment)) === null
+        ? `${binary} is not an executable program`
+        : null;
+    return onPath(binary, environment) === null ? `there is no ${binary} on the PATH` : null;
+  }
+  if (source.kind === "git" && !existsSync(resolveUserPath(source.repository, environment)))
+    return `${source.repository} does not exist`;
+  if (onPath("go", environment) !== null) return null;
+  if (source.kind === "version") {
+    if (existsSync(join(releaseFolder(source.version, variant, context), "etcd"))) return null;
+    if ((await installedRelease(source.version, variant, context)) !== null) return null;
+  }
+  return "there is no Go toolchain to build etcd; install Go, or name a binary with --target etcd=BINARY";
+}
+
+function releaseFolder(version: string, variant: BuildVariant, { environment }: ResolveContext): string {
+  const overlay = variant.instrumented ? `-${overlayDigest()}` : "";
+  return join(cacheFolder(environment), version + suffixOf(variant) + overlay);
+}
+
+/** The `etcd` on the PATH, if it is this release. */
+async function installedRelease(
+  version: string,
+  variant: BuildVariant,
+  context: ResolveContext,
+): Promise<GoEtcd | null> {
+  const installed = suffixOf(variant) !== "" ? null : await readVersion("etcd", context).catch(() => null);
+  return installed?.version === version ? installed : null;
+}
+
 async function findRelease(version: string, variant: BuildVariant, context: ResolveContext): Promise<GoEtcd> {
-  const suffix = suffixOf(variant) + (variant.instrumented ? `-${overlayDigest()}` : "");
-  const folder = join(cacheFolder(context.environment), version + suffix);
+  const folder = releaseFolder(version, variant, context);
   const cached = join(folder, "etcd");
   if (!existsSync(cached)) {
-    const installed = suffix !== "" ? null : await readVersion("etcd", context).catch(() => null);
-    if (installed?.version === version) return installed;
+    const installed = await installedRelease(version, variant, context);
+    if (installed !== null) return installed;
     await buildEtcd(version, folder, context, variant);
   }
   const etcd = await readVersion(cached, context);
@@ -240,7 +282,11 @@ async function findRelease(version: string, variant: BuildVariant, context: Reso
 
 /** Runs the binary with `--version`. Resolves with null if there is no such program. */
 async function readVersion(binary: string, { environment, signal }: ResolveContext): Promise<GoEtcd | null> {
-  const output = await runCommand([binary, "--version"], { environment, signal, timeoutMs: VERSION_TIMEOUT_MS });
+  const output = await runCommand([binary, "--version"], {
+    environment: { ...environment, ...architectureOptIn(environment) },
+    signal,
+    timeoutMs: VERSION_TIMEOUT_MS,
+  });
   if (output === null) return null;
   const version = /^etcd Version: (\S+)$/m.exec(output)?.[1];
   if (version === undefined) throw new TargetError(`${binary} does not report an etcd version; ${ADVICE}`);

@@ -12,9 +12,11 @@ const TOOLCHAINS: CacheSection = { name: "go-toolchains", entriesMax: 2 };
 /** Runs `go` in the folder of the build, and resolves with its stdout. */
 export type Go = (...args: readonly string[]) => Promise<string>;
 
-interface GoBuild extends ResolveContext {
+export interface GoBuild extends ResolveContext {
   /** The folder of the main module. */
   readonly folder: string;
+  /** The value of GOWORK. Default: "off". */
+  readonly workspace?: string;
   /** Default: false. */
   readonly usesCgo?: boolean;
   /** The error message if there is no Go toolchain. */
@@ -27,7 +29,7 @@ export function goFor(build: GoBuild, variables: NodeJS.ProcessEnv = {}, program
     ...build.environment,
     CGO_ENABLED: build.usesCgo === true ? "1" : "0",
     GO111MODULE: "on",
-    GOWORK: "off",
+    GOWORK: build.workspace ?? "off",
     ...variables,
   };
   return async (...args) => {
@@ -38,19 +40,24 @@ export function goFor(build: GoBuild, variables: NodeJS.ProcessEnv = {}, program
 }
 
 /**
- * Prepares an instrumented build, with its overlay in the new folder `overlay`. Resolves with a `Go` whose subcommand
- * must be "build". Rejects as `Go` does, and with `TargetError` if no toolchain for this platform can be instrumented.
+ * Resolves with `go` if the hooks were written for the toolchain that it selects in the build's folder, and otherwise
+ * with a copy of one that they were written for. Rejects as `Go` does.
  */
-export async function instrumentingGo(build: GoBuild, overlay: string): Promise<Go> {
-  let go = goFor(build);
-  let toolchain = await environmentOf(go);
-  const wanted = toolchainFor(toolchain);
-  if (wanted !== null) {
-    const root = await copyOfToolchain(wanted, build);
-    go = goFor(build, { GOROOT: root, GOTOOLCHAIN: "local" }, join(root, "bin", "go"));
-    toolchain = await environmentOf(go);
-  }
-  const flag = writeOverlay(overlay, toolchain);
+export async function instrumentableGo(build: GoBuild, go: Go = goFor(build)): Promise<Go> {
+  const wanted = toolchainFor(await environmentOf(go));
+  if (wanted === null) return go;
+  const root = await copyOfToolchain(wanted, build);
+  return goFor(build, { GOROOT: root, GOTOOLCHAIN: "local" }, join(root, "bin", "go"));
+}
+
+/**
+ * Prepares an instrumented build, with its overlay in the new folder `overlay`. The module's requirements must be
+ * final, because they can make `preferred` select another toolchain. Resolves with a `Go` whose subcommand must be
+ * "build". Rejects as `Go` does, and with `TargetError` if no toolchain for this platform can be instrumented.
+ */
+export async function instrumentingGo(build: GoBuild, overlay: string, preferred?: Go): Promise<Go> {
+  const go = await instrumentableGo(build, preferred);
+  const flag = writeOverlay(overlay, await environmentOf(go));
   return (...args) => go(...args.toSpliced(1, 0, flag));
 }
 
@@ -58,7 +65,7 @@ export async function instrumentingGo(build: GoBuild, overlay: string): Promise<
 function copyOfToolchain(version: string, build: GoBuild): Promise<string> {
   return cached(TOOLCHAINS, [version], build.environment, async (folder) => {
     build.log(`fetching ${version} for the instrumented build`);
-    const downloaded = await environmentOf(goFor({ ...build, folder }, { GOTOOLCHAIN: version }));
+    const downloaded = await environmentOf(goFor({ ...build, folder, workspace: "off" }, { GOTOOLCHAIN: version }));
     // Go before 1.21 ignores GOTOOLCHAIN.
     refuseUnsupported(downloaded);
     copyWritable(downloaded.GOROOT, folder);

@@ -1,19 +1,14 @@
 /** The builds between two targets: the releases of Go etcd, or the commits of a repository. */
+
 import type { EtcdSource, GitSource, LaunchedTarget } from "../model/plan.ts";
 import { PlanError } from "../plan/error.ts";
+import { type Line, poolsOf, type Revision } from "./revision.ts";
+import { GO_SOURCE } from "./source/build-go.ts";
+import { TS_SOURCE } from "./source/build-ts.ts";
+import { CommitLines } from "./source/commit-lines.ts";
 import { Repository } from "./source/repository.ts";
+import type { Project } from "./source/snapshot.ts";
 import type { ResolveContext } from "./target.ts";
-
-/** A release or a commit. */
-export interface Revision {
-  /** A version, or a commit's full hash. */
-  readonly id: string;
-  /** A version, or a commit's short hash and subject. */
-  readonly title: string;
-}
-
-/** At least two revisions, each of which descends from the one before it. */
-export type Line = readonly Revision[];
 
 export interface Lineage {
   readonly unit: "release" | "commit";
@@ -21,6 +16,8 @@ export interface Lineage {
   readonly line: Line;
   /** Whether the bad end is the older one, so that the change between the ends is a fix. */
   readonly isFix: boolean;
+  /** The user's good commit, if its branch diverges from that of the bad one. The good end is then their merge base. */
+  readonly divergedGood?: Revision;
   /**
    * The other lines that lead to a merge, each from where it left the history of `parent`. None for other revisions.
    */
@@ -28,7 +25,6 @@ export interface Lineage {
   targetOf(revision: Revision): LaunchedTarget;
 }
 
-const TITLE_HASH_DIGITS = 10;
 const FINAL_RELEASE = /^3\.(\d+)\.(\d+)$/;
 
 /** Rejects with `PlanError` if no line connects the targets, and with `TargetError` if git fails. */
@@ -44,7 +40,7 @@ export async function lineageOf(good: LaunchedTarget, bad: LaunchedTarget, conte
       };
     if (goodSource?.kind === "git" && badSource?.kind === "git")
       return {
-        ...(await commitsBetween(goodSource, badSource, context)),
+        ...(await commitsBetween(goodSource, badSource, good.kind === "ts" ? TS_SOURCE : GO_SOURCE, context)),
         targetOf: ({ id }) => withSource({ ...goodSource, revision: id }),
       };
   }
@@ -91,6 +87,7 @@ function parseRelease(version: string): { readonly minor: number; readonly patch
 async function commitsBetween(
   good: GitSource,
   bad: GitSource,
+  project: Project,
   context: ResolveContext,
 ): Promise<Omit<Lineage, "targetOf">> {
   if (good.revision === undefined || bad.revision === undefined)
@@ -103,44 +100,30 @@ async function commitsBetween(
   if (goodCommit === badCommit) throw refusal("are the same commit");
   const base = await repository.query(["merge-base", goodCommit, badCommit]);
   if (base === "") throw refusal("have no common ancestor; if the clone is shallow, run git fetch --unshallow");
-  if (base !== goodCommit && base !== badCommit)
-    throw refusal(
-      `are on branches that diverge at ${base.slice(0, TITLE_HASH_DIGITS)}: test that, and make it one end`,
-    );
   const isFix = base === badCommit;
+  const lines = new CommitLines(repository, project);
+  const line = await lines.between(base, isFix ? goodCommit : badCommit);
+  const isDiverged = !isFix && base !== goodCommit;
+  if (poolsOf(line).length === 1)
+    throw refusal(
+      isDiverged
+        ? `diverge at ${line[0]?.title}, whose build is that of --bad: to find the fix, make that commit --bad`
+        : "have the same build: no commit between them changes the server's source",
+    );
   return {
     unit: "commit",
-    line: await commitLine(repository, base, isFix ? goodCommit : badCommit),
+    line,
     isFix,
+    ...(isDiverged && { divergedGood: await lines.commit(goodCommit) }),
     async branchesOf(merge, parent) {
-      const lines: Line[] = [];
+      const branches: Line[] = [];
       for (const tip of (await repository.git(["rev-parse", `${merge.id}^@`])).split("\n")) {
         const fork = await repository.query(["merge-base", parent.id, tip]);
-        if (fork !== "" && fork !== tip) lines.push([...(await commitLine(repository, fork, tip)), merge]);
+        if (fork !== "" && fork !== tip) branches.push(await lines.between(fork, tip, merge.id));
       }
-      return lines;
+      return branches.filter((branch) => poolsOf(branch).length > 1);
     },
   };
-}
-
-/** `oldest` must be an ancestor of `newest`. */
-async function commitLine(repository: Repository, oldest: string, newest: string): Promise<Line> {
-  const log = (...range: readonly string[]): Promise<string> =>
-    repository.git(["log", "--no-show-signature", "--format=%H%x00%P%x00%s", ...range, "--"]);
-  const rows = `${await log("--ancestry-path", `${oldest}..${newest}`)}\n${await log("-1", oldest)}`.split("\n");
-  const commits = new Map(
-    rows.map((row) => {
-      const [id = "", parents = "", subject = ""] = row.split("\0");
-      return [id, { id, parents: parents.split(" "), title: `${id.slice(0, TITLE_HASH_DIGITS)} ${subject}` }];
-    }),
-  );
-  const line: Revision[] = [];
-  let commit = commits.get(newest);
-  while (commit !== undefined) {
-    line.push({ id: commit.id, title: commit.title });
-    commit = commits.get(commit.parents.find((parent) => commits.has(parent)) ?? "");
-  }
-  return line.reverse();
 }
 
 function refusal(predicate: string): PlanError {

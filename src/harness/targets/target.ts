@@ -18,6 +18,8 @@ export interface TargetKind<Stored extends Target = PluginTarget> extends Target
   readonly implementation?: Implementation;
   /** Finds or builds the server, to run it as a process. Rejects with `TargetError` if it is not available. */
   resolve(target: Stored, context: ResolveContext): Executable | Promise<Executable>;
+  /** @internal Why `resolve` is sure to fail on this machine, or null. It must not build or run the target. */
+  whyMissing?(target: Stored, context: ResolveContext): string | null | Promise<string | null>;
   /**
    * Returns what differs from the defaults. Must be quick and have no effects: it is called while a plan is validated,
    * and again with the `identity` of the server that was found.
@@ -68,8 +70,8 @@ export interface ImageBuilder {
   fromBinary(binary: string, version: string): Promise<string>;
   /** Uses the official image of an etcd release. Resolves with null if that is not available. */
   fromRelease(version: string): Promise<string | null>;
-  /** Builds a stage of this package's docker/Dockerfile. */
-  fromStage(stage: string): Promise<string>;
+  /** Builds a stage of this package's docker/Dockerfile, from the built package in `root` (default: this one). */
+  fromStage(stage: string, root?: string): Promise<string>;
 }
 
 /** What a server supports beyond partitions, kills and pauses. A fault that needs more is refused before the run. */

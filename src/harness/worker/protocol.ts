@@ -45,9 +45,10 @@ export interface Hello {
 export type WorkerRecord =
   | Hello
   | { readonly type: "alive"; readonly isIdle: boolean }
-  | { readonly type: "log"; readonly text: string }
+  /** `atNs` is on the clock of the task's run. It is absent before the load, and in a series. */
+  | { readonly type: "log"; readonly text: string; readonly atNs?: number }
   /** The task's status line, or null to clear it. Only a detached worker sends this. */
-  | { readonly type: "status"; readonly text: string | null }
+  | { readonly type: "status"; readonly text: string | null; readonly atNs?: number }
   | { readonly type: "result"; readonly result: unknown }
   /** The task has ended. If `isStopped`, it may be incomplete, and the worker does no further one. */
   | { readonly type: "end"; readonly isStopped: boolean }

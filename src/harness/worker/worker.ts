@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { filesystemOf, inspectMachine } from "../host/environment.ts";
 import type { StopSignal } from "../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
-import type { Interruption } from "../run/hooks.ts";
+import type { Interruption, Progress } from "../run/hooks.ts";
 import { Series, type SeriesContext } from "../run/series/series.ts";
 import {
   HEARTBEAT_MS,
@@ -48,6 +48,8 @@ export class Worker {
   #isIdle = true;
   #idleUntilMs: number;
   #statusMs = Number.NEGATIVE_INFINITY;
+  /** When the load of the task's run began; null before that. */
+  #originMs: number | null = null;
 
   constructor(options: WorkerOptions) {
     this.#options = options;
@@ -62,8 +64,14 @@ export class Worker {
       },
       again: new Promise(() => undefined),
     };
-    const log = (text: string): void => this.#send({ type: "log", text });
-    const progress = { log, status: (text: string) => this.#showStatus(text), end: () => this.#showStatus(null) };
+    const progress: Progress = {
+      log: (text, atNs) => this.#send({ type: "log", text, ...this.#timestamp(atNs) }),
+      status: (text) => this.#showStatus(text),
+      end: () => this.#showStatus(null),
+      setClock: (nowNs) => {
+        this.#originMs = nowNs === null ? null : performance.now() - nowNs / 1e6;
+      },
+    };
     this.#context = { progress, interruption, environment: options.environment };
   }
 
@@ -94,6 +102,12 @@ export class Worker {
     } finally {
       clearInterval(heartbeat);
     }
+  }
+
+  /** A line carries its time, because it may be read hours later. */
+  #timestamp(atNs?: number): { readonly atNs?: number } {
+    if (this.#originMs === null) return {};
+    return { atNs: atNs ?? Math.round((performance.now() - this.#originMs) * 1e6) };
   }
 
   /** The next message, or null if it has not arrived in full. */
@@ -132,7 +146,7 @@ export class Worker {
     if (this.#options.detached === undefined) return;
     if (text !== null && performance.now() - this.#statusMs < STATUS_INTERVAL_MS) return;
     this.#statusMs = performance.now();
-    this.#send({ type: "status", text });
+    this.#send({ type: "status", text, ...this.#timestamp() });
   }
 
   #send(record: WorkerRecord): void {

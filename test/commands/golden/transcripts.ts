@@ -10,6 +10,7 @@ import { publishResult } from "../../../src/commands/shared/outputs.ts";
 import type { ResultDocument } from "../../../src/harness/report/document/result.ts";
 import { faultlineInProcess, printedBy } from "../../support/in-process.ts";
 import { RESULTS } from "./results.ts";
+import { SCREENS } from "./screens.ts";
 
 /** The command lines that need no cluster, by golden file. */
 const COMMAND_LINES: Readonly<Record<string, readonly string[]>> = {
@@ -21,7 +22,7 @@ const COMMAND_LINES: Readonly<Record<string, readonly string[]>> = {
   conformance: ["conformance --list --only delete"],
 };
 
-export const GOLDEN_NAMES: readonly string[] = Object.keys({ ...RESULTS, ...COMMAND_LINES });
+export const GOLDEN_NAMES: readonly string[] = Object.keys({ ...RESULTS, ...SCREENS, ...COMMAND_LINES });
 
 export function goldenFile(name: string): string {
   return `test/commands/golden/${name}.txt`;
@@ -31,7 +32,8 @@ export function goldenFile(name: string): string {
 export async function transcriptOf(name: string): Promise<string> {
   process.env["NO_COLOR"] = "1";
   delete process.env["GITHUB_ACTIONS"];
-  const parts: string[] = [];
+  process.env["FAULTLINE_PROGRAM"] = "faultline";
+  const parts = [...(SCREENS[name]?.() ?? [])];
   for (const [title, result] of Object.entries(RESULTS[name] ?? {}))
     parts.push(`=== ${title}\n${await published(await result())}`);
   for (const line of COMMAND_LINES[name] ?? []) {

@@ -23,11 +23,11 @@ stopEarly: [violation]
 test("a run announces a violation and stops, and check prints the same verdict", async (t) => {
   const workspace = new Workspace(PLAN);
   t.after(() => rmSync(workspace.folder, { recursive: true, force: true }));
-  const run = await workspace.run().ended;
+  const run = await workspace.run("--verbose").ended;
   assert.equal(run.code, 2, run.stderr);
   assert.match(run.stderr, /FAIL in epoch \d+: Consistency violation \(serializable\).*the run ends early/s);
   const folder = readdirSync(workspace.reports).find((name) => name.endsWith("-epochs-1")) as string;
-  const checked = await faultline("check", join(workspace.reports, folder));
+  const checked = await faultline("check", join(workspace.reports, folder), "--verbose");
   const results = (text: string) => text.split("\n").filter((line) => /^(VERDICT| {2})\s*(PASS|FAIL)/.test(line));
   assert.equal(checked.code, 2, checked.stderr);
   assert.deepEqual(results(checked.stdout), results(run.stdout));

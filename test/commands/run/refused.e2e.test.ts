@@ -17,20 +17,20 @@ checks: [linearizable]
 `);
 after(() => place.remove());
 
-test("a full store fails liveness, with the reason before any metric", async (t) => {
+test("a full store fails liveness, with the reason in the head of the terminal and of the report", async (t) => {
   const [clientPort] = (await freePorts(t, 1)) as [number];
   const server = new ServerProcess(t, { clientPort, flags: ["--quota-backend-bytes=1000"] });
   server.start();
   await server.ready();
-  const { code, stdout } = await place.run("--target", `endpoints=127.0.0.1:${clientPort}`).ended;
+  const { code, stdout } = await place.run("--target", `endpoints=127.0.0.1:${clientPort}`, "--verbose").ended;
   assert.equal(code, 1, stdout);
-  const [title = "", reason = "", , check = ""] = stdout.split("\n");
+  const [head = "", title = ""] = /^(VERDICT [^\n]*).*/ms.exec(stdout) ?? [];
   assert.match(title, /^VERDICT FAIL {2}Liveness failure: 100 % of put requests failed .*database space exceeded$/);
   assert.match(
-    reason,
-    /^ {2}None of \d+ requests succeeded in phase "only"; most frequent error: .*database space exceeded$/,
+    head,
+    /^ {2}WARNING {2}None of \d+ requests succeeded in phase "only"; most frequent error: .*database space exceeded$/m,
   );
-  assert.match(check, /^ {2}INCONCLUSIVE {2}linearizable: No linearizable operation of the load succeeded/);
+  assert.match(stdout, /^ {2}INCONCLUSIVE {2}linearizable: No linearizable operation of the load succeeded/m);
   const page = readFileSync(join(place.runs()[0] as string, "report.html"), "utf8");
   assert.ok(page.indexOf("database space exceeded") < page.indexOf('class="tiles"'));
 });

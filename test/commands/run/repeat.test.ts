@@ -92,9 +92,10 @@ test("each run gets a line, a failed run its repeat command, and the failure rat
   assert.match(printed[1] ?? "", /^run 2 of 4 {2}seed 101 .* FAIL {2}Consistency violation: lease\n/);
   assert.match(printed[1] ?? "", /\n {2}repeat {3}faultline run p --seed 101$/);
   assert.equal(
-    printed[4],
-    "\nFAIL  run 2: Consistency violation (lease): s (and 2 more)\n2 of 4 runs had a consistency violation: lease in 2; 1 passed; 1 inconclusive",
+    printed[4]?.split("\n\n")[0],
+    "FAIL  2 of 4 runs failed; run 2: Consistency violation (lease): s\n  2 of 4 runs had a consistency violation: lease in 2; 1 passed; 1 inconclusive",
   );
+  assert.match(printed[4] ?? "", /\nrepeat {3}faultline run p --seed 101$/);
 });
 
 test("the metrics of the runs precede the outcome", () => {
@@ -111,7 +112,7 @@ test("an error in the first run ends the series; a later error is only counted",
   assert.match(first.printed[0] ?? "", /NO VERDICT \(69\) {2}etcd is not here$/);
   const later = await repeat([0, absent, 0]);
   assert.equal(later.seeds.length, 3);
-  assert.match(later.printed.at(-1) ?? "", /0 of 3 runs had a consistency violation; 2 passed; 1 without a verdict$/);
+  assert.match(later.printed.at(-1) ?? "", /0 of 3 runs had a consistency violation; 2 passed; 1 without a verdict$/m);
 });
 
 test("Ctrl-C ends the series after the current run, and a violation still decides the exit code", async () => {

@@ -24,7 +24,7 @@ function newWorkspace(plan?: string): Workspace {
 test("two concurrent runs each verify the partition, write all their files and remove the members' data", async () => {
   const place = newWorkspace(STALE_PLAN);
   const [first, second] = await Promise.all([
-    place.run("--seed", "7", "--rate", "150", "--members", "3").ended,
+    place.run("--seed", "7", "--rate", "150", "--members", "3", "--verbose").ended,
     place.run("--json", "--label", "rc1").ended,
   ]);
   assert.equal(first.code, 0, first.stderr + first.stdout);
@@ -62,7 +62,7 @@ test("two concurrent runs each verify the partition, write all their files and r
   const check = await faultline("check", run);
   assert.equal(check.code, 0, check.stderr);
   assert.deepEqual({ ...readVerdict(run), checks: [] }, { ...before, checks: [] });
-  const alone = await faultline("check", join(run, "history.jsonl.gz"));
+  const alone = await faultline("check", join(run, "history.jsonl.gz"), "--quiet");
   assert.match(alone.stdout, /^VERDICT PASS/);
   assert.equal((await faultline("report", run)).stdout, `${join(run, "report.html")}\n`);
 });

@@ -1,13 +1,62 @@
 /** Tests the summary that `faultline run` prints. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { summaryText } from "../../../src/commands/run/summary.ts";
+import { stripVTControlCharacters } from "node:util";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
+import { failedCheck, STALE_READ } from "../../harness/report/partitioned-run.ts";
+import { verdictOf } from "../../harness/reproduce/failures.ts";
+import { runDocument, VERDICTS, WIDTH } from "../golden/screens.ts";
 
+/** A run of `short`, which is the quickstart with shorter phases. */
 const EXAMPLE = "reports/example";
+/** The last of the 30 rows holds the prompt. */
+const ROWS_MAX = 29;
+
+function verboseText(samples): string {
+  return terminalText(runDocument(readVerdict(EXAMPLE), samples), { verbose: true });
+}
+
+/** Asserts that the output fits 80 by 30, and returns it. The terminal itself wraps the lines that scripts read. */
+function screenOf(document): string {
+  const text = stripVTControlCharacters(terminalText(document, { width: WIDTH }));
+  const lines = text.split("\n");
+  for (const line of lines) if (line.length > WIDTH) assert.match(line, /^(VERDICT|report|repeat) | shrink /);
+  assert.ok(lines.reduce((rows, line) => rows + (Math.ceil(line.length / WIDTH) || 1), 0) <= ROWS_MAX, text);
+  return text;
+}
+
+test("the quickstart's summary fits 80 by 30, with both read modes, writes, watches, the outage and staleness", () => {
+  const text = screenOf(runDocument(readVerdict(EXAMPLE), readSamples(EXAMPLE)));
+  const requests = " +linearizable get .*\n +serializable get .*\n +put .*\n +watch delivery .*\n";
+  assert.match(text, new RegExp(`^(healthy|before faults)${requests}during faults${requests}`, "m"));
+  assert.match(text, /^outage {3}\d.*\nstale {4}\d.* out of date.*\nVERDICT PASS/ms);
+});
+
+test("every outcome fits 80 by 30, and the lines that scripts read stay whole", () => {
+  const findings = Array.from({ length: 20 }, () => ({ ...STALE_READ, text: "a long finding ".repeat(500) }));
+  const many = verdictOf({ checks: Array.from({ length: 12 }, (_, i) => failedCheck(`check-${i}`, findings)) });
+  const command = `faultline run steady${" --set members=5".repeat(5)}`;
+  for (const verdict of [...Object.values(VERDICTS), many]) {
+    const lines = screenOf({ ...runDocument(verdict), command }).split("\n");
+    assert.ok(lines.includes(`VERDICT ${verdict.outcome.status}  ${verdict.headline.replace(/^Inconclusive: /, "")}`));
+    assert.deepEqual(lines.slice(-2), ["report   reports/run-1/report.html", `repeat   ${command}`]);
+  }
+});
+
+test("a load of only deletes gets a column, and no empty rows", () => {
+  const samples = readSamples(EXAMPLE);
+  const stretches = samples.stretches.map((interval) => ({
+    ...interval,
+    classes: interval.classes.filter((summary) => summary.class === "delete"),
+  }));
+  const text = verboseText({ ...samples, stretches });
+  assert.match(text, /^ +delete +watch delivery$/m);
+  assert.doesNotMatch(text, /error rate$/m);
+});
 
 test("each check's line names the check, even if its summary contains a similar word", () => {
-  const text = summaryText(readSamples(EXAMPLE), readVerdict(EXAMPLE), null, "report.html");
+  const text = verboseText(readSamples(EXAMPLE));
   assert.match(text, /^ {2}PASS {2}watch: \d+ watchers/m);
 });
 
@@ -15,9 +64,9 @@ test("the summary table has columns only for the operation classes that occurred
   const samples = readSamples(EXAMPLE);
   const { stretches = [] } = samples;
   const headOf = (shown: typeof stretches): string | undefined =>
-    summaryText({ ...samples, stretches: shown }, readVerdict(EXAMPLE), null, "report.html")
+    verboseText({ ...samples, stretches: shown })
       .split("\n")
-      .find((line) => /^ +(\w|$)/.test(line) && !/PASS |Availability|Not exercised/.test(line));
+      .find((line) => /^ +(\w|$)/.test(line) && !/PASS |NOTE /.test(line));
   assert.match(headOf(stretches) ?? "", /^ +linearizable get +serializable get +put +watch delivery$/);
   const nothing = { count: 0, p50Ns: null, p99Ns: null, p999Ns: null, maxNs: null };
   const written = stretches.map((interval) => ({
@@ -32,7 +81,6 @@ test("an interval without requests has no rows", () => {
   const samples = readSamples(EXAMPLE);
   const { stretches = [] } = samples;
   const idle = stretches.map((one) => ({ ...one, classes: [], watchDelivery: { ...one.watchDelivery, count: 0 } }));
-  const textOf = (shown: typeof stretches): string =>
-    summaryText({ ...samples, stretches: shown }, readVerdict(EXAMPLE), null, "report.html");
+  const textOf = (shown: typeof stretches): string => verboseText({ ...samples, stretches: shown });
   assert.equal(textOf([...stretches, ...idle]), textOf(stretches));
 });

@@ -52,7 +52,7 @@ test("a violation gives exit code 2 and a command that reproduces it", async () 
   const again = await faultline("sim", ...repeat.split(" "), "--trace");
   assert.equal(again.code, 2);
   const lines = again.stdout.trimEnd().split("\n");
-  assert.match(lines.at(-1) as string, /^seed \d+ failed after .*: stale read: /);
+  assert.match(again.stdout, /^FAIL {2}seed \d+ failed after .*: stale read: /m);
   assert.ok(
     lines.some((line) => /FAILURE +stale read: /.test(line)),
     "the trace shows the failure",

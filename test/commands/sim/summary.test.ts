@@ -1,7 +1,7 @@
 /** The simulator's terminal output uses display labels, while `--json` keeps its released names. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimSummary, summaryText } from "../../../src/commands/sim/summary.ts";
+import { countersText, SimSummary } from "../../../src/commands/sim/summary.ts";
 import { failureLabel } from "../../../src/sim/model.ts";
 
 test("counters are relabelled in the terminal and keep their names in the totals", () => {
@@ -20,7 +20,7 @@ test("counters are relabelled in the terminal and keep their names in the totals
     coverage,
     digest: 0,
   });
-  const text = summaryText(summary, 1);
+  const text = countersText(summary.totals());
   assert.match(text, /^ +partition: ring +2$/m);
   assert.match(text, /^ +log compactions by a fault on a leader +3$/m);
   assert.match(text, /^ +restarts +4$/m);

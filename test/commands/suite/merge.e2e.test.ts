@@ -61,5 +61,5 @@ test("an older result does not stand in for a shard whose latest run was interru
   });
   const { code, stdout } = await faultline("merge", fake.reports, "--out", join(fake.reports, "merged"));
   assert.equal(code, 3);
-  assert.match(stdout, /^INCONCLUSIVE .* is stale: the later run \S+ has not finished/);
+  assert.match(stdout, /^INCONCLUSIVE .* is stale: the later run \S+ has not finished/m);
 });

@@ -1,6 +1,6 @@
 /** `faultline suite` with real runs, and the outputs that a CI job reads. */
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { faultlineVersion } from "../../../src/harness/host/package.ts";
@@ -65,4 +65,33 @@ test("a missed --thresholds entry shows in every output, and gives exit code 1",
   const mark = /\| tiny\.yaml: put\.steady\.p50 \| [\d.,]+ [µm]s([^|]*) \|/.exec(text)?.[1];
   assert.equal(mark, runs[0]?.figures[0]?.caveat === undefined ? "" : " (indicative)");
   assert.ok(text.includes(`repeat: ${command}\n\`\`\``), text);
+});
+
+test("--list runs nothing, and --only stays out of the suite's history and passes in no output", async () => {
+  const suite = join(workspace.folder, "two.yaml");
+  const out = join(workspace.folder, "chosen");
+  const junit = join(workspace.folder, "chosen.xml");
+  writeFileSync(join(workspace.folder, "tiny.yaml"), PLAN);
+  writeFileSync(suite, "{ name: two, budget: 10m, plans: [steady, tiny.yaml] }");
+
+  const listed = await faultline("suite", suite, "--list", "--out", out);
+  assert.equal(listed.code, 0, listed.stderr);
+  assert.match(listed.stdout, /self-check .*\nsteady +plan .*\ntiny\.yaml +plan +16 s +ts\n/);
+  assert.equal(existsSync(out), false);
+
+  const { code, stdout } = await faultline(
+    "suite",
+    suite,
+    "--only",
+    "tiny.yaml",
+    "--out",
+    out,
+    "--junit",
+    junit,
+    "--json",
+  );
+  assert.equal(code, 3, stdout);
+  assert.deepEqual(JSON.parse(stdout).only, ["tiny.yaml"]);
+  assert.match(readFileSync(junit, "utf8"), /<error [^>]*A partial run/);
+  assert.deepEqual(readdirSync(out), ["partial"]);
 });

@@ -1,7 +1,8 @@
 /** Each declared deviation excuses its own anomaly, only if it is declared, and no other. */
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { verdictLines } from "../../../src/commands/run/summary.ts";
+import { checkDocument } from "../../../src/commands/run/verdict-document.ts";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { readHeader } from "../../../src/harness/history/records.ts";
 import { addToDigest } from "../../../src/harness/model/calls.ts";
 import type { IdentityRecord, ListRecord, OperationRecord } from "../../../src/harness/model/history.ts";
@@ -153,7 +154,10 @@ test("the profile kubernetes ignores only the fields of an event that kube-apise
 
 test("the terminal and the report show the traits, and a verdict without any has no such field", () => {
   const verdict = verdictOf(read(kv("2", 3, 0, 2)), ["no-key-version"], "kubernetes");
-  for (const shown of [verdictLines(verdict).join("\n"), checksSection(verdict, []).markup])
+  for (const shown of [
+    terminalText(checkDocument(verdict, null), { verbose: true }),
+    checksSection(verdict, []).markup,
+  ])
     for (const note of [/Profile kubernetes: /g, /Declared deviation no-key-version: /g])
       equal(shown.match(note)?.length, 1, shown);
   equal("traits" in verdictOf(read(kv("2", 3, 2, 2)), []), false);

@@ -6,8 +6,13 @@ import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/client.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
-import { connectEndpoints, type ExternalCluster } from "../../../src/harness/cluster/external-cluster.ts";
+import {
+  connectEndpoints,
+  type ExternalCluster,
+  ownEndpointsOf,
+} from "../../../src/harness/cluster/external-cluster.ts";
 import { TargetError } from "../../../src/harness/targets/target.ts";
+import { Member } from "../../../src/proto/gen/etcdserverpb.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 import { startThree } from "../../support/three-members.ts";
 
@@ -72,6 +77,12 @@ for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
     assert.ok(["a", "b", "c"].includes((await cluster.leader())?.member ?? ""));
     for (const { name } of cluster.members) assert.ok(((await cluster.scrape(name, 60_000))?.cpuSeconds ?? 0) > 0);
     assert.equal(await cluster.servesLinearizable("b", 5000), true);
+    const urls = servers.map(({ clientUrl }) => clientUrl).sort();
+    const balancer = await balanced(
+      t,
+      urls.map((url) => Number(new URL(url).port)),
+    );
+    await assert.rejects(() => connect(t, balancer), refused(new RegExp(`--target endpoints=${urls.join(",")}$`)));
 
     const client = clientOf(t, ...servers.map((server) => server.clientUrl));
     for (const key of ["run/1", "run/1.", "run/1/a", "run/1/b", "run/10", "run/2/a", "z"])
@@ -131,4 +142,11 @@ test("endpoints that are not distinct members of one cluster are rejected by nam
   await assert.rejects(() => connect(t, nowhere), refused(new RegExp(`^${nowhere} does not respond: `)));
   const both = await balanced(t, ports.slice(0, 2));
   await assert.rejects(() => connect(t, both), refused(/ leads to several members: list the members, /));
+});
+
+test("the target instead of a load balancer has no learner, and no address that members share", () => {
+  const member = (...hosts: string[]) => Member.create({ clientUrls: hosts.map((host) => `http://${host}:2379`) });
+  const members = [member("service", "b"), member("service", "a"), { ...member("c"), isLearner: true }, member()];
+  assert.deepEqual(ownEndpointsOf(members, "http://balancer:2379"), ["http://a:2379", "http://b:2379"]);
+  assert.equal(ownEndpointsOf([...members, member("service")], "http://balancer:2379"), null);
 });

@@ -22,7 +22,7 @@ const LEASE = "00000000000000a1";
 
 const ofType = (type: string): HistoryRecord[] => RECORDS.filter((record) => record.type === type);
 const read = (text: string, bytesMax?: number): Promise<ReadTables> =>
-  readTables("history", [], bytesMax, Readable.from([Buffer.from(text)]));
+  readTables("history", [], { bytesMax, content: Readable.from([Buffer.from(text)]) });
 
 function put(startNs: number, endNs: number, revision = 2): CallRecord {
   const [request, response] = [{ kind: "put", key: "k", value: "v" } as const, { kind: "put", revision } as const];

@@ -108,7 +108,7 @@ test("the time for the final reads grows with the number and the size of the pre
 
 test("most reads missing is a warning, unless the mix intends it", () => {
   const warnings = (hits: number, keys: string, mix: string): number =>
-    missWarnings(planOf(keys, mix), { stretches: [{ name: "p", reads: { count: 100, hits } }] } as never).length;
+    missWarnings(planOf(keys, mix), { stretches: [{ name: "p", reads: { count: 100, hits } }] } as never, []).length;
   assert.equal(warnings(49, "", "put: 3, delete: 1"), 1);
   assert.equal(warnings(50, "", "put: 3, delete: 1"), 0);
   assert.equal(warnings(49, "", "put: 2, delete: 1"), 0);

@@ -1,7 +1,8 @@
 /** Holds every measure against a simulated store whose true values are known by construction. No real time passes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { verdictLines } from "../../../src/commands/run/summary.ts";
+import { checkDocument } from "../../../src/commands/run/verdict-document.ts";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { comparedMetrics } from "../../../src/harness/bench/compare/limits.ts";
 import { knownMetrics } from "../../../src/harness/metrics/known.ts";
 import { MEASURES, type MeasureName, measureOf } from "../../../src/harness/metrics/measures.ts";
@@ -129,7 +130,7 @@ test("a site that is cut off misses its own thresholds, and the summary names it
   const { thresholds } = readThresholds({ ...PLAN, thresholds: texts });
   const verdicts = evaluateRunThresholds(thresholds, samples, verdict).map((result) => result.verdict);
   assert.deepEqual(verdicts, ["met", "missed", "met", "inconclusive"]);
-  assert.equal(worstPlaceTexts(samples)[0], "put@west.run.outage is 7.01 s, against 6.67 ms over all members");
+  assert.equal(worstPlaceTexts(samples)[0], "The put outage through west was 7.01 s, against 6.67 ms over all members");
   assert.deepEqual(worstPlaceTexts(simulate(FROZEN).samples), []);
 });
 
@@ -154,7 +155,13 @@ test("a threshold's line in the terminal has the caveat of its own metric", () =
   const { samples, verdict, metrics } = simulate(WATCHED);
   const { thresholds } = readThresholds({ ...PLAN, thresholds: ["put.run.p50 < 1s", "put.run.errors < 1%"] });
   const results = evaluateRunThresholds(thresholds, samples, verdict);
-  const text = verdictLines(gate(verdictOf({}), results, () => false, [...metrics.values()])).join("\n");
+  const text = terminalText(
+    checkDocument(
+      gate(verdictOf({}), results, () => false, [...metrics.values()]),
+      null,
+    ),
+    { verbose: true },
+  );
   assert.match(text, /met: put\.run\.p50 .*\(n = 9,000\); the load generator's scheduling delay/);
   assert.match(text, /met: put\.run\.errors .*\(n = 9,000\)$/m);
 });

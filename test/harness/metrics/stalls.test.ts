@@ -23,7 +23,7 @@ test("a stall is a caveat of the timed measures of its own intervals", () => {
   assert.equal(samples.total.requests.latency.outsideStalls.count, 17 * RATE);
   for (const name of ["put.steady.p50", "put@n1.steady.outage", "request.steady.cpu", "watch.healthy.max"])
     assert.match(metrics.get(name).caveat, /stalls of the host affected most/, name);
-  assert.match(metrics.get("put.run.throughput").caveat, /stall of the host affected part/);
+  assert.match(metrics.get("put.run.throughput").caveat, /stall of the host, which need not be the cause/);
   assert.match(capacityCaveatIn(samples), /stall of the host/);
   for (const name of ["put.after-cut.p50", "member.steady.memory", "put.steady.errors"])
     assert.equal(metrics.get(name).caveat, undefined, name);
@@ -45,7 +45,7 @@ test("a stall only marks a met threshold, a lower limit and other measures", () 
   ]) {
     const { verdict, evidence } = gated(frozen(5), text);
     assert.equal(verdict, expected, text);
-    assert.match(evidence.summary, /of the host affected/);
+    assert.match(evidence.summary, /stalls? of the host/);
   }
 });
 

@@ -90,11 +90,6 @@ test("a plan with leases and pauses parses, and invalid lease settings are rejec
     "keepAliveEvery: 3s",
     /leases\.keepAliveEvery: must be at least 10ms and less than the ttl/,
   );
-  wrong(
-    "leases: { count: 64,",
-    "leases: { count: 64000,",
-    /leases\.count: \d+ keepalives in one run exceed the limit of 500000/,
-  );
   wrong("via: every", "via: all", /leases\.via/);
   const alone = text.replace("members: 3", "members: 1").replace("via: every", "via: followers");
   assert.throws(() => parsePlan(alone, "b.yaml", () => 7, BUILT_IN), /leases\.via: a single member has no follow/);

@@ -8,6 +8,7 @@ import type { FaultContext, FaultKind } from "../../../src/harness/faults/fault.
 import { Recorder } from "../../../src/harness/history/recorder.ts";
 import { readHeader, readRecord } from "../../../src/harness/history/records.ts";
 import type { WorkloadContext, WorkloadKind } from "../../../src/harness/load/kind.ts";
+import { lockName } from "../../../src/harness/load/kinds/locks/contenders.ts";
 import { workloadPrefix } from "../../../src/harness/load/workloads.ts";
 import { duration } from "../../../src/harness/plan/duration.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
@@ -287,4 +288,9 @@ test("a plugin's fault may be named `until`, beside faults that have a condition
   );
   for (const text of [JSON.stringify(plan), planText(plan, registry)]) assert.deepEqual(parse(text), plan);
   assert.throws(() => withPlugin(registry, plugin, "q.mjs"), /the name is already in use$/);
+});
+
+test("the keys of workloads and locks stay under the prefix on which an external cluster's user has rights", () => {
+  assert.equal(workloadPrefix("mine", "team/run-1/", "team/"), "team/~mine/run-1/");
+  assert.equal(lockName("team/run-1/", 0, "team/"), "team/locks/run-1/0");
 });

@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { repeatResult } from "../../../src/commands/run/repeat.ts";
-import { verdictLines } from "../../../src/commands/run/summary.ts";
+import { checkDocument } from "../../../src/commands/run/verdict-document.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { DOUBTS } from "../../../src/harness/model/doubts.ts";
 import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
@@ -12,7 +13,7 @@ import { detailedOutcome } from "../../../src/harness/report/ci/run-result.ts";
 import { dashboardPage } from "../../../src/harness/report/dashboard/page.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { resultPage } from "../../../src/harness/report/document/page.ts";
-import { overview } from "../../../src/harness/report/run/overview.ts";
+import { firstScreen } from "../../../src/harness/report/run/first-screen.ts";
 import { policyLines } from "../../../src/harness/report/text/policy.ts";
 import { parseStored } from "../../../src/harness/stored/formats/format.ts";
 import { OUTCOME } from "../../../src/harness/stored/formats/shared.ts";
@@ -27,7 +28,7 @@ const verdict = verdictOf({
   liveness: [waive("stalled-host", OUTAGE)],
 });
 const { outcome } = verdict;
-const WAIVED = "Waived: deviation (140), stalled-host (1)";
+const WAIVED = "Waived: a known defect of Go etcd (140 times); unavailability while the host stalled";
 
 test("the terminal, the pages and Markdown name the causes and count the waivers", async () => {
   const document = { name: "own", headline: "", outcome, json: {}, sections: [] };
@@ -37,15 +38,16 @@ test("the terminal, the pages and Markdown name the causes and count the waivers
   }));
   const outputs = {
     terminal: terminalText(document),
-    run: verdictLines(verdict).join("\n"),
+    run: terminalText(checkDocument(verdict, null)),
     repeat: terminalText(repeatResult("own", 1, { outcome, runs: [], violations: {} })),
     markdown: resultMarkdown(document),
     page: await resultPage(document),
-    report: overview({ ...exampleRun(), verdict }, null, []).markup,
+    report: firstScreen({ ...exampleRun(), verdict }, { figure: null }).header.markup,
     dashboard: dashboardPage({ folder: "", suiteRuns: history, history, missing: [], others: null }, new Set()),
   };
   for (const [name, text] of Object.entries(outputs))
-    for (const line of [WAIVED, "Causes: check-threw, host-stall"]) assert.ok(text.includes(line), `${name}: ${line}`);
+    for (const line of [WAIVED, DOUBTS["check-threw"].meaning, DOUBTS["host-stall"].meaning])
+      assert.ok(text.includes(line), `${name}: ${line}`);
 });
 
 test("JSON, JUnit and annotations count the waivers", () => {

@@ -1,8 +1,14 @@
 /** The run report in Chromium: zoom, keyboard, tooltips and narrow screens, with and without scripts. */
+
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
+import { chromiumPath, Page } from "../../support/chromium.ts";
 import { HOSTILE } from "./example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "./in-browser.ts";
 import { folderOf } from "./pages.ts";
@@ -123,10 +129,32 @@ test("the report works in a browser, without errors or network requests", { skip
           "[...document.querySelectorAll('.area svg')].filter((svg) => svg.clientWidth > 200 && svg.children.length > 1).length";
         assert.equal(await page.evaluate(drawn), await page.evaluate("document.querySelectorAll('.plot').length"));
         assert.equal(
-          await page.evaluate("document.querySelector('.tiles').getBoundingClientRect().bottom < 800"),
+          await page.evaluate("document.querySelector('.proof').getBoundingClientRect().bottom < 800"),
           true,
         );
       },
     );
+
+    await t.test("under Jenkins's content policy, and only there, the page begins with what to do", async (t) => {
+      assert.doesNotMatch(await text("body"), /Download this file/);
+      const policy = "sandbox allow-same-origin; default-src 'none'; img-src 'self'; style-src 'self'";
+      const server = createServer((_request, response) => {
+        response.writeHead(200, {
+          "content-type": "text/html",
+          "content-security-policy": policy,
+          connection: "close",
+        });
+        response.end(readFileSync(file));
+      });
+      t.after(() => server.close());
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      // The browser reports each blocked style as an error, so this page is kept apart from the other.
+      const served = new Page(chromiumPath() as string);
+      t.after(() => served.close());
+      const { port } = server.address() as AddressInfo;
+      await served.open(`http://127.0.0.1:${port}/`, { width: 1366, height: 768, dark: false });
+      const shown = String(await served.evaluate("document.body.innerText"));
+      assert.match(shown, /^Download this file and open it from your disk\s.*Resource Root URL.*\sFAIL /s);
+    });
   });
 });

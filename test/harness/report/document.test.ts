@@ -35,7 +35,7 @@ test("each medium leaves out empty sections and those of other media", async () 
     { only: ["terminal"], blocks: ["in terminal"] },
     { only: ["markdown", "page"], blocks: ["in files"] },
   ]);
-  assert.equal(stripVTControlCharacters(terminalText(document)), "PASS  fine\n\nin terminal");
+  assert.equal(stripVTControlCharacters(terminalText(document)), "in terminal\n\nPASS  fine");
   for (const text of [resultMarkdown(document), await resultPage(document)])
     assert.deepEqual(text.match(/Empty|in terminal|in files/g), ["in files"]);
 });

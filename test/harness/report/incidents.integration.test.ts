@@ -1,9 +1,11 @@
 /** Violations and crashes in the report: counterexamples, their surroundings, logs, commands and size. */
+
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { findingLines, withPrecedingFaults } from "../../../src/harness/checks/findings.ts";
 import { anomaly } from "../../../src/harness/checks/record-finding.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import type { HistoryRecord, LeaseRecord } from "../../../src/harness/model/history.ts";
@@ -14,7 +16,7 @@ import { PLOT_STYLE } from "../../../src/harness/report/plot/style.ts";
 import { INCIDENT_STYLE } from "../../../src/harness/report/run/incidents/style.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { HOSTILE } from "./example.ts";
-import { folderOf, pageOf, plotsOf, sectionOf, textOf } from "./pages.ts";
+import { folderOf, headerOf, pageOf, plotsOf, sectionOf, textOf } from "./pages.ts";
 import { failedCheck, MS, partitionedRun, S, STALE_READ, step } from "./partitioned-run.ts";
 import { onlyOwnScripts } from "./scripts-of-page.ts";
 
@@ -37,6 +39,11 @@ const PAGE = await pageOf(
   },
 );
 
+/** The first incident begins in the header. */
+function incidentsIn(page: string): string {
+  return headerOf(page) + sectionOf(page, "violations");
+}
+
 function withChecks(...checks: ReturnType<typeof failedCheck>[]): typeof RUN {
   return { ...RUN, verdict: { ...RUN.verdict, checks } };
 }
@@ -51,7 +58,7 @@ function rowsOf(page: string): readonly { kind: string; from: number; to: number
 }
 
 function surroundingsOf(page: string): readonly (PlotSpan & { lane: string })[] {
-  const [plot] = plotsOf(sectionOf(page, "violations"));
+  const [plot] = plotsOf(incidentsIn(page));
   assert.equal(plot?.kind, "lanes");
   return plot.lanes
     .filter(({ label }) => label !== "omitted")
@@ -66,10 +73,10 @@ test("a counterexample has a lane per client, the reason between the conflicting
     edges.every((edge, i) => edge > (edges[i - 1] ?? 0) + 5 || i === 0),
     `a bar of 0.4 ms is as visible as a gap of 700 ms: ${edges}`,
   );
-  const text = textOf(sectionOf(PAGE, "violations"));
+  const text = textOf(incidentsIn(PAGE));
   for (const part of [
     "1. stale read Linearizability · rule Linearizable · at 7.000 s",
-    "By fault: partition 300, outside faults 13.",
+    "This is the first of 313 , and came 2.0 s after partition began . By member: n1 313.",
     "n2 leads term 3 partition (n1) client 3 · n1 put k3 = 7 → revision 9",
     "client 1 · n2 put k3 = 41 → revision 52 2 The read returns revision 9",
     "starts at 4.900 s, when n1 leads term 2",
@@ -127,7 +134,7 @@ test("the surroundings hold every operation that their caption claims", () => {
 });
 
 test("the times without unrelated operations are marked as omitted", () => {
-  const [plot] = plotsOf(sectionOf(PAGE, "violations"));
+  const [plot] = plotsOf(incidentsIn(PAGE));
   const omitted = plot?.kind === "lanes" ? (plot.lanes.find(({ label }) => label === "omitted")?.rows[0] ?? []) : [];
   const isOmitted = (seconds: number): boolean =>
     omitted.some(({ from, to }) => from < seconds * S && seconds * S < to);
@@ -188,8 +195,13 @@ test("findings of one class become one entry, and a lease's counterexample has t
   );
   const records = ["a", "b"].flatMap((id) => [lease(id, 5, 4), lease(id, 6, 4), lease(id, 7, 0)]);
   const page = await pageOf({ ...withChecks(failedCheck("own", findings)), records });
-  const text = textOf(sectionOf(page, "violations"));
-  assert.deepEqual(text.match(/\d\. early expiry|\w expired/g), ["1. early expiry", "a expired", "b expired"]);
+  const text = textOf(incidentsIn(page));
+  assert.deepEqual(text.match(/\d\. early expiry|\w expired/g), [
+    "1. early expiry",
+    "a expired",
+    "1. early expiry",
+    "b expired",
+  ]);
   const spans = surroundingsOf(page).filter(({ badge }) => badge === undefined);
   assert.deepEqual(
     spans.map(({ lane, from, label }) => [lane, from, label]),
@@ -232,7 +244,7 @@ test("lines from before the load are folded, and a later occurrence is shown wit
     ],
   } as const;
   const page = await pageOf(withChecks(failedCheck("linearizable", [finding])), logs);
-  const text = textOf(sectionOf(page, "violations"));
+  const text = textOf(incidentsIn(page));
   assert.match(text, /at 3\.000 s .* This is the clearest of 313 ; the first was at 1\.500 s/);
   assert.match(
     text,
@@ -251,19 +263,24 @@ test("the commands start faultline as the run did, and name the failure to shrin
     events: [...RUN.events, ...crashes],
     plan: { ...RUN.plan, plugins: ["/my plugin.js"] },
   };
-  const text = textOf(sectionOf(await pageOf(run), "violations"));
-  assert.match(text, /^Violations and crashes .* 2\. crash at 9\.000 s n2 crashed: panic at 0 1 more n3 crashed/);
+  const text = textOf(incidentsIn(await pageOf(run)));
+  assert.match(
+    text,
+    / Violations and crashes .* 2\. crash at 9\.000 s n2 crashed: panic at 0 It came .* 1 more n3 crashed/,
+  );
   assert.match(text, /Repeat the run node main\.js run steady --seed 7 /);
   assert.match(text, /node main\.js shrink \S+run-\w+ --check 'watch \(Reliable\)' --plugin '\/my plugin\.js' /);
   assert.match(text, /node main\.js shrink \S+ --check crash .* node main\.js pack \S+ > run\.yaml/);
   const trusted = await pageOf({ ...run, samples: { ...run.samples, command: "faultline run steady --trust" } });
-  assert.match(textOf(sectionOf(trusted, "violations")), /--check crash .* --trust .* pack \S+ --trust > run\.yaml/);
+  assert.match(textOf(incidentsIn(trusted)), /--check crash .* --trust .* pack \S+ --trust > run\.yaml/);
+  const underNpx = await pageOf({ ...run, samples: { ...run.samples, command: "npx --no-install faultline run a" } });
+  assert.match(textOf(underNpx), /npx --no-install faultline shrink /);
   for (const command of ["faultline run p --set 'description=a --trust b'", "touch marker; faultline run p --trust"]) {
-    const text = textOf(sectionOf(await pageOf({ ...run, samples: { ...run.samples, command } }), "violations"));
+    const text = textOf(incidentsIn(await pageOf({ ...run, samples: { ...run.samples, command } })));
     assert.match(text, /bug report\W*faultline pack \S+ > run\.yaml/);
   }
   const external = { ...RUN, plan: { ...RUN.plan, target: { kind: "endpoints", endpoints: [] } as const } };
-  assert.doesNotMatch(sectionOf(await pageOf(external), "violations"), /shrink/);
+  assert.doesNotMatch(incidentsIn(await pageOf(external)), /shrink/);
 });
 
 test("findings without a counterexample become one entry, drawn from their operations in the history", async () => {
@@ -281,7 +298,7 @@ test("findings without a counterexample become one entry, drawn from their opera
     rowsOf(page).map(({ kind }) => kind),
     ["other", "other"],
   );
-  const text = textOf(sectionOf(page, "violations"));
+  const text = textOf(incidentsIn(page));
   assert.match(text, /client 4 · n2 put k11 = 1000 → revision 1000 .* 2 more finding 1 operations 1000, 1004 in/);
   assert.match(text, /zgrep -E '"type":"operation","id":\(1000\|1003\),'/);
   assert.match(text, /2\. own violation My check imported history\.edn:1000 Repeat/);
@@ -323,7 +340,7 @@ test("the section stays under 200 KB with many long, incompressible and hostile 
         (id) => HOSTILE + noise(id),
       ),
     );
-    const bytes = Buffer.byteLength(sectionOf(page, "violations") + plotScript() + PLOT_STYLE + INCIDENT_STYLE);
+    const bytes = Buffer.byteLength(incidentsIn(page) + plotScript() + PLOT_STYLE + INCIDENT_STYLE);
     assert.ok(bytes < 200_000, `${bytes} bytes for ${findings.length} findings`);
     assert.deepEqual(
       rowsOf(page)
@@ -337,9 +354,14 @@ test("the section stays under 200 KB with many long, incompressible and hostile 
   }
 });
 
-test("anomalies that begin just after a fault healed name that fault", async () => {
-  const textAt = async (atNs: number): Promise<string> =>
-    textOf(await pageOf(withChecks(failedCheck("linearizable", [{ ...STALE_READ, atNs, byFault: { none: 11 } }]))));
-  assert.match(await textAt(8.05 * S), /By fault: outside faults 11 \(the first just after partition\)\./);
-  assert.match(await textAt(11.4 * S), /By fault: outside faults 11\./);
+test("an anomaly is dated by the last injection or heal, and not by the fault that was active", async () => {
+  const latency: RunEvent = { atNs: 2 * S, kind: "fault-injected", fault: "latency", members: [], description: "" };
+  const events = [...RUN.events, latency].sort((a, b) => a.atNs - b.atNs);
+  const textsAt = async (atNs: number): Promise<readonly string[]> => {
+    const check = failedCheck("linearizable", [{ ...STALE_READ, atNs, byFault: { latency: 313 } }]);
+    const terminal = withPrecedingFaults(check, events).findings.flatMap(findingLines).join("\n");
+    return [terminal, textOf(await pageOf({ ...withChecks(check), records: [], events }))];
+  };
+  for (const text of await textsAt(9.3 * S)) assert.match(text, /came 1\.3 s after partition healed/);
+  for (const text of await textsAt(1.5 * S)) assert.doesNotMatch(text, / came |latency \(?313/);
 });

@@ -8,7 +8,7 @@ import type { CheckResult, VerdictKind } from "../../../src/harness/model/verdic
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
 import { junitOf } from "../../../src/harness/report/ci/junit.ts";
 import { detailedOutcome } from "../../../src/harness/report/ci/run-result.ts";
-import { codeBlock, markdownOf, plain } from "../../../src/harness/report/document/markdown.ts";
+import { codeBlock, plain, resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import fc from "../../support/fast-check.ts";
@@ -35,6 +35,8 @@ const broken = detailedOutcome(
   gate(verdictOf("invalid"), [threshold("missed"), threshold("inconclusive", "put.steady.p999")]),
   readSamples(FOLDER),
 );
+
+const markdownOf = (headline, outcome) => resultMarkdown({ name: "own", headline, outcome, json: {}, sections: [] });
 
 test("thresholds fail a consistent run, and never hide a violation, a crash or a signal", () => {
   const after = (verdict: ReturnType<typeof verdictOf>, ...results: ThresholdResult["verdict"][]) =>

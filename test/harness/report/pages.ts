@@ -26,6 +26,10 @@ export function sectionOf(page: string, id: string): string {
   return new RegExp(`<section>(?:<details><summary>)?<h2 id="${id}">[\\s\\S]*?</section>`).exec(page)?.[0] ?? "";
 }
 
+export function headerOf(page: string): string {
+  return /<header>[\s\S]*<\/header>/.exec(page)?.[0] ?? "";
+}
+
 /** Markup as a reader sees it, with one space for any tags and white space. */
 export function textOf(markup: string): string {
   const entities: Record<string, string> = { lt: "<", gt: ">", quot: '"', "#39": "'", amp: "&" };

@@ -28,7 +28,7 @@ test("a released run's report is rendered from its unmodified files", async () =
   for (const id of ["throughput", "latency-p50", "errors"]) assert.notDeepEqual(legendOf(page, id), [], id);
   assert.match(
     textOf(page),
-    /Error rate [\d.]+ % .* during faults recovery throughput [\d,.]+\/s .* by an earlier release/,
+    /Error rate [\d.]+ % .* by an earlier release.* during faults recovery throughput [\d,.]+\/s/,
   );
 });
 

@@ -40,20 +40,26 @@ test("a warning of the outcome is in the page's header", async () => {
   const run = exampleRun();
   const verdict = amendVerdict(run.verdict, [{ subject: "error rate of put", kind: "warning", summary: "unchecked" }]);
   const [header = ""] = (await pageOf({ ...run, verdict })).split("</header>");
-  assert.ok(header.includes('<p class="warning">unchecked</p>'));
+  assert.ok(header.includes('<p class="warning">error rate of put: unchecked</p>'));
 });
 
-test("the first screen has the outcome, and the open loop's metrics before, during and after the faults", () => {
+test("the first screen of a pass compares the read modes, healthy and during the faults", () => {
   assert.match(
     headerOf(PAGE),
     new RegExp(
       [
         "^PASS .* All checks passed: watch a test machine",
+        "(healthy|before faults) ok/s p50 p99 max errors linearizable get 160 .* serializable get 80 .* put 160 .*",
+        "during faults ok/s p50 p99 max errors linearizable get .* serializable get 80 .* put .*",
+        "Stale data: serializable reads on n1 were up to 1.77 s behind .*",
         "Error rate 7.20 % 3,712 ok, 128 failed, 160 unknown Longest outage 1.21 s no write from 4.999 s Elections 1",
-        "all requests before faults during faults recovery throughput 400/s 304/s 400/s error rate 0 % 24.0 % 0 % p50 .*",
         "Measured over phase steady .open loop, 10.0 s",
       ].join(" "),
     ),
+  );
+  assert.match(
+    textOf(sectionOf(PAGE, "intervals")),
+    /all requests before faults during faults recovery throughput 400\/s 304\/s 400\/s error rate 0 % 24.0 % 0 % p50/,
   );
   assert.match(
     textOf(sectionOf(PAGE, "staleness")),

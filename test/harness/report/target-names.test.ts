@@ -62,7 +62,10 @@ test("a suite's outputs give each path once besides their commands, and its JSON
     assert.ok(output.includes(command));
     assert.deepEqual(output.replaceAll(command, "").match(/ts=\/[\w/]+/g), [NEW, OLD]);
   }
-  assert.match(terminalText(document), /INCONCLUSIVE {2}compare steady on ts=…\/new: ts=…\/new against ts=…\/old\n/);
+  assert.match(
+    terminalText(document, { verbose: true }),
+    /INCONCLUSIVE {2}compare steady on ts=…\/new: ts=…\/new against ts=…\/old\n/,
+  );
   assert.doesNotMatch(JSON.stringify([document.json, document.outcome]), /…/);
 });
 

@@ -29,10 +29,13 @@ test("a plan has epochs only if it asks for them or does not fit one history", (
     assert.deepEqual(modeOf(open(10), "1m", { ...COMPACTING, ...asked }), { epochs: DEFAULT_EPOCHS, said: "" });
 });
 
-test("either way of asking for epochs lifts the limit on keepalives", () => {
+test("keepalives that would fill a history get epochs, or a refusal if nothing compacts", () => {
   const more = { ...COMPACTING, leases: { count: 100, ttl: "5s", keepAliveEvery: "1s" } };
-  assert.throws(() => modeOf(open(10), "8h", more), /keepalives in one run exceed/);
-  for (const asked of [{ epochs: {} }, { stopEarly: ["violation"] }])
+  assert.match(
+    modeOf(open(10), "8h", { leases: more.leases }).said,
+    /^plan long records about 2,880,000 lease requests/,
+  );
+  for (const asked of [{}, { epochs: {} }, { stopEarly: ["violation"] }])
     assert.deepEqual(modeOf(open(10), "8h", { ...more, ...asked }), { epochs: DEFAULT_EPOCHS, said: "" });
 });
 
@@ -47,7 +50,7 @@ test("a plan that is sure to end at a limit is refused", () => {
 
 test("a plan that may end at a limit says so beforehand", () => {
   assert.match(modeOf(open(10), "1h", { epochs: {} }).said, /^memory will not stay flat/);
-  assert.match(modeOf({ closed: { concurrency: 8 } }, "1h").said, /add `epochs: \{\}`/);
+  assert.match(modeOf({ closed: { concurrency: 8 } }, "1h").said, /add --set 'epochs=\{\}'/);
 });
 
 test("a plan that is too short for its threshold on growth says so beforehand", () => {

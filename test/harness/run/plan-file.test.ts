@@ -78,7 +78,7 @@ async function errorLines(argument: string): Promise<readonly string[]> {
   return assert.fail(`${argument} was found`);
 }
 
-test("a mistyped plan name gets a suggestion and the list of built-in plans", async () => {
+test("a mistyped plan name gets only its suggestion, and an unknown one the command that lists the plans", async () => {
   const mine = join(folder, "my-plan.yaml");
   writeFileSync(mine, "");
   for (const [typed, meant] of [
@@ -88,14 +88,9 @@ test("a mistyped plan name gets a suggestion and the list of built-in plans", as
     ["etcd-15274", "bugs/etcd-15247"],
     [join(folder, "my_plan.yml"), mine],
   ] as const) {
-    const [first, ...rest] = await errorLines(typed);
-    assert.equal(first, `${typed}: no such plan; did you mean ${meant}?`);
-    assert.ok(
-      rest.some((line) => /^ {2}quickstart +Reads in both modes, /.test(line)),
-      rest.join("\n"),
-    );
+    assert.deepEqual(await errorLines(typed), [`${typed}: no such plan; did you mean ${meant}?`]);
   }
-  assert.equal((await errorLines("zookeeper"))[0], "zookeeper: no such plan");
+  assert.match((await errorLines("zookeeper")).join("\n"), /^zookeeper: no such plan\n.*`faultline plans`.*$/);
   assert.equal((await errorLines(folder))[0], `${folder}: no such plan`);
 });
 

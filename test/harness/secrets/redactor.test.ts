@@ -134,3 +134,31 @@ test("a secret is replaced in the site of a crash, where its numbers and paths a
   const site = siteOf("user 7 sent correct-horse-42 and battery/staple");
   assert.equal(redactor.text(site), `user N sent ${REDACTED} and ${REDACTED}`);
 });
+
+test("the password of curl's -u is replaced in every spelling, and other programs' -u stays", () => {
+  const commands = (password: string): readonly (readonly string[])[] => [
+    ...["-u", "-U", "-fsSu", "--proxy-user"].map((option) => ["env", "/bin/curl", option, `admin:${password}`]),
+    ["curl", `-uadmin:${password}`],
+    ["curl", "--oauth2-bearer", password],
+    ...[
+      `-u admin:${password} localhost`,
+      `-suadmin:${password}; true`,
+      `-H 'A: b;c' \\\n  -u  "admin:${password}"`,
+      `-u 'admin:${password}'`,
+      `-u "$NAME":'${password}'`,
+      `--user admin:"${password}"`,
+    ].map((rest) => ["sh", "-c", `curl ${rest}`]),
+  ];
+  for (const password of ["markerPass123", "x:y"])
+    for (const [i, command] of commands(password).entries()) {
+      assert.ok([...secretsIn({ command })].includes(password), command.join(" "));
+      assert.deepEqual(redactorOf({ command }).data({ command }), { command: commands(REDACTED)[i] });
+    }
+  for (const command of [
+    ["docker", "run", "-u", "app:staff", "curl"],
+    ["curl", "-u", "admin", "localhost:80"],
+    ["sh", "-c", "curl -u admin localhost:80 && date -u +%H:%M"],
+    ["sh", "-c", 'curl -u "admin:$PASSWORD" --user-agent a:b'],
+  ])
+    assert.deepEqual([...secretsIn({ command })], []);
+});

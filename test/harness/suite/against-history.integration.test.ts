@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { parseThreshold } from "../../../src/harness/metrics/thresholds.ts";
+import { trendsOf } from "../../../src/harness/metrics/trends/trends.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { SuiteHost } from "../../../src/harness/model/suite-run.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
@@ -60,8 +61,11 @@ test("a fivefold regression fails once it is confirmed, names its size and build
   assert.deepEqual(exitCodes(slow), [0, 0, 1, 1, 1]);
   const confirmed = slow[2] as DecidedSuiteRun;
   const sentence =
-    "Regression in put.steady.p99 of steady on ts: 5.00 times (5.00 ms to 25.0 ms) since 2026-01-07, between 1.0 (aaaaaaa) and 1.0 (bbbbbbb)";
-  assert.ok(terminalText(suiteRunResult(confirmed, "")).split("\n")[0]?.includes(sentence), confirmed.headline);
+    "Regression in put.steady.p99 of steady on ts: 5.00 ms to 25.0 ms (5.00 times) since 2026-01-07, between 1.0 (aaaaaaa) and 1.0 (bbbbbbb)";
+  assert.ok(
+    terminalText(suiteRunResult(confirmed, ""), { quiet: true }).split("\n")[0]?.includes(sentence),
+    confirmed.headline,
+  );
   assert.ok(annotationsOf(confirmed.outcome)[0]?.includes(sentence));
   assert.match(
     readFileSync(join(fake.reports, "index.html"), "utf8"),
@@ -208,7 +212,7 @@ test("a metric keeps its baseline and chart when its alias is replaced, and a le
     }));
   for (let i = 0; i < 6; i++) await runWith("put.steady.unanswered", 0);
   for (let i = 0; i < 2; i++) await runWith("put.steady.errors", 0.04);
-  assert.match((await runWith("put.steady.errors", 0.04)).headline, /^Regression .* \(at most 0\.1 % to 4 %\)/);
+  assert.match((await runWith("put.steady.errors", 0.04)).headline, /^Regression .*: at most 0\.1 % to 4 % \(/);
   const page = readFileSync(join(fake.reports, "index.html"), "utf8");
   assert.deepEqual(page.match(/(?<=id="chart-\d+"><figcaption><h3>)[^<]+/g), ["put.steady.errors"]);
 });
@@ -277,4 +281,45 @@ test("the throughput of a phase in slices keeps its series, because its values h
   assert.deepEqual(revisions, [2, undefined, undefined]);
   const doubted = figures.map((figure) => ({ ...figure, caveat: "a lower bound" }));
   assert.equal(trackedValues({ ...entry, metrics: names }, { figures: doubted, samples })[0]?.caveat, "a lower bound");
+});
+
+test("a job that builds into a new folder each night finds a regression, and keeps its acceptance", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  let night = 0;
+  const runNights = async (text: string, values: readonly number[]): Promise<DecidedSuiteRun[]> => {
+    const results: DecidedSuiteRun[] = [];
+    for (const ms of values) results.push(...(await runEach(fake, `${text}targets: [etcd=b/${++night}]\n`, [ms])));
+    return results;
+  };
+  const results = await runNights(FAILING, [...GOOD.map((ms) => ms / 3), 9, 9, 9]);
+  assert.deepEqual(exitCodes(results), [0, 0, 0, 0, 0, 0, 0, 0, 1]);
+  const confirmed = results.at(-1) as DecidedSuiteRun;
+  assert.match(confirmed.headline, /of steady on etcd=b\/9: .* between etcd=b\/6 and etcd=b\/7/);
+  assert.match(terminalText(suiteRunResult(confirmed, "")), /etcd=b\/9 continues the series of etcd=b\/8,/);
+  const dashboard = readFileSync(join(fake.reports, "index.html"), "utf8");
+  assert.match(dashboard, /1 open regression<.*steady on etcd=b\/9<div class="soft">and 8 earlier builds/s);
+  const [trend] = trendsOf(readSuiteHistory(fake.reports).suiteRuns);
+  assert.deepEqual(
+    trend?.lines.map(({ target, points }) => [target, points.length]),
+    [["etcd=b/9", 9]],
+  );
+  assert.deepEqual(
+    exitCodes(await runNights(`${FAILING}${accepting(confirmed)}`, [9, 9, 45, 45, 45])),
+    [0, 0, 0, 0, 1],
+  );
+  const [split] = await runEach(fake, `${FAILING}targets: [etcd=x, etcd=y]\n`, [9]);
+  assert.match(JSON.stringify(split?.outcome.notes), /etcd=x starts a new series, because it is unclear which/);
+});
+
+test("a new commit is held to the baseline of the one that it replaced, beside a path that stays", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const head = HEAD.replace("[steady]", "[{ plan: steady, thresholds: [put.steady.p99 < baseline + 10%] }]");
+  const suiteAt = (revision: string): Promise<Suite> =>
+    loadSuite("-", { registry: BUILT_IN, trust: true }, `${head}targets: [ts=old, "ts@git:.#${revision}"]`);
+  await runEach(fake, await suiteAt("monday"), [5]);
+  const [slow] = await runEach(fake, await suiteAt("tuesday"), [9]);
+  const [stayed, replaced] = slow?.runs ?? [];
+  assert.match(JSON.stringify(slow?.outcome.reasons), /#tuesday: [^"]*missed with 9.00 ms \(baseline 5.00 ms/);
+  assert.deepEqual([replaced?.target, replaced?.times], ["ts@git:.#tuesday", stayed?.times]);
+  assert.match(replaced?.command ?? "", / 'ts@git:\.#aaaaaaa'/);
 });

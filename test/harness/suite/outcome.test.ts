@@ -15,7 +15,8 @@ function decide(...runs) {
 
 test("only runs of the same plan on the same target make up for a search's inconclusive run", () => {
   const twice = { ...PASSED, times: 2 };
-  assert.equal(decide(UNLUCKY, twice).headline, "1 of 2 passed, 1 inconclusive, 1 warning");
+  assert.equal(decide(UNLUCKY, twice).headline, "1 of 2 passed, 1 inconclusive");
+  assert.deepEqual(decide(UNLUCKY, twice).outcome.waived, [{ by: "unlucky-seeds", count: 1 }]);
   for (const other of [{ plan: "short" }, { target: "etcd" }, SKIPPED])
     assert.match(
       decide(UNLUCKY, { ...twice, ...other }).headline,

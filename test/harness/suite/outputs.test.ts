@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
 import { junitOf } from "../../../src/harness/report/ci/junit.ts";
-import { markdownOf } from "../../../src/harness/report/document/markdown.ts";
+import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
 
@@ -29,8 +29,8 @@ test("in JUnit, FAIL is a failure, INCONCLUSIVE an error and a known failure ski
   const fake = fakeSuiteRunner(t);
   const suiteRun = await fake.run(await suiteOf(SUITE), (run) => RESULTS[run] ?? {});
   const result = suiteRunResult(suiteRun, fake.reports);
-  const { name, outcome, headline } = result;
-  assert.match(terminalText(result), /^FAIL {2}own, [^:]+: short on ts: gone: /);
+  const { name, outcome } = result;
+  assert.match(terminalText(result), /^FAIL {2}own, [^:]+: short on ts: gone: /m);
 
   const xml = junitOf(name, outcome);
   assert.match(xml, /tests="4" failures="1" errors="1" skipped="1"/);
@@ -44,11 +44,11 @@ test("in JUnit, FAIL is a failure, INCONCLUSIVE an error and a known failure ski
       "::error title=faultline short on ts::short on ts: gone: </failure> 50%25 | <b>%0A::error::x%0Arepeat: faultline run short --target ts",
       "::error title=faultline short on etcd::short on etcd: undecided%0Arepeat: faultline run short --target etcd",
       "::warning title=faultline steady on etcd::steady on etcd: known harm (known)%0Arepeat: faultline run steady --target etcd",
-      "::notice title=faultline waivers::Waived: known-failure (1)",
+      "::notice title=faultline waivers::Waived: a failure that is listed as known",
     ],
   );
 
-  const markdown = markdownOf(headline, outcome);
+  const markdown = resultMarkdown(result);
   assert.match(markdown, /^### ❌ FAIL: short on ts: gone: /);
   assert.ok(!markdown.split("\n").some((line) => line.startsWith("::")), markdown);
 });
@@ -63,7 +63,7 @@ test("many warnings of one entry neither hide a failure nor repeat their command
   };
   const suiteRun = await fake.run(await suiteOf(SUITE), (run) => results[run] ?? {});
 
-  const text = terminalText(suiteRunResult(suiteRun, fake.reports));
+  const text = terminalText(suiteRunResult(suiteRun, fake.reports), { verbose: true });
   assert.match(text, /first doubt\n.*second doubt\n +repeat: faultline run steady --target ts /);
   assert.match(text, /lone doubt\n +repeat: faultline run steady --target etcd /);
 

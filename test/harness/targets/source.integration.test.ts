@@ -1,12 +1,23 @@
 /** Source targets, with a real git, and compilers that are shell scripts. `.ci/nightly` uses the real ones. */
+
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { formatTarget, readLaunchedTarget } from "../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
+import { atTestedCommits } from "../../../src/harness/run/tested-source.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { PATCHES } from "../../../src/harness/targets/go-overlay.ts";
 import { findProgram } from "../../../src/harness/targets/resolve.ts";
@@ -15,6 +26,7 @@ import { ScratchRepository } from "../../support/git.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
 const KINDS = BUILT_IN.targets;
+const PLAN = "name: p\nphases: [{ name: a, open: { ratePerSecond: 1 }, duration: 60s, mix: { put: 1 } }]\n";
 const GO_FILES = {
   "server/go.mod": "replace api => ../api\n// replace raft => /src/raft\n",
   "server/main.go": "echo first\n",
@@ -34,7 +46,12 @@ function setUp(t: TestContext, files: Readonly<Record<string, string>> = GO_FILE
   const repository = new ScratchRepository(join(folder, "my: store"));
   const commit = repository.commit("first", files);
   const messages: string[] = [];
-  const environment = { PATH: `${folder}/bin:${process.env["PATH"]}`, XDG_CACHE_HOME: folder, GIT_DIR: "/elsewhere" };
+  const environment = {
+    PATH: `${folder}/bin:${process.env["PATH"]}`,
+    HOME: folder,
+    XDG_CACHE_HOME: folder,
+    GIT_DIR: "/elsewhere",
+  };
   const context = { environment, log: (text: string) => messages.push(text), signal: new AbortController().signal };
   const write = (path: string, content: string): void => {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
@@ -48,7 +65,7 @@ function setUp(t: TestContext, files: Readonly<Record<string, string>> = GO_FILE
     const [binary = ""] = (await find(text)).command;
     return execFileSync(binary, { encoding: "utf8" }).trim().split("\n").slice(1);
   };
-  return { folder, repository, commit, messages, write, find, printedBy };
+  return { folder, repository, commit, environment, messages, write, find, printedBy };
 }
 
 function contentsOf(root: string): readonly (readonly [string, string])[] {
@@ -123,15 +140,21 @@ test("a module outside the repository is refused, because the cache would miss i
 });
 
 test("with a newer Go, an instrumented build uses a copy of a downloaded toolchain", async (t) => {
-  const { folder, write, printedBy } = setUp(t);
+  const { folder, write, find, printedBy } = setUp(t);
   const report = (version: string, root: string): string =>
     `printf '{"GOVERSION":"%s","GOOS":"linux","GOARCH":"amd64","GOROOT":"%s"}' "${version}" "${root}"`;
   write("bin/go", `#!/bin/sh\n${report("$(printenv GOTOOLCHAIN || echo go1.27.0)", `${folder}/modules/go`)}`);
-  write("modules/go/bin/go", `#!/bin/sh\n${report("go1.26.8", "$GOROOT")}\necho "echo $0 $2" >main.go${GO_BUILD}`);
+  const initialize = '[ "$2" = init ] && echo go 1.26.8 >go.mod';
+  write(
+    "modules/go/bin/go",
+    `#!/bin/sh\n${report("go1.26.8", "$GOROOT")}\necho "echo $0 $2" >main.go\n${initialize}${GO_BUILD}`,
+  );
   for (const [file, patches] of Object.entries(PATCHES))
     write(`modules/go/src/${file}`, patches.map(([anchor]) => anchor).join(" "));
   const [compiledWith = ""] = await printedBy("etcd@git:DIR+instrumented");
   assert.match(compiledWith, /\/faultline\/go-toolchains\/\w+\/bin\/go -overlay=/);
+  const [binary = ""] = (await find("etcd@3.5.4+instrumented")).command;
+  assert.equal(readFileSync(join(binary, "../go.mod"), "utf8"), "go 1.26.8\n", "the compiler wrote a release's go.mod");
 });
 
 test("commits of etcd-ts share their dependencies by lock file, and their build by its inputs", async (t) => {
@@ -166,16 +189,15 @@ test("source targets are written back as they were read, and malformed ones are 
 
 test("a source target that a file names needs consent, and loading the file does not look for it", async () => {
   const source = "etcd@git:/missing";
-  const phases = "name: p\nphases: [{ name: a, open: { ratePerSecond: 1 }, duration: 60s, mix: { put: 1 } }]\n";
   const load = (text: string, options = {}) => loadPlanText(text, "p.yaml", ".", options);
-  const named = `${phases}target: ${source}`;
+  const named = `${PLAN}target: ${source}`;
   const stored = JSON.stringify((await load(named, { trust: true })).plan);
   for (const text of [named, stored]) {
     await assert.rejects(load(text), /names the source target .* add --target \S+ or --trust$/);
     await load(text, { target: source });
   }
-  await assert.rejects(load(phases, { set: [`target=${source}`] }), /names the source target/);
-  const upgrading = `${phases}faults: [{ upgrade: { to: "${source}" }, phase: a }]`;
+  await assert.rejects(load(PLAN, { set: [`target=${source}`] }), /names the source target/);
+  const upgrading = `${PLAN}faults: [{ upgrade: { to: "${source}" }, phase: a }]`;
   await assert.rejects(load(upgrading, { target: "etcd" }), /add --upgrade-to \S+ or --trust$/);
   await load(upgrading, { target: "etcd", upgradeTo: source });
   const suite = `name: s\nbudget: 1h\ntargets: ["${source}"]\nplans: [short]`;
@@ -203,4 +225,61 @@ test("a file that a sparse checkout leaves out is built as committed, unless it 
     repository.write({ "server/main.go": "echo edited\n" });
     assert.deepEqual(await printedBy("etcd@git:DIR"), ["absent", "edited"]);
   }
+});
+
+test("a clone's remote branches and a path from ~ name a source", async (t) => {
+  const { folder, repository, commit, find } = setUp(t);
+  repository.git("checkout", "-b", "release");
+  const release = repository.commit("second");
+  repository.git("checkout", "main");
+  const clone = join(folder, "clone");
+  repository.git("clone", ".", clone);
+  const commitOf = async (revision: string) => (await find(`etcd@git:~/clone#${revision}`)).identity.commit;
+  assert.deepEqual([await commitOf("release"), await commitOf("release~1")], [release, commit]);
+  repository.git("-C", clone, "remote", "rename", "origin", "upstream");
+  assert.equal(await commitOf("release"), release);
+  repository.git("-C", clone, "remote", "add", "--fetch", "fork", repository.root);
+  await assert.rejects(commitOf("release"), /write #fork\/release or #upstream\/release$/);
+  repository.git("-C", clone, "branch", "release", commit);
+  assert.equal(await commitOf("release"), commit);
+  await assert.rejects(commitOf("release~1"), /has no commit/);
+});
+
+test("a workspace that reaches outside the repository is refused", async (t) => {
+  const { folder, repository, environment, write, find } = setUp(t, { ...GO_FILES, ".gitignore": "go.work\n" });
+  write("raft/go.mod", "");
+  symlinkSync(join(folder, "raft"), join(repository.root, "link"));
+  repository.commit("link", { "tools/go.mod": "replace raft v1.0.0 => ../../raft" });
+  new ScratchRepository(join(repository.root, "nested")).commit("first", { "go.mod": "", "raft.go": "" });
+  for (const [workspace, message] of [
+    ["use (\n\t./server // ours\n\t../raft\n)", /^go\.work uses \.\.\/raft, which is outside the repository/],
+    ['use ./server\nreplace raft => "../my raft"', /^go\.work uses \.\.\/my raft, which is outside/],
+    ["use ./server\nuse ./tools", /^tools\/go\.mod uses \.\.\/\.\.\/raft, which is outside/],
+    ["use link", /^go\.work uses link, which is outside/],
+    ["use ./nested", /a repository of its own/],
+  ] as const) {
+    repository.write({ "go.work": workspace });
+    await assert.rejects(find("etcd@git:DIR"), { name: "TargetError", message });
+  }
+  rmSync(join(repository.root, "go.work"));
+  write("go.work", "use ./raft");
+  await find("etcd@git:DIR");
+  write("go.work", 'use ./raft\nuse "./my: store/server"');
+  await assert.rejects(find("etcd@git:DIR"), /which is not the repository's go\.work: set GOWORK=off/);
+  await find("etcd@git:DIR#main");
+  Object.assign(environment, { GOWORK: "off" });
+  await find("etcd@git:DIR");
+});
+
+test("a stored plan and command name the commits that were tested", async () => {
+  const from = "etcd@git:.#main+instrumented+failpoints";
+  const to = "etcd@git:.#main-2";
+  const upgrading = `${PLAN}faults: [{ upgrade: { to: "${to}" }, phase: a }]`;
+  const loaded = await loadPlanText(upgrading, "p.yaml", ".", { target: from, trust: true });
+  const at = (commit: string) => ({ version: "3.7.5", commit, dirty: false });
+  const asked = { ...loaded, command: `run --target '${from}' --upgrade-to '${to}'` };
+  const { plan, command } = atTestedCommits(asked, at("aa"), new Map([[to, { identity: at("bb") }]]));
+  assert.equal(command, "run --target 'etcd@git:.#aa+instrumented+failpoints' --upgrade-to 'etcd@git:.#bb'");
+  assert.equal(formatTarget(plan.target, KINDS), "etcd@git:.#aa+failpoints+instrumented");
+  assert.match(JSON.stringify(plan.faults), /"to":"etcd@git:\.#bb"/);
 });

@@ -5,7 +5,8 @@ import { test } from "node:test";
 import { parse } from "yaml";
 
 interface Service {
-  readonly build: { readonly context: string; readonly dockerfile: string; readonly target: string };
+  readonly image: string;
+  readonly build?: { readonly context: string; readonly dockerfile: string; readonly target: string };
   readonly networks: Readonly<Record<string, { readonly aliases: readonly string[] }>> | readonly string[];
   readonly volumes: readonly string[];
   readonly ports?: readonly string[];
@@ -33,9 +34,11 @@ function environment(member: string): Readonly<Record<string, string>> {
   return services[member]?.environment ?? {};
 }
 
-test("each service is a Dockerfile stage, and only the proxy publishes ports, on 127.0.0.1", () => {
+test("each service is a Dockerfile stage that is built once, and only the proxy publishes ports, on 127.0.0.1", () => {
   assert.deepEqual(Object.keys(services).sort(), [...MEMBERS, "toxiproxy"]);
-  for (const [name, { build, ports = [] }] of Object.entries(services)) {
+  for (const [name, { image, ports = [] }] of Object.entries(services)) {
+    const [build, ...more] = Object.values(services).flatMap((one) => (one.image === image ? (one.build ?? []) : []));
+    assert.ok(build !== undefined && more.length === 0, image);
     assert.deepEqual([build.context, build.dockerfile], ["..", "docker/Dockerfile"]);
     assert.match(dockerfile, new RegExp(`^FROM programs AS ${build.target}$`, "m"));
     if (name !== "toxiproxy") assert.deepEqual(ports, [], name);

@@ -56,7 +56,7 @@ function brokenBuild(name: string, onPut: string): string {
 }
 
 /** Compares `b` with ts. Asserts exit code 1, the cause in the first line, and a failure in the JUnit file. */
-async function failing(name: string, b: string, cause: RegExp): Promise<Comparison> {
+async function failing(name: string, b: string, cause: RegExp, proof?: RegExp): Promise<Comparison> {
   const [out, junit] = [join(workspace.folder, `${name}-out`), join(workspace.folder, `${name}.xml`)];
   const short = ["--plan", PLAN, "--safety-plan", SAFETY, "--duration", "1s", "--budget", "8m", "--seed", "7"];
   const { code, stdout, stderr } = await faultline(
@@ -72,9 +72,10 @@ async function failing(name: string, b: string, cause: RegExp): Promise<Comparis
     junit,
   );
   assert.equal(code, 1, stderr + stdout);
-  const [first = ""] = stdout.split("\n");
+  const [first = ""] = /^FAIL .*/m.exec(stdout) ?? [];
   assert.match(first, /^FAIL {2}/);
   assert.match(first, cause);
+  if (proof !== undefined) assert.match(stdout, proof);
   assert.match(readFileSync(junit, "utf8"), /failures="[1-9]/);
   const folder = /^report {3}(.*)\/report\.html$/m.exec(stdout)?.[1] ?? assert.fail(stdout);
   const comparison = JSON.parse(readFileSync(join(folder, "comparison.json"), "utf8")) as Comparison;
@@ -99,7 +100,7 @@ test("a violation that only the compared plan provokes fails the comparison, and
   ];
   const { code, stdout, stderr } = await faultline("compare", "mutant:ignore-compares", "ts", ...short);
   assert.equal(code, 2, stderr + stdout);
-  assert.match(stdout, /^FAIL {2}capacity run of mutant:ignore-compares: Consistency violation \(linearizable\)/);
+  assert.match(stdout, /^FAIL {2}capacity run of mutant:ignore-compares: Consistency violation \(linearizable\)/m);
   const kept = /report: (.*)\/report\.html/.exec(stdout)?.[1] ?? assert.fail(stdout);
   assert.equal((await faultline("check", kept)).code, 2);
 });
@@ -116,7 +117,8 @@ describe("compare fails a build that", { concurrency: 2 }, () => {
     const { pairs, judged, diagnosis } = await failing(
       "slow",
       "mutant:high-latency",
-      /Regression in mutant:high-latency .*request\.steady\.p50 \+/,
+      /Regression in mutant:high-latency against ts: /,
+      /^ +median latency .* times +\+20 %$/m,
     );
     assert.ok(pairs.length <= 10, `${pairs.length} pairs`);
     assert.ok(diagnosis?.server, `one more pair was run: ${diagnosis?.notes}`);
@@ -124,7 +126,12 @@ describe("compare fails a build that", { concurrency: 2 }, () => {
   });
 
   test("has a tenth of the capacity", async () => {
-    await failing("narrow", "mutant:low-capacity", /Regression in mutant:low-capacity .*request\.steady\.capacity -/);
+    await failing(
+      "narrow",
+      "mutant:low-capacity",
+      /Regression in mutant:low-capacity against ts: /,
+      /^ +capacity .* -[\d.]+ % +-20 %$/m,
+    );
   });
 
   test("rejects every put", async () => {

@@ -31,8 +31,16 @@ async function run(t: TestContext, plan: string, target: string, seed = "1") {
   const workspace = new Workspace(plan);
   t.after(() => workspace.remove());
   const junit = join(workspace.folder, "junit.xml");
-  const { code, stdout, stderr } = await workspace.run("--target", target, "--seed", seed, "--junit", junit, "--github")
-    .ended;
+  const { code, stdout, stderr } = await workspace.run(
+    "--target",
+    target,
+    "--seed",
+    seed,
+    "--verbose",
+    "--junit",
+    junit,
+    "--github",
+  ).ended;
   const folder = workspace.runs()[0] as string;
   assert.ok(existsSync(join(folder, "report.html")), stderr);
   const page = readFileSync(join(folder, "report.html"), "utf8");
@@ -42,7 +50,7 @@ async function run(t: TestContext, plan: string, target: string, seed = "1") {
 test("a store that fails 95 % of puts at once fails every output, however fast the errors are", async (t) => {
   const { code, stdout, stderr, page, junit } = await run(t, PUTS, "mutant:failing-puts");
   assert.equal(code, 1, stdout);
-  assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*internal error/);
+  assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*internal error/m);
   assert.doesNotMatch(stdout, /VERDICT PASS/);
   assert.match(junit, /name="liveness" [^>]*><failure message="Liveness failure/);
   assert.match(stderr, /^::error title=faultline liveness::Liveness failure/m);
@@ -52,7 +60,7 @@ test("a store that fails 95 % of puts at once fails every output, however fast t
 test("a store that lets 95 % of puts time out meets no latency threshold", async (t) => {
   const { code, stdout, folder } = await run(t, PUTS, "mutant:hanging-puts");
   assert.equal(code, 1, stdout);
-  assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*deadline/);
+  assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*deadline/m);
   // One stall of the host can cover this short load, and leave no median outside it. A median of null is a timeout.
   const puts = readSamples(folder).stretches?.[0]?.classes.find((summary) => summary.class === "put");
   const outsideStalls = puts?.latency.outsideStalls;

@@ -45,7 +45,7 @@ checks: [watch]
 }
 
 function assertEnded({ code, stdout, stderr }: CommandResult, exitCode: number, firstLine: RegExp): void {
-  assert.match(stdout.split("\n")[0] ?? "", firstLine, stdout + stderr);
+  assert.match(/^(?:PASS|FAIL|INCONCLUSIVE) .*/m.exec(stdout)?.[0] ?? "", firstLine, stdout + stderr);
   assert.equal(code, exitCode, stdout + stderr);
 }
 
@@ -118,7 +118,8 @@ describe("suite and merge", { concurrency: 3 }, () => {
     }));
     const week = [8, 7, 6, 5, 4, 3, 2].map((days) => daysEarlier({ ...slow, runs, label: "fast" }, days));
     writeHistory(reports, [...week, daysEarlier(slow, 1), slow]);
-    const cause = /^FAIL .*Regression in request\.steady\.cpu of .*: [\d.]+ times .* between .*\[fast\] and .*\[slow\]/;
+    const cause =
+      /^FAIL .*Regression in request\.steady\.cpu of .*: .* \([\d.]+ times\) .* between .*\[fast\] and .*\[slow\]/;
     const markdown = join(reports, "summary.md");
     const third = await faultline(...suite, "--github", "--markdown", markdown);
     assertEnded(third, 1, cause);

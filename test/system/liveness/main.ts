@@ -32,9 +32,11 @@ function isExposed(breakage: Breakage | Ailment, code: number | null, stdout: st
 async function work(): Promise<void> {
   for (let breakage = left.shift(); breakage !== undefined; breakage = left.shift()) {
     const flags = planOf(breakage) === "failover" ? [] : positionals;
-    const { code, stdout, stderr } = await runOnBroken(breakage, ...gate, ...flags);
+    const { code, stdout, stderr } = await runOnBroken(breakage, "--verbose", ...gate, ...flags);
     codes.set(code, (codes.get(code) ?? 0) + 1);
-    console.log(`${nameOf(breakage)}: exit code ${code}: ${stdout.split("\n")[0] || stderr.trim().split("\n").at(-1)}`);
+    console.log(
+      `${nameOf(breakage)}: exit code ${code}: ${/^VERDICT .*/m.exec(stdout)?.[0] ?? stderr.trim().split("\n").at(-1)}`,
+    );
     if (!isExposed(breakage, code, stdout)) {
       console.log(`  again: npm run test:liveness -- --only '${nameOf(breakage)}'`);
       process.exitCode = 1;

@@ -37,9 +37,18 @@ const SUBSET: readonly (readonly [Breakage | Ailment, readonly string[], RegExp]
 describe("a broken store", { concurrency: true }, () => {
   for (const [breakage, flags, cause] of SUBSET)
     test(nameOf(breakage), async () => {
-      const { code, stdout, stderr } = await runOnBroken(breakage, "--seed", "1", "--rate", "100", ...flags);
+      const { code, stdout, stderr } = await runOnBroken(
+        breakage,
+        "--seed",
+        "1",
+        "--rate",
+        "100",
+        "--verbose",
+        ...flags,
+      );
       // A starved host can make the same evidence inconclusive, or only the errors of the load beside it.
-      assert.equal(code, /^VERDICT INCONCLUSIVE.*The host starved the run/s.test(stdout) ? 3 : 1, stdout + stderr);
+      const isStarved = /^VERDICT INCONCLUSIVE/m.test(stdout) && stdout.includes("The host starved the run");
+      assert.equal(code, isStarved ? 3 : 1, stdout + stderr);
       assert.match(stdout, cause);
     });
 });

@@ -73,6 +73,18 @@ test("the three programs start", () => {
   assert.match(exec(0, "node_modules/.bin/etcdctl-ts version"), /^etcdctl version: /);
 });
 
+test("under npx, init names the installed schema and prints a command with npx", () => {
+  assert.match(
+    exec(0, "npx --silent --no-install faultline init first.yaml"),
+    /: npx --no-install faultline run first\.yaml$/m,
+  );
+  const schema = "node_modules/faultline/dist/src/schemas/plan.json";
+  assert.ok(
+    readFileSync(join(project, "first.yaml"), "utf8").startsWith(`# yaml-language-server: $schema=${schema}\n`),
+  );
+  assert.ok(existsSync(join(project, schema)));
+});
+
 test("faultline/client needs only endpoints, in plain JavaScript and in strict TypeScript", async (t) => {
   const { endpoint } = await startWithFixedIds(t, "etcd-ts");
   writeFileSync(join(project, "plain.mjs"), CLIENT_PROGRAM);
@@ -123,7 +135,7 @@ test("testcontainers works from its bundle alone, which comes with the licence o
 });
 
 test("bench http finds autocannon, and measures a launched cluster", () => {
-  const output = faultline(0, "bench http --members 1 --connections 2 --duration 100ms");
+  const output = faultline(0, "bench http --members 1 --connections 2 --duration 100ms --verbose");
   assert.match(output, /PASS {2}ts: .*\/s serializable, .*\/s linearizable/);
 });
 

@@ -1,10 +1,11 @@
 /** Runs the steps of all searches within one budget, always refining the search whose bracket is widest. */
-import { saturationWarning } from "../../load/saturation.ts";
+
 import type { RateStep } from "../../model/capacity.ts";
 import { formatRate } from "../../model/format.ts";
 import { type Evidence, isFailure } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Environment } from "../../model/samples.ts";
+import { saturationWarning } from "../../report/text/warnings.ts";
 import type { Progress } from "../../run/hooks.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series/series.ts";
 import { median } from "../../stats/median.ts";
@@ -58,6 +59,13 @@ export async function searchAll(
     const step = stepOf(rate, plan, result);
     // The measurements of an interrupted step are incomplete, but a violation in it is real.
     if (result.verdict.interrupted && step.checks !== "FAIL") break;
+    // A step that the quota guard has cut short says nothing about its rate, and the next would have no room either.
+    const cutShort = checkReasons(result.verdict).find(({ cause }) => cause === "near-quota");
+    if (cutShort !== undefined && step.checks !== "FAIL") {
+      const summary = `${label}: ${cutShort.summary}`;
+      searched.failures.push({ subject: name, kind: "inconclusive", cause: "near-quota", summary });
+      continue;
+    }
     overheadsMs.push(tookMs - step.durationMs);
     searched.steps.push(step);
     const { saturated = [], ...environment } = result.samples.environment;

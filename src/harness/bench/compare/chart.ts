@@ -1,8 +1,10 @@
 /** The chart of a metric with a limit, as a Vega-Lite specification. */
 import type { Chart } from "../../report/document/chart.ts";
 import type { LimitResult, Pair } from "./comparison.ts";
-import { intervalText, neededText, proofText, signed, valuesText } from "./text.ts";
+import { intervalText, limitText, neededText, proofText, signed, valuesText } from "./text.ts";
 
+/** Vega cannot call `formatChange`, so this expression switches to a factor at the same ratio. */
+const AXIS_LABEL = "datum.value < 1 ? datum.label : format(datum.value + 1, ',~f') + ' times'";
 const COLOUR = "var(--get-linearizable)";
 const [WIDTH, HEIGHT] = [860, 44];
 
@@ -18,15 +20,15 @@ export function limitChart(change: LimitResult, pairs: readonly Pair[]): Chart {
   const lines = [
     { x: 0, text: "no change", y: -6 },
     // A large change squeezes the two lines together, so their labels are at different heights.
-    { x: limit.share, text: `limit ${signed(limit.share)}`, y: -19 },
+    { x: limit.share, text: `limit ${limitText(limit)}`, y: -19 },
   ];
   const interval = low === null || high === null ? [] : [{ x: low, x2: high, text: intervalText(change) }];
   const [before, after] = valuesText(change);
   const proof = change.large || (low ?? high) === null ? proofText(change) : `interval ${intervalText(change)}`;
   const needed = neededText(change);
   return {
-    title: `${figure} ${signed(median)}`,
-    caption: `${before} to ${after}; ${proof}, limit ${signed(limit.share)}; standard deviation between pairs ${(spread * 100).toFixed(1)} %${needed === "" ? "" : `; ${needed} would decide it`}`,
+    title: `${figure}: ${before} to ${after}, ${signed(median)}`,
+    caption: `${proof}, limit ${limitText(limit)}; standard deviation between pairs ${(spread * 100).toFixed(1)} %${needed === "" ? "" : `; ${needed} would decide it`}`,
     spec: {
       width: WIDTH,
       height: HEIGHT,
@@ -36,7 +38,7 @@ export function limitChart(change: LimitResult, pairs: readonly Pair[]): Chart {
           type: "quantitative",
           title: null,
           scale: { padding: 40 },
-          axis: { format: "+~%", tickCount: 8 },
+          axis: { format: "+~%", tickCount: 8, labelExpr: AXIS_LABEL },
         },
         description: { field: "text" },
       },

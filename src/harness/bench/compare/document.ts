@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { StopSignal } from "../../model/events.ts";
 import { formatDuration, formatRate, NO_VALUE } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
-import { decideOutcome, evidenceOf, headlineOf, interruptEvidence } from "../../model/outcome.ts";
+import { decideOutcome, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import { THRESHOLD_STATUS } from "../../model/threshold.ts";
 import { costBlocks, profileBlocks } from "../../report/difference/blocks.ts";
 import { FLAME_STYLE } from "../../report/difference/flame.ts";
@@ -20,12 +20,11 @@ import { saveResult } from "../../run/series/save-result.ts";
 import { redact } from "../../secrets/known.ts";
 import type { Calibration } from "./calibration.ts";
 import { limitChart } from "./chart.ts";
-import type { Build, Change, Comparison, LimitResult, RegressionProfile } from "./comparison.ts";
+import type { Build, Change, Comparison, RegressionProfile } from "./comparison.ts";
+import { comparisonHead, decisionText, loadText } from "./head.ts";
 import { buildTexts, caveatNotes, intervalText, namesOf, proofText, signed, syncText, valuesText } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
-
-const STATUSES = { pass: "PASS", fail: "FAIL", inconclusive: "INCONCLUSIVE" } as const;
 
 /** Writes comparison.json and the report into the comparison's folder. */
 export async function saveComparison(comparison: Comparison, reportsDir: string): Promise<ResultDocument> {
@@ -44,8 +43,7 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
   const others = comparison.others.filter(({ figure }) => figure === standardName(figure));
   const mainOthers = others.filter(({ figure }) => /\.(p50|p99|max|errors)$/.test(figure));
   const measured = judged.filter((one) => one.pairs > 0);
-  const delays = comparison.keptFaults === undefined ? "" : ` under ${comparison.keptFaults.join(", ")}`;
-  const load = `${formatRate(comparison.ratePerSecond)}${delays}`;
+  const head = comparisonHead(comparison);
   const took = formatDuration(comparison.tookMs * 1e6);
   const columns = [{ title: "metric", kind: "name" } as const, ...names, "change", "interval"];
   const table = (changes: readonly Change[]): readonly Block[] => [
@@ -67,7 +65,7 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
   const method =
     pairs.length === 0
       ? "Performance was not compared."
-      : `${pairs.length} pairs of runs, both builds at the same time, each on a new cluster, at ${load}. The change is the Hodges-Lehmann median of the pairs' ratios; its interval is that of Wilcoxon's signed-rank test, on logarithms. Interim analyses were planned after ${comparison.looks.join(", ")} pairs.`;
+      : `${pairs.length} pairs of runs, both builds at the same time, each on a new cluster, at ${loadText(comparison)}. The change is the Hodges-Lehmann median of the pairs' ratios; its interval is that of Wilcoxon's signed-rank test, on logarithms. Interim analyses were planned after ${comparison.looks.join(", ")} pairs.`;
   const chance =
     "These do not affect the outcome. About one in fifty unchanged metrics appears to have changed by chance.";
   return {
@@ -77,27 +75,35 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
     command,
     targets: [comparison.a.target, comparison.b.target],
     json: diagnosis === undefined ? comparison : { ...comparison, diagnosis: diagnosisJson(diagnosis) },
-    // Each summary already names its subject.
-    evidence: evidenceOf(outcome).map(({ source: _, ...one }) => ({ ...one, subject: "" })),
+    ...head,
     page: { about: `${run}, ${startedAt}, ${took}${interrupted ? ", interrupted" : ""}`, style: FLAME_STYLE },
     sections: [
+      // The head of a page leaves out the details of its reasons, which name the failed run.
+      { only: ["page"], blocks: (outcome.reasons[0]?.details ?? []).map((text): Text => ({ text, style: "soft" })) },
       ...[comparison.a, comparison.b].map((build, i) => ({
         title: `${names[i]}: ${buildTexts(comparison)[i]}`,
+        verbose: true,
         blocks: [buildFacts(build)],
       })),
       {
         title: "Metrics with a limit",
+        ...(head.proof && { verbose: true, folded: true }),
         blocks: [decisions, ...caveatNotes(judged, pairs), ...measured.map((one) => limitChart(one, pairs))],
       },
       ...diagnosisSections(diagnosis),
       { title: `Thresholds on ${names[1]}`, only: ["page"], blocks: [thresholdTable] },
-      { title: "Metrics without a limit", only: ["terminal", "markdown"], folded: true, blocks: table(mainOthers) },
+      {
+        title: "Metrics without a limit",
+        only: ["terminal", "markdown"],
+        verbose: true,
+        folded: true,
+        blocks: table(mainOthers),
+      },
       {
         title: "Metrics without a limit",
         only: ["page"],
         blocks: others.length === 0 ? [] : [chance, ...table(others)],
       },
-      { only: ["terminal"], blocks: pairs.length === 0 ? [] : [`${pairs.length} pairs at ${load} in ${took}`] },
       { title: "Method", only: ["page"], blocks: [method] },
     ],
   };
@@ -110,8 +116,12 @@ export function diagnosisSections(diagnosis: RegressionProfile | undefined): rea
   const warnings = notes.map((text): Text => ({ text, style: "warning" }));
   const source = "From one more pair of runs, which is no part of the statistics. A is the baseline.";
   return [
-    { title: "What moved in the server", blocks: server ? [source, ...warnings, ...costBlocks(server)] : warnings },
-    { title: "Where the CPU time went", blocks: server?.profile ? profileBlocks(server.profile) : [] },
+    {
+      title: "What moved in the server",
+      verbose: true,
+      blocks: server ? [source, ...warnings, ...costBlocks(server)] : warnings,
+    },
+    { title: "Where the CPU time went", verbose: true, blocks: server?.profile ? profileBlocks(server.profile) : [] },
   ];
 }
 
@@ -138,12 +148,6 @@ function changeCells(change: Change, interval: string): readonly Text[] {
   const name = { text: change.figure, style: "code" } as const;
   if (change.pairs === 0) return [name, NO_VALUE, NO_VALUE, NO_VALUE, "too few samples"];
   return [name, ...valuesText(change), signed(change.median), interval];
-}
-
-function decisionText({ decision, limit }: LimitResult): Text {
-  return decision === "inconclusive" && !limit.required
-    ? { text: "WARNING", style: "warning" }
-    : statusText(STATUSES[decision]);
 }
 
 export function calibrationDocument(calibration: Calibration, interruptedBy: StopSignal | null): ResultDocument {
@@ -174,8 +178,12 @@ export function calibrationDocument(calibration: Calibration, interruptedBy: Sto
   return {
     name,
     outcome,
-    headline: headlineOf(outcome, summary),
+    headline: headlineOf(outcome, `This host can hold CPU per request to a limit of ${percent(smallestLimit)}`),
+    proof: [{ facts }],
+    ...(outcome.status === "PASS" && {
+      next: [{ text: "Set no `--limit` on CPU below that, or use a quieter host." }],
+    }),
     json: calibration,
-    sections: [{ blocks: [{ facts }] }],
+    sections: [],
   };
 }

@@ -1,4 +1,5 @@
 /** Keeps a failed benchmark run as a run folder. Nothing is written during the load, which would disturb its disk. */
+
 import { existsSync, renameSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { HistoryHeader } from "../../model/history.ts";
@@ -6,6 +7,7 @@ import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { planText } from "../../plan/plan.ts";
 import type { Recorded } from "../../run/evaluate/samples.ts";
+import { atTestedCommits } from "../../run/tested-source.ts";
 import { HistoryLog } from "../../run/whole/log.ts";
 import { addSecretsOfPlan } from "../../secrets/known.ts";
 import { QuotedSecrets } from "../../stored/quoted-secrets.ts";
@@ -31,7 +33,8 @@ export interface EvaluatedRun extends Recorded {
  * Rejects with `HistoryError` and system errors.
  */
 export async function keepFailedRun(folder: string, evaluated: EvaluatedRun, logs: string): Promise<string> {
-  const { plan, registry, command, load, journal, header, samples, verdict } = evaluated;
+  const { registry, load, journal, header, samples, verdict } = evaluated;
+  const { plan, command } = atTestedCommits(evaluated, samples.environment.build);
   const { recorder } = load.driver;
   const run = basename(folder);
   addSecretsOfPlan(plan);

@@ -1,6 +1,6 @@
 /** Loads and validates the plans, limits and thresholds of a comparison, before anything is launched. */
 
-import type { Phase } from "../../model/plan.ts";
+import type { Phase, Runtime } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { loadPlanFile, type PlanFileOptions, readThresholdFile } from "../../run/plan-file.ts";
 import { type ComparedPlan, comparedPlan } from "./compared-plan.ts";
@@ -17,6 +17,8 @@ interface ComparisonSources {
   readonly set?: readonly string[];
   readonly keepFaults?: boolean | undefined;
   readonly safetyPlan: string;
+  /** Overrides the runtime of both plans. */
+  readonly runtime?: Runtime | undefined;
   readonly limit?: readonly string[];
   /** A file of thresholds. */
   readonly thresholds?: string;
@@ -29,10 +31,10 @@ type LoadedComparedPlan = ComparedPlan & Pick<CompareOptions, "registry">;
 
 /** The plan that supplies the load, reduced to its measured phase. Rejects with `PlanError` or `RunError`. */
 export async function loadComparedPlan(
-  { plan: argument, set, keepFaults }: ComparisonSources,
+  { plan: argument, runtime, set, keepFaults }: ComparisonSources,
   options: LoadOptions,
 ): Promise<LoadedComparedPlan> {
-  const { plan, registry } = await loadPlanFile(argument, { ...options, set, target: { kind: "ts" } });
+  const { plan, registry } = await loadPlanFile(argument, { ...options, runtime, set, target: { kind: "ts" } });
   const phase = comparedPhase(plan);
   if (phase === null) throw new RunError(`${argument}: ${NO_COMPARED_PHASE}`, "usage");
   return { ...comparedPlan(plan, phase, registry, keepFaults), registry };
@@ -53,7 +55,8 @@ export async function prepareComparison(
   const texts = file === undefined ? [] : await readThresholdFile(file);
   const read = readPairedThresholds(texts, plan, phase, sources.duration ?? longestMeasuredMs(phase, limits));
   refuse(String(file), read.errors);
-  const safety = await loadPlanFile(sources.safetyPlan, { ...options, registry, target: { kind: "ts" } });
+  const { safetyPlan, runtime } = sources;
+  const safety = await loadPlanFile(safetyPlan, { ...options, registry, runtime, target: { kind: "ts" } });
   return {
     plan,
     phase,

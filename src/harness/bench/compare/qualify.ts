@@ -112,7 +112,7 @@ export async function runAlone(
 ): Promise<BenchResult & { readonly flushed: number | null }> {
   const bench = new Bench(folder, build, plan, options);
   const flushed = await withCluster(bench, options.interruption, async (subject) => {
-    const share = await syncsOf(subject.cluster, folder, plan);
+    const share = await syncsOf(subject.cluster, folder, bench.plan);
     await bench.load(subject, status);
     return share;
   });

@@ -1,17 +1,20 @@
 /** The sync probe: whether a cluster flushes its disk before it acknowledges a put. */
+
 import { Prng } from "../../../base/prng.ts";
 import { clientOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Plan } from "../../model/plan.ts";
+import { hasDataOnDiskOf } from "../../run/launch/data-disk.ts";
 import { countsFlushes, flushedShare, flushesDone } from "./flushes.ts";
 
 /**
- * The share of sequential puts during which a disk was flushed, on a cluster whose data is in `folder`. Returns null if
- * that disk counts no flushes, or if a put fails: the load that follows reports errors with their rate.
+ * The share of sequential puts during which a disk was flushed, on the cluster that was launched in `folder`. Returns
+ * null unless its data is on that folder's disk and that disk counts flushes. Also returns null if a put fails: the
+ * load that follows reports errors with their rate.
  */
 export async function syncsOf(cluster: Cluster, folder: string, plan: Plan): Promise<number | null> {
   const [member] = cluster.members;
-  if (member === undefined || !countsFlushes(folder)) return null;
+  if (member === undefined || !hasDataOnDiskOf(folder, cluster, plan) || !countsFlushes(folder)) return null;
   // A slow server gets fewer puts: the probe takes no longer than the load.
   const untilMs = performance.now() + plan.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
   const key = new TextEncoder().encode(probeKey(plan.keys.prefix));

@@ -1,9 +1,10 @@
 /** The wording that the evidence, the tables and the charts share. */
 import { groupBy } from "../../../base/group-by.ts";
 import { buildText } from "../../model/build.ts";
-import { formatMetric } from "../../model/format.ts";
+import { formatChange, formatMetric } from "../../model/format.ts";
+import { metricWords, movementText } from "../../report/text/metric-change.ts";
 import { LARGE } from "./changes.ts";
-import type { Build, Change, Comparison, LimitResult, Pair } from "./comparison.ts";
+import type { Build, Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
 
 /** The display names of the two builds: their targets as written, prefixed with A and B if those are equal. */
 export function namesOf({ a, b }: Readonly<Record<"a" | "b", Pick<Build, "target">>>): readonly [string, string] {
@@ -17,16 +18,23 @@ export function buildTexts({ a, b, label }: Pick<Comparison, "a" | "b" | "label"
   return [text(a), label === undefined ? text(b) : `${text(b)}, label ${label}`];
 }
 
-/** Formats a relative change, such as "+10.2 %". */
+/** A relative change with the precision that a limit needs: "+10.2 %", "130 times". */
 export function signed(share: number): string {
-  const percent = share * 100;
-  return `${percent < 0 ? "-" : "+"}${Math.abs(percent).toFixed(1)} %`;
+  return formatChange(1 + share, 1);
+}
+
+/** For example "+5 %". It stays a percentage, as the user wrote it. */
+export function limitText({ share }: Limit): string {
+  return `${share > 0 ? "+" : ""}${Number((share * 100).toPrecision(3))} %`;
 }
 
 /** Formats a confidence interval, such as "+8.1 to +12.4 %". */
 export function intervalText({ low, high }: Pick<Change, "low" | "high">): string {
   if (low === null) return high === null ? "too few pairs" : `at most ${signed(high)}`;
-  return high === null ? `at least ${signed(low)}` : `${signed(low).slice(0, -2)} to ${signed(high)}`;
+  if (high === null) return `at least ${signed(low)}`;
+  const upper = signed(high);
+  const unit = upper.slice(upper.indexOf(" "));
+  return `${signed(low).replace(unit, "")} to ${upper}`;
 }
 
 /** What a limit's decision rests on: the confidence interval, unless the regression is too large to need one. */
@@ -34,11 +42,17 @@ export function proofText(change: LimitResult): string {
   return change.large ? `over ${LARGE.factor} times worse in all ${change.pairs} pairs` : intervalText(change);
 }
 
-/** For example "request.steady.cpu +10.2 % (+8.1 to +12.4 %, limit +5 %)". */
+/** For example "request.steady.cpu 100 µs to 110 µs, +10.2 % (+8.1 to +12.4 %, limit +5 %)". */
 export function changeText(change: LimitResult): string {
   const { figure, median, pairs, limit } = change;
   if (pairs === 0) return `${figure} was not measured, or has too few samples`;
-  return `${figure} ${signed(median)} (${proofText(change)}, limit ${limit.share > 0 ? "+" : ""}${Number((limit.share * 100).toPrecision(3))} %)`;
+  return `${figure} ${valuesText(change).join(" to ")}, ${signed(median)} (${proofText(change)}, limit ${limitText(limit)})`;
+}
+
+/** For example "CPU per request rose from 100 µs to 110 µs (+10.2 %)". */
+export function changeSentence({ figure, a, b, unit, median, pairs }: Change): string {
+  const name = metricWords(figure);
+  return pairs === 0 ? `${name} has too few samples` : `${name} ${movementText(a, b, unit, signed(median))}`;
 }
 
 /** How many more pairs would decide the limit, in words. Empty if it is decided. */

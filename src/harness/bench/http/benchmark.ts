@@ -1,6 +1,7 @@
 /** Measures the JSON gateway of each target in both read modes, in alternating rounds. */
 import { randomBytes } from "node:crypto";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { requireSockets } from "../../host/open-files.ts";
 import { BUSY_SHARE } from "../../load/saturation.ts";
 import { membersCpuMicros } from "../../metrics/cpu.ts";
 import { formatCount, formatRate } from "../../model/format.ts";
@@ -10,20 +11,17 @@ import type { RequestSummary } from "../../model/samples.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series/series.ts";
 import { READ_MODES, type ReadMode } from "../read-modes/options.ts";
 import type { BenchTarget } from "../target.ts";
-import { type OpenCluster, withOpenCluster, writeKey } from "./connect.ts";
+import { type OpenCluster, type OpenOptions, withOpenCluster, writeKey } from "./connect.ts";
 import { Reads, runRound } from "./round.ts";
 
 const ROUND_MS = 2000;
 const TIMEOUT_MS = 2000;
 
-interface HttpOptions {
+interface HttpOptions extends OpenOptions {
   readonly targets: readonly BenchTarget[];
   readonly connections: number;
-  readonly valueBytes: number;
   /** The measured time for each read mode on each target. */
   readonly durationMs: number;
-  /** Where launched clusters keep their data. */
-  readonly reportsDir: string;
 }
 
 /** One read mode on one target, as `bench http --json` prints it. Latencies cover the successful reads. */
@@ -46,6 +44,8 @@ export interface HttpResult {
 /** Measures one target after the other. A target that fails does not stop the others. */
 export async function benchmarkHttp(options: HttpOptions, context: SeriesContext): Promise<HttpResult> {
   const { targets } = options;
+  // Without a descriptor for each connection, a round never ends.
+  requireSockets(options.connections);
   const series = new Series(context);
   const measurements: HttpMeasurement[] = [];
   const evidence: Evidence[] = [];
@@ -69,7 +69,7 @@ interface TargetResult {
 }
 
 function measureTarget(target: BenchTarget, options: HttpOptions, context: SeriesContext): Promise<TargetResult> {
-  return withOpenCluster(target, options.reportsDir, context, async (open) => ({
+  return withOpenCluster(target, options, context, async (open) => ({
     measurements: await measureModes(open, target, options, context),
     crashed: open.cluster.members.flatMap(({ name, hasCrashed }) => (hasCrashed ? name : [])),
   }));

@@ -3,8 +3,10 @@ import { randomBytes } from "node:crypto";
 import { Prng } from "../../../base/prng.ts";
 import { clientOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { ExternalCluster } from "../../cluster/external-cluster.ts";
 import { isExternal } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
+import { guardQuota } from "../../run/external/quota-guard.ts";
 import { withCluster } from "../../run/launch/with-cluster.ts";
 import { withManagedCluster } from "../../run/managed-cluster.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
@@ -18,22 +20,36 @@ export interface OpenCluster {
   readonly key: Buffer;
 }
 
-/** `withCluster` for a benchmark's target. A launched cluster keeps its data under `reportsDir`. */
+export interface OpenOptions {
+  /** Where launched clusters keep their data. */
+  readonly reportsDir: string;
+  readonly valueBytes: number;
+  /** The key goes below this prefix. Default: "faultline/". */
+  readonly prefix?: string;
+}
+
+/** `withCluster` for a benchmark's target. An external one must allow the key, and have room for it. */
 export function withOpenCluster<Result>(
   { plan, registry, access }: BenchTarget,
-  reportsDir: string,
+  { reportsDir, valueBytes, prefix = "faultline/" }: OpenOptions,
   { progress, interruption, environment }: SeriesContext,
   body: (open: OpenCluster) => Promise<Result>,
 ): Promise<Result> {
-  const keyPrefix = `faultline/http-${randomBytes(6).toString("hex")}/`;
+  const keyPrefix = `${prefix}http-${randomBytes(6).toString("hex")}/`;
   const key = Buffer.from(`${keyPrefix}key`);
   const log = (text: string): void => progress.log(text);
   const launch = { plan, registry, reportsDir, keep: false, environment, log, interruption };
   if (!isExternal(plan.target)) return withManagedCluster(launch, ({ cluster }) => body({ cluster, key }));
+  const { endpoints } = plan.target;
   const via = { access: { ...access, disposable: false }, keyPrefix, log };
-  return withCluster({ plan, via, folder: reportsDir }, interruption, ({ cluster }) => {
+  return withCluster({ plan, via, folder: reportsDir }, interruption, async ({ cluster }) => {
+    const denial = cluster instanceof ExternalCluster ? await cluster.rights.whyNotKeys("readwrite") : null;
+    if (denial !== null) throw new RunError(`${denial}; pass another --user or --prefix`, "environment");
+    const demand = { largestBytes: key.length + valueBytes, isSingleWrite: true };
+    const guard = await guardQuota(endpoints, access, { demand, log, onFull: log });
+    await guard.stop();
     log(`the benchmark's key has the prefix ${keyPrefix}`);
-    return body({ cluster, key });
+    return await body({ cluster, key });
   });
 }
 

@@ -3,9 +3,22 @@ import { formatRoughDuration, formatShare } from "../../model/format.ts";
 import { healthyPlaces, isLeftBehind, pauseOf, placeText } from "./answer.ts";
 import { mainPartition, type Partition, type Places, sidesOf } from "./places.ts";
 
-export function conclusionsOf(places: Places): readonly string[] {
+/** What was measured, and the advice that follows from it. */
+interface Conclusions {
+  readonly findings: readonly string[];
+  readonly advice?: string;
+}
+
+export function conclude(places: Places): Conclusions {
   const partition = mainPartition(places);
-  return [...healthyText(places), ...(partition === undefined ? [] : partitionText(partition))];
+  const partitioned = partition === undefined ? { findings: [] } : concludePartition(partition);
+  return { ...partitioned, findings: [...healthyText(places), ...partitioned.findings] };
+}
+
+/** The findings and the advice as one list of sentences. */
+export function conclusionsOf(places: Places): readonly string[] {
+  const { findings, advice } = conclude(places);
+  return advice === undefined ? findings : [...findings, advice];
 }
 
 /** Describes the place where linearizable reads are slowest, because the choice matters most there. */
@@ -23,21 +36,21 @@ function healthyText(places: Places): readonly string[] {
   ];
 }
 
-function partitionText(partition: Partition): readonly string[] {
+function concludePartition(partition: Partition): Conclusions {
   const { minority, majority } = sidesOf(partition);
   const { linearizable, serializable } = minority;
-  if (linearizable.answered === null || serializable.answered === null) return [];
+  if (linearizable.answered === null || serializable.answered === null) return { findings: [] };
   const served = `A member that is cut off from the quorum serves ${shareText(linearizable.answered)} linearizable reads and ${shareText(serializable.answered)} serializable ones`;
-  if (!isLeftBehind(minority) || serializable.answered === 0) return [`${served}.`];
+  if (!isLeftBehind(minority) || serializable.answered === 0) return { findings: [`${served}.`] };
   const pauseNs = pauseOf(majority, "linearizable");
   const price =
     pauseNs === null || !minority.hasLeader
       ? ""
       : `, and allow for a pause when the leader is lost (${formatRoughDuration(pauseNs)} here)`;
-  return [
-    `${served}, from data that ages for as long as the partition lasts, and its watches fall silent.`,
-    `Use serializable reads where an old answer is better than none; otherwise use linearizable reads${price}.`,
-  ];
+  return {
+    findings: [`${served}, from data that ages for as long as the partition lasts, and its watches fall silent.`],
+    advice: `Use serializable reads where an old answer is better than none; otherwise use linearizable reads${price}.`,
+  };
 }
 
 function shareText(share: number): string {

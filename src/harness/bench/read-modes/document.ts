@@ -5,13 +5,13 @@ import { MEASURES } from "../../metrics/measures.ts";
 import { formatCount, formatDuration, plural } from "../../model/format.ts";
 import { headlineOf } from "../../model/outcome.ts";
 import type { Chart } from "../../report/document/chart.ts";
-import type { Block, Fact, ResultDocument, ResultSection } from "../../report/document/result.ts";
+import type { Block, Fact, ResultDocument, ResultSection, Text } from "../../report/document/result.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
 import { TargetNames } from "../../report/text/target-names.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import { ANSWER_STYLE, answerHtml, answerTables } from "./answer.ts";
 import { ageChart, CHART_STYLE, rateChart, roundTripChart } from "./chart.ts";
-import { conclusionsOf } from "./conclusions.ts";
+import { conclude, conclusionsOf } from "./conclusions.ts";
 import type { ClusterResult, ReadModesResult } from "./series.ts";
 import { THROUGHPUT_LEGEND, throughputTable } from "./table.ts";
 
@@ -56,7 +56,11 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
   // A target's last cluster is its largest and most distant one.
   const featured = [...new Map(clusters.map((cluster) => [cluster.target, cluster])).values()];
   const [first, ...others] = featured;
-  const warnings = outcome.notes.filter(({ kind }) => kind === "warning");
+  const isAnswered = outcome.status === "PASS" && first !== undefined;
+  const checked = `The consistency checks passed in ${plural(runs.length, "run")}`;
+  // The head has the conclusions on the first target.
+  const summaryOf = (cluster: ClusterResult): Summary =>
+    isAnswered && cluster === first ? [] : [conclusionsOf(cluster).join(" "), busyHostWarning(cluster)];
   const runTable: Block = {
     columns: [
       { title: "run", kind: "name" },
@@ -75,23 +79,22 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
   return {
     name: "bench read-modes",
     outcome,
-    headline: headlineOf(outcome, `The consistency checks passed in ${plural(runs.length, "run")}`),
-    // Warnings are listed after the measurements, so that the answer stays on the first screen.
-    evidence: outcome.reasons,
+    ...(isAnswered ? answerHead(first, checked, others.length > 0) : { headline: headlineOf(outcome, checked) }),
     json: { command, ...result },
     targets,
     terminal: { footer: [repeat] },
     page: {
-      title: "Which read mode?",
+      ...(isAnswered && { title: "Which read mode?" }),
       about: first === undefined ? "" : conditionsText(first, result),
       style: ANSWER_STYLE + CHART_STYLE,
     },
     sections: [
       {
         only: ["page"],
-        blocks: first === undefined ? [] : [...answerBlocks(first), { text: ANSWER_LEGEND, style: "soft" }],
+        blocks:
+          first === undefined ? [] : [...summaryOf(first), answerHtml(first), { text: ANSWER_LEGEND, style: "soft" }],
       },
-      ...featured.flatMap((cluster) => textSections(cluster, result)),
+      ...featured.flatMap((cluster) => textSections(cluster, result, summaryOf(cluster))),
       chartSection(
         "Latency and load",
         "Each read mode is offered at 10 to 90 % of its highest throughput. A point is missing if it has too few samples, or falls on a timeout.",
@@ -111,19 +114,19 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
         (cluster): ResultSection => ({
           title: `On ${cluster.target}`,
           only: ["page"],
-          blocks: [{ text: conditionsText(cluster, result), style: "soft" }, ...answerBlocks(cluster)],
+          blocks: [
+            { text: conditionsText(cluster, result), style: "soft" },
+            ...summaryOf(cluster),
+            answerHtml(cluster),
+          ],
         }),
       ),
       {
         title: "Throughput",
+        verbose: true,
         blocks: figures.length === 0 ? [] : [throughputTable(figures), { text: THROUGHPUT_LEGEND, style: "soft" }],
       },
       { only: ["terminal", "markdown"], blocks: [result.indicativeOnly] },
-      {
-        title: "Warnings",
-        only: ["terminal", "page"],
-        blocks: warnings.map(({ summary }) => ({ text: summary, style: "warning" })),
-      },
       { title: "Runs", only: ["page"], blocks: [runTable] },
       {
         title: "Method",
@@ -134,20 +137,34 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
   };
 }
 
-function answerBlocks(cluster: ClusterResult): readonly (Block | null)[] {
-  return [conclusionsOf(cluster).join(" "), busyHostWarning(cluster), answerHtml(cluster)];
+/** The sentences above a cluster's tables. */
+type Summary = readonly (Text | null)[];
+
+function answerHead(
+  cluster: ClusterResult,
+  checked: string,
+  hasOthers: boolean,
+): Pick<ResultDocument, "headline" | "proof" | "next"> {
+  const { findings, advice } = conclude(cluster);
+  const [answer, ...rest] = [...findings, `${checked}.`];
+  return {
+    headline: hasOthers ? `${cluster.target}: ${answer}` : answer,
+    proof: [rest.join(" "), busyHostWarning(cluster)],
+    ...(advice !== undefined && { next: [{ text: advice }] }),
+  };
 }
 
-function busyHostWarning({ byRole }: ClusterResult): Block | null {
+function busyHostWarning({ byRole }: ClusterResult): Text | null {
   if (!byRole.some(({ serializable }) => serializable.indicative.includes("p50"))) return null;
   return { text: "The host was too busy to send requests on time, so these latencies are too high.", style: "warning" };
 }
 
-function textSections(cluster: ClusterResult, result: ReadModesResult): readonly ResultSection[] {
+function textSections(cluster: ClusterResult, result: ReadModesResult, summary: Summary): readonly ResultSection[] {
   const only = ["terminal", "markdown"] as const;
+  const [healthy = null, ...partitioned] = answerTables(cluster);
   return [
-    { title: conditionsText(cluster, result), only, blocks: [...conclusionsOf(cluster), busyHostWarning(cluster)] },
-    ...answerTables(cluster).map((table) => ({ only, blocks: [table] })),
+    { title: conditionsText(cluster, result), only, blocks: [...summary, healthy] },
+    ...partitioned.map((table) => ({ only, blocks: [table] })),
   ];
 }
 

@@ -1,7 +1,7 @@
 /** What the read-modes benchmark takes from a user's plan, and what it uses without one. */
 import { preloadMs } from "../../model/data-set.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
-import { isIdle, type Phase, type Plan } from "../../model/plan.ts";
+import { isIdle, type Phase, type Plan, type Runtime } from "../../model/plan.ts";
 import type { Topology } from "../../model/topology.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
 import { planText } from "../../plan/plan.ts";
@@ -39,6 +39,10 @@ export const DEFAULT_WORKLOAD: Workload = {
   electionTimeoutMs: 1000,
   preloadMs: preloadMs(KEYS),
 };
+
+export function defaultWorkloadIn(runtime: Runtime | undefined): Workload {
+  return { ...DEFAULT_WORKLOAD, settings: { ...DEFAULT_WORKLOAD.settings, runtime } };
+}
 
 /** Without writes no data ages, and without reads there is nothing to compare. */
 const WRITE_PERCENT = { min: 5, max: 80 } as const;

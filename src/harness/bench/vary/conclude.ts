@@ -7,6 +7,9 @@ import { waive } from "../../policy/waivers.ts";
 import { type MetricSummary, summarize } from "./metrics.ts";
 import { ROUNDS, runName, type Variant, type VariedRun, variantName } from "./rounds.ts";
 
+/** The subject of the evidence on whether any combination meets the thresholds. */
+export const THRESHOLDS_SUBJECT = "thresholds";
+
 export interface Combination {
   readonly settings: Cell;
   /** `met` if every run was conclusive and met every threshold, `missed` if any missed one. Null without thresholds. */
@@ -100,7 +103,7 @@ function combinationOf({ cell, plan }: Variant, runs: readonly VariedRun[], need
 }
 
 function thresholdEvidence(combinations: readonly Combination[]): readonly Evidence[] {
-  const subject = "thresholds";
+  const subject = THRESHOLDS_SUBJECT;
   const gated = combinations.filter(({ thresholds }) => thresholds !== null);
   const suitable = gated.filter(isSuitable).map(({ settings }) => variantName({ cell: settings }));
   if (gated.length === 0) return [];

@@ -1,21 +1,31 @@
 /** Shows the result of `run --vary`, and the metrics of `run --repeat`. */
 
 import { measureOf } from "../../metrics/measures.ts";
-import { formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
+import { capitalize, formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
 import { type MetricUnit, standardName } from "../../model/metric.ts";
 import { headlineOf, statusOf } from "../../model/outcome.ts";
-import { type ResultDocument, statusText, type Text, type TextBlock } from "../../report/document/result.ts";
+import { nextStepsOf } from "../../report/document/head.ts";
+import {
+  type NextStep,
+  type ResultDocument,
+  statusText,
+  type Text,
+  type TextBlock,
+} from "../../report/document/result.ts";
 import { MARK } from "../../report/text/indicative.ts";
+import { metricPhrase } from "../../report/text/metric-change.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { type MetricChart, metricSpec } from "./chart.ts";
-import { type Combination, isInconclusive, isSuitable, type VaryResult } from "./conclude.ts";
+import { type Combination, isInconclusive, isSuitable, THRESHOLDS_SUBJECT, type VaryResult } from "./conclude.ts";
 import { type Estimate, INTERVAL_RUNS_MIN, isRelative, type MetricSummary } from "./metrics.ts";
 import { variantName } from "./rounds.ts";
 
 const NOISE_NOTE =
-  "Noise: these runs cannot tell the two apart (Welch's test, 5 % false alarms over all metrics). More rounds may.";
+  "A difference is called noise if these runs cannot tell the two apart (Welch's test, 5 % false alarms over all metrics). More rounds may.";
 const FEW_RUNS_NOTE = `An interval needs ${INTERVAL_RUNS_MIN} runs, and fewer show only large differences: raise --repeat or --budget.`;
+const HEAD_METRICS_MAX = 3;
+const HEAD_COMBINATIONS_MAX = 6;
 const STYLE = `figure { display: inline-block; vertical-align: top; width: min(100%, 506px); margin: 0 10px 12px 0; }
 figure h3 { overflow-wrap: anywhere; } .chart svg { min-width: 0; } .facts td:first-child { width: 50%; }`;
 
@@ -44,10 +54,11 @@ function caveatsOf({ estimates }: Pick<MetricSummary, "estimates">): readonly st
   return [...new Set(estimates.flatMap(({ caveats = [] }) => caveats))];
 }
 
-/** The metric's name, followed by its caveats. */
+/** The metric in words, followed by its caveats. */
 function qualifiedName(metric: MetricSummary): string {
   const caveats = caveatsOf(metric);
-  return caveats.length === 0 ? metric.name : `${metric.name} (${caveats.join("; ")})`;
+  const name = metricPhrase(metric.name);
+  return caveats.length === 0 ? name : `${name} (${caveats.join("; ")})`;
 }
 
 export function varyDocument(plan: string, result: VaryResult, command: string): ResultDocument {
@@ -59,6 +70,8 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
     name: plan,
     outcome,
     headline: headlineOf(outcome, answerText(result)),
+    ...(outcome.reasons.every(({ subject }) => subject === THRESHOLDS_SUBJECT) && { proof: proofOf(result) }),
+    next: stepsAfter(result),
     command,
     json: { command, plan, ...result },
     sections: [
@@ -66,13 +79,55 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
         title: "Metrics",
         blocks: result.metrics.length === 0 ? [] : [table(result, paths), ...caveatNotes(result.metrics), note],
       },
-      { title: "Thresholds", blocks: [{ facts: combinations.flatMap(thresholdFacts) }] },
+      { title: "Thresholds", verbose: true, blocks: [{ facts: combinations.flatMap(thresholdFacts) }] },
       { title: "Charts", blocks: varyCharts(result) },
       { title: "Runs", only: ["page"], blocks: [runsTable(combinations)] },
     ],
-    terminal: { headlineLast: true },
     page: { about: `${plan}: ${runs} over ${paths.join(", ")}`, style: STYLE },
   };
+}
+
+/** The first combinations against the thresholds, and the extremes of the metrics that differ, or else of any. */
+function proofOf({ combinations, metrics }: VaryResult): readonly (TextBlock | null)[] {
+  const facts = combinations.flatMap(thresholdFacts);
+  const differing = metrics.filter(hasDifference);
+  const shown = (differing.length > 0 ? differing : metrics).slice(0, HEAD_METRICS_MAX);
+  const hidden = facts.length - HEAD_COMBINATIONS_MAX;
+  return [
+    { facts: facts.slice(0, HEAD_COMBINATIONS_MAX) },
+    hidden > 0 ? `The report has ${plural(hidden, "more combination")}.` : null,
+    ...shown.map((metric) => extremesText(metric, combinations)),
+  ];
+}
+
+function hasDifference({ estimates }: MetricSummary): boolean {
+  return estimates.some(({ differsFrom }) => differsFrom.length > 0);
+}
+
+/** For example "Mean put latency: 1.00 ms with members 1, and 3.00 ms with members 5 (3.00 times)." */
+function extremesText(metric: MetricSummary, combinations: readonly Combination[]): string | null {
+  const { estimates, unit } = metric;
+  const [lowest, ...others] = combinations
+    .flatMap(({ settings }, i) => {
+      const value = estimates[i]?.mean ?? null;
+      return value === null
+        ? []
+        : { value, text: `${formatMetric({ value, unit })} with ${variantName({ cell: settings })}` };
+    })
+    .sort((one, other) => one.value - other.value);
+  const highest = others.at(-1);
+  if (lowest === undefined || highest === undefined) return null;
+  const change = isRelative(unit) && lowest.value > 0 ? ` (${formatChange(highest.value / lowest.value)})` : "";
+  return `${capitalize(qualifiedName(metric))}: ${lowest.text}, and ${highest.text}${change}.`;
+}
+
+function stepsAfter({ outcome, combinations, metrics }: VaryResult): readonly NextStep[] {
+  if (outcome.reasons[0]?.kind === "threshold")
+    return [{ text: "Try other values with `--vary`, or relax the thresholds if the measured values are acceptable." }];
+  if (outcome.status !== "PASS") return nextStepsOf(outcome);
+  return combinations.some(isSuitable) || metrics.some(hasDifference)
+    ? [{ text: "Compare all metrics in the report, and put the values that you choose into the plan." }]
+    : [{ text: "To detect smaller differences, raise `--repeat` or `--budget`." }];
 }
 
 function hasIntervals({ metrics }: VaryResult): boolean {
@@ -103,14 +158,17 @@ function answerText({ combinations, metrics }: VaryResult): string {
   const differences = metrics.flatMap((metric) => {
     const { better, estimates } = metric;
     const name = qualifiedName(metric);
-    if (estimates.every(({ differsFrom }) => differsFrom.length === 0)) return [];
+    if (!hasDifference(metric)) return [];
     const means = estimates.map(({ mean }) => (better === "lower" ? 1 : -1) * (mean ?? 0));
     const best = means.indexOf(Math.min(...means));
     return estimates[best]?.differsFrom.length === estimates.length - 1
       ? `${variantName({ cell: combinations[best]?.settings ?? {} })} has the best ${name}`
       : `some combinations differ in ${name}`;
   });
-  if (differences.length > 0) return `Beyond the noise: ${differences.join("; ")}`;
+  const [first, ...others] = differences;
+  const rest =
+    others.length === 0 ? "" : `, and ${plural(others.length, "more metric differs", "more metrics differ")}`;
+  if (first !== undefined) return `Beyond the noise: ${first}${rest}`;
   const isCompared = metrics.some(({ estimates }) => estimates.filter(({ interval }) => interval !== null).length > 1);
   return isCompared ? "All differences are within the noise" : "All runs passed, but they are too few to compare";
 }

@@ -37,6 +37,8 @@ interface Excess {
   /** Whether it is within its limit without the errors that the host's stalls explain. */
   readonly isExcused: boolean;
   readonly share: number;
+  /** Absent in the state that an earlier release carried between epochs. */
+  readonly span?: Span;
   readonly text: string;
   /** What follows `text` if this is the main symptom. */
   readonly remark: string;
@@ -137,6 +139,7 @@ function* excessesIn(
         isOfMember: rate.member !== null,
         isExcused: !isOverLimit(rate, allowances, rate.errors - explained),
         share,
+        span: { startNs: rate.startNs, endNs: rate.endNs },
         text: rateText(rate, limit, disruptions),
         remark: saturationText(rate, cpuSaturation),
       };
@@ -167,7 +170,7 @@ export function checkRates({ excesses: [worst, ...rest] }: EvaluatedRates, stall
   if (worst === undefined) return [];
   const others = rest.filter(({ isOfMember }) => !isOfMember || worst.isOfMember);
   const symptoms = [worst.text + worst.remark, ...others.map(({ text }) => text)];
-  return [{ ...failure(symptoms, worst.isExcused ? stalls.excuse : null), stuck: worst.shape }];
+  return [{ ...failure(symptoms, worst.isExcused ? stalls.excuse : null, worst.span), stuck: worst.shape }];
 }
 
 function shapeSumOf(rate: ErrorRate, { allowances, disruptions }: LimitContext): ShapeSum {

@@ -32,9 +32,8 @@ export function checkRecovery(
     if (event.kind === "converged") {
       const { atNs, waitedNs = 0, progressing } = event;
       const symptom = unservedText(run, event, disruptions);
-      return symptom === null
-        ? []
-        : [failure([symptom], excuse(stalls.explainsWait({ startNs: atNs - waitedNs, endNs: atNs }), progressing))];
+      const wait = { startNs: atNs - waitedNs, endNs: atNs };
+      return symptom === null ? [] : [failure([symptom], excuse(stalls.explainsWait(wait), progressing), wait)];
     }
     const { startNs, atNs: endNs } = event;
     const failures = event.failures.filter(({ member }) => !disruptions.lostNs.has(member));
@@ -45,7 +44,7 @@ export function checkRecovery(
       return `${what} in ${seconds(endNs - startNs)} of probing after the load; ${errorText(own)}`;
     });
     const isStalled = failures.every((failed) => isStalledProbe(failed, event, stalls));
-    return symptoms.length === 0 ? [] : [failure(symptoms, excuse(isStalled))];
+    return symptoms.length === 0 ? [] : [failure(symptoms, excuse(isStalled), { startNs, endNs })];
   });
 }
 

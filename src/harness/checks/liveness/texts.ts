@@ -1,5 +1,6 @@
 /** The evidence of the liveness check, and the phrases that its parts share. */
 
+import type { Span } from "../../metrics/intervals.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { Evidence, WaiverName } from "../../model/outcome.ts";
 import { waive } from "../../policy/waivers.ts";
@@ -22,10 +23,17 @@ export interface Excuse {
   readonly fact: string;
 }
 
-/** Reports the first of `symptoms`, with the rest as details: a failure, or inconclusive if there is an `excuse`. */
-export function failure([main, ...details]: readonly string[], excuse: Excuse | null): Evidence {
+/**
+ * Reports the first of `symptoms`, which lasted for `span`, with the rest as details: a failure, or inconclusive if
+ * there is an `excuse`.
+ */
+export function failure([main, ...details]: readonly string[], excuse: Excuse | null, span?: Span): Evidence {
   const cause = excuse === null ? "Liveness failure" : `${excuse.fact}, so liveness is inconclusive`;
-  const found = { ...evidence("liveness", `${cause}: ${main}`), details: details.slice(0, DETAILS_MAX) };
+  const found = {
+    ...evidence("liveness", `${cause}: ${main}`),
+    details: details.slice(0, DETAILS_MAX),
+    ...(span && { window: { startNs: span.startNs, endNs: span.endNs } }),
+  };
   return excuse === null ? found : waive(excuse.waiver, found);
 }
 

@@ -101,7 +101,7 @@ export function evaluateWaits(
   const duties = evaluated.filter(({ part, fails }) => part && fails === first?.fails).map(({ wait }) => wait.duty);
   const stuck = [...new Set(duties)].sort().join(" and ");
   return {
-    evidence: first?.part ? [{ ...failure(symptoms, first.fails ? null : stalls.excuse), stuck }] : [],
+    evidence: first?.part ? [{ ...failure(symptoms, first.fails ? null : stalls.excuse, first.part), stuck }] : [],
     whileOverloaded: evaluated
       .flatMap(({ wait }) => overduePart(wait, health) ?? [])
       .filter(({ startNs, endNs }) => overloaded.touches(startNs, endNs))

@@ -6,6 +6,7 @@ import type { Account } from "../../history/account.ts";
 import { type AccountOutcome, WATCH_STREAM } from "../../model/account.ts";
 import { DEADLINE_REASON, NOT_CONNECTED_REASON } from "../../model/history.ts";
 import { outcomeOf, reasonOf } from "../outcomes.ts";
+import type { WriteBudget } from "../write-budget.ts";
 import { type FailedRead, isStoreFailure, readMethodOf } from "./failed-reads.ts";
 import { isExpectedError, isRejection, mayBeSilent, shapeOf } from "./shapes.ts";
 import { WatchStreams } from "./watch-streams.ts";
@@ -14,6 +15,7 @@ const ABANDONED_REASON = "the client stopped waiting";
 
 interface AccountantOptions {
   readonly account: Account;
+  readonly writeBudget?: WriteBudget | undefined;
   readonly workload: string;
   readonly members: readonly { readonly name: string; readonly address: StreamAddress }[];
   readonly clock: Clock;
@@ -35,6 +37,8 @@ export interface OpenRequest {
 }
 
 export class Accountant {
+  /** Counts the workload's puts, if the store's quota is guarded. */
+  readonly writeBudget: WriteBudget | undefined;
   readonly watchStreams: WatchStreams;
   readonly #options: AccountantOptions;
   readonly #failedReads = new Map<string, FailedRead>();
@@ -42,6 +46,7 @@ export class Accountant {
   constructor(options: AccountantOptions) {
     const { account, workload, clock, nowNs } = options;
     this.#options = options;
+    this.writeBudget = options.writeBudget;
     this.watchStreams = new WatchStreams(clock, (entry) => {
       const atNs = nowNs();
       account.add({ workload, shape: WATCH_STREAM, ...entry, startNs: atNs, endNs: atNs });

@@ -25,7 +25,7 @@ import type { KnownShape } from "../../model/account.ts";
 import type { Canceller } from "../cancel/canceller.ts";
 import { cancelling } from "../cancel/channel.ts";
 import { observedStream } from "../observed-stream.ts";
-import { reasonOf } from "../outcomes.ts";
+import { outcomeOf, reasonOf } from "../outcomes.ts";
 import type { Accountant, OpenRequest } from "./accountant.ts";
 
 const ENDED_EARLY = new GrpcError(StatusCode.UNAVAILABLE, "the stream ended without a response");
@@ -69,10 +69,12 @@ export class AccountedChannel implements Calls {
     // Only `KvWorkload` encodes its own requests, and the history has each of them as an operation.
     if (request instanceof Uint8Array) return this.#channel.unary(method, request, options, done);
     const open = this.#accountant.open(this.#member, method.path, request);
+    const endWrites = this.#accountant.writeBudget?.sendRequest(method.path, request);
     let isCancelled = false;
     const call = this.#channel.unary(method, request, options, (error, response) => {
       if (error !== null && (isCancelled || this.#isClosed)) this.#accountant.abandoned(open);
       else this.#accountant.ended(open, error, options.timeoutMs);
+      if (error === null || outcomeOf(error) === "failed") endWrites?.();
       done(error, response);
     });
     return {

@@ -26,6 +26,8 @@ export interface WorkerSetup {
   readonly keyStates: SharedArrayBuffer;
   readonly largePuts: Int32Array;
   readonly refusals: Int32Array;
+  /** The memory of the `WriteBudget`, if the load has one. */
+  readonly writeBudget: BigInt64Array | undefined;
 }
 
 export type ToWorker =
@@ -45,5 +47,7 @@ export type FromWorker =
       readonly dropped: readonly AccountEntry[];
       readonly starvation: readonly Starvation[];
     }
+  /** The worker has exhausted the write budget, and stopped its load. */
+  | { readonly kind: "budget-exhausted" }
   /** A requested large put has ended, or will not be sent. */
   | { readonly kind: "large-ended" };

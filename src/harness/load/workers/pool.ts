@@ -9,6 +9,7 @@ import { LoadError } from "../kind.ts";
 import { type KvWorkload, newKeyStates } from "../kv.ts";
 import type { PhaseOrder } from "../mix.ts";
 import { newRefusalEra } from "../no-space.ts";
+import type { WriteBudget } from "../write-budget.ts";
 import type { FromWorker, ToWorker, WorkerSetup } from "./messages.ts";
 
 const MERGE_EVERY_MS = 5;
@@ -17,6 +18,7 @@ const ABANDONED_REASON = "a load worker crashed";
 interface PoolOptions extends Pick<WorkerSetup, "plan" | "users" | "tls" | "originMs" | "connectMs" | "largePuts"> {
   readonly count: number;
   readonly recorder: Recorder;
+  readonly writeBudget?: WriteBudget | undefined;
   /** The main thread's workload, which learns of the changes that the workers observe. */
   readonly workload: KvWorkload;
   readonly clock: Clock;
@@ -57,7 +59,8 @@ export class WorkerPool {
     this.#options = options;
     this.#merger = new Merger({ recorder, workers: count, onChange: (...change) => workload.changed(...change) });
     this.#keyStates = newKeyStates(plan.keys.count);
-    const shared = { keyStates: this.#keyStates, largePuts, refusals: newRefusalEra() };
+    const writeBudget = options.writeBudget?.memory;
+    const shared = { keyStates: this.#keyStates, largePuts, refusals: newRefusalEra(), writeBudget };
     const common = { plan, users, tls, originMs, connectMs, createdMs: clock.monotonicMs(), ...shared };
     this.#workers = this.#merger.memories.map((relay, index) =>
       this.#start({ ...common, share: { index, count }, seed: options.prng.uint32(), relay }),
@@ -126,6 +129,7 @@ export class WorkerPool {
     this.#inboxes.push(inbox);
     worker.on("message", (message: FromWorker) => {
       if (message.kind === "large-ended") this.largeInFlight--;
+      else if (message.kind === "budget-exhausted") this.#options.writeBudget?.onExhausted();
       else inbox.set(message.kind, message);
       this.#wake();
     });

@@ -15,6 +15,7 @@ import { KvWorkload } from "../kv.ts";
 import { Mix } from "../mix.ts";
 import { NoSpaceTracker } from "../no-space.ts";
 import { Values } from "../values.ts";
+import { WriteBudget } from "../write-budget.ts";
 import type { FromWorker, ToWorker, WorkerSetup } from "./messages.ts";
 
 const POLL_MS = 10;
@@ -49,12 +50,18 @@ const mix = new Mix({
   recorder,
   account,
   refusals: new NoSpaceTracker(setup.refusals),
+  writeBudget: setup.writeBudget && new WriteBudget(stopAtBudget, setup.writeBudget),
 });
 mix.calls.endedOutsideLanes = () => post({ kind: "large-ended" });
 const aborted = new AbortController();
 let meter: StarvationMeter | null = null;
 /** The phase that still starts operations. */
 let starting: number | null = null;
+
+function stopAtBudget(): void {
+  post({ kind: "budget-exhausted" });
+  aborted.abort();
+}
 
 async function run(order: Extract<ToWorker, { kind: "run" }>): Promise<void> {
   meter ??= new StarvationMeter(clock, nowNs);

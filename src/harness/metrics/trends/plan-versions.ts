@@ -1,8 +1,10 @@
 /** Tells apart the versions of an edited plan in a suite's history. Each version has a series of its own. */
-import { type PlanFingerprint, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+
+import type { PlanFingerprint, SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
+import type { Successions } from "./successions.ts";
 
 /** The fingerprint of the plan that each entry ran. Entries with the same `id` measured the same thing. */
-type PlanVersions = (run: SuiteEntry) => PlanFingerprint;
+export type PlanVersions = (run: SuiteEntry) => PlanFingerprint;
 
 const UNRECORDED: PlanFingerprint = { id: "", keys: {} };
 
@@ -10,12 +12,16 @@ const UNRECORDED: PlanFingerprint = { id: "", keys: {} };
  * `suiteRuns` must be oldest first. An entry of a release without fingerprints takes that of the next entry, so that an
  * upgrade continues the series, unless the upgrade itself revised the plan.
  */
-export function planVersionsOf(suiteRuns: readonly Pick<SuiteRun, "suite" | "runs">[]): PlanVersions {
+export function planVersionsOf(
+  suiteRuns: readonly Pick<SuiteRun, "suite" | "runs">[],
+  successions: Successions,
+): PlanVersions {
   const inferred = new Map<SuiteEntry, PlanFingerprint>();
   const next = new Map<string, PlanFingerprint>();
   for (const { suite, runs } of suiteRuns.toReversed())
     for (const run of runs) {
-      const [key, { fingerprint }] = [`${suite} ${runSubject(run)}`, run];
+      const { fingerprint } = run;
+      const key = `${suite} ${successions.subjectOf(suite, run)}`;
       if (fingerprint === undefined) inferred.set(run, next.get(key) ?? UNRECORDED);
       else next.set(key, fingerprint.isRevised === true ? UNRECORDED : fingerprint);
     }

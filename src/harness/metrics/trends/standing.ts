@@ -15,6 +15,7 @@ import { meetsThreshold } from "../thresholds.ts";
 import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS } from "./baseline.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
 import { changedKeys, planVersionsOf } from "./plan-versions.ts";
+import { Successions, type TargetChange } from "./successions.ts";
 import { comparableGroups, conditionsOf, floorOf, hostKind } from "./trends.ts";
 
 /** The fields of a suite run that assign its values to a series. */
@@ -82,6 +83,8 @@ export interface SeriesStanding extends Standing {
   readonly isChecked: boolean;
   /** Null unless the plan was edited since the metric's last value. */
   readonly planChange: PlanChange | null;
+  /** Null unless the target is new, and others of its kind have gone. */
+  readonly targetChange: TargetChange | null;
   /** Whether the measure's definition changed since the metric's last value. */
   readonly isRedefined: boolean;
 }
@@ -93,23 +96,29 @@ export function standingsOf(
   accepted: readonly Acceptance[],
 ): readonly SeriesStanding[] {
   const earlier = earlierSuiteRuns(current, history);
-  const versionOf = planVersionsOf([...earlier, current]);
-  const entriesOf = ({ plan, target }: SuiteEntry, suiteRuns: readonly SeriesRun[]): SeriesEntry[] =>
-    suiteRuns.flatMap((suiteRun) => {
-      const run = suiteRun.runs.find((entry) => entry.plan === plan && entry.target === target);
+  const successions = new Successions([...earlier, current]);
+  const versionOf = planVersionsOf([...earlier, current], successions);
+  const entriesOf = ({ plan, target }: SuiteEntry, suiteRuns: readonly SeriesRun[]): SeriesEntry[] => {
+    const targets = successions.targetsOver(suiteRuns, { suite: current.suite, plan, target });
+    return suiteRuns.flatMap((suiteRun, index) => {
+      const run = suiteRun.runs.find((entry) => entry.plan === plan && entry.target === targets[index]);
       return run === undefined ? [] : [{ suiteRun, run, version: versionOf(run) }];
     });
+  };
   // Each run of a plan in the `search` list has different faults, so its metrics cannot be compared over time.
   const runs = current.runs.filter(({ part }) => part !== "search");
   return runs.flatMap((run) => {
     const earlierEntries = entriesOf(run, earlier);
     const currentEntries = entriesOf(run, [current]);
     const version = versionOf(run);
+    const tracked = { suite: current.suite, plan: run.plan, target: run.target };
+    const ofTarget = accepted.filter((one) => successions.isAcceptedBy(one, tracked));
+    const targetChange = successions.changeAt(current, tracked);
     return [...run.figures.map(({ name }) => name), ...(run.unmeasured ?? [])].map((metric) => {
       const series = { plan: run.plan, target: run.target, metric };
       const points = pointsOf(earlierEntries, metric);
       const [point] = pointsOf(currentEntries, metric);
-      const restartsMs = accepted.filter((one) => covers(one, series)).map(({ since }) => Date.parse(since));
+      const restartsMs = ofTarget.filter((one) => covers(one, series)).map(({ since }) => Date.parse(since));
       const revision = (point ?? points.at(-1))?.revision;
       const isRedefined = points.length > 0 && points.at(-1)?.revision !== revision;
       const groups = comparableGroups(points);
@@ -118,7 +127,8 @@ export function standingsOf(
       const others = [...groups.values()].filter((group) => group !== own);
       const regression = found ?? inheritedRegression(others, own, current, version, restartsMs);
       const isChecked = regression !== null || (baseline.length >= BASELINE_MIN && !run.unmeasured?.includes(metric));
-      return { run, series, baseline, regression, isChecked, isRedefined, planChange: planChangeOf(points, version) };
+      const planChange = planChangeOf(points, version);
+      return { run, series, baseline, regression, isChecked, isRedefined, planChange, targetChange };
     });
   });
 }
@@ -242,9 +252,9 @@ export function findMetric(metrics: readonly SuiteMetric[], wanted: string): Sui
   );
 }
 
-function covers({ plan, target, metric }: Acceptance, series: MetricSeries): boolean {
+function covers({ plan, metric }: Acceptance, series: MetricSeries): boolean {
   const isMetric = standardName(metric ?? series.metric) === standardName(series.metric);
-  return isMetric && (plan ?? series.plan) === series.plan && (target ?? series.target) === series.target;
+  return isMetric && (plan ?? series.plan) === series.plan;
 }
 
 function flooredValue(metric: SuiteMetric): number {

@@ -13,6 +13,7 @@ import { type ChangePoint, changePoints } from "../../stats/change-points.ts";
 import { measureOf } from "../measures.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
 import { planVersionsOf } from "./plan-versions.ts";
+import { Successions } from "./successions.ts";
 
 /** One metric of one plan across the runs of a suite, with a line for each target. */
 export interface Trend {
@@ -23,6 +24,7 @@ export interface Trend {
 }
 
 export interface TrendLine {
+  /** The latest one, if paths or checkouts have replaced each other. */
   readonly target: string;
   /** The metric's values on this target, oldest first. */
   readonly points: readonly TrendPoint[];
@@ -78,9 +80,11 @@ const NEARBY_RUNS = 3;
 /** The trend of every metric of every plan, in order of first appearance. `suiteRuns` must be oldest first. */
 export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
   const trends = new Map<string, Omit<Trend, "lines"> & { readonly lines: Map<string, TrendPoint[]> }>();
-  const versionOf = planVersionsOf(suiteRuns);
+  const successions = new Successions(suiteRuns);
+  const versionOf = planVersionsOf(suiteRuns, successions);
   for (const suiteRun of suiteRuns)
-    for (const run of suiteRun.runs)
+    for (const run of suiteRun.runs) {
+      const target = successions.latestTarget(suiteRun.suite, run);
       for (const { name, unit, better, value, revision, caveat } of run.figures) {
         const key = JSON.stringify([suiteRun.suite, name, run.plan]);
         const trend = trends.get(key) ?? {
@@ -90,10 +94,11 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
           lines: new Map<string, TrendPoint[]>(),
         };
         trends.set(key, trend);
-        const points = trend.lines.get(run.target) ?? [];
-        trend.lines.set(run.target, points);
+        const points = trend.lines.get(target) ?? [];
+        trend.lines.set(target, points);
         points.push({ suiteRun, run, value, revision, caveat, version: versionOf(run) });
       }
+    }
   return [...trends.values()].map((trend) => ({
     ...trend,
     lines: [...trend.lines].map(([target, points]) => ({ target, points, steps: stepsOf(points, trend.metric) })),
@@ -163,6 +168,7 @@ function versionChange(points: readonly TrendPoint[], index: number): VersionCha
     // build.
     (point) => (point?.run.build === undefined ? null : testedBuild(point.run, point.suiteRun)),
     (point) => point?.run.version ?? null,
+    (point) => point?.run.target ?? null,
     (point) => (point === undefined ? null : `faultline ${point.suiteRun.faultlineVersion}`),
   ];
   for (const nameOf of namings)

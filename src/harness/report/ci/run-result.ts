@@ -38,7 +38,7 @@ export function metricsSections(samples: Samples): readonly ResultSection[] {
   const columns = ["interval", "request", "ok/s", "p50", "p99", "error rate"];
   const target = `${formatTarget(samples.environment.target)}${build === null ? "" : `, build ${build}`}`;
   return [
-    { blocks: [`${target}, run ${samples.run}`] },
-    { title: "Metrics", folded: true, blocks: [{ columns, rows }, ...legendFor(rows)] },
+    { only: ["markdown"], blocks: [`${target}, run ${samples.run}`] },
+    { title: "Metrics", only: ["markdown"], folded: true, blocks: [{ columns, rows }, ...legendFor(rows)] },
   ];
 }

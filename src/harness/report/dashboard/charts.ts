@@ -1,6 +1,7 @@
 /** The dashboard's trend charts. */
 
 import { changedKeys } from "../../metrics/trends/plan-versions.ts";
+import type { MetricPoint } from "../../metrics/trends/standing.ts";
 import { conditionsOf, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { type Html, html } from "../document/html.ts";
@@ -10,7 +11,8 @@ import { DAY_MS } from "../plot/scale.ts";
 import { withCaveat } from "../text/indicative.ts";
 import { planChangeText, REDEFINED } from "../text/regression.ts";
 import { stepKind } from "./change-points.ts";
-import { noiseOf } from "./text.ts";
+import type { OpenRegression } from "./regressions.ts";
+import { noiseOf, shortLabel } from "./text.ts";
 
 /** A line with at most this many points has a dot at each. As many of the latest points can have a halo. */
 const DOTS_MAX = 30;
@@ -20,8 +22,8 @@ const MARGIN = 0.02;
 /** One chart per metric and plan, with a line for each target. */
 export function chartsOf(trends: readonly Trend[], plotted: readonly Trend[]): Html {
   const hidden = trends.length - plotted.length;
-  const targets = [...new Set(trends.flatMap(({ lines }) => lines.map(({ target }) => target)))];
-  const charts = plotted.flatMap((trend) => chart(trend, chartId(plotted, trend) as string, targets) ?? []);
+  const targets = targetsOf(trends);
+  const charts = plotted.flatMap((trend) => trendChart(trend, chartId(plotted, trend) as string, targets) ?? []);
   return html`<div class="charts">${charts}</div>
 ${hidden === 0 ? null : html`<p class="soft">${hidden} more charts are omitted: the same metrics for other plans, and metrics no longer tracked. Select two runs to compare all their metrics.</p>`}`;
 }
@@ -32,17 +34,44 @@ export function chartId(plotted: readonly Trend[], trend: Trend | undefined): st
   return index < 0 ? null : `chart-${index + 1}`;
 }
 
+export function targetsOf(trends: readonly Trend[]): readonly string[] {
+  return [...new Set(trends.flatMap(({ lines }) => lines.map(({ target }) => target)))];
+}
+
+/** One target's line, with the regression as the gate measured it. Its change point may differ in size and date. */
+export function regressionChart(
+  trend: Trend,
+  { run, regression }: OpenRegression,
+  id: string,
+  targets: readonly string[],
+): Html | null {
+  const { last, first, before, after } = regression;
+  const lines = trend.lines.filter(({ target }) => target === run.target).map((line) => ({ ...line, steps: [] }));
+  const label = `${formatChange(after / before)}${labelNote(first.suiteRun.label)}`;
+  return trendChart({ ...trend, lines }, id, targets, [{ at: between(last, first), kind: "alert", label }]);
+}
+
 /** A target's place in `targets` gives it the same colour in every chart. */
-function chart(trend: Trend, id: string, targets: readonly string[]): Html | null {
+function trendChart(trend: Trend, id: string, targets: readonly string[], ownMarks: readonly Mark[] = []): Html | null {
   const { metric, plan, lines } = trend;
   const points = lines.flatMap((line) => line.points);
   const days = points.map(dayOf).sort((a, b) => a - b);
   const [first, last] = [days[0] ?? 0, days.at(-1) ?? 0];
   const margin = MARGIN * (last - first) || 1;
-  const marks = [...editMarks(lines), ...lines.flatMap((line) => stepMarks(trend, line))];
-  const axis: Axis = { id, unit: "date", from: first - margin, to: last + margin, marks };
+  // A noisy host moves every line at once.
+  const steps = new Map(
+    lines.flatMap((line) => stepMarks(trend, line)).map((mark) => [`${mark.at} ${mark.label}`, mark]),
+  );
+  const marks = [...editMarks(lines), ...steps.values(), ...ownMarks];
+  const labels = new Map<number, string>();
+  for (const point of points)
+    if (point.suiteRun.label !== undefined) labels.set(dayOf(point), shortLabel(point.suiteRun.label));
+  const axis: Axis = { id, unit: "date", from: first - margin, to: last + margin, marks, names: [...labels] };
   const latest = lines.map(({ target, points }) =>
-    withCaveat(`${target} ${formatMetric({ ...metric, value: points.at(-1)?.value ?? 0 })}`, points.at(-1)?.caveat),
+    withCaveat(
+      `${target} ${formatMetric({ ...metric, value: points.at(-1)?.value ?? 0 })}${labelNote(points.at(-1)?.suiteRun.label)}`,
+      points.at(-1)?.caveat,
+    ),
   );
   const plot: LinePlot = {
     id,
@@ -102,15 +131,24 @@ function editMarks(lines: readonly TrendLine[]): readonly Mark[] {
 function stepMarks(trend: Trend, { target, steps }: TrendLine): readonly Mark[] {
   return steps.map((step) => {
     const kind = stepKind(trend, step);
-    const label = kind === "host" ? "noisy host" : `${formatChange(step.after / step.before)} ${target}`;
+    const label =
+      kind === "host"
+        ? "noisy host"
+        : `${formatChange(step.after / step.before)} ${target}${labelNote(step.first.suiteRun.label)}`;
     return { at: between(step.last, step.first), kind: kind === "worse" ? "alert" : "note", label };
   });
 }
 
-function dayOf({ suiteRun }: TrendPoint): number {
+function labelNote(label: string | undefined): string {
+  return label === undefined ? "" : ` [${shortLabel(label)}]`;
+}
+
+type DatedPoint = Pick<MetricPoint, "suiteRun">;
+
+function dayOf({ suiteRun }: DatedPoint): number {
   return Number((Date.parse(suiteRun.startedAt) / DAY_MS).toFixed(4));
 }
 
-function between(a: TrendPoint, b: TrendPoint): number {
+function between(a: DatedPoint, b: DatedPoint): number {
   return (dayOf(a) + dayOf(b)) / 2;
 }

@@ -1,5 +1,7 @@
 /** Collects the data of the dashboard's script. */
-import { planVersionsOf } from "../../metrics/trends/plan-versions.ts";
+
+import { type PlanVersions, planVersionsOf } from "../../metrics/trends/plan-versions.ts";
+import { Successions } from "../../metrics/trends/successions.ts";
 import { type SuiteEntry, type SuiteMetric, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
 import type { ReportLinks } from "./links.ts";
@@ -16,14 +18,23 @@ const NOISE_DIFFERENCES = 3 / 0.6745;
 export function dashboardData(folder: string, tables: readonly SuiteTable[], links: ReportLinks): DashboardData {
   return {
     folder,
-    suites: tables.map(({ suiteRuns, rows }) => ({
-      suiteRuns: suiteRuns.map(startTimeOf),
-      rows: rows.map((row) => rowData(row, suiteRuns, links)),
-    })),
+    suites: tables.map(({ suiteRuns, rows }) => {
+      const oldestFirst = suiteRuns.toReversed();
+      const versionOf = planVersionsOf(oldestFirst, new Successions(oldestFirst));
+      return {
+        suiteRuns: suiteRuns.map(startTimeOf),
+        rows: rows.map((row) => rowData(row, suiteRuns, versionOf, links)),
+      };
+    }),
   };
 }
 
-function rowData({ label, runs }: RunRow, suiteRuns: readonly SuiteRun[], links: ReportLinks): RowData {
+function rowData(
+  { label, runs }: RunRow,
+  suiteRuns: readonly SuiteRun[],
+  versionOf: PlanVersions,
+  links: ReportLinks,
+): RowData {
   const all = <Value>(of: (run: SuiteEntry, suiteRun: SuiteRun) => Value): (Value | null)[] =>
     runs.map((run, column) => (run === null ? null : of(run, suiteRuns[column] as SuiteRun)));
   const metrics = new Map<string, { readonly metric: SuiteMetric; readonly values: (number | null)[] }>();
@@ -34,7 +45,6 @@ function rowData({ label, runs }: RunRow, suiteRuns: readonly SuiteRun[], links:
       known.values[column] = Number(metric.value.toPrecision(DIGITS));
     }
   });
-  const versionOf = planVersionsOf(runs.flatMap((run) => (run === null ? [] : [{ suite: "", runs: [run] }])).reverse());
   return {
     label,
     versions: all(testedBuild),

@@ -1,8 +1,9 @@
 /** The dashboard's pass/fail grid of all runs. */
+import { plural } from "../../model/format.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html, raw } from "../document/html.ts";
-import type { SuiteTable } from "./table.ts";
-import { MONTHS, noiseOf } from "./text.ts";
+import type { RunRow, SuiteTable } from "./table.ts";
+import { MONTHS, noiseOf, shortLabel } from "./text.ts";
 
 /** The cell for each outcome. A page has thousands, so they use short class names and omit the optional end tag. */
 const CELLS: Readonly<Record<SuiteEntry["outcome"], string>> = {
@@ -14,20 +15,29 @@ const CELLS: Readonly<Record<SuiteEntry["outcome"], string>> = {
 };
 
 /**
- * A row for each plan and target, and a column for each suite run, newest first. `index` identifies the suite for the
- * script.
+ * A row for each plan and target, and a column for each suite run, oldest first as in the charts. `index` identifies
+ * the suite for the script.
  */
 export function runsGrid({ suiteRuns, rows }: SuiteTable, index: number): Html {
-  return html`<div class="scroll"><table class="grid" data-suite="${index}"><thead>
-<tr><td></td>${months(suiteRuns)}</tr>
-<tr><th scope="col">run</th>${suiteRuns.map(dayHeading)}</tr></thead><tbody>
+  const columns = suiteRuns.toReversed();
+  return html`<div class="scroll from-end"><table class="grid" data-suite="${index}"><thead>
+<tr><th scope="row"></th>${months(columns)}</tr>
+<tr><th scope="col">run</th>${columns.map(dayHeading)}</tr>${labelRow(columns)}</thead><tbody>
 ${rows.map(
-  ({ label, runs }) => html`<tr><th scope="row">${label}</th>${raw(
-    runs.map((run) => (run === null ? "<td>" : CELLS[run.outcome])).join(""),
+  ({ label, runs }) => html`<tr><th scope="row">${label}${predecessorsNote(runs)}</th>${raw(
+    runs
+      .toReversed()
+      .map((run) => (run === null ? "<td>" : CELLS[run.outcome]))
+      .join(""),
   )}</tr>
 `,
 )}</tbody></table></div>
 `;
+}
+
+function predecessorsNote(runs: RunRow["runs"]): Html | null {
+  const count = new Set(runs.flatMap((run) => run?.target ?? [])).size - 1;
+  return count === 0 ? null : html`<div class="soft">and ${plural(count, "earlier build")}</div>`;
 }
 
 /** Month headings, each spanning the columns of that month. */
@@ -41,8 +51,17 @@ function months(suiteRuns: readonly SuiteRun[]): readonly Html[] {
   }
   return spans.map(({ month, suiteRuns: length }) => {
     const name = MONTHS[Number(month.slice(5)) - 1];
-    return html`<th scope="colgroup" colspan="${length}">${length < 3 ? (name ?? "") : `${name} ${month.slice(0, 4)}`}</th>`;
+    return html`<th scope="colgroup" colspan="${length}"><span>${length < 3 ? (name ?? "") : `${name} ${month.slice(0, 4)}`}</span></th>`;
   });
+}
+
+/** Each suite run's `--label`. Null if none has one. */
+function labelRow(suiteRuns: readonly SuiteRun[]): Html | null {
+  if (suiteRuns.every(({ label }) => label === undefined)) return null;
+  const cells = suiteRuns.map(
+    ({ label = "" }) => html`<th scope="col" title="${label}"><span>${shortLabel(label)}</span></th>`,
+  );
+  return html`<tr class="builds"><th scope="row">label</th>${cells}</tr>`;
 }
 
 function dayHeading(suiteRun: SuiteRun): Html {

@@ -1,42 +1,48 @@
-/** The dashboard's header: the open regressions, and the result of the latest suite run. */
-import { isSameSource } from "../../model/build.ts";
-import { plural } from "../../model/format.ts";
+/** The dashboard's header: the result of a suite's latest run, and its open regressions. */
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
-import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
+import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
-import { policyLines } from "../text/policy.ts";
-import { type ReportLinks, reportLink } from "./links.ts";
-import { type ChartOf, regressionsCard, type SuiteStanding } from "./regressions.ts";
-import { type RunRow, type SuiteTable, streakOf } from "./table.ts";
-import { countsOf, dayOf, durationOf, hostNoiseText, startTimeOf, suiteRunBadge } from "./text.ts";
+import { isActionable } from "../text/warnings.ts";
+import { leadOf, suiteHead } from "./head.ts";
+import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
+import {
+  type ChartOf,
+  type OpenRegression,
+  regressionSubject,
+  regressionsCard,
+  type SuiteStanding,
+} from "./regressions.ts";
+import { type RunRow, type SuiteTable, streakText } from "./table.ts";
 
-/** The open regressions, then what failed in the latest suite run, since when, and the commands that reproduce it. */
+interface RegressionCharts {
+  readonly idOf: ChartOf;
+  /** Draws a regression's chart once more, for the head. */
+  readonly draw: (open: OpenRegression) => Html | null;
+}
+
+/** The head, then the other failures with the commands that reproduce them, the open regressions and the warnings. */
 export function latestSuiteRun(
-  { suite, suiteRuns, rows }: SuiteTable,
+  table: SuiteTable,
   standing: SuiteStanding,
-  chartOf: ChartOf,
+  charts: RegressionCharts,
   links: ReportLinks,
 ): Html {
-  const [suiteRun] = suiteRuns;
-  const noise = hostNoiseText(suiteRun);
-  const rowsWith = (outcome: SuiteEntry["outcome"]): readonly RunRow[] =>
-    rows.filter(({ runs }) => runs[0]?.outcome === outcome);
-  const policy = suiteRun.outcome === undefined ? [] : policyLines(suiteRun.outcome);
-  const known = rowsWith("known");
+  const { suiteRuns, rows } = table;
+  const lead = leadOf(table, standing, links);
+  const cardsOf = (outcome: SuiteEntry["outcome"]): readonly Html[] =>
+    rows
+      .filter((row) => row !== lead.row && row.runs[0]?.outcome === outcome)
+      .map((row) => runCard(row, suiteRuns, links));
+  const known = standing.latest.runs.filter(({ outcome }) => outcome === "known");
   const findings = findingsOf(standing);
   const reasons = findings.filter(({ kind }) => kind !== "warning");
-  const warnings = findings.filter(({ kind }) => kind === "warning");
+  const notes = findings.filter((one) => one.kind === "warning" && !isActionable(one));
   return html`<header>
-${suiteRunBadge(suiteRun)} <span class="soft"><time datetime="${suiteRun.startedAt}">${startTimeOf(suiteRun)}</time></span>
-<h1>${suite}: ${countsOf(suiteRun)}${standing.open.length === 0 ? "" : `; ${plural(standing.open.length, "open regression")}`}</h1>
-${suiteRun.outcome === undefined && suiteRun.exitCode !== 0 ? html`<p>${suiteRun.headline}</p>` : null}<p class="soft">Took ${durationOf(suiteRun)} · faultline ${suiteRun.faultlineVersion}</p>
-${policy.map((line) => html`<p class="soft">${line}</p>`)}${regressionsCard(standing, chartOf)}${noise === "" ? null : html`<p class="warning">Noisy host: ${noise}. The metrics of this run are less reliable.</p>`}
-${reasons.map(findingCard)}${[...rowsWith("failed"), ...rowsWith("inconclusive")].map((row) => runCard(row, suiteRuns, links))}
-${warningCards(warnings)}${
-  known.length === 0
-    ? null
-    : html`<details><summary>Known failures: ${known.length}</summary>${known.map((row) => runCard(row, suiteRuns, links))}</details>`
-}
+${suiteHead(lead, standing, lead.regression === undefined ? null : charts.draw(lead.regression))}
+${reasons.map(findingCard)}${cardsOf("failed")}${regressionsCard(standing, charts.idOf)}${cardsOf("inconclusive")}
+${warningCards(findings.filter(isActionable))}
+${known.length === 0 ? null : html`<details><summary>Known failures: ${known.length} ${issueLinks(known)}</summary>${cardsOf("known")}</details>`}
+${notes.length === 0 ? null : html`<details><summary>Notes: ${notes.length}</summary>${notes.map(({ subject, summary }) => html`<p>${subject}: ${summary}</p>`)}</details>`}
 </header>
 `;
 }
@@ -44,7 +50,7 @@ ${warningCards(warnings)}${
 /** The evidence that no other card shows: baseline thresholds, missing shards and warnings. */
 function findingsOf({ latest: { outcome, runs }, open }: SuiteStanding): readonly Evidence[] {
   const subjects = new Set(runs.filter((run) => run.outcome !== "skipped").map(runSubject));
-  const regressions = new Set(open.map(({ run, series }) => `${series.metric} of ${runSubject(run)}`));
+  const regressions = new Set(open.map(regressionSubject));
   return (outcome === undefined ? [] : evidenceOf(outcome))
     .filter(({ subject }) => !regressions.has(subject))
     .filter(({ kind, subject }) => kind === "warning" || (statusOf(kind) !== "PASS" && !subjects.has(subject)));
@@ -69,27 +75,9 @@ function findingCard({ subject, kind, summary, details = [] }: Evidence): Html {
 
 function runCard(row: RunRow, suiteRuns: readonly SuiteRun[], links: ReportLinks): Html {
   const run = row.runs[0] as SuiteEntry;
+  const streak = streakText(row, suiteRuns);
   return html`<article class="run ${run.outcome}"><h2>${row.label}</h2>
-<p>${run.headline} ${reportLink(run, links)}</p>
-${since(row, suiteRuns)}<pre>${run.command}</pre></article>
-`;
-}
-
-function since(row: RunRow, suiteRuns: readonly SuiteRun[]): Html | null {
-  const streak = streakOf(row);
-  if (streak === null) return null;
-  const { failures, firstFailed, lastPassed } = streak;
-  const versionIn = (column: number): string =>
-    testedBuild(row.runs[column] as SuiteEntry, suiteRuns[column] as SuiteRun) ?? "an unknown build";
-  const first = dayOf(suiteRuns[firstFailed] as SuiteRun);
-  const howLong = failures === 1 ? "New failure" : `Failed in ${failures} suite runs, since ${first}`;
-  if (lastPassed === null) return html`<p class="soft">${howLong}; it has never passed.</p>`;
-  const [before, after] = [versionIn(lastPassed), versionIn(firstFailed)];
-  const passedBuild = row.runs[lastPassed]?.build;
-  const failedBuild = row.runs[firstFailed]?.build;
-  const wasRebuilt = passedBuild !== undefined && failedBuild !== undefined && !isSameSource(passedBuild, failedBuild);
-  const ofSameName = wasRebuilt ? `with another build of ${after}` : `with the same build, ${after}`;
-  const builds = before === after ? ofSameName : `with ${before}; first failed with ${after}`;
-  return html`<p class="soft">${howLong}; last passed ${dayOf(suiteRuns[lastPassed] as SuiteRun)} ${builds}.</p>
+<p>${run.headline} ${reportLink(run, links)} ${issueLinks([run])}</p>
+${streak === null ? null : html`<p class="soft">${streak}</p>`}<pre>${run.command}</pre></article>
 `;
 }

@@ -3,7 +3,7 @@ import { headlineOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { type ReportLinks, reportLink } from "./links.ts";
-import { countsOf, durationOf, noiseOf, startTimeOf, suiteRunBadge } from "./text.ts";
+import { countsOf, durationOf, labelledTimeOf, noiseOf, suiteRunBadge } from "./text.ts";
 
 /** Number of suite runs that are shown expanded; older ones are collapsed. */
 const EXPANDED = 14;
@@ -30,7 +30,7 @@ ${older.length === 0 ? null : html`<details><summary>${older.length} earlier sui
 
 function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden: number, links: ReportLinks): Html {
   const noise = noiseOf(suiteRun);
-  return html`<li>${suiteRunBadge(suiteRun)} <b>${startTimeOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${durationOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; noisy host: ${noise}`}</span>
+  return html`<li>${suiteRunBadge(suiteRun)} <b>${labelledTimeOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${durationOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; noisy host: ${noise}`}</span>
 ${suiteRun.exitCode === 0 ? null : html`<p>${suiteRun.outcome === undefined ? suiteRun.headline : headlineOf(suiteRun.outcome, "")}</p>`}${failed.map(
   (run) => html`<p>${runSubject(run)}: ${run.headline} ${reportLink(run, links)}</p><pre>${run.command}</pre>
 `,

@@ -9,7 +9,7 @@ import { factTable } from "../document/table.ts";
 import { packed, plotScript } from "../plot/script.ts";
 import { TargetNames, targetsOfSuiteRun } from "../text/target-names.ts";
 import { stepsTable } from "./change-points.ts";
-import { chartId, chartsOf } from "./charts.ts";
+import { chartId, chartsOf, regressionChart, targetsOf } from "./charts.ts";
 import { dashboardData } from "./data.ts";
 import { runsGrid } from "./grid.ts";
 import { latestSuiteRun } from "./latest.ts";
@@ -19,6 +19,7 @@ import { plottedTrends } from "./plotted.ts";
 import { type OpenRegression, type SuiteStanding, suiteStanding } from "./regressions.ts";
 import { DASHBOARD_STYLE } from "./style.ts";
 import { suiteTables } from "./table.ts";
+import { suiteRunBadge } from "./text.ts";
 
 const CHARTS_MAX = 30;
 
@@ -56,19 +57,24 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
     );
   const regressed = standings.flatMap(({ latest, open }) => open.flatMap((one) => trendOf(latest.suite, one) ?? []));
   const plotted = plottedTrends(trends, regressed, CHARTS_MAX);
-  const headers = tables.map((table, i) =>
-    latestSuiteRun(table, standings[i] as SuiteStanding, (open) => chartId(plotted, trendOf(table.suite, open)), links),
-  );
+  const headers = tables.map((table, i) => {
+    const idOf = (open: OpenRegression): string | null => chartId(plotted, trendOf(table.suite, open));
+    const draw = (open: OpenRegression): Html | null => {
+      const trend = trendOf(table.suite, open);
+      return trend === undefined ? null : regressionChart(trend, open, `lead-chart-${i + 1}`, targetsOf(trends));
+    };
+    return html`<div class="suite" id="suite-${i + 1}">${latestSuiteRun(table, standings[i] as SuiteStanding, { idOf, draw }, links)}</div>`;
+  });
   const metricsNote =
     trends.length === 0
       ? 'No metrics yet. A suite tracks those that its file lists under "metrics".'
       : "A red line marks a regression. A dashed one marks an improvement, a noisy host or an edit of the plan. A recent point has a halo if it was measured on a noisy host.";
-  const body = html`${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : headers}
+  const body = html`${suiteLinks(standings)}${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : headers}
 <main>
 ${warnings}
 <h2 id="runs">All runs</h2>
 <p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">18</b>noisy host</span></p>
-<p class="hint">Select a run to see its result, and a second one to compare them.</p>
+<p class="hint">The latest suite run is on the right. Select a run to see its result, and a second one to compare them.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
 ${names.legend.length === 0 ? null : html`<details><summary>Targets</summary>${factTable(names.legend)}</details>`}
 <h2 id="metrics">Metrics over time</h2>
@@ -93,6 +99,15 @@ ${others === null ? null : html`<h2 id="other-runs">Runs outside suites</h2>${ot
 function shortenStanding(standing: SuiteStanding, names: TargetNames): SuiteStanding {
   const open = standing.open.map((regression) => ({ ...regression, run: names.shorten(regression.run) }));
   return { ...standing, latest: names.shorten(standing.latest), open };
+}
+
+/** With several suites, the first screen must not hide the failure of one behind the pass of another. */
+function suiteLinks(standings: readonly SuiteStanding[]): Html | null {
+  if (standings.length < 2) return null;
+  const links = standings.map(
+    ({ latest }, i) => html`<span>${suiteRunBadge(latest)} <a href="#suite-${i + 1}">${latest.suite}</a></span>`,
+  );
+  return html`<p class="legend">Suites: ${links}</p>`;
 }
 
 function suiteHeading(suites: number, suite: string): Html | null {

@@ -1,6 +1,8 @@
 /** The dashboard's open regressions: confirmed by the suite's gate, and neither fixed nor accepted. */
+
 import { BASELINE_MIN, CONFIRMING_RUNS } from "../../metrics/trends/baseline.ts";
 import { type Regression, type SeriesStanding, standingsOf } from "../../metrics/trends/standing.ts";
+import { Successions } from "../../metrics/trends/successions.ts";
 import { formatChange, formatCount, plural } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
@@ -30,10 +32,14 @@ export interface SuiteStanding {
 /** `history` is the whole history, oldest first, so that the baselines are those of the gate. */
 export function suiteStanding(latest: SuiteRun, history: readonly SuiteRun[]): SuiteStanding {
   const earlier = history.filter(({ suite }) => suite === latest.suite).flatMap(({ runs }) => runs);
+  const successions = new Successions(history);
+  const subjectOf = (run: SuiteEntry): string => successions.subjectOf(latest.suite, run);
   // A regression stays open while its plan is skipped or fails to start, which leaves the entry without metrics.
   const withNames = (run: SuiteEntry): SuiteEntry => {
     if (run.figures.length > 0 || run.unmeasured !== undefined) return run;
-    const last = earlier.findLast((one) => runSubject(one) === runSubject(run) && one.figures.length > 0);
+    const last = earlier.findLast(
+      (one) => one.figures.length > 0 && one.plan === run.plan && subjectOf(one) === subjectOf(run),
+    );
     return { ...run, unmeasured: last?.figures.map(({ name }) => name) ?? [] };
   };
   const all = standingsOf({ ...latest, runs: latest.runs.map(withNames) }, history, latest.gate?.accepted ?? []);
@@ -42,6 +48,11 @@ export function suiteStanding(latest: SuiteRun, history: readonly SuiteRun[]): S
     .filter((one): one is OpenRegression => one.regression !== null)
     .sort((a, b) => doubt(a) - doubt(b) || regressionSize(b.regression) - regressionSize(a.regression));
   return { latest, open, metrics: all.length, unchecked: all.filter(({ isChecked }) => !isChecked).length };
+}
+
+/** The subject of a regression's evidence in its suite run's outcome. */
+export function regressionSubject({ run, series }: OpenRegression): string {
+  return `${series.metric} of ${runSubject(run)}`;
 }
 
 /** The id of the chart that shows a regression, or null if it has none. */

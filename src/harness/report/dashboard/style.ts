@@ -9,14 +9,19 @@ export const DASHBOARD_STYLE: string = `${STYLE}${PLOT_STYLE}
   :root { --pass: #1d3428; --fail-ink: #101215; }
 }
 body { max-width: 1320px; }
-header + header { border-top: 1px solid var(--line); margin-top: 32px; padding-top: 16px; }
+.lead { display: flex; flex-wrap: wrap; gap: 0 28px; align-items: start; } .lead > div { flex: 3 1 480px; min-width: 0; }
+.lead > .plots { flex: 2 1 380px; margin: 0; } .lead p { margin: 4px 0 8px; } .lead pre { margin: 0 0 8px; }
+.suite + .suite { border-top: 1px solid var(--line); margin-top: 32px; padding-top: 16px; }
 .run { border-left: 4px solid var(--unknown); background: var(--card); padding: 10px 14px; margin: 12px 0; }
 .run.failed { border-color: var(--invalid); } .run.known { border-color: var(--line); }
 .run h2 { font-size: 15px; margin: 0; } .run p { margin: 2px 0; max-width: none; } .run pre { margin: 8px 0 0; background: var(--page); }
 pre { white-space: pre-wrap; overflow-wrap: anywhere; }
-.grid { width: auto; font-size: 13px; } .grid td, .grid th { padding: 2px 0; text-align: center; min-width: 22px; border: 0; }
+/* A right-to-left box starts scrolled to its right end, also without a script. */
+.from-end { direction: rtl; width: fit-content; max-width: 100%; }
+.builds th { vertical-align: bottom; } .builds span { writing-mode: vertical-rl; rotate: 180deg; padding: 4px 0; font-size: 12px; font-weight: 400; }
+.grid { direction: ltr; width: auto; font-size: 13px; } .grid td, .grid th { padding: 2px 0; text-align: center; min-width: 22px; border: 0; }
 .grid th:first-child { position: sticky; left: 0; background: var(--card); text-align: left; padding: 2px 10px; z-index: 1; color: var(--ink); font-weight: 400; }
-.grid [scope=colgroup] { text-align: left; padding-left: 4px; border-left: 1px solid var(--line); }
+.grid [scope=colgroup] { text-align: right; border-left: 1px solid var(--line); } .grid [scope=colgroup] span { position: sticky; right: 0; padding: 0 4px; }
 .off { color: var(--unknown); text-decoration: underline 2px; }
 .grid td { border: 1px solid var(--card); } .scripted .grid tbody td:not(:empty) { cursor: pointer; }
 .p { background: var(--pass); color: var(--valid); } .f { background: var(--invalid); color: var(--fail-ink); font-weight: 700; }
@@ -38,6 +43,7 @@ header, .suite-runs { overflow-wrap: anywhere; } figure:target { outline: 3px so
 #chosen table { font-size: 13px; } #chosen th { text-align: left; white-space: normal; }
 #chosen td { padding: 4px 6px; } #chosen td.text { min-width: 8em; overflow-wrap: anywhere; }
 @media screen and (max-width: 500px) {
+  .lead h1 { font-size: 19px; }
   .regressions, .run { padding: 8px; } .data td.name { font-weight: 400; }
   .grid th:first-child { min-width: 40vw; white-space: normal; overflow-wrap: anywhere; line-height: 1.2; padding: 4px 6px; }
   #chosen { padding: 8px; } #chosen table, #chosen tbody { display: block; }

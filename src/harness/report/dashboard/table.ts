@@ -1,5 +1,8 @@
 /** Arranges the suite history as one table per suite, and finds failure streaks. */
-import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+import { Successions } from "../../metrics/trends/successions.ts";
+import { isSameSource } from "../../model/build.ts";
+import { type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
+import { dayOf } from "./text.ts";
 
 /** A suite's runs as columns, newest first, with a row for each plan and target. */
 export interface SuiteTable {
@@ -9,7 +12,7 @@ export interface SuiteTable {
 }
 
 export interface RunRow {
-  /** The row's plan and target, such as "steady on etcd@3.7.3". */
+  /** The row's plan and its latest target, such as "steady on etcd@3.7.3". */
   readonly label: string;
   /** One entry per suite run; null if it did not include this plan and target. */
   readonly runs: readonly (SuiteEntry | null)[];
@@ -40,11 +43,13 @@ export function suiteTables(suiteRuns: readonly SuiteRun[]): readonly SuiteTable
 
 function rowsOf(suiteRuns: readonly SuiteRun[]): readonly RunRow[] {
   const rows = new Map<string, (SuiteEntry | null)[]>();
+  const successions = new Successions(suiteRuns.toReversed());
   suiteRuns.forEach((suiteRun, column) => {
     for (const run of suiteRun.runs) {
+      const subject = successions.subjectOf(suiteRun.suite, run);
       // A plan that ran twice in one suite run gets two rows.
-      let label = runSubject(run);
-      for (let i = 2; rows.get(label)?.[column] != null; i++) label = `${runSubject(run)} (${i})`;
+      let label = subject;
+      for (let i = 2; rows.get(label)?.[column] != null; i++) label = `${subject} (${i})`;
       const runs = rows.get(label) ?? new Array<SuiteEntry | null>(suiteRuns.length).fill(null);
       rows.set(label, runs);
       runs[column] = run;
@@ -57,7 +62,7 @@ function rowsOf(suiteRuns: readonly SuiteRun[]): readonly RunRow[] {
  * A row's current failure streak, or null unless its latest conclusive run failed. Skipped and inconclusive runs are
  * ignored.
  */
-export function streakOf({ runs }: RunRow): Streak | null {
+function streakOf({ runs }: RunRow): Streak | null {
   let failures = 0;
   let firstFailed = 0;
   for (const [column, run] of runs.entries()) {
@@ -67,4 +72,23 @@ export function streakOf({ runs }: RunRow): Streak | null {
     firstFailed = column;
   }
   return failures === 0 ? null : { failures, firstFailed, lastPassed: null };
+}
+
+/** Since when a row has failed, and with which builds. Null unless it has a streak. */
+export function streakText(row: RunRow, suiteRuns: readonly SuiteRun[]): string | null {
+  const streak = streakOf(row);
+  if (streak === null) return null;
+  const { failures, firstFailed, lastPassed } = streak;
+  const versionIn = (column: number): string =>
+    testedBuild(row.runs[column] as SuiteEntry, suiteRuns[column] as SuiteRun) ?? "an unknown build";
+  const first = dayOf(suiteRuns[firstFailed] as SuiteRun);
+  const howLong = failures === 1 ? "New failure" : `Failed in ${failures} suite runs, since ${first}`;
+  if (lastPassed === null) return `${howLong}; it has never passed.`;
+  const [before, after] = [versionIn(lastPassed), versionIn(firstFailed)];
+  const passedBuild = row.runs[lastPassed]?.build;
+  const failedBuild = row.runs[firstFailed]?.build;
+  const wasRebuilt = passedBuild !== undefined && failedBuild !== undefined && !isSameSource(passedBuild, failedBuild);
+  const ofSameName = wasRebuilt ? `with another build of ${after}` : `with the same build, ${after}`;
+  const builds = before === after ? ofSameName : `with ${before}; first failed with ${after}`;
+  return `${howLong}; last passed ${dayOf(suiteRuns[lastPassed] as SuiteRun)} ${builds}.`;
 }

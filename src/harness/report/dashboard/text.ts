@@ -6,6 +6,8 @@ import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { statusBadge } from "../document/badge.ts";
 import type { Html } from "../document/html.ts";
 
+/** The characters that a shortened label keeps at each end. */
+const LABEL_END = 8;
 const DAYS = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
 export const MONTHS: readonly string[] = [
   "Jan",
@@ -31,6 +33,18 @@ export function dayOf({ startedAt }: Pick<SuiteRun, "startedAt">): string {
 /** The start time: "Fri 18 Dec 2026, 02:00 UTC". */
 export function startTimeOf(suiteRun: Pick<SuiteRun, "startedAt">): string {
   return `${dayOf(suiteRun)} ${suiteRun.startedAt.slice(0, 4)}, ${suiteRun.startedAt.slice(11, 16)} UTC`;
+}
+
+/** The start time, and the `--label` if there was one: "Fri 18 Dec 2026, 02:00 UTC · rc1". */
+export function labelledTimeOf(suiteRun: SuiteRun): string {
+  return suiteRun.label === undefined ? startTimeOf(suiteRun) : `${startTimeOf(suiteRun)} · ${suiteRun.label}`;
+}
+
+/** A `--label` for where there is little room. Labels may differ at either end, so the middle is left out. */
+export function shortLabel(label: string): string {
+  const characters = [...label];
+  if (characters.length <= 2 * LABEL_END + 1) return label;
+  return `${characters.slice(0, LABEL_END).join("")}…${characters.slice(-LABEL_END).join("")}`;
 }
 
 /** The duration: "28 min", "40 s". */

@@ -10,6 +10,14 @@ interface HtmlDocument {
   readonly script: string | null;
 }
 
+/**
+ * A server's content policy applies on top of the page's own. The style sheet hides this notice, so it shows exactly
+ * where that is blocked.
+ */
+const BLOCKED_NOTICE = `<fieldset id="blocked"><legend><b>Download this file and open it from your disk</b></legend>
+This server's Content Security Policy blocks the report's styles and scripts, as Jenkins does by default. The text below is
+right, but the charts are not. A Jenkins administrator can set a Resource Root URL to show reports in place.</fieldset>`;
+
 /** A complete, self-contained HTML document, whose Content Security Policy allows no network access. */
 export function htmlDocument({ title, style, body, script }: HtmlDocument): string {
   const allowed = script === null ? "none" : `sha256-${createHash("sha256").update(script).digest("base64")}`;
@@ -21,9 +29,9 @@ export function htmlDocument({ title, style, body, script }: HtmlDocument): stri
 <meta http-equiv="Content-Security-Policy" content="${policy}">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 ${html`<title>${title}</title>`.markup}
-<style>${style}</style>
+<style>#blocked { display: none; }${style}</style>
 </head>
-<body>${body.markup}${script === null ? "" : `\n<script>${script}</script>`}
+<body>${BLOCKED_NOTICE}${body.markup}${script === null ? "" : `\n<script>${script}</script>`}
 </body>
 </html>
 `;

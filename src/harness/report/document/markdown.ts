@@ -1,9 +1,9 @@
 /** Renders a result document as Markdown, for a pull request or a job summary. */
 
-import { type Evidence, evidenceOf, type Outcome, statusOf } from "../../model/outcome.ts";
-import { itemized, policyLines } from "../text/policy.ts";
-import { besideStatus } from "../text/status.ts";
+import { evidenceOf, type Outcome } from "../../model/outcome.ts";
+import { itemized } from "../text/policy.ts";
 import { trimDetails } from "./details.ts";
+import { evidenceLabel, type Head, headOf, splitAtCode } from "./head.ts";
 import { html } from "./html.ts";
 import {
   type ResultDocument,
@@ -14,19 +14,42 @@ import {
   withShortTargets,
 } from "./result.ts";
 
-const MARKS = { PASS: "✅", FAIL: "❌", INCONCLUSIVE: "❔" } as const;
+const MARKS = { PASS: "✅", FAIL: "❌", INCONCLUSIVE: "❔", KNOWN: "☑️", WARNING: "⚠️", NOTE: "ℹ️" } as const;
 /** Maximum table rows: a pull request comment should be short, and GitHub rejects one over 65,536 characters. */
 const ROWS_MAX = 60;
-const EXPLAINED_MAX = 3;
 
-export function resultMarkdown(document: ResultDocument): string {
-  const { headline, outcome, sections, command } = withShortTargets(document);
+export function resultMarkdown(result: ResultDocument): string {
+  const document = withShortTargets(result);
+  const { outcome, sections, command } = document;
   const parts = [
-    markdownOf(headline, outcome),
-    sectionsMarkdown(sections),
-    command === undefined ? "" : codeBlock(command),
+    ...headMarkdown(headOf(document)),
+    command === undefined ? "" : `To repeat it:\n\n${codeBlock(command)}`,
+    sectionsMarkdown([...sections, evidenceSection(outcome)]),
   ];
   return `${parts.filter((part) => part !== "").join("\n\n")}\n`;
+}
+
+function headMarkdown({ status, sentence, reasons, proof, waivers, warnings, next, report }: Head): readonly string[] {
+  return [
+    `### ${MARKS[status]} ${status}: ${plain(sentence)}`,
+    ...reasons.flatMap(({ status, text, details }) => [
+      text === null ? "" : `${MARKS[status]} ${plain(text)}`,
+      details.length === 0 ? "" : codeBlock(trimDetails(details).join("\n")),
+    ]),
+    ...[...proof, ...waivers].map(blockMarkdown),
+    ...warnings.map((text) => `${MARKS.WARNING} ${plain(text)}`),
+    ...next.flatMap(({ text, command }, i) => [
+      `**${i === 0 ? "Next" : "Also"}:** ${withCodeSpans(text)}`,
+      command === undefined ? "" : codeBlock(command),
+    ]),
+    report === undefined ? "" : `**Report:** ${plain(report)}`,
+  ];
+}
+
+function withCodeSpans(text: string): string {
+  return splitAtCode(text)
+    .map((part, i) => (i % 2 === 0 ? plain(part) : `\`${part}\``))
+    .join("");
 }
 
 export function sectionsMarkdown(sections: readonly ResultSection[]): string {
@@ -56,25 +79,12 @@ function lineStart(text: string): string {
   return plain(text).replace(/^( ?\d*)([-+.)])(?=[ -]|$)/, "$1\\$2");
 }
 
-/** Status and headline, a row for each piece of evidence (worst first), and the details of the first reasons. */
-export function markdownOf(headline: string, outcome: Outcome): string {
+/** A row for each piece of evidence, worst first. */
+function evidenceSection(outcome: Outcome): ResultSection {
   const evidence = itemized(evidenceOf(outcome));
-  const rows = evidence.slice(0, ROWS_MAX).map((one) => [markOf(one), one.subject, one.summary]);
-  const explained = outcome.reasons.filter(({ details = [] }) => details.length > 0).slice(0, EXPLAINED_MAX);
-  return [
-    `### ${MARKS[outcome.status]} ${outcome.status}: ${plain(besideStatus(outcome.status, headline))}`,
-    table(["", "subject", "result"], rows),
-    ...(evidence.length > ROWS_MAX ? [`and ${evidence.length - ROWS_MAX} more`] : []),
-    ...policyLines(outcome),
-    ...explained.map(
-      ({ subject, details = [] }) => `${plain(subject)}:\n\n${codeBlock(trimDetails(details).join("\n"))}`,
-    ),
-  ].join("\n\n");
-}
-
-function markOf({ kind }: Evidence): string {
-  if (kind === "known") return "☑️";
-  return kind === "warning" ? "⚠️" : MARKS[statusOf(kind)];
+  const rows = evidence.slice(0, ROWS_MAX).map((one) => [MARKS[evidenceLabel(one)], one.subject, one.summary]);
+  const more = evidence.length > ROWS_MAX ? `and ${evidence.length - ROWS_MAX} more` : null;
+  return { title: "Details", folded: true, blocks: [{ columns: ["", "subject", "result"], rows }, more] };
 }
 
 /** A table whose cells are plain text. */

@@ -1,15 +1,14 @@
 /** Renders a result document as one self-contained page. */
 
-import { statusOf } from "../../model/outcome.ts";
-import { policyLines } from "../text/policy.ts";
-import { besideStatus } from "../text/status.ts";
 import { statusBadge } from "./badge.ts";
 import { type Chart, chartFigure } from "./chart.ts";
 import { reportPage } from "./frame.ts";
+import { evidenceLabel, evidenceText, type HeadSource, headOf, splitAtCode } from "./head.ts";
 import { type Html, hrefOf, html } from "./html.ts";
 import {
   type Block,
   listedEvidence,
+  type NextStep,
   type ResultDocument,
   sectionsFor,
   styled,
@@ -21,40 +20,53 @@ import { dataTable, factTable } from "./table.ts";
 const CLASSES = { good: "better", bad: "worse", warning: "doubtful", soft: "soft" } as const;
 
 const STYLE = `
-header h1, header p, h2 { overflow-wrap: anywhere; } .doubtful { color: var(--unknown); }
-header p { max-width: none; } .facts td:first-child { width: 30%; } :is(.facts, .scroll) + p { margin-top: 12px; }
-pre.command { white-space: pre-wrap; overflow-wrap: anywhere; }
+h2 { overflow-wrap: anywhere; } .facts td:first-child { width: 30%; }
 `;
 
 export async function resultPage(result: ResultDocument): Promise<string> {
   const document = withShortTargets(result);
-  const { name, outcome, headline, command, page: { title, about, style = "" } = {} } = document;
+  const { name, outcome, command, page: { style = "" } = {} } = document;
   const sections = await Promise.all(
     sectionsFor("page", document.sections).map(async ({ title, blocks }) => ({
       title,
       body: html`${await Promise.all(blocks.map((block) => (isChart(block) ? chartFigure(block) : blockHtml(block))))}`,
     })),
   );
-  const remarks = listedEvidence(document)
-    .filter(({ kind, summary }) => kind !== "pass" && summary !== headline)
-    .map(({ kind, summary }) =>
-      kind === "warning" || kind === "known"
-        ? html`<p class="warning">${summary}</p>`
-        : html`<p>${statusBadge(statusOf(kind))} ${besideStatus(statusOf(kind), summary)}</p>`,
-    );
-  const policy = policyLines(outcome).map((line) => html`<p class="soft">${line}</p>`);
-  const header = html`${statusBadge(outcome.status)} <span class="soft">${about ?? null}</span>
-<h1>${title ?? besideStatus(outcome.status, headline)}</h1>${title === undefined ? null : html`<p>${headline}</p>`}
-${remarks}${policy}${sections.flatMap((section) => (section.title === undefined ? section.body : []))}`;
+  const header = html`${headHtml(document)}${sections.flatMap((section) => (section.title === undefined ? section.body : []))}`;
+  const details = { title: "Details", body: detailsHtml(document) };
   const repeat = { title: "Repeat", body: command === undefined ? null : html`<pre class="command">${command}</pre>` };
   return reportPage({
     title: `${outcome.status}: ${name}`,
     header,
-    sections: [...sections, repeat].flatMap(({ title, body }, i) =>
+    sections: [...sections, details, repeat].flatMap(({ title, body }, i) =>
       title === undefined ? [] : { id: `section-${i}`, title, body },
     ),
     style: STYLE + style,
   });
+}
+
+/** The head with the page's `<h1>`. `figure` follows the proof, for what only a page can show. */
+export function headHtml(document: HeadSource, figure: Html | null = null): Html {
+  const { status, sentence, reasons, proof, waivers, warnings, next } = headOf(document);
+  const { title, about } = document.page ?? {};
+  return html`${statusBadge(status)} <span class="soft">${about ?? null}</span>
+<h1>${title ?? sentence}</h1>${title === undefined ? null : html`<p>${sentence}</p>`}
+${reasons.flatMap(({ status, text }) => (text === null ? [] : html`<p>${statusBadge(status)} ${text}</p>`))}
+${proof.map(blockHtml)}${figure}${waivers.map((line) => html`<p class="soft">${line}</p>`)}
+${warnings.map((text) => html`<p class="warning">${text}</p>`)}${next.map(stepHtml)}`;
+}
+
+/** The step with the index 0 begins with "Next". */
+export function stepHtml({ text, command }: NextStep, index: number): Html {
+  const parts = splitAtCode(text).map((part, i) => (i % 2 === 0 ? html`${part}` : html`<code>${part}</code>`));
+  return html`<p class="next">${index === 0 ? html`<b>Next:</b> ` : null}${parts}</p>${command === undefined ? null : html`<pre class="command">${command}</pre>`}`;
+}
+
+/** The reasons and warnings that did not fit into the head, and the notes. */
+function detailsHtml(document: ResultDocument): Html | null {
+  const notes = listedEvidence(document).filter((one) => evidenceLabel(one) === "NOTE");
+  const all = [...headOf(document).rest.filter(({ kind }) => kind !== "pass"), ...notes];
+  return all.length === 0 ? null : factTable(all.map((one) => [evidenceLabel(one), evidenceText(one)]));
 }
 
 function isChart(block: Block): block is Chart {
@@ -76,8 +88,9 @@ export function blockHtml(block: Exclude<Block, Chart>): Html {
 }
 
 function textHtml(given: Text): Html {
-  const { text, style, link } = styled(given);
-  const content = link === undefined ? html`${text}` : html`<a href="${hrefOf(link)}">${text}</a>`;
+  const { text, style, link, url } = styled(given);
+  const href = link === undefined ? url : hrefOf(link);
+  const content = href === undefined ? html`${text}` : html`<a href="${href}">${text}</a>`;
   if (style === undefined) return content;
   return style === "code" ? html`<code>${content}</code>` : html`<span class="${CLASSES[style]}">${content}</span>`;
 }

@@ -18,6 +18,12 @@ export interface ResultDocument {
   readonly outcome: Outcome;
   /** One line that starts with the cause. The status is prepended to it. */
   readonly headline: string;
+  /** The few facts that prove the headline. They stand for all failures and doubts. Default: the first reasons. */
+  readonly proof?: readonly (TextBlock | null)[];
+  /** What to do next. Default: `nextStepsOf(outcome)`. */
+  readonly next?: readonly NextStep[];
+  /** Warnings that are not evidence of the outcome, such as those about the host. */
+  readonly warnings?: readonly string[];
   /** The command line that reproduces the result. It is also added to the details of each piece of evidence. */
   readonly command?: string;
   /** The object that `--json` prints, with `outcome` added. */
@@ -25,19 +31,17 @@ export interface ResultDocument {
   readonly sections: readonly ResultSection[];
   /** The targets that the texts name, as the user wrote them. Their paths are shown only once. */
   readonly targets?: readonly string[];
-  /** The evidence to list under the headline. Default: the reasons and the warnings. Markdown always lists all. */
+  /** The evidence to list. Default: the reasons and the warnings. Markdown and `--verbose` always list all. */
   readonly evidence?: readonly Evidence[];
   /** The path of the page, once `saveResult` has written it. */
   readonly report?: string;
   readonly terminal?: {
     /** Precedes the headline. */
     readonly label?: string;
-    /** Puts the headline after sections that are longer than a screen, so that it stays in view. */
-    readonly headlineLast?: boolean;
+    /** Begins the status line with "VERDICT" and never wraps it, because scripts read that line of a single run. */
+    readonly isVerdict?: boolean;
     /** The last lines: paths and commands, each after its name. */
     readonly footer?: readonly Fact[];
-    /** Replaces the whole rendering, for a summary with a layout of its own. */
-    readonly text?: string;
   };
   readonly page?: {
     /** The main heading. Default: the headline. */
@@ -49,6 +53,13 @@ export interface ResultDocument {
   };
 }
 
+export interface NextStep {
+  /** A sentence, in which backticks mark code. */
+  readonly text: string;
+  /** A command to paste, which is shown below the sentence. */
+  readonly command?: string;
+}
+
 type Medium = "terminal" | "markdown" | "page";
 
 export interface ResultSection {
@@ -58,6 +69,8 @@ export interface ResultSection {
   readonly blocks: readonly (Block | null)[];
   /** Where the section is shown. Default: everywhere. */
   readonly only?: readonly Medium[];
+  /** In the terminal, true shows the section only with `--verbose`, and false only without it. Default: always. */
+  readonly verbose?: boolean;
   /** In Markdown, collapses the section under its title. */
   readonly folded?: boolean;
 }
@@ -80,6 +93,8 @@ interface StyledText {
   readonly style?: "good" | "bad" | "warning" | "soft" | "code";
   /** A file that a page links to, as a path relative to the page. */
   readonly link?: string;
+  /** A web address that a page links to instead. It must never come from a stored file or from a store. */
+  readonly url?: string;
 }
 
 export function styled(text: Text): StyledText {
@@ -92,7 +107,10 @@ export function statusText(status: Status): Text {
   return { text: status, style: STATUS_STYLES[status] };
 }
 
-export function listedEvidence({ outcome, evidence }: ResultDocument): readonly Evidence[] {
+export function listedEvidence({
+  outcome,
+  evidence,
+}: Pick<ResultDocument, "outcome" | "evidence">): readonly Evidence[] {
   return itemized(evidence ?? [...outcome.reasons, ...outcome.notes.filter(({ kind }) => kind === "warning")]);
 }
 

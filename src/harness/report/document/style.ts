@@ -32,6 +32,8 @@ p { margin: 4px 0 12px; max-width: 75ch; }
 .tile b { display: block; font-size: 21px; line-height: 1.3; font-weight: 600; }
 .tile span { color: var(--soft); font-size: 13px; }
 .warning { border-left: 4px solid var(--unknown); background: var(--card); padding: 8px 12px; margin: 8px 0; }
+header h1, header p { overflow-wrap: anywhere; } header p { max-width: none; } .doubtful { color: var(--unknown); }
+:is(.facts, .scroll) + p { margin-top: 12px; } pre.command { white-space: pre-wrap; overflow-wrap: anywhere; }
 .scroll { overflow-x: auto; }
 table { border-collapse: collapse; width: 100%; background: var(--card); border: 1px solid var(--line);
   font-variant-numeric: tabular-nums; font-size: 14px; }

@@ -3,11 +3,12 @@
 import { type Leadership, leadershipIn, unlikeLeadership } from "../../metrics/difference/leadership.ts";
 import { MEASURES, type MeasureName } from "../../metrics/measures.ts";
 import { metricsOf, withTimeouts } from "../../metrics/metrics.ts";
-import { formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
+import { capitalize, formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
 import { type Metric, type MetricName, percentileOf, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
+import { metricPhrase, movementText } from "../text/metric-change.ts";
 import { differenceOf, type RunDifference } from "./noise.ts";
 import type { PairedRun, RunPair } from "./runs.ts";
 
@@ -102,6 +103,18 @@ export function relationOf(rows: readonly ComparedRow[], isComparable: boolean):
   return worse ? "is worse than" : better ? "is better than" : "is within the noise of";
 }
 
+/** The largest change for the worse and the largest for the better, as sentences. */
+export function largestChanges(rows: readonly ComparedRow[]): readonly string[] {
+  const changes = ranked(changesIn(rows), "kind");
+  return (["worse", "better"] as const).flatMap((kind) => {
+    const change = changes.find((one) => one.kind === kind);
+    const [a, b] = change?.both ?? [];
+    if (!a || !b) return [];
+    const unlike = change?.unlike ? ", but the runs did unlike work there" : "";
+    return `${capitalize(kind)} in B: the ${metricPhrase(a.name)} ${movementText(a.value, b.value, a.unit)}${unlike}.`;
+  });
+}
+
 /**
  * The changes that exceed the noise, and then the large ones that cannot be told from it. Null if nothing was measured.
  * `isTooBusy` is the result of `isTooBusyToCompare`.
@@ -150,7 +163,7 @@ function changeList(summary: string, changes: readonly Change[]): Html {
 <div class="changes">${table}</div>`;
 }
 
-/** A row per interval and request type. Each cell shows the change and both values. */
+/** A row per interval and request type. Each cell shows both values and the change. */
 export function metricsTable(rows: readonly ComparedRow[]): Html {
   const measures = COLUMNS.filter((measure) => rows.some(({ cells }) => cells.has(measure)));
   if (rows.length === 0) return html`<p>Neither run measured anything.</p>`;
@@ -161,7 +174,7 @@ export function metricsTable(rows: readonly ComparedRow[]): Html {
       [labelOf(what), ...measures.map((measure) => cellText(cells.get(measure)))],
     ]),
   );
-  return html`<p class="soft">Each cell shows the change from A to B, and both values. In a latency, a timeout counts as a request that took the deadline. A change is called better or worse if it exceeds the noise. A maximum, a p99.9, an outage and staleness rest on a few events, and never are.</p>
+  return html`<p class="soft">Each cell shows both values, and the change from A to B. In a latency, a timeout counts as a request that took the deadline. A change is called better or worse if it exceeds the noise. A maximum, a p99.9, an outage and staleness rest on a few events, and never are.</p>
 <div class="pairs">${table}</div>`;
 }
 
@@ -182,7 +195,7 @@ function cellText(cell: Cell | undefined): Html | null {
   const { both, difference } = cell;
   const values = html`<small>${valuesText(both.map(valueText))}</small>`;
   if (difference === null || both[0]?.value === both[1]?.value) return values;
-  return html`<div title="noise: ${noiseText(difference)}">${changeText(difference)}${difference.kind === "" ? null : html` <small class="${difference.kind}">${difference.kind}</small>`}</div>${values}`;
+  return html`${values}<div title="noise: ${noiseText(difference)}">${changeText(difference)}${difference.kind === "" ? null : html` <small class="${difference.kind}">${difference.kind}</small>`}</div>`;
 }
 
 function valueText(metric: Metric | null): string {

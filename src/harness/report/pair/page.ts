@@ -7,10 +7,12 @@ import { FLAME_STYLE } from "../difference/flame.ts";
 import { statusBadge } from "../document/badge.ts";
 import { reportPage } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
+import { stepHtml } from "../document/page.ts";
+import type { NextStep } from "../document/result.ts";
 import { indicativeText } from "../text/indicative.ts";
 import { formatTarget } from "../text/target.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";
-import { changesTable, comparedRows, metricsTable, relationOf } from "./metrics.ts";
+import { changesTable, comparedRows, largestChanges, metricsTable, relationOf } from "./metrics.ts";
 import { isTooBusyToCompare } from "./noise.ts";
 import type { PairedRun, RunPair } from "./runs.ts";
 import { serverChanges } from "./server.ts";
@@ -41,10 +43,13 @@ body { max-width: 1320px; } header { overflow-wrap: anywhere; } .warning { max-w
 export function pairPage(pair: RunPair): string {
   const [a, b] = pair;
   const rows = comparedRows(pair);
+  const isComparable = hostOf(a) === hostOf(b) && !isTooBusyToCompare(pair);
+  const changes = isComparable ? largestChanges(rows) : [];
   return reportPage({
     title: `${a.samples.run} and ${b.samples.run}`,
     header: html`<span class="soft">Two runs side by side</span>
-<h1>${headline(pair, relationOf(rows, hostOf(a) === hostOf(b) && !isTooBusyToCompare(pair)))}</h1>
+<h1>${headline(pair, relationOf(rows, isComparable))}</h1>
+${changes.map((text) => html`<p>${text}</p>`)}${stepHtml(nextStep(pair, isComparable), 0)}
 <div class="runs">${pair.map(runCard)}</div>
 ${differences(pair).map((text) => html`<p class="warning">${text}</p>`)}`,
     sections: [
@@ -67,6 +72,15 @@ function headline([a, b]: RunPair, relation: string): string {
   const [nameA, nameB] = [a, b].map((run) => `${buildOf(run)} (${run.letter})`);
   if (before === after) return `${nameB} ${relation} ${nameA}`;
   return `${after} for ${nameB}, ${before} for ${nameA}. In its metrics, B ${relation} A`;
+}
+
+function nextStep(pair: RunPair, isComparable: boolean): NextStep {
+  const unsound = pair.findLast(({ verdict }) => verdict.outcome.status !== "PASS");
+  if (unsound !== undefined)
+    return { text: `Read the report of run ${unsound.letter} first, because it did not pass.` };
+  return isComparable
+    ? { text: "Before you decide, run `faultline compare`, which measures both builds in many pairs of runs." }
+    : { text: "Repeat both runs on one idle host, or run `faultline compare`." };
 }
 
 /** The program with its commit and label, as far as the run has recorded them: "etcd-ts 3.7.1 f09421d rc1". */

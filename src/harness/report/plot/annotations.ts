@@ -24,8 +24,8 @@ export function annotations(
   const bands = (axis.bands ?? []).filter((band) => overlaps(band, view));
   const inView = (kind: Mark["kind"]): readonly Label[] =>
     (axis.marks ?? [])
-      .filter((mark) => mark.kind === kind && mark.at >= view.from && mark.at <= view.to)
-      .map((mark) => ({ ...mark, from: mark.at, to: mark.at }));
+      .map((mark) => ({ ...mark, from: mark.at, to: mark.until ?? mark.at }))
+      .filter((mark) => mark.kind === kind && mark.to >= view.from && mark.from <= view.to);
   const [notes, alerts] = [inView("note"), inView("alert")];
   const labelled = (kind: string, labels: readonly Label[], noun: string): readonly Html[] =>
     labels.length > LABELS_MAX
@@ -43,7 +43,11 @@ export function annotations(
     behind: [
       ...bands.map((band) => html`<i class="band" style="${extent(view, band)}"></i>`),
       ...(notes.length > LABELS_MAX ? [] : notes.map((note) => line("note", note))),
-      ...alerts.map((alert) => line("alert", alert)),
+      ...alerts.map((alert) =>
+        alert.to > alert.from
+          ? html`<i class="alert window" style="${extent(view, alert)}"></i>`
+          : line("alert", alert),
+      ),
     ],
   };
 }

@@ -23,6 +23,8 @@ export interface Axis {
   readonly initial?: Range;
   /** The Unix time of the 0 of a `time` axis. With it, the reader can switch to wall-clock time. */
   readonly epochMs?: number | undefined;
+  /** What the tooltip calls single values of the axis, such as the build that was tested on a date. */
+  readonly names?: readonly (readonly [at: number, name: string])[];
   readonly bands?: readonly Band[];
   readonly marks?: readonly Mark[];
 }
@@ -40,6 +42,8 @@ export interface Band extends Range {
 /** A vertical line through every plot. */
 export interface Mark {
   readonly at: number;
+  /** The end of an alert that lasts, which is shaded from `at` on. */
+  readonly until?: number;
   /** A `note`, such as a leader change, is dashed. An `alert`, such as a violation or a crash, is red. */
   readonly kind: "note" | "alert";
   readonly label: string;

@@ -50,6 +50,7 @@ export const PLOT_STYLE: string = `
 .canvas .limit { transform: translateY(-100%); border-bottom: 1px dashed; color: var(--invalid); display: flex; justify-content: end; }
 .canvas .band { background: var(--band); min-width: 2px; }
 .canvas .note { border-left: 1px dashed var(--soft); } .canvas .alert { border-left: 2px solid var(--invalid); margin-left: -1px; z-index: 1; }
+.canvas .window { border-right: 2px solid var(--invalid); } .canvas .window, .of-alerts > i { background: rgb(220 60 60 / 14%); }
 .canvas .labels { height: 16px; } .canvas .labels > span { padding: 0 4px; overflow: hidden; text-overflow: ellipsis; }
 .canvas .labels > i { height: 100%; } .of-bands > i { background: var(--band); min-width: 2px; border-top: 2px solid var(--band-edge); }
 .of-notes > i { border-left: 1px dashed; } .of-alerts > i { border-left: 2px solid; margin-left: -1px; }

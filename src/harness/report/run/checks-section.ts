@@ -2,8 +2,10 @@
 
 import { STORE_CHECKS } from "../../checks/catalogue.ts";
 import { formatCount, formatDuration } from "../../model/format.ts";
+import { sourceName } from "../../model/outcome.ts";
 import { traitNotes, traitsOf } from "../../model/store-traits.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
+import { evidenceLabel } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable } from "../document/table.ts";
 import { findingText, incidentLinks } from "./incidents/finding-text.ts";
@@ -17,7 +19,7 @@ export function checksSection(verdict: Verdict, incidents: readonly Incident[]):
   );
   const rows = checks.map((check) => [
     html`${badge(check.verdict)} ${checkLabel(check)}`,
-    html`${check.summary} <span class="soft took">(${formatDuration(check.tookMs * 1e6)})</span>${notes(check, incidents)}`,
+    html`${check.summary} <span class="soft took">(${formatDuration(check.tookMs * 1e6)})</span>${notes(check, verdict, incidents)}`,
   ]);
   const unused = STORE_CHECKS.filter(({ name }) => !checks.some(({ check }) => check === name)).map(
     ({ name, description }, i) => html`${i === 0 ? "" : ", "}<abbr title="${description}">${name}</abbr>`,
@@ -30,15 +32,19 @@ export function checksSection(verdict: Verdict, incidents: readonly Incident[]):
 ${unused.length === 0 ? null : html`<p class="soft after">Not used in this run: ${unused}.</p>`}`;
 }
 
-/** Whether every check passed without a warning, an unchecked part, or a rule that the target has waived. */
+/** Whether every check passed without a warning, a deviation, an unchecked part, or a waived rule. */
 export function hasNoCaveat(verdict: Verdict): boolean {
-  const isClean = ({ verdict: kind, unchecked = [], warnings = [] }: CheckResult): boolean =>
-    kind === "valid" && unchecked.length + warnings.length === 0;
+  const isClean = ({ verdict: kind, unchecked = [], warnings = [], tolerated = [] }: CheckResult): boolean =>
+    kind === "valid" && unchecked.length + warnings.length + tolerated.length === 0;
   return verdict.checks.every(isClean) && traitNotes(traitsOf(verdict)).length === 0;
 }
 
-function notes(check: CheckResult, incidents: readonly Incident[]): readonly Html[] {
-  const { findings, findingsTotal, notExercised = [], unchecked = [], warnings = [] } = check;
+function notes(check: CheckResult, { outcome }: Verdict, incidents: readonly Incident[]): readonly Html[] {
+  const { findings, findingsTotal, notExercised = [], unchecked = [] } = check;
+  // The page's head has the warnings.
+  const remarks = outcome.notes.filter(
+    (one) => sourceName(one, "check") === check.check && evidenceLabel(one) === "NOTE",
+  );
   const own = incidents.filter((incident) => incident.check === check);
   const unlisted = findingsTotal - findings.reduce((sum, { count = 1 }) => sum + count, 0);
   return [
@@ -49,7 +55,7 @@ function notes(check: CheckResult, incidents: readonly Incident[]): readonly Htm
       ? [html`<span class="soft">${formatCount(unlisted)} more findings are counted but not listed.</span>`]
       : []),
     ...(notExercised.length === 0 ? [] : [html`<b class="caveat">Not exercised:</b> ${notExercised.join(", ")}`]),
-    ...warnings.map((text) => html`<b class="caveat">Warning:</b> ${text}`),
+    ...remarks.map(({ summary }) => html`<b>Note:</b> ${summary}`),
     ...unchecked.map((text) => html`<b class="caveat">Not checked:</b> ${text}`),
   ].map((note) => html`<div>${note}</div>`);
 }

@@ -1,11 +1,15 @@
 /** Reads selected, timestamped lines from a member's log. */
+
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
+import { redact } from "../../secrets/known.ts";
 import type { ConfinedPath } from "../../stored/confined-path.ts";
 import { LOG_READ_MAX_BYTES } from "../../stored/quoted-secrets.ts";
 
 const LINES_MAX = 20_000;
 const LINE_MAX_CHARACTERS = 400;
+const LAST_ENTRIES = 4;
+const ENTRY_LINES_MAX = 40;
 const CONTROL = /\p{Cc}/gu;
 
 export interface LogLine {
@@ -48,6 +52,32 @@ export async function* timedLines(file: ConfinedPath | null, startedMs: number):
     const atNs = runTimeOf(text, startedMs);
     if (atNs !== null) yield { atNs, text };
   }
+}
+
+/**
+ * The last entries of a log up to `untilNs`. An entry is a timestamped line with the first lines that follow it, such
+ * as a panic and its innermost frames. Of a log without timestamps, it returns the end.
+ */
+export async function readLastLines(
+  file: ConfinedPath | null,
+  startedMs: number,
+  untilNs: number,
+): Promise<readonly string[]> {
+  let entries: string[][] = [];
+  let untimed: string[] = [];
+  for await (const line of linesOf(file)) {
+    if (line.trim() === "") continue;
+    const atNs = runTimeOf(line, startedMs);
+    if (atNs !== null && atNs > untilNs) break;
+    const entry = entries.at(-1);
+    if (atNs !== null) entries = [...entries, [line]].slice(-LAST_ENTRIES);
+    else if (entry === undefined) untimed = [...untimed, line].slice(-ENTRY_LINES_MAX);
+    else if (entry.length < ENTRY_LINES_MAX) entry.push(line);
+  }
+  // A secret that was cut could no longer be redacted.
+  return (entries.length === 0 ? untimed : entries.flat()).map((line) =>
+    readableLine(redact(line).replaceAll("\t", "  ")),
+  );
 }
 
 async function* linesOf(file: ConfinedPath | null): AsyncGenerator<string> {

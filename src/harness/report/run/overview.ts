@@ -1,23 +1,20 @@
-/** The first screen of the run report: the outcome and its reasons, and the headline metrics. */
+/** The headline metrics of a run's page, with the notes that qualify them. */
 
 import { formatCount, formatDuration, formatRate, formatShare, formatTimestamp, NO_VALUE } from "../../model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
-import { sourceName, statusOf } from "../../model/outcome.ts";
-import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ConditionSummary, Scope, ScopeSummary } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { statusBadge } from "../document/badge.ts";
+import { evidenceLabel } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
+import { styled } from "../document/result.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
-import { indicativeText, latencyText, MARK_LEGEND } from "../text/indicative.ts";
+import { indicativeText, latencyText, MARK, MARK_LEGEND } from "../text/indicative.ts";
 import { worstPlaceTexts } from "../text/places.ts";
-import { policyLines } from "../text/policy.ts";
-import { formatTarget } from "../text/target.ts";
-import { unresponsiveText } from "../text/unresponsive.ts";
-import { incidentLinks } from "./incidents/finding-text.ts";
-import type { Incident } from "./incidents/incidents.ts";
+import { itemized } from "../text/policy.ts";
+import { environmentRemarks } from "../text/warnings.ts";
 import { classDot } from "./intervals.ts";
+import { LATENCIES, periodsOf, requestRows, stalenessFacts } from "./periods.ts";
 
 const READ_MODES = ["get-linearizable", "get-serializable"] as const;
 
@@ -27,54 +24,48 @@ const CONDITION_LABELS = {
   recovery: ["recovery", "After the first fault, while none was active"],
 } as const;
 
-interface SummarizedRun {
-  readonly plan: Pick<Plan, "description">;
-  readonly samples: Samples;
-  readonly verdict: Verdict;
-  readonly isRunning?: boolean;
+/** The notes stand under the metrics: beside the outcome, they would read as doubts about the checks. */
+export function overview(samples: Samples, verdict: Verdict, scope: Scope | null): Html {
+  // The notes of a check are in its row.
+  const remarks = itemized(verdict.outcome.notes).filter(
+    (one) => evidenceLabel(one) === "NOTE" && one.source?.type !== "check",
+  );
+  const notes = new Set([...environmentRemarks(samples).notes, ...remarks.map(({ summary }) => summary)]);
+  return html`${scope === null ? html`<p>No phase was measured.</p>` : metrics(samples, verdict, scope)}
+${[...notes].map((text) => html`<p class="soft after">Note: ${text}</p>`)}`;
 }
 
-export function overview(
-  { plan, samples, verdict, isRunning = false }: SummarizedRun,
-  scope: Scope | null,
-  incidents: readonly Incident[],
-): Html {
-  const progress = `This run had not ended when the page was written. It covers the first ${formatDuration(samples.durationNs)}; reload it for more.`;
-  const warnings = [
-    ...(isRunning ? [progress] : []),
-    ...(verdict.silentPhases ?? []).map(unresponsiveText),
-    ...(verdict.interrupted && !isRunning ? ["This run was interrupted, so its results are partial."] : []),
-    ...verdict.outcome.notes.flatMap(({ kind, summary }) => (kind === "warning" ? [summary] : [])),
-    ...samples.environment.warnings,
-  ];
-  return html`
-${statusBadge(verdict.outcome.status)} <span class="soft run-name">${samples.run} · ${formatTarget(samples.environment.target)} · ${samples.startedAt}</span>
-<h1>${verdict.headline}</h1>
-${reasons(verdict, incidents)}${policyLines(verdict.outcome).map((line) => html`<p class="soft">${line}</p>`)}
-${plan.description ? html`<p class="soft">${plan.description}</p>` : null}
-${warnings.map((text) => html`<p class="warning">${text}</p>`)}
-${scope === null ? html`<p>No phase was measured.</p>` : metrics(samples, verdict, scope)}
-`;
-}
-
-/** A doubt about latencies stands under them: beside the outcome, it would read as a doubt about the checks. */
 function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
   const { ok, failed, unknown } = scope.requests;
   // A plan that only runs applications has no requests to summarize.
   if (ok + failed + unknown === 0 && samples.unsent === 0)
     return html`<div class="overview"><div class="tiles">${failoverTiles(samples)}</div></div>`;
-  const indicative = indicativeText(samples);
-  const hasDash = scope.conditions.some(({ requests }) => requests.latency.p99Ns === null);
-  const hasMark = scope.conditions.some(
-    ({ requests, watchDelivery }) =>
-      requests.latency.indicative?.some((measure) => ["p50", "p99", "max"].includes(measure)) ||
-      watchDelivery.indicative?.includes("max"),
-  );
-  const doubt = html` <span class="caveat">Some are ${indicative}.</span> That does not affect the checks.`;
-  return html`<div class="overview"><div class="tiles">${tiles(samples, scope)}</div>
-${conditionsTable(scope) ?? readModes(samples, verdict, scope)}</div>
-${[...worstPlaceTexts(samples), ...comparisonTexts(samples)].map((text) => html`<p class="after">${text}.</p>`)}
-<p class="soft after">${scopeText(scope)}${hasDash ? ` A dash (${NO_VALUE}) means too few samples.` : ""}${hasMark ? ` ${MARK_LEGEND}.` : ""}${indicative === null ? null : doubt}</p>`;
+  const tables = periodTables(samples) ?? readModes(samples, verdict, scope);
+  const sentences = [
+    ...stalenessFacts(verdict).map(([, text]) => `Stale data: ${styled(text).text}`),
+    // That a faulted member had errors and an outage is no news.
+    ...worstPlaceTexts(samples, scope.conditions.length > 0 ? ["p50"] : undefined),
+    ...comparisonTexts(samples),
+  ];
+  const figures = html`${tables && html`<div class="overview">${tables}</div>`}
+${sentences.map((text) => html`<p class="after">${text}.</p>`)}
+<div class="overview"><div class="tiles">${tiles(samples, scope)}</div></div>`;
+  const dash = tables?.markup.includes(NO_VALUE) ? ` A dash (${NO_VALUE}) means too few samples.` : "";
+  const mark = figures.markup.includes(MARK) ? ` ${MARK_LEGEND}.` : "";
+  // The marks already say which latencies are in doubt.
+  const indicative = mark === "" ? indicativeText(samples) : null;
+  const doubt = indicative === null ? "" : ` Some are ${indicative}. That does not affect the checks.`;
+  return html`${figures}<p class="soft after">${scopeText(scope)}${dash}${mark}${doubt}</p>`;
+}
+
+/** The terminal's table, with its periods side by side; null without an open loop, and for the earliest releases. */
+export function periodTables(samples: Samples): Html | null {
+  const head = ["ok/s", ...LATENCIES, "errors"].map((title) => html`${title}`);
+  const tables = periodsOf(samples).flatMap(([name, summary]) => {
+    const rows = summary === undefined ? [] : requestRows(summary);
+    return sideBySide(name, head, Object.fromEntries(rows.map(([label, ...cells]) => [label, cells]))) ?? [];
+  });
+  return tables.length === 0 ? null : html`${tables}`;
 }
 
 function scopeText({ loop, pooled, isMerged }: Scope): string {
@@ -86,18 +77,6 @@ function scopeText({ loop, pooled, isMerged }: Scope): string {
   return `Measured over ${names} (${loop} loop, ${formatDuration(durationNs)}). Latencies are of successful requests.${merged}`;
 }
 
-/** Every reason for the outcome with links to its incidents, unless the headline already shows the only one. */
-function reasons({ outcome, headline }: Verdict, incidents: readonly Incident[]): readonly Html[] {
-  if (outcome.reasons.every(({ summary }) => summary === headline)) return [];
-  return outcome.reasons.map((reason) => {
-    const { kind, summary } = reason;
-    const own = incidents.filter(({ check }) =>
-      check === null ? kind === "crash" : check.check === sourceName(reason, "check"),
-    );
-    return html`<p class="cause">${statusBadge(statusOf(kind))} ${summary} ${own.length === 0 ? null : incidentLinks(own)}</p>`;
-  });
-}
-
 function tile(label: string, value: string, note: string): Html {
   return html`<div class="tile"><span>${label}</span><b>${value}</b><span>${note}</span></div>`;
 }
@@ -106,7 +85,7 @@ function errorRate({ ok, failed, unknown }: ScopeSummary): string {
   return formatShare(failed + unknown, ok + failed + unknown);
 }
 
-/** With faults, one throughput and one p99 would describe no part of the run, so `conditionsTable` has them. */
+/** With faults, one throughput and one p99 would describe no part of the run, so only the tables have them. */
 function tiles(samples: Samples, scope: Scope): readonly Html[] {
   const { ok, failed, unknown, perSecond, latency } = scope.requests;
   // The highest median of merged intervals says nothing about the run.
@@ -145,7 +124,7 @@ function failoverTiles({ failovers = [] }: Samples): readonly Html[] {
 }
 
 /** All requests before, during and after the faults; null if there were none. */
-function conditionsTable({ conditions }: Scope): Html | null {
+export function conditionsTable({ conditions }: Scope): Html | null {
   if (conditions.length === 0) return null;
   const row = (text: (one: ConditionSummary) => string): readonly string[] => conditions.map(text);
   const latency = (measure: "p50" | "p99" | "max"): readonly string[] =>

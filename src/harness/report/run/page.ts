@@ -12,18 +12,21 @@ import { applicationOutput, applicationSituations } from "./applications.ts";
 import { checksSection, hasNoCaveat } from "./checks-section.ts";
 import { distributionPlots } from "./distribution-plots.ts";
 import { faultEffects } from "./fault-effects.ts";
+import { type Answer, firstScreen } from "./first-screen.ts";
 import { growthSection } from "./growth.ts";
 import type { Incidents } from "./incidents/details.ts";
-import { incidentSection } from "./incidents/section.ts";
+import { incidentParts, livenessLogs, shrinkCommand } from "./incidents/section.ts";
 import { INCIDENT_STYLE } from "./incidents/style.ts";
 import { intervalsTable } from "./intervals.ts";
 import type { LeaseEvidence } from "./lease-evidence.ts";
 import { leaseSection } from "./lease-section.ts";
-import { overview, readModes } from "./overview.ts";
+import { missedPlot } from "./missed-plot.ts";
+import { conditionsTable, overview, periodTables, readModes } from "./overview.ts";
 import { memberPlots, requestPlots, watchPlots } from "./request-plots.ts";
 import { roundTrips } from "./round-trips.ts";
 import { RUN_STYLE } from "./run-style.ts";
 import { account, environment, events, staleness, thresholds } from "./sections.ts";
+import { serverPlots } from "./server/plots.ts";
 import { type PhaseProfiles, profilesSection } from "./server/profiles.ts";
 import { serverSection } from "./server/section.ts";
 import { timeAxis } from "./time-axis.ts";
@@ -52,23 +55,45 @@ export function page(run: RunFiles): string {
   const timeline = timelinePlot(run);
   const requests = requestPlots(run);
   const watches = watchPlots(run.charted);
-  // Without faults, the read modes are on the first screen.
-  const modes = scope === null || scope.conditions.length === 0 ? null : readModes(samples, verdict, scope);
+  const serverCharts = run.server === null ? [] : serverPlots(run.server);
+  const missed = missedPlot(verdict, [
+    ...requests.main,
+    ...requests.latency,
+    watches.latency,
+    watches.rate,
+    ...serverCharts,
+  ]);
+  const metrics = overview(samples, verdict, scope);
+  const timelineChart = plotGroup(axis, [timeline]);
+  const { lead, section: violations } = incidentParts(run, incidents);
+  // A folded section may have the chart too, so this copy needs an id of its own.
+  const chart = missed === undefined ? timelineChart : plotGroup(axis, [{ ...missed, id: "missed" }]);
+  const answer = lead ?? answerOf(run, metrics, chart);
+  const { header, rest } = firstScreen(run, answer);
+  const unlessFirst = (figure: Html | null): Html | null => (figure === answer.figure ? null : figure);
+  // Without periods, the overview has this table.
+  const modes = scope === null || periodTables(samples) === null ? null : readModes(samples, verdict, scope);
+  const requestCharts = [...requests.main, watches.latency].filter(
+    (plot) => plot !== missed || chart !== answer.figure,
+  );
   const isSettled = hasNoCaveat(verdict);
   const checks = { id: "checks", title: "Checks", body: checksSection(verdict, incidents.all) };
   const shown: readonly Section[] = [
-    { id: "timeline", title: "Timeline", body: plotGroup(axis, [timeline]) },
-    incidentSection(run, incidents),
+    { id: "timeline", title: "Timeline", body: unlessFirst(timelineChart) },
+    violations,
+    { id: "details", title: "Details", body: joined(rest, livenessLogs(run, incidents)) },
     { id: "leases", title: "Lost leases", body: leases === null ? null : leaseSection(leases, axis) },
     { id: "thresholds", title: "Thresholds", body: thresholds(samples, verdict) },
     ...(isSettled ? [] : [checks]),
-    { id: "time", title: "Requests", body: plotGroup(axis, [...requests.main, watches.latency]) },
+    { id: "performance", title: "Performance", body: unlessFirst(metrics) },
+    { id: "time", title: "Requests", body: plotGroup(axis, requestCharts) },
     { id: "growth", title: "Growth", body: growthSection(samples) },
     { id: "faults", title: "Faults", body: joined(faultEffects(run), roundTrips(run.events)) },
   ];
   const memberCharts = plotGroup(axis, [...memberPlots(run.charted), watches.rate]);
   const latencyCharts = joined(plotGroup(axis, requests.latency), distributionPlots(samples));
   const output = joined(applicationSituations(verdict), applicationOutput(run.appRecords ?? [], verdict));
+  const intervals = joined(scope && conditionsTable(scope), intervalsTable(run), account(samples));
   const folded = [
     fold("checks", "Checks", `${verdict.checks.length} passed`, isSettled ? checks.body : null),
     fold("applications", "Applications", "what was tested, and what they printed and did", output),
@@ -78,7 +103,7 @@ export function page(run: RunFiles): string {
     fold("staleness", "Read modes", "linearizable beside serializable reads", joined(modes, staleness(verdict))),
     fold("server", "Server", "each member's CPU, disk and memory", serverSection(run, run.server, axis)),
     fold("profiles", "CPU profiles", "the top functions of each phase", profilesSection(run.profiles)),
-    fold("intervals", "Metrics", "by interval and request type", joined(intervalsTable(run), account(samples))),
+    fold("intervals", "Metrics", "by interval and request type", intervals),
     fold("events", "Events", "in order, with wall-clock times", events(run.events, axis)),
     fold("environment", "Environment", "build, host, plan, and how to repeat the run", environment(plan, samples)),
   ];
@@ -86,10 +111,19 @@ export function page(run: RunFiles): string {
   const gutter = Math.min(GUTTER_MAX, 7 * Math.max(0, ...timeline.lanes.map(({ label }) => label.length)));
   return reportPage({
     title: `${run.isRunning ? "Running" : verdict.outcome.status}: ${samples.run}`,
-    header: overview(run, scope, incidents.all),
+    header,
     sections: [...shown, ...folded],
-    style: `${RUN_STYLE}${incidents.all.length === 0 ? "" : INCIDENT_STYLE}:root { --lane-names: ${gutter}px; }`,
+    style: `${RUN_STYLE}${incidents.all.length === 0 && incidents.liveness === undefined ? "" : INCIDENT_STYLE}:root { --lane-names: ${gutter}px; }`,
   });
+}
+
+/** What a run without a violation or a crash shows first. A doubt has a figure only if it is about some period. */
+function answerOf(run: RunFiles, metrics: Html, chart: Html | null): Answer {
+  const [reason] = run.verdict.outcome.reasons;
+  if (reason === undefined) return { figure: metrics };
+  if (reason.kind === "liveness")
+    return { figure: chart, replacesProof: true, shrink: shrinkCommand(run, run.incidents.folder) };
+  return { figure: reason.kind === "threshold" || reason.window !== undefined ? chart : null };
 }
 
 function fold(id: string, title: string, about: string, body: Html | null): Section {

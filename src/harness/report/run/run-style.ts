@@ -7,17 +7,19 @@ export const RUN_STYLE = `
   :root { --error-0: #f0676e; --error-1: #f2b04d; --error-2: #c77dd1; --error-3: #ffc2cc; --error-4: #b9895a; --error-5: #9aa4af; }
 }
 header, main p, main h3 { overflow-wrap: anywhere; } pre { white-space: pre-wrap; overflow-wrap: anywhere; }
-.run-name { font-size: 14px; margin-left: 4px; } .cause { max-width: none; margin: 6px 0; } header .warning { max-width: none; padding: 5px 12px; margin: 6px 0; font-size: 14px; }
+header .badge + .soft { font-size: 14px; margin-left: 4px; } .cause { max-width: none; margin: 6px 0; } header .warning { max-width: none; padding: 5px 12px; margin: 6px 0; font-size: 14px; }
 .after { margin: 8px 0; max-width: none; } .soft.after { font-size: 13px; }
 .overview { display: flex; flex-wrap: wrap; gap: 12px; margin-top: 16px; }
-.overview .tiles { flex: 1 1 440px; margin: 0; grid-template-columns: 1fr 1fr; } .overview .tiles:not(:only-child) .tile:nth-child(odd):last-child { grid-column: 1 / -1; } .overview .tiles:only-child { grid-template-columns: repeat(auto-fit, minmax(160px, 1fr)); }
-.overview .tiles:not(:only-child):has(.tile:nth-child(2):last-child) { grid-template-columns: 1fr; }
+.overview .tiles { flex: 1; margin: 0; grid-template-columns: repeat(auto-fit, minmax(160px, 1fr)); }
+.wordy h1 { font-size: 19px; } header p { margin-bottom: 6px; } header .next { margin-top: 10px; } header pre.command { margin: 0; padding: 6px 12px; }
+header .incident { padding-block: 10px 4px; margin: 10px 0; } .incident pre.log { max-height: 260px; white-space: pre; margin: 8px 0; background: var(--page); }
+.modes th:first-child { color: var(--ink); overflow-wrap: anywhere; } .scripted header .zoom { position: static; }
 #lanes .span { text-shadow: 0 0 2px var(--card), 0 0 2px var(--card); }
 .overview .tile { padding: 9px 14px; } .overview .tile span { display: block; } .overview .tile b { font-size: 24px; }
 .modes { flex: 1 1 440px; width: auto; border-collapse: separate; border-spacing: 0; border-radius: 8px; } .modes td:first-child { color: var(--soft); }
-.modes td, .modes th { padding: 4px 12px; }
+.modes td, .modes th { padding: 4px 8px; } .contents { gap: 12px; font-size: 13px; } header p > a { white-space: nowrap; }
 .modes { overflow-wrap: normal; } .effects b { white-space: nowrap; } .modes abbr { text-decoration: none; } details > .modes { width: min(100%, 520px); } .utc { color: var(--soft); margin-right: 8px; }
-header > p.soft { max-width: none; margin-bottom: 4px; } header .soft .caveat { font-weight: 400; }
+header p.soft { font-size: 13px; margin-bottom: 4px; }
 .caveat { color: var(--unknown); font-weight: 600; } .links a { display: inline-block; margin-right: 12px; } .data .text div { margin-top: 2px; }
 .data td, .data th { padding: 5px 8px; } .took { white-space: nowrap; } .data .badge { margin-right: 4px; }
 .events .facts td:first-child { width: 7em; min-width: 0; text-align: right; white-space: nowrap; }
@@ -25,6 +27,7 @@ header > p.soft { max-width: none; margin-bottom: 4px; } header .soft .caveat { 
 @media screen and (max-width: 820px) { .data td, .data th { padding: 0; } }
 @media screen and (max-width: 500px) {
   .overview, .overview .tiles { gap: 8px; } .overview .tile { padding: 8px 10px; } .overview .tile b { font-size: 20px; }
-  .modes td, .modes th { padding: 4px 6px; white-space: normal; font-size: 13px; } .modes th:has(.dot), .modes td + td { white-space: nowrap; }
+  .modes td, .modes th { padding: 3px 4px; white-space: normal; font-size: 11px; } .modes td:first-child { width: 1%; }
+  header { font-size: 14px; } .wordy h1 { font-size: 16px; } header .badge + .soft { font-size: 12px; } .scripted header .zoom { display: none; }
 }
 `;

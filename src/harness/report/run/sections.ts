@@ -165,6 +165,7 @@ export function environment(plan: Plan, samples: Samples): Html {
   const { environment } = samples;
   const build = labelledBuildText(environment);
   const rows: readonly (readonly [string, string])[] = [
+    ...(plan.description ? [["plan", plan.description] as const] : []),
     ["target", formatTarget(environment.target)],
     ...(build === null ? [] : [["build", build] as const]),
     ...(plan.topology === undefined

@@ -14,16 +14,17 @@ import { incidentsOf } from "./incidents/incidents.ts";
 interface TimedRun {
   readonly events: readonly RunEvent[];
   readonly samples: Pick<Samples, "durationNs" | "startedAt">;
-  readonly verdict: Pick<Verdict, "checks">;
+  readonly verdict: Pick<Verdict, "checks"> & Partial<Pick<Verdict, "outcome">>;
 }
 
-/** The axis covers the load, and every fault, violation and crash after it. */
+/** The axis covers the load, and every fault, violation, crash and liveness failure after it. */
 export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
-  const alerts = incidentsOf(verdict, events).flatMap(({ id, number, title, finding, similar }) =>
+  const incidents = incidentsOf(verdict, events).flatMap(({ id, number, title, finding, similar }) =>
     [finding, ...similar]
       .flatMap(({ atNs, shownNs }) => [atNs ?? [], shownNs ?? []].flat())
       .map((at): Mark => ({ at, kind: "alert", label: `${number}. ${clip(title, 60)}`, target: id })),
   );
+  const alerts = [...incidents, ...livenessMarks(verdict)];
   const load = events.filter((event) => "phase" in event && event.phase !== FINAL_PHASE);
   const last = load.at(-1);
   const [startNs, endNs] = [load[0]?.atNs ?? 0, last?.kind === "phase-ended" ? last.atNs : samples.durationNs];
@@ -39,11 +40,18 @@ export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
     epochMs: epochOf(samples),
     // Connecting the clients takes a moment. Earlier releases also counted building and launching the target.
     from: Math.max(0, Math.min(startNs < 5 * marginNs ? 0 : startNs, ...alerts.map(({ at }) => at - marginNs))),
-    to: Math.max(endNs, heals.at(-1)?.atNs ?? 0, ...alerts.map(({ at }) => at + marginNs)),
+    to: Math.max(endNs, heals.at(-1)?.atNs ?? 0, ...alerts.map(({ at, until = at }) => until + marginNs)),
     bands: legible(faultBands(events, samples.durationNs), ({ from }) => from),
     // The first leader is no change.
     marks: [...legible(leaderMarks(events).slice(1), ({ at }) => at), ...alerts],
   };
+}
+
+function livenessMarks({ outcome }: TimedRun["verdict"]): readonly Mark[] {
+  return (outcome?.reasons ?? []).flatMap(({ kind, window }): Mark[] => {
+    const label = kind === "liveness" ? "liveness failure" : "liveness in doubt";
+    return window === undefined ? [] : [{ at: window.startNs, until: window.endNs, kind: "alert", label }];
+  });
 }
 
 /** The Unix time of the run's time 0; undefined if the stored one is not a date. */

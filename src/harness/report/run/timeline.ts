@@ -5,12 +5,12 @@ import { timedGroups } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
-import type { MetricsSample, RaftState, ServerSamples } from "../../model/server.ts";
+import type { ServerSamples } from "../../model/server.ts";
 import { siteOf } from "../../model/topology.ts";
 import type { Lane, LanePlot, LaneSet, LegendKey, PlotSpan } from "../plot/model.ts";
-import { bundled } from "./abridge.ts";
+import { bundled, SHOWN_MAX } from "./abridge.ts";
 import { applicationLanes } from "./applications.ts";
-import { follows } from "./server/plots.ts";
+import { downtimesOf, type MemberState, stateSpans } from "./member-states.ts";
 import { faultBands } from "./time-axis.ts";
 
 interface TimelineRun {
@@ -23,11 +23,12 @@ interface TimelineRun {
   readonly entryLanes?: readonly Lane[];
 }
 
-const ROLES: readonly (LegendKey & { readonly role: RaftState })[] = [
+const ROLES: readonly (LegendKey & { readonly role: MemberState })[] = [
   { role: "leader", label: "leader", colour: "var(--get-linearizable)" },
   { role: "follower", label: "follower", colour: "var(--soft)" },
   { role: "learner", label: "learner", colour: "var(--series-0)" },
   { role: "leaderless", label: "knows no leader", colour: "var(--invalid)" },
+  { role: "down", label: "down", colour: "var(--ink)", dashed: true },
 ];
 
 export function timelinePlot(run: TimelineRun): LanePlot {
@@ -41,7 +42,7 @@ export function timelinePlot(run: TimelineRun): LanePlot {
   return {
     id: "lanes",
     title: "Faults and roles",
-    caption: "Each member's role is the one that it reported. In a gap it was down or did not respond.",
+    caption: "Each member's role is the one that it reported. In a gap it reported none.",
     kind: "lanes",
     explainsAxis: true,
     keys: sets.flatMap(({ keys }) => keys),
@@ -79,33 +80,33 @@ function faultLanes({ events, samples }: TimelineRun): LaneSet {
 
 /** The leaders as the harness observed them, and each member's own view. The two differ for an isolated leader. */
 function memberLanes({ plan: { topology }, events, samples, server }: TimelineRun): LaneSet {
-  const leaders = events
-    .filter((event) => event.kind === "leader")
-    .map(({ atNs, member, term }, i, all) => {
-      return { from: atNs, to: all[i + 1]?.atNs ?? samples.durationNs, label: member, detail: `term ${term}`, key: 0 };
+  const elections = events.filter((event) => event.kind === "leader");
+  const readings = new Map(server?.members.map(({ member, metrics }) => [member, metrics]));
+  const names = new Set([...readings.keys(), ...elections.map(({ member }) => member)]);
+  const downtimes = new Map(
+    [...names].map((member) => [member, downtimesOf(member, events, readings.get(member) ?? [], samples.durationNs)]),
+  );
+  const leaders = elections.flatMap(({ atNs, member, term }, i) => {
+    const exitNs = downtimes.get(member)?.find(({ to }) => to > atNs)?.from ?? Infinity;
+    const to = Math.min(exitNs, elections[i + 1]?.atNs ?? samples.durationNs);
+    return to < atNs ? [] : { from: atNs, to, label: member, detail: `term ${term}`, key: 0 };
+  });
+  const members = [...readings].map(([member, metrics]) => {
+    const electedNs = elections.filter((event) => event.member === member).map(({ atNs }) => atNs);
+    const exact = stateSpans(metrics, downtimes.get(member) ?? [], electedNs);
+    // The readings of a long run are merged, so their number has a limit that its restarts lack.
+    const states = exact.length > SHOWN_MAX ? stateSpans(metrics, [], []) : exact;
+    const spans = states.map(({ from, to, state }) => {
+      const key = ROLES.findIndex(({ role }) => role === state);
+      return { from, to, key, label: (ROLES[key] as LegendKey).label };
     });
-  const members = (server?.members ?? []).map(({ member, metrics }) => ({
-    label: topology === undefined ? member : `${member} · ${siteOf(topology, member)}`,
-    rows: [roleSpans(metrics)],
-  }));
+    return {
+      label: topology === undefined ? member : `${member} · ${siteOf(topology, member)}`,
+      rows: [spans],
+    };
+  });
   return {
-    keys: ROLES.map(({ label, colour }) => ({ label, colour })),
+    keys: ROLES.map(({ role: _role, ...key }) => key),
     lanes: [{ label: "leader", rows: [bundled(leaders, "leaders")] }, ...members],
   };
-}
-
-/** A role lasts from the reading that reported it until the next reading, unless a gap lies between. */
-function roleSpans(samples: readonly MetricsSample[]): readonly PlotSpan[] {
-  const spans: PlotSpan[] = [];
-  const extend = (role: RaftState | undefined, from: number, to: number): void => {
-    const key = ROLES.findIndex((one) => one.role === role);
-    const last = spans.at(-1);
-    if (last?.key === key && last.to === from) spans[spans.length - 1] = { ...last, to };
-    else if (key >= 0) spans.push({ from, to, key, label: (ROLES[key] as LegendKey).label });
-  };
-  for (const [i, { startNs, endNs, role }] of samples.entries()) {
-    extend(follows(samples, i) ? samples[i - 1]?.role : role, startNs, endNs);
-    extend(role, endNs, endNs);
-  }
-  return spans;
 }

@@ -62,6 +62,8 @@ export function eventText(event: RunEvent): string {
       return `expired leases revoked, from the members' counters: ${formatCounts(event.counts)}`;
     case "observed":
       return event.text;
+    case "check-denied":
+      return `the check ${event.check} ${event.isDefault ? "is left out" : "will be INCONCLUSIVE"}: ${event.reason}`;
     case "ended-early":
       return `the run ends early: ${event.reason}`;
     case "harness-broke":

@@ -5,6 +5,7 @@ import { formatMetric } from "../../model/format.ts";
 import { joinMetricName, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Samples } from "../../model/samples.ts";
 import { withCaveat } from "./indicative.ts";
+import { metricWords } from "./metric-change.ts";
 
 /** A place stands out if its value is this many times the pooled one, and higher by the measure's margin. */
 const FACTOR = 1.5;
@@ -13,11 +14,14 @@ const MARGINS = { outage: 1e9, errors: 0.01, p50: 10e6 } as const;
 const SAMPLES_MIN = 100;
 
 /** A line for each of outage, error rate and median latency in which a place stands out over the whole run. */
-export function worstPlaceTexts(samples: Samples): readonly string[] {
+export function worstPlaceTexts(
+  samples: Samples,
+  measures: readonly (keyof typeof MARGINS)[] = ["outage", "errors", "p50"],
+): readonly string[] {
   const metrics = metricsOf(samples, { staleness: [] });
   const byName = new Map(metrics.map((metric) => [metric.name, metric]));
   const sites = (samples.total?.places ?? []).flatMap(({ name, members }) => (members.includes(name) ? [] : name));
-  return Object.entries(MARGINS).flatMap(([measure, margin]) => {
+  return measures.flatMap((measure) => {
     const outliers = metrics.flatMap((metric) => {
       const parts = splitMetricName(metric.name);
       if (parts?.place === undefined || parts.where !== WHOLE_RUN || parts.measure !== measure) return [];
@@ -25,12 +29,12 @@ export function worstPlaceTexts(samples: Samples): readonly string[] {
       if (measure === "p50" && parts.what === "request") return [];
       const pooled = byName.get(joinMetricName({ what: parts.what, where: WHOLE_RUN, measure }));
       if (pooled === undefined || metric.samples < SAMPLES_MIN) return [];
-      const standsOut = metric.value >= Math.max(FACTOR * pooled.value, pooled.value + margin);
+      const standsOut = metric.value >= Math.max(FACTOR * pooled.value, pooled.value + MARGINS[measure]);
       return standsOut ? { metric, pooled, isSite: sites.includes(parts.place) } : [];
     });
     const [worst] = outliers.sort((a, b) => b.metric.value - a.metric.value || Number(b.isSite) - Number(a.isSite));
     if (worst === undefined) return [];
     const { metric, pooled } = worst;
-    return `${metric.name} is ${withCaveat(formatMetric(metric), metric.caveat)}, against ${formatMetric(pooled)} over all members`;
+    return `The ${metricWords(metric.name)} was ${withCaveat(formatMetric(metric), metric.caveat)}, against ${formatMetric(pooled)} over all members`;
   });
 }

@@ -1,14 +1,19 @@
-/** Names an outcome's doubts and waivers in the words that the guide to verdicts explains. Every output shows them. */
+/** Puts an outcome's doubts and waivers into sentences. Every output shows them. */
 import { addCoverage, coverageText } from "../../model/coverage.ts";
+import { DOUBTS, type DoubtCause } from "../../model/doubts.ts";
 import { formatCount } from "../../model/format.ts";
 import type { Evidence, Outcome } from "../../model/outcome.ts";
+import { WAIVERS } from "../../policy/waivers.ts";
 
-/** For example "Waived: deviation (3), known-failure (1)". Null if nothing was waived. */
+const CAUSES_MAX = 2;
+
+/** For example "Waived: a failure that is listed as known (3 times)". Null if nothing was waived. */
 export function waivedText({ waived = [] }: Outcome): string | null {
   // What faults explain is shown as a share.
   const counted = waived.filter(({ by }) => by !== "explained-by-fault");
   if (counted.length === 0) return null;
-  return `Waived: ${counted.map(({ by, count }) => `${by} (${formatCount(count)})`).join(", ")}`;
+  const times = (count: number): string => (count === 1 ? "" : ` (${formatCount(count)} times)`);
+  return `Waived: ${counted.map(({ by, count }) => WAIVERS[by].shown + times(count)).join("; ")}`;
 }
 
 /** A line each for the causes of an INCONCLUSIVE outcome, the waivers, and what faults have left to check, if any. */
@@ -26,9 +31,16 @@ function availabilityText({ notes }: Outcome): string | null {
   return all.length === 0 ? null : coverageText(all.reduce(addCoverage));
 }
 
-/** Doubts beside a failure, an error or a signal usually follow from it, so their causes would only distract. */
-function causesText({ reasons }: Outcome): string | null {
-  if (reasons.length === 0 || reasons.some(({ kind }) => kind !== "inconclusive")) return null;
-  const causes = [...new Set(reasons.map(({ cause }) => cause))];
-  return `${causes.length === 1 ? "Cause" : "Causes"}: ${causes.join(", ")}`;
+/**
+ * The first causes of an INCONCLUSIVE outcome. Doubts beside a failure, an error or a signal usually follow from it, so
+ * their causes would only distract.
+ */
+export function causesOf({ reasons }: Outcome): readonly DoubtCause[] {
+  if (reasons.some(({ kind }) => kind !== "inconclusive")) return [];
+  return [...new Set(reasons.flatMap(({ cause }) => cause ?? []))].slice(0, CAUSES_MAX);
+}
+
+function causesText(outcome: Outcome): string | null {
+  const meanings = causesOf(outcome).map((cause) => DOUBTS[cause].meaning.replaceAll("`", ""));
+  return meanings.length === 0 ? null : `This is neither a pass nor a failure. ${meanings.join(" ")}`;
 }

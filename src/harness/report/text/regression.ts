@@ -23,7 +23,10 @@ export function levelText(regression: Regression, which: "before" | "after"): st
 /** The builds between which the regression began, and the Node versions if they differ too. */
 export function onsetText({ last, first, driftedTo }: Regression): string {
   const end = driftedTo ?? first;
-  const [from, to] = [buildOf(last), buildOf(end)];
+  // Binaries that were built without their commit differ only in their paths.
+  const isToldByTarget = buildOf(last) === buildOf(end) && last.run.target !== end.run.target;
+  const from = isToldByTarget ? last.run.target : buildOf(last);
+  const to = isToldByTarget ? end.run.target : buildOf(end);
   const where = from === to ? `on the same build, ${to}` : `between ${from} and ${to}`;
   const builds = driftedTo === null ? where : `a gradual drift ${where}`;
   const [nodeBefore, nodeAfter] = [last.suiteRun.machine.node, end.suiteRun.machine.node];
@@ -53,10 +56,15 @@ export function planChangeText(keys: readonly string[]): string {
 }
 
 /** The hint with the `accepted` entry that starts a new baseline at the given suite run. */
-export function acceptanceText({ plan, target, metric }: MetricSeries, { startedAt }: SeriesRun): string {
+export function acceptanceText(series: MetricSeries, since: SeriesRun): string {
+  return `to accept it, add to \`accepted\`: ${acceptanceEntry(series, since)}`;
+}
+
+/** The entry of `acceptanceText`, as YAML. */
+export function acceptanceEntry({ plan, target, metric }: MetricSeries, { startedAt }: SeriesRun): string {
   const fields = Object.entries({ plan, target, metric, since: startedAt.replace(/\.\d+Z$/, "Z") });
   const yaml = (text: string): string => (/^\w[\w./@=:-]*\w$/.test(text) ? text : JSON.stringify(text));
-  return `to accept it, add to \`accepted\`: { ${fields.map(([key, value]) => `${key}: ${yaml(value)}`).join(", ")} }`;
+  return `{ ${fields.map(([key, value]) => `${key}: ${yaml(value)}`).join(", ")} }`;
 }
 
 function buildOf({ run, suiteRun }: MetricPoint): string {

@@ -1,7 +1,10 @@
 /** Formats the measured value of a threshold. */
 
+import { measureOf } from "../../metrics/measures.ts";
 import { formatCount, formatDuration, formatInterval, formatMetric } from "../../model/format.ts";
+import { DEGRADATION_METRIC, splitMetricName } from "../../model/metric.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
+import { metricPhrase } from "./metric-change.ts";
 
 /** The value and its sample count, such as "41.2 ms (n = 12,034)", or the reason why there is no value. */
 export function measuredText({ value, unit, samples, interval, reason }: ThresholdResult): string {
@@ -18,4 +21,42 @@ export function remarksText({ partial, value }: ThresholdResult, caveat?: string
   if (partial === undefined) return ofValue;
   const part = `${formatDuration(partial.coveredNs)} of its phase's ${formatDuration(partial.phaseNs)}`;
   return `${ofValue}; it covers only the first ${part}, up to the first fault: for more, use ${partial.instead}`;
+}
+
+const COMPARISONS = { "<": "below", "<=": "at most", ">": "above", ">=": "at least" } as const;
+
+/**
+ * For example 'The p99 put latency in steady was 61.2 ms (n = 1,429); it must be below 50.0 ms.' `remarks`
+ * come from `remarksText`.
+ */
+export function thresholdSentence(result: ThresholdResult, remarks = ""): string {
+  const { figure, comparison, limit, value, reason, verdict } = result;
+  const unit = result.unit ?? measureOf(figure)?.unit ?? "count";
+  const metric = `The ${unit === "count" ? "number of " : ""}${metricPhrase(figure)}`;
+  const bound = `${COMPARISONS[comparison]} ${formatMetric({ value: limit, unit })}`;
+  if (value !== null) return `${metric} was ${measuredText(result)}; it must be ${bound}${remarks}.`;
+  if (verdict !== "inconclusive") return `${metric} must be ${bound}, ${verdict === "met" ? "and" : "but"} ${reason}.`;
+  return `${metric} must be ${bound}, but was not measured: ${reason ?? whyNotMeasured(figure)}.`;
+}
+
+/** What a metric needs, for a result that has no reason of its own. */
+function whyNotMeasured(figure: string): string {
+  if (figure === DEGRADATION_METRIC)
+    return "it needs enough successful requests of each class, both before the first fault and after the last heal";
+  switch (splitMetricName(figure)?.measure) {
+    case "recovery":
+      return "it needs every fault to heal, and every member to serve again";
+    case "failover":
+      return "the application got no new holder in this run";
+    case "cpu":
+    case "warm-cpu":
+      return "it needs successful requests, and the CPU time of every member without a restart";
+    case "memory":
+    case "db-size":
+    case "elections":
+    case "elections-without-fault":
+      return "no member reported it in that interval";
+    default:
+      return "the run did not reach that interval, or had no such requests in it";
+  }
 }

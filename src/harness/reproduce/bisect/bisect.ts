@@ -16,7 +16,8 @@ import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced, unlessInterrupted } from "../../run/hooks.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
-import { type Lineage, lineageOf, type Revision } from "../../targets/lineage.ts";
+import { type Lineage, lineageOf } from "../../targets/lineage.ts";
+import type { Revision } from "../../targets/revision.ts";
 import { type FailureQuestion, FailureSymptom } from "./failure.ts";
 import { type BisectionRecord, type Observation, observationsOf, resumeRecord, saveRecord } from "./record.ts";
 import { type RegressionQuestion, RegressionSymptom } from "./regression.ts";
@@ -59,6 +60,8 @@ async function execute(options: BisectOptions): Promise<Bisection> {
   checkReportsDir(options.reportsDir);
   const context = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
   const lineage = await unlessInterrupted(lineageOf(options.good, options.bad, context), interruption, "the first run");
+  if (lineage.divergedGood !== undefined)
+    progress.log(`--good and --bad diverge, so their merge base is tested as the good end: ${lineage.line[0]?.title}`);
   const session = await unlessInterrupted(openSession(lineage, plan, options), interruption, "the first run");
   const { series, folder, record } = session;
   progress.log(`bisecting ${plural(lineage.line.length - 1, lineage.unit)}; --resume ${folder} continues after a stop`);

@@ -1,14 +1,15 @@
 /** The result of a bisection, for the terminal, as JSON and as a page. */
+import { shellWord } from "../../../base/shell-word.ts";
 import { diagnosisJson, diagnosisSections } from "../../bench/compare/document.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
-import { clip, plural } from "../../model/format.ts";
+import { capitalize, clip, plural } from "../../model/format.ts";
 import { type Classification, decideOutcome, type Evidence, interruptEvidence } from "../../model/outcome.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { FLAME_STYLE } from "../../report/difference/flame.ts";
-import type { Fact, ResultDocument, ResultSection } from "../../report/document/result.ts";
+import type { Fact, NextStep, ResultDocument, ResultSection } from "../../report/document/result.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
-import type { Revision } from "../../targets/lineage.ts";
+import { type Revision, testedAs } from "../../targets/revision.ts";
 import type { Bisection } from "./bisect.ts";
 import { isSkipped, type Tally } from "./policy.ts";
 import { type Observation, observationsOf } from "./record.ts";
@@ -37,7 +38,13 @@ interface TriedBuild extends Revision {
 }
 
 /** Writes the page and the JSON into the bisection's folder, as `saveResult` does. */
-export async function saveBisection(bisection: Bisection, repeat: Repeat): Promise<ResultDocument> {
+export function saveBisection(bisection: Bisection, repeat: Repeat): Promise<ResultDocument> {
+  const document = bisectionDocument(bisection, repeat);
+  const json = ["bisect.json", { ...document.json, outcome: document.outcome }] as const;
+  return saveResult(document, { folder: () => bisection.session.folder, page: "bisect.html", json });
+}
+
+export function bisectionDocument(bisection: Bisection, repeat: Repeat): ResultDocument {
   const { session, result, explanation } = bisection;
   const { folder, series } = session;
   const builds = triedBuilds(bisection);
@@ -51,42 +58,45 @@ export async function saveBisection(bisection: Bisection, repeat: Repeat): Promi
   ];
   const outcome = decideOutcome([SUBJECT], [{ subject: SUBJECT, ...answer, summary: headline }, ...evidence]);
   // A branch may have moved by the time that the command is used.
-  const ends = { good: targetText(session.good, bisection), bad: targetText(session.bad, bisection) };
+  const ends = {
+    good: targetText(bisection.lineage.divergedGood ?? session.good, bisection),
+    bad: targetText(session.bad, bisection),
+  };
   const footer: Fact[] = answer.cause === "too-few-runs" ? [["resume", repeat({ ...ends, resume: [folder] })]] : [];
   const json = jsonOf(bisection, builds, headline);
-  const sections = [
-    { blocks: [{ facts: factsOf(bisection) }, explanation?.text ?? null] },
-    buildsSection(builds, bisection),
-    ...diagnosisSections(explanation?.diagnosis),
-  ];
-  return await saveResult(
-    {
-      name: "bisect",
-      outcome,
-      headline,
-      command: repeat({ ...ends, resume: [] }),
-      json,
-      evidence,
-      sections,
-      terminal: { footer },
-      page: { style: FLAME_STYLE },
-    },
-    { folder: () => folder, page: "bisect.html", json: ["bisect.json", { ...json, outcome }] },
-  );
+  const sections = [buildsSection(builds, bisection), ...diagnosisSections(explanation?.diagnosis)];
+  return {
+    name: "bisect",
+    outcome,
+    headline: capitalize(headline),
+    proof: [{ facts: factsOf(bisection) }, explanation?.text ?? null],
+    next: [stepAfter(bisection)],
+    command: repeat({ ...ends, resume: [] }),
+    json,
+    evidence,
+    sections,
+    terminal: { footer },
+    page: { style: FLAME_STYLE },
+  };
 }
 
-function headlineOf({ session, lineage, symptom, result }: Bisection): string {
+function headlineOf(bisection: Bisection): string {
+  const { session, lineage, symptom, result } = bisection;
   const endText = (name: string, { id, title }: Revision): string =>
-    `the ${name} end (${title}: ${resultText(observationsOf(session.record, id), symptom) || "not run"})`;
-  const good = endText("good", session.good);
-  const bad = endText("bad", session.bad);
+    `the ${name} (${title}: ${resultText(observationsOf(session.record, id), symptom) || "not run"})`;
+  const good = endText(lineage.divergedGood === undefined ? "good end" : "merge base", session.good);
+  const bad = endText("bad end", session.bad);
   const tallyAt = ({ id }: Revision): Tally => tallyOf(observationsOf(session.record, id), symptom);
+  const otherBranch = `to search the branch of --good for a fix, use --bad ${shellWord(targetText(session.good, bisection))}`;
   switch (result.kind) {
     case "good-is-bad":
+      if (lineage.divergedGood !== undefined) return `${good} is bad; ${otherBranch}`;
       return tallyAt(session.bad).shown === 0 && tallyAt(session.bad).clean > 0
         ? `${good} is bad, unlike ${bad}; try swapping --good and --bad`
         : `${good} is bad; choose another with --good`;
     case "bad-is-good":
+      if (lineage.divergedGood !== undefined && symptom.kind === "regression")
+        return `${bad} does not exceed the limit against the merge base; ${otherBranch}`;
       return `the ${symptom.kind} does not reproduce on ${bad}`;
     case "good-untestable":
       return `${good} cannot be tested with this plan`;
@@ -104,6 +114,32 @@ function headlineOf({ session, lineage, symptom, result }: Bisection): string {
   }
 }
 
+function stepAfter({ result, lineage, symptom, session }: Bisection): NextStep {
+  switch (result.kind) {
+    case "found": {
+      if (lineage.isFix) return { text: `Upgrade to this ${lineage.unit}, or backport its fix.` };
+      const test = symptom.kind === "failure" ? "fixed" : "compare";
+      return { text: `Read what this ${lineage.unit} changed. Test a fix with \`faultline ${test}\`.` };
+    }
+    case "unfinished":
+    case "ends-undecided":
+      return {
+        text: `Repeat the command with \`--resume ${shellWord(session.folder)}\`, which keeps the runs so far.`,
+      };
+    case "skipped":
+      return { text: "Read the changes in this range, or use a plan that the skipped builds can run." };
+    case "good-is-bad":
+      return { text: `Pass a build without the ${symptom.kind} as \`--good\`, and one with it as \`--bad\`.` };
+    case "bad-is-good":
+      return { text: `Check that \`--bad\` has the ${symptom.kind}, and use a plan that shows it more clearly.` };
+    case "good-untestable":
+    case "bad-untestable":
+      return {
+        text: "Choose another build for that end, or change the plan with `--set`. The report says what went wrong.",
+      };
+  }
+}
+
 function locationText({ kind, candidates, confidence }: Location): string {
   // Rounded down and capped, because no number of runs makes it certain.
   const certainty = `${Math.min(99.9, Math.floor(confidence * 1000) / 10)} % confidence`;
@@ -115,14 +151,18 @@ function locationText({ kind, candidates, confidence }: Location): string {
 }
 
 function factsOf(bisection: Bisection): readonly Fact[] {
-  const { symptom, result } = bisection;
+  const { symptom, result, session } = bisection;
+  const side = (revision: Revision): string => {
+    const runs = resultText(observationsOf(session.record, testedAs(revision).id), symptom);
+    return `${targetText(revision, bisection)}${runs === "" ? "" : ` (${runs})`}`;
+  };
   const followed: Fact[] = symptom.name === null ? [] : [[symptom.kind, symptom.name]];
   if (!("candidates" in result)) return followed;
   return [
     ...followed,
     ...result.merges.map(({ title }): Fact => ["merged by", title]),
-    ["good side", { text: targetText(result.good, bisection), style: "code" }],
-    ["bad side", { text: targetText(result.bad, bisection), style: "code" }],
+    ["good side", side(result.good)],
+    ["bad side", side(result.bad)],
   ];
 }
 
@@ -137,13 +177,15 @@ function triedBuilds({ session, lineage }: Bisection): readonly TriedBuild[] {
 }
 
 function buildsSection(builds: readonly TriedBuild[], { lineage, symptom, result }: Bisection): ResultSection {
-  const change = result.kind === "found" ? result.candidates[0]?.id : undefined;
+  const change = result.kind === "found" ? result.candidates[0] : undefined;
+  const first = `first ${lineage.isFix ? "fixed" : "bad"}`;
+  const mark = change?.sameBuildAs === undefined ? first : `same build as the ${first}`;
   const rows = builds.map(({ id, title, observations }) => {
     const run = observations.find((observation) => observation.kind === "failed")?.run;
     return [
       clip(title, TITLE_MAX_CHARACTERS),
       { text: resultText(observations, symptom), ...(run !== undefined && { link: `${run}/${RUN_FILES.report}` }) },
-      id === change ? `first ${lineage.isFix ? "fixed" : "bad"}` : "",
+      change !== undefined && id === testedAs(change).id ? mark : "",
     ];
   });
   const columns = [
@@ -174,6 +216,7 @@ function jsonOf(bisection: Bisection, builds: readonly TriedBuild[], text: strin
     merges: location?.merges ?? [],
     good: location && targetText(location.good, bisection),
     bad: location && targetText(location.bad, bisection),
+    ...(lineage.divergedGood && { mergeBase: session.good }),
     builds,
     ...(explanation && { diagnosis: diagnosisJson(explanation.diagnosis) }),
     folder: session.folder,

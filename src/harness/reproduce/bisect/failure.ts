@@ -9,7 +9,7 @@ import { includesFailure } from "../../policy/match.ts";
 import { RunError } from "../../run/error.ts";
 import { requireConfined } from "../../stored/confined-path.ts";
 import { readEvents, readVerdict } from "../../stored/run-files.ts";
-import type { Revision } from "../../targets/lineage.ts";
+import type { Revision } from "../../targets/revision.ts";
 import { endingAt, TrialRunner } from "../trials/runner.ts";
 import { selectFailure, selectRecorded } from "../trials/selection.ts";
 import { type Trial, trialOf } from "../trials/trial.ts";

@@ -75,7 +75,7 @@ export function resumeRecord(folder: string, question: string): BisectionRecord 
   const record = parseStored(readFileSync(file, "utf8"), RECORD, file);
   if (record.question !== question)
     throw new RunError(
-      `--resume: ${folder} is a bisection with other ends, or another plan, failure or limit`,
+      `--resume: ${folder} is a bisection with other ends, or another plan, runtime, failure or limit`,
       "usage",
     );
   for (const [id, { title, observations }] of Object.entries(record.builds))

@@ -1,4 +1,5 @@
 /** Follows the regression of one metric through the builds of a bisection, with the paired runs of `compare`. */
+
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
@@ -15,7 +16,7 @@ import { isFailure } from "../../model/outcome.ts";
 import type { Phase } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { resultOf } from "../../run/series/series.ts";
-import type { Revision } from "../../targets/lineage.ts";
+import { type Revision, testedAs } from "../../targets/revision.ts";
 import { countRegressed, differenceOf, measured, medianLogRatio } from "./ratios.ts";
 import { type Observation, observationsOf } from "./record.ts";
 import type { Location } from "./search.ts";
@@ -83,7 +84,9 @@ export class RegressionSymptom implements Symptom {
     return `${changeText(medianLogRatio(observations))} in ${plural(measured(observations).length, "pair")}`;
   }
 
-  async explain({ good, bad }: Location): Promise<Explanation> {
+  async explain(location: Location): Promise<Explanation> {
+    const good = testedAs(location.good);
+    const bad = testedAs(location.bad);
     const { series } = this.#session;
     const whole = medianLogRatio(this.#pairsOf(this.#session.bad));
     const step = medianLogRatio(this.#pairsOf(bad)) - medianLogRatio(this.#pairsOf(good));

@@ -2,7 +2,9 @@
  * Drives the policy through a history with merges. It searches the main line first, and a merged branch only if its
  * merge is the change. Other branches may have forked before the older end, so their commits could mislead it.
  */
-import type { Line, Lineage, Revision } from "../../targets/lineage.ts";
+
+import type { Lineage } from "../../targets/lineage.ts";
+import { type Line, poolsOf, type Revision, testedAs } from "../../targets/revision.ts";
 import { type Bracket, type EndProblem, likelyRange, nextStep, type SymptomKind, type Tally } from "./policy.ts";
 
 /** Looks for one symptom in builds. */
@@ -49,13 +51,16 @@ export function goodToBad({ line, isFix }: Pick<Lineage, "line" | "isFix">): Lin
 }
 
 async function searchLine(history: History, probe: Probe): Promise<SearchResult> {
-  const line = goodToBad(history);
+  const pools = poolsOf(goodToBad(history));
+  const line = pools.map((pool) => testedAs(pool[0] as Revision));
+  // Of the commits that have the same build, only the oldest can have changed anything.
+  const changes = pools.map((pool) => pool.at(history.isFix ? -1 : 0) as Revision);
   const locate = (kind: Location["kind"], { good, bad, confidence }: Bracket): Location => ({
     kind,
-    good: line[good] as Revision,
-    bad: line[bad] as Revision,
+    good: pools[good]?.at(-1) as Revision,
+    bad: pools[bad]?.[0] as Revision,
     confidence,
-    candidates: history.isFix ? line.slice(good, bad).reverse() : line.slice(good + 1, bad + 1),
+    candidates: history.isFix ? changes.slice(good, bad).reverse() : changes.slice(good + 1, bad + 1),
     merges: [],
   });
   for (;;) {

@@ -5,7 +5,7 @@ import type { ResolvedBuild } from "../../bench/compare/qualify.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
 import type { Series } from "../../run/series/series.ts";
-import type { Revision } from "../../targets/lineage.ts";
+import type { Revision } from "../../targets/revision.ts";
 import { isSkipped, type SymptomKind, type Tally } from "./policy.ts";
 import { type BisectionRecord, type Observation, observationsOf } from "./record.ts";
 import { goodToBad, type History, type Location, type Probe, type SearchResult, search } from "./search.ts";

@@ -4,6 +4,7 @@ import { plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { mergeEvidence } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
+import { splitName } from "../trials/selection.ts";
 import type { Observation } from "./record.ts";
 
 /**
@@ -17,7 +18,7 @@ export function waiveUnrelated(
 ): readonly Evidence[] {
   const isUnrelated = ({ source }: Evidence): boolean => {
     if (source?.type !== "check") return source?.type === "threshold";
-    if (wanted === null) return check !== undefined && !`${check} `.startsWith(`${source.name} `);
+    if (wanted === null) return check !== undefined && !`${splitName(check).bare} `.startsWith(`${source.name} `);
     return wanted.kind !== "violation" || wanted.check !== source.name;
   };
   return evidence.map((piece) => (isUnrelated(piece) ? waive("unrelated-result", piece) : piece));

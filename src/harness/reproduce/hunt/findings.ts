@@ -8,6 +8,7 @@ import { dirname } from "node:path";
 import { z } from "zod";
 import { makeDirectories } from "../../../env/node/directories.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import type { Diagnosis } from "../../diagnosis/diagnosis.ts";
 import { lockSite } from "../../faults/members/instrumented.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { failureKey } from "../../model/failure.ts";
@@ -16,7 +17,6 @@ import { workloadKey } from "../../model/workload-keys.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { redact } from "../../secrets/known.ts";
-import type { Diagnosis } from "../diagnosis/diagnosis.ts";
 import { problemKey, type TrialProblem } from "../trials/problems.ts";
 import { mergeSites, type SiteRecord, type SweepProgress, sweepProgress } from "./site-sweep.ts";
 

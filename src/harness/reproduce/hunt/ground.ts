@@ -2,15 +2,15 @@
 import { parse } from "yaml";
 import { Prng } from "../../../base/prng.ts";
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
+import { etcdBuildsOf } from "../../diagnosis/match.ts";
 import { randomSettings } from "../../faults/random-settings.ts";
-import type { Plan, Target } from "../../model/plan.ts";
+import type { Plan, Runtime, Target } from "../../model/plan.ts";
 import { parsePlan, planText } from "../../plan/plan.ts";
 import type { SeenTraffic } from "../../plan/ranges.ts";
 import { formatTarget } from "../../plan/target.ts";
 import type { KnownIssue } from "../../policy/known-issues.ts";
 import type { Registry } from "../../registry.ts";
 import type { ServerBuild } from "../../targets/target.ts";
-import { etcdBuildsOf } from "../diagnosis/match.ts";
 
 /** A plan, or a part of one, in plan-file syntax. */
 export type Written = Readonly<Record<string, unknown>>;
@@ -21,6 +21,8 @@ export interface GroundOptions {
   readonly builds: ClusterBuilds;
   /** The plan whose cluster, workloads and applications all plans keep. Default: none. */
   readonly base?: Plan | undefined;
+  /** Where the members run if there is no `base`, which has its own runtime. Default: as processes. */
+  readonly runtime?: Runtime | undefined;
   /** The traffic of its applications, by name. Default: unknown. */
   readonly traffic?: ReadonlyMap<string, SeenTraffic> | undefined;
   /** How many plans the hunt has drawn before this one. Default: many. */
@@ -56,8 +58,13 @@ export const EMPTY_PLAN =
 /** The keys of a base plan that describe its own run. */
 const REDRAWN = ["name", "description", "seed", "target", "plugins", "phases", "faults", "checks", "thresholds"];
 
+export function emptyPlan(target: Target, runtime: Runtime, registry: Registry): Plan {
+  const retarget = (): string => formatTarget(target, registry.targets);
+  return { ...parsePlan(EMPTY_PLAN, "hunt", () => 0, registry, { retarget }), runtime };
+}
+
 export function groundOf(options: GroundOptions): Ground {
-  const { registry, target, builds, base, other, includeKnownBugs = false } = options;
+  const { registry, target, builds, base, runtime, other, includeKnownBugs = false } = options;
   const notes: string[] = [];
   const isUsable = (what: string) => (kind: Ground["faults" | "workloads"][number]) => {
     if (kind.ranges?.weight === 0) return false;
@@ -69,7 +76,8 @@ export function groundOf(options: GroundOptions): Ground {
       return false;
     }
   };
-  const written = base === undefined ? {} : { ...parse(planText(base, registry)), members: base.members };
+  const placement = runtime === undefined ? {} : { runtime };
+  const written = base === undefined ? placement : { ...parse(planText(base, registry)), members: base.members };
   const onApps = registry.faults.flatMap((kind) =>
     base?.apps && kind.appRanges ? { ...kind, ranges: kind.appRanges } : [],
   );
@@ -85,9 +93,7 @@ export function groundOf(options: GroundOptions): Ground {
     notes.push("the triggers of this version's known bugs are left out; --include-known-bugs uses them");
   return {
     ...options,
-    start:
-      base ??
-      parsePlan(EMPTY_PLAN, "hunt", () => 0, registry, { retarget: () => formatTarget(target, registry.targets) }),
+    start: base ?? emptyPlan(target, runtime ?? "process", registry),
     kept: Object.fromEntries(Object.entries(written).filter(([key]) => !REDRAWN.includes(key))),
     avoided: known.filter((issue) => !(drawsBugs && isBug(issue))),
     rare: includeKnownBugs ? [] : known.filter((issue) => drawsBugs && isBug(issue)),

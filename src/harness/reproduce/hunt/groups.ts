@@ -1,9 +1,9 @@
 /** Groups the failed runs of a hunt by their causes, and decides which symptoms a known bug waives. */
 
+import type { Diagnosis } from "../../diagnosis/diagnosis.ts";
 import { type Failure, failureKey, failureText } from "../../model/failure.ts";
 import { findBug } from "../../policy/known-issues.ts";
 import { matchesAny } from "../../policy/match.ts";
-import type { Diagnosis } from "../diagnosis/diagnosis.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { HuntMemory } from "./findings.ts";

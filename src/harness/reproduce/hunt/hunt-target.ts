@@ -6,11 +6,14 @@ import { namedPrng } from "../../../base/named-prng.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { whyNoDiskFault, whyNoRoleDiskFault } from "../../cluster/disks/process-disks.ts";
+import { diagnose } from "../../diagnosis/diagnose.ts";
+import { etcdBuildsOf } from "../../diagnosis/match.ts";
+import { readFacts } from "../../diagnosis/read-facts.ts";
 import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { type Failure, failureText } from "../../model/failure.ts";
-import { isFileTarget, type LaunchedTarget, type Plan } from "../../model/plan.ts";
+import { isFileTarget, type LaunchedTarget, type Plan, type Runtime } from "../../model/plan.ts";
 import { planText } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
@@ -21,9 +24,6 @@ import { RunFileError } from "../../stored/run-file-error.ts";
 import { readAppRecords } from "../../stored/run-files.ts";
 import { describeTarget, findProgram } from "../../targets/resolve.ts";
 import type { Program } from "../../targets/target.ts";
-import { diagnose } from "../diagnosis/diagnose.ts";
-import { etcdBuildsOf } from "../diagnosis/match.ts";
-import { readFacts } from "../diagnosis/read-facts.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
@@ -31,7 +31,7 @@ import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { baselinePlan, trafficIn } from "./baseline.ts";
 import { HuntMemory, type StoredFindings } from "./findings.ts";
-import { type Ground, groundOf } from "./ground.ts";
+import { emptyPlan, type Ground, groundOf } from "./ground.ts";
 import type { DiagnosedRun } from "./groups.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
 import { KeptData } from "./kept-data.ts";
@@ -62,6 +62,8 @@ export interface HuntRequest {
   readonly includeKnownBugs?: boolean | undefined;
   /** The plan whose cluster, workloads and applications all plans keep. Default: none. */
   readonly base?: Plan | undefined;
+  /** Where the members run if there is no `base`, which has its own runtime. Default: as processes. */
+  readonly runtime?: Runtime | undefined;
   /** What the earlier hunts found that this one continues. Default: nothing. */
   readonly findings?: StoredFindings | undefined;
   /** Gets `findings` with this hunt's runs added, after each run. */
@@ -227,21 +229,25 @@ async function groundOn(request: HuntRequest, registry: Registry, context: Serie
   const { progress, interruption, environment } = context;
   const options = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
   const { target, upgrade, base, includeKnownBugs } = request;
+  const runtime = base?.runtime ?? request.runtime ?? "process";
+  // A release's official image needs no Go on this machine, which its program would.
+  const findBuild = runtime === "docker" ? (await import("../../run/launch/containers.ts")).findImage : findProgram;
   const find = (one: LaunchedTarget): Promise<Program> =>
-    unlessInterrupted(findProgram(one, registry.targets, options), interruption, "the first run");
+    unlessInterrupted(findBuild(one, registry.targets, options), interruption, "the first run");
   if (upgrade !== undefined && isFileTarget(target))
     throw new RunError("--upgrade-to: a target file cannot be upgraded", "usage");
   if (base !== undefined) refuseImpossible({ plan: { ...base, faults: [] }, registry, withoutLoad: true });
+  for (const one of upgrade === undefined ? [target] : [target, upgrade.target])
+    refuseImpossible({ plan: emptyPlan(one, runtime, registry), registry, withoutLoad: true });
   const initial = isFileTarget(target) ? describeTarget(target, registry.targets) : await find(target);
   const other = upgrade === undefined ? undefined : { target: upgrade.text, build: await find(upgrade.target) };
   const whyNot = other === undefined ? null : whyNoUpgrade(initial, other.build, false);
   if (whyNot !== null) throw new RunError(`--upgrade-to: ${whyNot}`, "usage");
-  const runtime = base?.runtime ?? "process";
   // This host's limits apply only to data that is in the run folder.
   const whyNotOnHost = (type: DiskFaultType): string | null => {
     if (runtime === "process") return whyNoDiskFault(initial, type);
     return runtime === "docker" && isFileTarget(target) ? whyNoRoleDiskFault(initial, type) : null;
   };
   const builds = { initial, others: new Map(), whyNoDiskFault: whyNotOnHost };
-  return groundOf({ registry, target, builds, base, other, includeKnownBugs });
+  return groundOf({ registry, target, builds, base, runtime: request.runtime, other, includeKnownBugs });
 }

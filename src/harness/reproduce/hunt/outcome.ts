@@ -2,6 +2,7 @@
 import type { StopSignal } from "../../model/events.ts";
 import { failureName, failureText, severestKind } from "../../model/failure.ts";
 import { formatDuration, plural } from "../../model/format.ts";
+import { matchText } from "../../model/known-bug.ts";
 import {
   classified,
   decideOutcome,
@@ -13,7 +14,6 @@ import {
 } from "../../model/outcome.ts";
 import { type EvaluatedSeries, evaluateSeries } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
-import { matchText } from "../diagnosis/diagnosis.ts";
 import { isDoubt, isSpecific, problemName, problemText } from "../trials/problems.ts";
 import { summarizeSeries } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
@@ -40,6 +40,7 @@ export function outcomeOfHunt({ plans, passed, groups, kinds, idle, runs }: Hunt
       (kind): Evidence => ({
         subject: problemText(kind.failure),
         kind: "warning",
+        isRemark: true,
         summary: `${problemText(kind.failure)}: ${rateText(kind, plans)}`,
         details: reproductionOf(kind, facts),
       }),
@@ -54,7 +55,9 @@ export function outcomeOfHunt({ plans, passed, groups, kinds, idle, runs }: Hunt
   );
   const series = evaluateSeries("generated-plans", runs);
   const grouped = new Set<FailureKind>(groups.flatMap(({ symptoms }) => symptoms.map(({ failure }) => failure.kind)));
-  const others = summarizeSeries(series).filter(({ kind }) => !(isFailure(kind) && grouped.has(kind)));
+  const others = summarizeSeries(series)
+    .filter(({ kind }) => !(isFailure(kind) && grouped.has(kind)))
+    .map(asRemark);
   // A waived bug ends or masks its run, so such runs alone are no evidence for a pass.
   const isCovered = series.isWithinLimit && (passed > 0 || failures.some(({ kind }) => isFailure(kind)));
   const coverage: Evidence = {
@@ -70,6 +73,11 @@ export function outcomeOfHunt({ plans, passed, groups, kinds, idle, runs }: Hunt
   // The groups keep their order, so that an unknown crash is not listed below a known violation.
   const rank = (reason: Evidence): number => (failures.includes(reason) ? failures.indexOf(reason) : failures.length);
   return { ...outcome, reasons: outcome.reasons.toSorted((a, b) => rank(a) - rank(b)) };
+}
+
+/** The user cannot follow advice on a plan that the hunt has drawn. */
+function asRemark(evidence: Evidence): Evidence {
+  return evidence.kind === "warning" ? { ...evidence, isRemark: true } : evidence;
 }
 
 function whyNotCovered({ isWithinLimit, inconclusive, masked }: EvaluatedSeries, plans: number): string {

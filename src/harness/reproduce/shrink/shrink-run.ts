@@ -17,6 +17,7 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { makeFolder } from "../../run/folder.ts";
 import { refuseImpossible, whyImpossible } from "../../run/launch/possible.ts";
+import { buildRepeatedSource } from "../../run/tested-source.ts";
 import { addQuotedSecrets } from "../../stored/quoted-secrets.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
 import { isSpecific } from "../trials/problems.ts";
@@ -49,8 +50,8 @@ export interface ShrinkRequest extends Pick<ShrinkOptions, "plan" | "runsMax" | 
   readonly onKept?: (folder: string) => void;
 }
 
-/** What `shrink --json` prints. `text` is the smaller plan as YAML. */
-type ShrinkResult = ShrunkPlan & { readonly failure: string; readonly text: string };
+/** What `shrink --json` prints. `text` is the smaller plan as YAML, and `file` is where it was written. */
+export type ShrinkResult = ShrunkPlan & { readonly failure: string; readonly text: string; readonly file: string };
 
 /**
  * Shrinks the run in `source`, or else the first failed run of the plan in that file. `wanted` selects one of several
@@ -65,6 +66,7 @@ export async function shrinkRun(
   const { series, options } = trials;
   addQuotedSecrets(source);
   refuseImpossible({ plan, registry: options.registry });
+  await buildRepeatedSource(plan, options.registry, series.context);
   const original = recordedFailure(source, wanted) ?? (await firstFailure(plan, trials, wanted));
   if (series.isInterrupted) return null;
   if (original === null)
@@ -80,7 +82,7 @@ export async function shrinkRun(
   const file = join(original.source, SHRUNK_FILE);
   if (existsSync(file)) renameSync(file, join(original.source, `previous-${SHRUNK_FILE}`));
   replaceFile(file, text);
-  return { failure: name, ...shrunk, text };
+  return { failure: name, ...shrunk, text, file };
 }
 
 /** Runs `shrinkPlan` on real clusters, in a new folder that keeps one run of each failure that they show. */

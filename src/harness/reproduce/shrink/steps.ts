@@ -14,6 +14,9 @@ import {
   simplified,
 } from "./simplifications.ts";
 
+/** The most faults or phases that a step names. */
+const NAMES_MAX = 4;
+
 export interface Step {
   readonly what: string;
   /** If it is rejected, something stays in the plan for good. It therefore gets more runs than other steps. */
@@ -44,7 +47,7 @@ export interface Stage {
  */
 export const STAGES: readonly Stage[] = [
   { name: "kinds of fault", isStructural: true, steps: (plan) => withoutKinds(plan) },
-  { name: "faults", isStructural: true, steps: (plan) => removals(plan.faults, (gone) => without(plan, gone)) },
+  { name: "faults", isStructural: true, steps: (plan) => removals(plan.faults, (gone) => without(plan, gone), byName) },
   {
     name: "cut",
     steps: (_, seen) => (seen?.moment ? [single("just after the failure", cutAfter.bind(null, seen.moment))] : []),
@@ -65,7 +68,8 @@ export const STAGES: readonly Stage[] = [
   {
     name: "settings",
     isStructural: true,
-    steps: (plan, _, basics) => removals(simplificationsOf(plan, basics), (taken) => simplified(plan, taken)),
+    steps: (plan, _, basics) =>
+      removals(simplificationsOf(plan, basics), (taken) => simplified(plan, taken), byPosition),
   },
   amounts("sizes", undefined, 1),
 ];
@@ -84,18 +88,18 @@ export function without(plan: Plan, gone: Plan["faults"]): Plan {
 
 /**
  * Delta debugging as steps: removes all items, or else each half, and so on. `build` gets every item that is removed so
- * far together with those of the step.
+ * far together with those of the step. `describe` names the step's items, which begin at the index `from`.
  */
 function removals<Item>(
   items: readonly Item[],
   build: (gone: readonly Item[], current: Plan) => Plan,
-  of = "",
+  describe: (part: readonly Item[], from: number, total: number) => string,
 ): readonly Step[] {
   const gone = new Set<Item>();
   const stepOf = (from: number, to: number): Step => {
     const [part, middle] = [items.slice(from, to), Math.ceil((from + to) / 2)];
     return {
-      what: `without ${part.length === 1 ? to : `${from + 1} to ${to}`} of ${items.length}${of}`,
+      what: `without ${describe(part, from, items.length)}`,
       isLastChance: part.length === 1,
       candidate: (current) =>
         build(
@@ -111,11 +115,24 @@ function removals<Item>(
   return items.length === 0 ? [] : [stepOf(0, items.length)];
 }
 
+function namesText(names: readonly string[]): string {
+  const hidden = names.length - NAMES_MAX;
+  return `${names.slice(0, NAMES_MAX).join(", ")}${hidden > 0 ? ` and ${hidden} more` : ""}`;
+}
+
+function byName(part: readonly { readonly name: string }[]): string {
+  return namesText(part.map(({ name }) => name));
+}
+
+function byPosition({ length }: readonly unknown[], from: number, total: number): string {
+  return `${from + 1}${length === 1 ? "" : ` to ${from + length}`} of ${total}`;
+}
+
 /** A hunt's plan repeats a few kinds many times, in turns, so that no half of its faults is without one of them. */
 function withoutKinds(plan: Plan): readonly Step[] {
   const kinds = [...new Set(plan.faults.map(({ fault }) => fault.kind))];
   const faultsOf = (gone: readonly Fault["kind"][]) => plan.faults.filter(({ fault }) => gone.includes(fault.kind));
-  return removals(kinds, (gone) => without(plan, faultsOf(gone)));
+  return removals(kinds, (gone) => without(plan, faultsOf(gone)), namesText);
 }
 
 function withoutPhases(plan: Plan): readonly Step[] {
@@ -124,7 +141,7 @@ function withoutPhases(plan: Plan): readonly Step[] {
     ...plan,
     phases: plan.phases.filter((one) => !gone.includes(one)),
   });
-  return removals(idle, build);
+  return removals(idle, build, byName);
 }
 
 function fewerMembers(plan: Plan, [members, ...larger]: readonly number[]): readonly Step[] {
@@ -135,7 +152,11 @@ function fewerMembers(plan: Plan, [members, ...larger]: readonly number[]): read
 
 function shorter({ name, items, write }: List): readonly Step[] {
   const kept = (gone: readonly number[]): readonly unknown[] => items.filter((_, i) => !gone.includes(i));
-  return removals([...items.keys()], (gone, current) => write(current, kept(gone)), ` in ${name}`);
+  return removals(
+    [...items.keys()],
+    (gone, current) => write(current, kept(gone)),
+    (part, from, total) => `${byPosition(part, from, total)} in ${name}`,
+  );
 }
 
 /** Tries each number's minimum, and then bisects up to `guesses` times. */

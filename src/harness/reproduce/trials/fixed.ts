@@ -1,5 +1,7 @@
 /** The statistical test behind `faultline fixed`: whether a new build no longer shows a failure of an old one. */
 
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import type { DoubtCause } from "../../model/doubts.ts";
 import { type Failure, failureName } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
@@ -9,6 +11,7 @@ import { includesFailure } from "../../policy/match.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 import { isSpecific } from "./problems.ts";
 import type { TrialRunner } from "./runner.ts";
 import { RunTally, summarizeSeries } from "./tally.ts";
@@ -41,6 +44,8 @@ export interface FixedResult {
   /** The 95 % upper confidence bound on the new build's failure rate, from 0 to 1. Null unless `kind` is "fixed". */
   readonly hidden: number | null;
   readonly outcome: Outcome;
+  /** The report of the new build's run that failed. */
+  readonly report?: string;
 }
 
 /** What the runs of the old build have shown. */
@@ -66,23 +71,27 @@ const SUBJECT = "fix";
 const NO_RUNS: Rate = { failed: 0, runs: 0 };
 
 /** Runs `testFix` on real clusters. Rejects with `RunError` if no run can start, or if it is interrupted. */
-export function verifyFix(
+export async function verifyFix(
   plans: { readonly old: Plan; readonly new: Plan },
   known: Pick<FixedOptions, "failure" | "oldRate">,
   trials: TrialRunner,
 ): Promise<FixedResult> {
   const { progress, interruption } = trials.series.context;
+  let lastFolder = "";
   const runOn = (plan: Plan) => async (): Promise<Trial> => {
     const trial = await trials.run(plan);
     throwIfInterrupted(interruption, "there was a result");
+    lastFolder = trial.folder;
     return trial;
   };
-  return testFix({
+  const result = await testFix({
     ...known,
     old: runOn(plans.old),
     new: runOn(plans.new),
     log: (text) => progress.log(text),
   });
+  const report = join(lastFolder, RUN_FILES.report);
+  return result.outcome.status === "FAIL" && lastFolder !== "" && existsSync(report) ? { ...result, report } : result;
 }
 
 /**

@@ -1,12 +1,14 @@
 /** Reads `--check`, by which `shrink` and `bisect` choose one of a run's failures. */
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
-import { type Failure, failureName, LIVENESS_CAUSES } from "../../model/failure.ts";
+import { type Failure, failureName, failureText, LIVENESS_CAUSES } from "../../model/failure.ts";
+import { ANOMALY_CLASSES } from "../../policy/anomaly-classes.ts";
 import { type FailurePattern, matches } from "../../policy/match.ts";
 import { RunError } from "../../run/error.ts";
 
 /**
  * The first failure whose name is `name` or starts with its words, or else the first crash whose signature starts as
- * `name` says; null if there is none. Without a name, it is the first of all.
+ * `name` says; null if there is none. Without a name, it is the first of all. A violation's name may go on with its
+ * class and shape, as `failureText` shows them.
  */
 export function selectFailure(failures: readonly Failure[], name: string | undefined): Failure | null {
   return patternsOf(name).flatMap((pattern) => failures.filter((failure) => matches(failure, pattern)))[0] ?? null;
@@ -14,15 +16,27 @@ export function selectFailure(failures: readonly Failure[], name: string | undef
 
 function patternsOf(name: string | undefined): readonly FailurePattern[] {
   if (name === undefined) return [{}];
-  const words = { prefix: `${name} ` };
+  const { bare, ...anomaly } = splitName(name);
+  const words = { prefix: `${bare} `, ...anomaly };
   return name.startsWith("crash ") ? [words, { prefix: name.replace(/(?:\.{3})?\)$/, "") }] : [words];
+}
+
+/**
+ * Reads "linearizable, stale read in a txn". The shape is dropped, because any shape counts as the same failure.
+ * A crash signature is never split, because it may contain anything.
+ */
+export function splitName(name: string): { readonly bare: string } & Pick<FailurePattern, "class"> {
+  const liveness = broadFailures([]).find((failure) => failureText(failure) === name);
+  if (liveness !== undefined) return { bare: failureName(liveness) };
+  const [, bare, anomaly] = /^(?!crash\b)([^\s,]+(?: \(.*?\))?), (.+?)(?: in a .+)?$/.exec(name) ?? [];
+  return bare === undefined ? { bare: name } : { bare, class: anomaly };
 }
 
 /** Selects one of the failures of the run in `folder`, which has some. Throws `RunError` if `name` matches none. */
 export function selectRecorded(folder: string, failures: readonly Failure[], name: string | undefined): Failure {
   const failure = selectFailure(failures, name);
   if (failure !== null) return failure;
-  const names = [...new Set(failures.map(failureName))];
+  const names = [...new Set(failures.map(name !== undefined && splitName(name).class ? failureText : failureName))];
   throw new RunError(`${folder} has no failure "${name}"; it has ${names.join(", ")}`, "usage");
 }
 
@@ -44,7 +58,11 @@ export function requireSelectable(
     kind === undefined
       ? broadFailures(checks).filter(isSupported)
       : [undefined, ...(kind.rules ?? [])].map((rule) => ({ kind: "violation", check: kind.name, rule }));
-  if (selectFailure(possible, name) !== null) return;
+  const { bare, class: anomaly } = splitName(name);
+  const isBuiltIn = kind !== undefined || CHECK_KINDS.some((builtIn) => builtIn.name === bare);
+  if (isBuiltIn && anomaly !== undefined && !ANOMALY_CLASSES.some((known) => known === anomaly))
+    throw new RunError(`--check ${name}: "${anomaly}" is no class of anomaly; try --check '${bare}'`, "usage");
+  if (selectFailure(possible, bare) !== null) return;
   const expected = new Set(
     possible.map((failure) => (failure.kind === "liveness" ? "liveness" : failureName(failure))),
   );

@@ -9,7 +9,7 @@ import { CheckerThread } from "./thread.ts";
 
 export const IN_EPOCHS: HistoryLayout = {
   record,
-  check: checkRunInEpochs,
+  check: (folder, registry, onProgress) => checkRunInEpochs(folder, registry, { onProgress }),
   concludeKilled: (folder, registry) => checkRunInEpochs(folder, registry, { repeats: false }),
 };
 

@@ -139,9 +139,13 @@ export class LiveEpochs {
   }
 
   async #check(facts: EpochFacts, measurements: Measurements): Promise<void> {
-    const { plan, registry, journal, checker } = this.#options;
+    const { plan, registry, journal, checker, onProgress } = this.#options;
     // An epoch whose check has failed stays in the backlog, and the later ones lack its carry.
     if (this.#backlog[0] !== facts) return;
+    if (this.#isLoadOver)
+      onProgress?.(
+        `checking epoch ${formatCount(facts.epoch)} of ${formatCount(facts.epoch + this.#backlog.length - 1)}`,
+      );
     const input = epochInputOf(plan, registry, facts, journal.events);
     this.#soFar = await checker.check({ ...input, measurements, secrets: knownSecrets() });
     this.#backlog.shift();

@@ -54,7 +54,7 @@ export async function checkStoredEpoch(
   const { facts, events, settings } = input;
   const { epoch, untilNs, isLast } = facts;
   const file = historyOf(epochFolder(folder, epoch));
-  const tables = await readTables(file, events, undefined, readBytes(file, CHUNK_BYTES));
+  const tables = await readTables(file, events, { content: readBytes(file, CHUNK_BYTES) });
   if (tables.isTruncated) throw truncatedEpochError(file);
   const segment = { ...tables, untilNs, isLast, entries: readEpochAccount(folder, epoch) };
   const liveness = { ...settings.liveness, account: segment.entries };

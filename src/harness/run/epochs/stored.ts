@@ -1,7 +1,9 @@
 /** Checks a run in epochs again from its folder, in flat memory. */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { mergeEpochs } from "../../checks/epochs/merge.ts";
+import type { OnProgress } from "../../checks/progress.ts";
 import { verdictOf } from "../../checks/run-checks.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
 import { Operations } from "../../history/operations.ts";
@@ -63,7 +65,7 @@ interface Replayed {
 export async function checkRunInEpochs(
   folder: string,
   registry: Registry,
-  { repeats = true }: { readonly repeats?: boolean } = {},
+  { repeats = true, onProgress }: { readonly repeats?: boolean; readonly onProgress?: OnProgress | undefined } = {},
 ): Promise<Verdict> {
   const killed = isUnfinished(folder) ? readKilled(folder) : null;
   const plan = readPlan(folder);
@@ -75,7 +77,7 @@ export async function checkRunInEpochs(
       : partialSamples(plan, killed, { operations: new Operations(), watchEvents: new WatchEvents() });
   const chain = new EpochChain(folder);
   const check = (facts: EpochFacts) => chain.check(epochInputOf(plan, registry, facts, events));
-  const replayed = await replay(folder, repeats, check).finally(() => chain.close());
+  const replayed = await replay(folder, repeats, check, onProgress).finally(() => chain.close());
   // A verdict on the first epochs must not replace the stored one, which may be all that is left of a violation.
   if (killed === null && replayed.isPartial) throw missingResultError(folder, replayed.epochs + 1);
   const { durationNs } = samples;
@@ -113,13 +115,17 @@ async function replay(
   folder: string,
   repeats: boolean,
   check: (facts: EpochFacts) => Promise<Checked | null>,
+  onProgress?: OnProgress,
 ): Promise<Replayed> {
   const kept = new Map(keptEpochs(folder).map((facts) => [facts.epoch, facts]));
+  const lastKept = [...kept.keys()].reduce((a, b) => Math.max(a, b), 0);
   const replayed: Replayed = { merged: NOTHING_CHECKED, epochs: 0, isPartial: true, stored: [] };
   /** Null if the next epoch, or the state that it starts from, is gone. */
   const checkNext = async (): Promise<Checked | null> => {
     const facts = kept.get(replayed.epochs + 1);
-    return facts === undefined ? null : await check(facts);
+    if (facts === undefined) return null;
+    onProgress?.(`checking epoch ${formatCount(facts.epoch)} of ${formatCount(lastKept)}`);
+    return await check(facts);
   };
   const add = (result: StoredEpochResult): void => {
     replayed.merged = mergeEpochs(replayed.merged, result);

@@ -46,7 +46,9 @@ export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measur
     healthyPhases: hasHealthyInterval(plan) ? open : [],
     liveness: {
       ...livenessOptionsOf(plan, registry, intervals, starvation, account),
-      hasQuota: hasQuota(plan, registry, dbBytes),
+      hasQuota:
+        hasQuota(plan, registry, dbBytes) ||
+        events.some((event) => event.kind === "ended-early" && event.cause === "quota"),
       cpuSaturation,
     },
     interruptedBy: events.find((event) => event.kind === "interrupted")?.signal ?? null,

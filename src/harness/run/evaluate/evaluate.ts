@@ -3,6 +3,7 @@
 import { displayName } from "../../../env/node/text-files.ts";
 import type { AppRecord } from "../../apps/model/checks.ts";
 import type { LivenessOptions } from "../../checks/liveness/liveness.ts";
+import type { OnProgress } from "../../checks/progress.ts";
 import { runChecks } from "../../checks/run-checks.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -14,7 +15,7 @@ import type { Verdict } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
 import { HistoryError } from "../../stored/reader.ts";
 import { checkSettingsOf } from "./check-settings.ts";
-import { type ReadTables, readTables } from "./read-tables.ts";
+import { type ReadOptions, type ReadTables, readTables } from "./read-tables.ts";
 import { withMetrics } from "./with-metrics.ts";
 
 /** The inputs of a run's verdict other than its history. */
@@ -26,6 +27,7 @@ interface RunFacts {
   /** What the thresholds are evaluated on. Default: `samples`. */
   readonly remeasured?: Samples | undefined;
   readonly appRecords?: readonly AppRecord[];
+  readonly onProgress?: OnProgress | undefined;
 }
 
 /** Checks a run that has just ended from its in-memory recording, so the verdict does not depend on its files. */
@@ -40,25 +42,29 @@ export function checkRecorded(run: RunFacts, header: HistoryHeader, recorder: Re
 
 /** Runs the plan's checks, liveness and thresholds on a whole history. */
 export function checkTables(
-  { plan, registry, events, samples, remeasured, appRecords = [] }: RunFacts,
+  { plan, registry, events, samples, remeasured, appRecords = [], onProgress }: RunFacts,
   tables: ReadTables,
   account: LivenessOptions["account"],
 ): Verdict {
   const { starvation = [] } = samples;
   const measured = { ...samples, events, starvation, account, dbBytes: samples.total?.dbBytes };
   const settings = checkSettingsOf(plan, registry, measured);
-  const checked = runChecks(tables, {
-    ...settings,
-    kinds: registry.checks,
-    apps: plan.apps && {
-      planned: plan.apps,
-      records: appRecords,
-      starvation: starvation.filter((stall) => !isContention(stall)),
+  const checked = runChecks(
+    tables,
+    {
+      ...settings,
+      kinds: registry.checks,
+      apps: plan.apps && {
+        planned: plan.apps,
+        records: appRecords,
+        starvation: starvation.filter((stall) => !isContention(stall)),
+      },
+      windows: samples.windows,
+      doubts: tables.doubts ?? [],
+      nowMs: () => performance.now(),
     },
-    windows: samples.windows,
-    doubts: tables.doubts ?? [],
-    nowMs: () => performance.now(),
-  });
+    onProgress,
+  );
   const { electionTimeoutMs } = settings.liveness;
   const run = { plan, members: tables.header.members, events, samples, electionTimeoutMs };
   return withMetrics(checked, run, remeasured);
@@ -68,24 +74,23 @@ export function checkTables(
  * Checks a history file without its run. Skips the checks that need the run's events, and those that find nothing to
  * check.
  */
-export async function checkHistory(
-  file: string,
-  registry: Registry,
-  bytesMax?: number,
-  content?: AsyncIterable<Uint8Array>,
-): Promise<Verdict> {
-  const records = await readTables(file, [], bytesMax, content);
+export async function checkHistory(file: string, registry: Registry, options: ReadOptions = {}): Promise<Verdict> {
+  const records = await readTables(file, [], options);
   if (records.header.version === 2)
     throw new HistoryError(
       `${displayName(file)} has only one epoch of a run: check the folder of the epoch or the run`,
     );
-  return runChecks(records, {
-    kinds: registry.checks,
-    checks: registry.checks.filter(({ needsEvents }) => !needsEvents).map(({ name }) => name),
-    unplanned: true,
-    windows: [],
-    interruptedBy: null,
-    doubts: records.doubts ?? [],
-    nowMs: () => performance.now(),
-  });
+  return runChecks(
+    records,
+    {
+      kinds: registry.checks,
+      checks: registry.checks.filter(({ needsEvents }) => !needsEvents).map(({ name }) => name),
+      unplanned: true,
+      windows: [],
+      interruptedBy: null,
+      doubts: records.doubts ?? [],
+      nowMs: () => performance.now(),
+    },
+    options.onProgress,
+  );
 }

@@ -1,5 +1,7 @@
 /** Warns when a run has measured reads of keys that do not exist, which cost a store less than real ones. */
+
 import { sum } from "../../../base/sum.ts";
+import type { RunEvent } from "../../model/events.ts";
 import { formatShare } from "../../model/format.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -12,6 +14,7 @@ const READS_MIN = 100;
 export function missWarnings(
   { keys, phases }: Plan,
   { stretches = [] }: Pick<Samples, "stretches">,
+  events: readonly RunEvent[],
 ): readonly Evidence[] {
   if (keys.preload !== true && phases.some(deletesOften)) return [];
   for (const { name, reads } of stretches) {
@@ -19,9 +22,14 @@ export function missWarnings(
     const advice =
       keys.preload === true ? "the preloaded keys did not last" : "set keys.preload to create the keys first";
     const summary = `Most reads missed: ${formatShare(reads.hits, reads.count)} found their key in ${name}; ${advice}`;
-    return [{ subject: "hit rate", kind: "warning", summary }];
+    return [{ subject: "hit rate", kind: "warning", summary, ...(isFaultTest(events) && { isRemark: true }) }];
   }
   return [];
+}
+
+/** A fault test checks a miss as it checks a hit. A run with only delays is a benchmark. */
+function isFaultTest(events: readonly RunEvent[]): boolean {
+  return events.some((event) => event.kind === "fault-injected" && !event.onlyDelays);
 }
 
 /** Whether the mix keeps a third of the keys or more deleted, so that its misses are intended. */

@@ -1,11 +1,14 @@
 /** Loads a history file into the in-memory tables that the checks use, within a memory limit. */
+
 import { getHeapStatistics } from "node:v8";
+import type { OnProgress } from "../../checks/progress.ts";
 import { implementationOf } from "../../cluster/implementation.ts";
 import { Operations, TRUNCATED_REASON } from "../../history/operations.ts";
 import { bytesOf, type ObjectRecord, recordLists } from "../../history/record-lists.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import { WatchEvents } from "../../history/watch-events.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { plural } from "../../model/format.ts";
 import type { WatchEventRecord } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
@@ -15,6 +18,16 @@ import { historyOf } from "../../stored/run-files.ts";
 const TOO_LONG =
   "too many records for Node's heap; run `faultline check` with NODE_OPTIONS=--max-old-space-size=16384 (16 GB)";
 
+const RECORDS_PER_STATUS = 10_000;
+
+export interface ReadOptions {
+  /** The memory that the records may take. Default: Node's heap limit. */
+  readonly bytesMax?: number | undefined;
+  /** The file's bytes, if the caller has already opened it. */
+  readonly content?: AsyncIterable<Uint8Array>;
+  readonly onProgress?: OnProgress | undefined;
+}
+
 export interface ReadTables extends RunHistory {
   /** Reasons why a pass would be inconclusive, such as a truncated history. Absent if there are none. */
   readonly doubts?: readonly string[];
@@ -23,19 +36,19 @@ export interface ReadTables extends RunHistory {
 /**
  * Reads a history file. For the truncated history of a killed run, responses after the last request's start are
  * discarded, since they could reflect missing operations. Rejects with `HistoryError`, including when the records would
- * exceed `bytesMax`. `content` is the file's bytes, if the caller has already opened it.
+ * exceed `bytesMax`.
  */
 export async function readTables(
   file: string,
   events: readonly RunEvent[],
-  bytesMax: number = getHeapStatistics().heap_size_limit,
-  content?: AsyncIterable<Uint8Array>,
+  { bytesMax = getHeapStatistics().heap_size_limit, content, onProgress }: ReadOptions = {},
 ): Promise<ReadTables> {
   const { header, records } = await openHistory(file, content);
   const operations = new Operations();
   const watchEvents = new WatchEvents(operations.texts);
   let others: ObjectRecord[] = [];
   let bytes = 0;
+  let count = 0;
   let lastNs = 0;
   const doubts: string[] = [];
   // The events of a response are added together: if the file broke off among them, the rest would count as missed.
@@ -46,6 +59,7 @@ export async function readTables(
   };
   try {
     for await (const record of records) {
+      if (++count % RECORDS_PER_STATUS === 0) onProgress?.(`reading the history: ${plural(count, "record")}`);
       bytes += bytesOf(record);
       if (bytes > bytesMax) throw new HistoryError(`${file}: ${TOO_LONG}`);
       if (record.type !== "event" || record.atNs !== response[0]?.atNs) endResponse();
@@ -71,8 +85,9 @@ export async function readRunTables(
   plan: Plan,
   registry: Registry,
   events: readonly RunEvent[],
+  onProgress?: OnProgress,
 ): Promise<ReadTables> {
-  const tables = await readTables(historyOf(folder), events);
+  const tables = await readTables(historyOf(folder), events, { onProgress });
   return { ...tables, header: { implementation: implementationOf(plan.target, registry.targets), ...tables.header } };
 }
 

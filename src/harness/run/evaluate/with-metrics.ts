@@ -34,7 +34,11 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
   else if (mayBeCutShort) results = afterInterrupt(results, plan, intervals);
   const stability = { ...run, recoveryNs: RECOVERY_ELECTIONS * run.electionTimeoutMs * 1e6 };
   return gate(
-    amendVerdict(checked, [...faultWarnings(events), ...missWarnings(plan, samples), ...stabilityWarnings(stability)]),
+    amendVerdict(checked, [
+      ...faultWarnings(events),
+      ...missWarnings(plan, samples, events),
+      ...stabilityWarnings(stability),
+    ]),
     results,
     (result) => isExplainedByStall(result, stability),
     results.length === 0 ? [] : metricsOf(measured, checked),

@@ -6,6 +6,7 @@ import { readCaFile, readPemFile } from "../../../env/node/pem.ts";
 import { type TlsOptions, tlsStreams } from "../../../env/node/streams-tls.ts";
 import { CAPABILITIES } from "../../model/capabilities.ts";
 import { isDeclaredDisposable, isExternal, isFileTarget, type Target } from "../../model/plan.ts";
+import { parseQuota } from "../../model/quota.ts";
 import { PlanError } from "../../plan/error.ts";
 import { addSecrets } from "../../secrets/known.ts";
 import { parseEndpoints } from "../../targets/endpoints.ts";
@@ -22,6 +23,8 @@ export interface AccessOptions {
   readonly key?: string | undefined;
   /** The user, as NAME or NAME:PASSWORD. */
   readonly user?: string | undefined;
+  /** The cluster's backend quota, such as "8GiB", or "none". */
+  readonly quota?: string | undefined;
   readonly yes?: true | undefined;
   /** The name of the target file's cluster, which confirms that faults and compaction may destroy it. */
   readonly disposable?: string | undefined;
@@ -48,7 +51,7 @@ export function accessOf(
   environment: NodeJS.ProcessEnv = process.env,
 ): Access {
   const { target } = plan;
-  const given = (["cacert", "cert", "key", "user", "yes", "disposable"] as const).filter(
+  const given = (["cacert", "cert", "key", "user", "quota", "yes", "disposable"] as const).filter(
     (name) => options[name] !== undefined,
   );
   if (!isExternal(target)) {
@@ -74,7 +77,14 @@ export function accessOf(
   if (remote !== undefined && options.yes !== true && !disposable)
     throw new PlanError(`${remote} is not a loopback address; pass --yes to confirm sending load to it`);
   const [tls, user] = [tlsOf(options), userOf(options, environment)];
-  return { tls, ...(user === null ? {} : { user }), ...(disposable && { disposable }) };
+  return { tls, ...(user === null ? {} : { user }), ...(disposable && { disposable }), ...quotaOf(options) };
+}
+
+function quotaOf({ quota }: AccessOptions): Pick<Access, "quotaBytes"> {
+  if (quota === undefined) return {};
+  const quotaBytes = parseQuota(quota);
+  if (quotaBytes === null) throw new PlanError("--quota: expected a size such as 8GiB or 500MB, or none");
+  return { quotaBytes };
 }
 
 /** Reads the files of `--cacert`, `--cert` and `--key`. Throws `PlanError` if they are unusable. */

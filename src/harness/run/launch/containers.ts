@@ -7,7 +7,8 @@ import { whyNotInContainers } from "../../cluster/disk-faults.ts";
 import { whyNoRoleDiskFault } from "../../cluster/disks/process-disks.ts";
 import { proxyProgram } from "../../faults/network/proxy-program.ts";
 import { inspectEnvironment, inspectMachine, storageEnvironment } from "../../host/environment.ts";
-import { type FileTarget, isFileTarget } from "../../model/plan.ts";
+import { type FileTarget, isFileTarget, type LaunchedTarget } from "../../model/plan.ts";
+import type { Registry } from "../../registry.ts";
 import { sweepEngine } from "../../runtimes/docker/cleanup.ts";
 import { connectEngine, type Engine } from "../../runtimes/docker/engine/engine.ts";
 import { hostNetworkNeed } from "../../runtimes/docker/engine/host-network.ts";
@@ -18,7 +19,7 @@ import { RUN_FILES } from "../../stored/run-files.ts";
 import { buildHash } from "../../targets/build-hash.ts";
 import { findRoles } from "../../targets/file/programs.ts";
 import { describeFound, findServers, withHash } from "../../targets/resolve.ts";
-import { TargetError } from "../../targets/target.ts";
+import { type Program, type ResolveContext, TargetError } from "../../targets/target.ts";
 import type { Runtime, RuntimeOptions } from "./model.ts";
 
 /** Prepares a launch in containers, on the engine that the Docker CLI would use. */
@@ -51,6 +52,16 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
       return { cluster, machine, runsAs: `containers (${engine.product} ${engine.version})` };
     },
   };
+}
+
+/** Like `findProgram`, for a target that has an image. Rejects as `connectEngine` and `findMemberImage` do. */
+export async function findImage(
+  target: LaunchedTarget,
+  kinds: Registry["targets"],
+  context: ResolveContext,
+): Promise<Program> {
+  const { dockerode, environment } = await connectEngine(context.environment);
+  return await findMemberImage(target, kinds, { ...context, dockerode, environment });
 }
 
 /** Prepares a target file's roles, whose containers share this host's network with a proxy that is a process. */

@@ -28,6 +28,8 @@ export interface Access {
   readonly user?: Credentials | undefined;
   /** The target file declares the cluster disposable, and the user has confirmed that. Default: false. */
   readonly disposable?: boolean;
+  /** The backend quota that the user has stated. Infinite for a store without one. */
+  readonly quotaBytes?: number | undefined;
 }
 
 /** How to use an external cluster. */
@@ -92,10 +94,17 @@ export async function launchMembers(
 function recordMembers(cluster: LaunchedCluster, folder: string, journal: Journal): void {
   for (const { name, pid } of cluster.members)
     if (pid !== null) journal.record({ atNs: 0, kind: "member-started", member: name, pid });
-  cluster.onStart((member, pid) => journal.record({ atNs: journal.nowNs(), kind: "member-started", member, pid }));
+  const exitsNs = new Map<string, number>();
+  cluster.onStart((member, pid) => {
+    const started = { atNs: journal.nowNs(), kind: "member-started", member, pid } as const;
+    const downSinceNs = exitsNs.get(member);
+    exitsNs.delete(member);
+    journal.record(downSinceNs === undefined ? started : { ...started, downSinceNs });
+  });
   const reasons = new CrashReasons((log) => cluster.builds.initial.crashSignature(log));
   cluster.onExit(({ member, code, signal, planned, crashed, cause, explanation }) => {
     const atNs = journal.nowNs();
+    exitsNs.set(member, atNs);
     const log = memberLogFile(folder, member);
     const reason = reasons.ended(log, crashed) ?? explanation ?? null;
     if (planned && explanation === undefined) return;

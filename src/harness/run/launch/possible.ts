@@ -183,7 +183,7 @@ function whyNotOnRuntimeDisks(plan: Plan, build: ServerBuild, type: DiskFaultTyp
 }
 
 /** A target file's containers keep their data in the run folder instead, as processes do. */
-function usesVolumes({ runtime, target }: Plan): boolean {
+export function usesVolumes({ runtime, target }: Plan): boolean {
   return runtime === "docker" && !isFileTarget(target);
 }
 

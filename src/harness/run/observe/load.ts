@@ -25,12 +25,13 @@ import { timedWatchers } from "../../metrics/latest-latencies.ts";
 import { LiveMeter } from "../../metrics/live.ts";
 import { type PhaseGroup, phaseGroups } from "../../model/alternation.ts";
 import { hasFailedPreload } from "../../model/data-set.ts";
-import type { RunEvent } from "../../model/events.ts";
+import { deniedChecks, type RunEvent } from "../../model/events.ts";
 import { formatCount, formatDuration, formatRate } from "../../model/format.ts";
 import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { Availability } from "../../policy/availability.ts";
 import type { Registry } from "../../registry.ts";
+import type { Precautions } from "../external/precautions.ts";
 import { epochsOf } from "../history-size.ts";
 import type { Progress } from "../hooks.ts";
 import type { Journal } from "../journal.ts";
@@ -78,6 +79,8 @@ export interface LoadContext {
   readonly inStep?: (() => Promise<void>) | undefined;
   /** Called once all clients are connected, before the first request. `readings` returns what is measured so far. */
   readonly opened?: (driver: LoadDriver, live: LiveMeter, readings: () => ServerReadings & HostReadings) => void;
+  /** Absent unless the cluster is external. */
+  readonly precautions?: Precautions | undefined;
   /** The period before the first fault, if the recorder has released it. */
   readonly healthyPeriod?: DegradationContext["healthyPeriod"];
 }
@@ -154,6 +157,8 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
       network: context.network,
       tls: context.tls,
       logins: cluster.logins,
+      writeBudget: context.precautions?.guard?.budget,
+      rootPrefix: context.precautions?.rootPrefix,
       clock: nodeClock,
       originMs,
       prng: prng.fork(),
@@ -168,6 +173,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     display = setInterval(() => showProgress(opened, live, context), STATUS_INTERVAL_MS);
     const realTimeNs = await runPhases(context, opened, controller, observer, availability, runs);
     await driver.finish();
+    await context.precautions?.finish();
     const appRecords = await afterLoad(context, driver, observer, runs);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
     const hostReadings = await host.finish(driver.workerStarvation);
@@ -308,7 +314,8 @@ async function afterLoad(
 ): Promise<readonly AppRecord[]> {
   const { plan, registry, journal, signal, progress } = context;
   await context.inStep?.();
-  const settling = { ...context, checks: plan.checks, recoveryMs: recoveryMsOf(plan, registry) };
+  const checks = plan.checks.filter((name) => !deniedChecks(journal.events).some(({ check }) => check === name));
+  const settling = { ...context, checks, recoveryMs: recoveryMsOf(plan, registry) };
   const settled = signal.aborted ? null : await settle(settling, driver, sharesStore(plan));
   if (settled !== null) runs.push(settled.finalReads);
   const members = settled?.recovered ?? [];

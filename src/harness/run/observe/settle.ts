@@ -251,6 +251,7 @@ async function membersFailingWrites(
     const probe = new MemberProbe(directClientEndpoint, prng.fork(), {
       login: cluster.logins?.operator,
       tls: cluster.tls,
+      keyPrefix: cluster.keyPrefix,
     });
     const isExcused = (): boolean => {
       // Look up the members again: one may have crashed meanwhile, and the cluster may have lost its quorum.

@@ -3,7 +3,8 @@
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { isSystemError } from "../../model/exit.ts";
-import { headlineOf, withEvidence } from "../../model/outcome.ts";
+import { withEvidence } from "../../model/outcome.ts";
+import { nextStepsOf } from "../../report/document/head.ts";
 import { resultPage } from "../../report/document/page.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
 import { redact } from "../../secrets/known.ts";
@@ -40,6 +41,9 @@ export async function saveResult(document: ResultDocument, files: ResultFiles): 
     const failure = { subject: "output", kind: "environment", summary } as const;
     const outcome = withEvidence(document.outcome, [failure]);
     const evidence = document.evidence === undefined ? {} : { evidence: [...document.evidence, failure] };
-    return { ...document, ...evidence, outcome, headline: headlineOf(outcome, document.headline) };
+    if (document.outcome.status !== "PASS") return { ...document, ...evidence, outcome };
+    // The error is now the only reason, but the answer must stay in view.
+    const proof = [document.headline, ...(document.proof ?? [])];
+    return { ...document, ...evidence, outcome, headline: summary, proof, next: nextStepsOf(outcome) };
   }
 }

@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import type { OnProgress } from "../../checks/progress.ts";
 import { runChecks } from "../../checks/run-checks.ts";
 import { LEASES } from "../../load/kinds/leases/kind.ts";
 import { isIdle } from "../../model/plan.ts";
@@ -22,10 +23,10 @@ export function isFullyRecorded(folder: string): boolean {
  * Checks an unfinished run, and writes its verdict and the files that it lacks. A violation or a crash fails it, and it
  * is inconclusive otherwise. Rejects with `RunError` if it is still running, or as the readers of its files do.
  */
-export async function checkKilledRun(folder: string, registry: Registry): Promise<Verdict> {
+export async function checkKilledRun(folder: string, registry: Registry, onProgress?: OnProgress): Promise<Verdict> {
   const unfinished = readKilled(folder);
   const plan = readPlan(folder);
-  const tables = await readRunTables(folder, plan, registry, unfinished.events);
+  const tables = await readRunTables(folder, plan, registry, unfinished.events, onProgress);
   const isRecorded = isFullyRecorded(folder);
   const samples = isRecorded ? readSamples(folder) : partialSamples(plan, unfinished, tables);
   const events = [...unfinished.events, { atNs: samples.durationNs, kind: "harness-broke", reason: KILLED } as const];
@@ -42,6 +43,7 @@ export async function checkKilledRun(folder: string, registry: Registry): Promis
       interruptedBy: null,
       nowMs: () => performance.now(),
     },
+    onProgress,
   );
   if (!isRecorded) {
     writeEvents(folder, events);

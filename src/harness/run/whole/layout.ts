@@ -8,7 +8,7 @@ import { checkWholeRun } from "./stored.ts";
 
 export const WHOLE: HistoryLayout = { record, check: checkWholeRun, concludeKilled: checkKilledRun };
 
-function record({ folder, plan, registry, header, recorder, journal }: RecordingOptions): Recording {
+function record({ folder, plan, registry, header, recorder, journal, onProgress }: RecordingOptions): Recording {
   const log = new HistoryLog(folder, header, recorder, ({ message }) =>
     journal.note(`cannot write the history (${message}); the run continues and will be checked from memory`),
   );
@@ -25,7 +25,7 @@ function record({ folder, plan, registry, header, recorder, journal }: Recording
         account: recorder.account.entries,
         records: { ...header, ...recorder.lists() },
         writeErrors,
-        check: () => checkRecorded(facts, header, recorder),
+        check: () => checkRecorded({ ...facts, onProgress }, header, recorder),
       };
     },
     abandon: () => log.end(),

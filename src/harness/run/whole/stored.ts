@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import type { OnProgress } from "../../checks/progress.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -25,15 +26,15 @@ import { checkKilledRun, isFullyRecorded } from "./killed-run.ts";
  * Checks a run from the files in its folder and writes verdict.json there. A killed run cannot pass. If it left
  * only its history, nothing is written. Rejects with `HistoryError` or a file system error.
  */
-export async function checkWholeRun(folder: string, registry: Registry): Promise<Verdict> {
+export async function checkWholeRun(folder: string, registry: Registry, onProgress?: OnProgress): Promise<Verdict> {
   const wasKilled = isUnfinished(folder);
-  if (wasKilled && !isFullyRecorded(folder)) return await checkKilledRun(folder, registry);
-  if (!existsSync(join(folder, RUN_FILES.samples))) return await checkWithoutSamples(folder, registry);
+  if (wasKilled && !isFullyRecorded(folder)) return await checkKilledRun(folder, registry, onProgress);
+  if (!existsSync(join(folder, RUN_FILES.samples))) return await checkWithoutSamples(folder, registry, onProgress);
   const stored = readRun(folder);
   const { plan, events } = stored;
   const appRecords = readAppRecords(folder, plan);
-  const tables = await readRunTables(folder, plan, registry, events);
-  const run = { plan, registry, events, appRecords, ...samplesToEvaluate(stored, tables) };
+  const tables = await readRunTables(folder, plan, registry, events, onProgress);
+  const run = { plan, registry, events, appRecords, onProgress, ...samplesToEvaluate(stored, tables) };
   const doubts = [...(tables.doubts ?? []), ...(wasKilled ? [KILLED] : [])];
   const verdict = checkTables(run, { ...tables, doubts }, readAccount(folder, run.samples));
   try {
@@ -48,8 +49,8 @@ export async function checkWholeRun(folder: string, registry: Registry): Promise
  * Checks a run that has no samples.json. It can fail but not pass, because a history alone cannot verify all that a
  * plan requires.
  */
-async function checkWithoutSamples(folder: string, registry: Registry): Promise<Verdict> {
-  const verdict = await checkHistory(historyOf(folder), registry);
+async function checkWithoutSamples(folder: string, registry: Registry, onProgress?: OnProgress): Promise<Verdict> {
+  const verdict = await checkHistory(historyOf(folder), registry, { onProgress });
   if (verdict.outcome.status !== "PASS" || !existsSync(join(folder, RUN_FILES.plan))) return verdict;
   const summary = `Inconclusive: ${join(folder, RUN_FILES.samples)} is missing, so crashes, liveness and thresholds were not checked`;
   return amendVerdict(verdict, [{ ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary }]);

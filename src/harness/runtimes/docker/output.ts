@@ -6,7 +6,7 @@ import { finished } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import type Dockerode from "dockerode";
 import { makeDirectories } from "../../../env/node/directories.ts";
-import type { EngineContainer } from "./engine/engine.ts";
+import { type EngineContainer, REQUEST_TIMEOUT_MS, withTimeout } from "./engine/engine.ts";
 
 const NEWLINE = Buffer.from("\n");
 /** A longer line is passed on in parts, between which lines of the other stream may appear. */
@@ -52,14 +52,24 @@ export class AttachedOutput implements ContainerOutput {
   }
 
   async attach(): Promise<void> {
-    const stream = await this.#container.attach({ stream: true, stdout: true, stderr: true });
-    this.#reading = this.#read(stream);
+    // Only the response is timed: a signal that fired later would also cut the stream.
+    const overdue = new AbortController();
+    const timer = setTimeout(() => overdue.abort(), REQUEST_TIMEOUT_MS);
+    try {
+      const options = { stream: true, stdout: true, stderr: true, abortSignal: overdue.signal };
+      this.#reading = this.#read(await this.#container.attach(options));
+    } catch (error) {
+      if (!overdue.signal.aborted) throw error;
+      throw new Error(`the engine did not attach to the container within ${REQUEST_TIMEOUT_MS / 1000} s`);
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
   async #read(stream: NodeJS.ReadableStream): Promise<void> {
     if ((await readLines(stream, this.#container.modem, this.#write)) === "ended") return;
     // An engine may also reset the stream of a container that has exited. A lost engine is reported through its events.
-    const inspected = await this.#container.inspect().catch(() => null);
+    const inspected = await this.#container.inspect(withTimeout()).catch(() => null);
     if (inspected?.State.Running === true) this.#onLost?.();
   }
 

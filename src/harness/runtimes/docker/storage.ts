@@ -1,4 +1,5 @@
 /** Measures the storage under a container's data directory. */
+import { statSync } from "node:fs";
 import {
   linuxMounts,
   longestMount,
@@ -9,6 +10,7 @@ import {
 } from "../../host/environment.ts";
 import { isInContainer, procFile } from "../../host/pid.ts";
 import { type Engine, engineErrorText } from "./engine/engine.ts";
+import { DATA_DIR } from "./topology.ts";
 
 const MEASURE_TIMEOUT_MS = 10_000;
 /** What runc and crun say of a program that the image lacks. */
@@ -41,6 +43,17 @@ export async function inspectStorage(engine: Engine, container: string, folder: 
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Whether the data volume is on the same device as `folder`. `mountInfo` is a member's /proc/PID/mountinfo. */
+export function isVolumeOnDeviceOf(folder: string, mountInfo: string): boolean {
+  const { dev } = statSync(folder);
+  // Linux stores the 12 bits of the major number between the low 8 bits of the minor number and its other 12.
+  const device = `${(dev >>> 8) & 0xfff}:${(dev & 0xff) | ((dev >>> 20) << 8)}`;
+  return mountInfo.split("\n").some((line) => {
+    const [, , mountedDevice, , mountPoint] = line.split(" ");
+    return mountPoint === DATA_DIR && mountedDevice === device;
+  });
 }
 
 /** Reads the container's mount table. For a distroless image on another machine, it asks the engine instead. */

@@ -25,7 +25,7 @@ const consequence = z.object({ members: texts, clients: texts, errors, errorsDur
 export const EVENT: Format<StoredEvent> = format(
   z.discriminatedUnion("kind", [
     event.extend({ kind: z.enum(["phase-started", "phase-ended", "slice-started", "slice-ended"]), phase: text }),
-    ofMember.extend({ kind: z.literal("member-started"), pid: number }),
+    ofMember.extend({ kind: z.literal("member-started"), pid: number, downSinceNs: number.optional() }),
     ofMember.extend({ kind: z.literal("member-exited"), ...exit, crashed: z.boolean(), reason: text.optional() }),
     ofMember.extend({ kind: z.literal("member-refused"), fault: text.optional(), reason: text.optional() }),
     ofMember.extend({ kind: z.literal("leader"), term: number }),
@@ -69,6 +69,7 @@ export const EVENT: Format<StoredEvent> = format(
       waitedNs: number.optional(),
       progressing,
     }),
+    event.extend({ kind: z.literal("check-denied"), check: text, reason: text, isDefault: z.boolean() }),
     event.extend({ kind: z.literal("observed"), check: text, members: z.record(text, text.nullable()), text }),
     event.extend({
       kind: z.literal("preloaded"),
@@ -104,7 +105,11 @@ export const EVENT: Format<StoredEvent> = format(
         })
         .optional(),
     }),
-    event.extend({ kind: z.literal("ended-early"), cause: z.enum(["limit", "violation", "threshold"]), reason: text }),
+    event.extend({
+      kind: z.literal("ended-early"),
+      cause: z.enum(["limit", "quota", "violation", "threshold"]),
+      reason: text,
+    }),
     event.extend({ kind: z.literal("harness-broke"), reason: text }),
     event.extend({ kind: z.literal("note"), text: anyValue as z.ZodType<string> }),
   ]),

@@ -65,7 +65,9 @@ const evidence = z.object({
   durationMs: number.optional(),
   failures: z.array(FAILURE).optional(),
   stuck: text.optional(),
+  window: z.object({ startNs: number, endNs: number }).optional(),
   coverage: coverage.optional(),
+  isRemark: z.literal(true).optional(),
   waived: z.object({ by: z.enum(WAIVER_NAMES), kind, count: number.optional() }).optional(),
 });
 

@@ -71,6 +71,7 @@ export const SUITE_RUN: Format<SuiteRun> = format(
     outcome: OUTCOME.optional(),
     endedAt: timestamp.optional(),
     shard: z.object({ index: shardNumber, of: shardNumber }).optional(),
+    only: z.array(text).optional(),
     digest: text.optional(),
     label: text.optional(),
     gate: gate.optional(),

@@ -3,10 +3,11 @@
 import { z } from "zod";
 import { DOUBT_CAUSES } from "../../model/doubts.ts";
 import type { StoredEpochResult } from "../../model/epochs.ts";
+import { STRENGTHS } from "../../model/known-bug.ts";
 import { WAIVER_NAMES } from "../../policy/waivers.ts";
 import type { StoredVerdict } from "../upgrade/causes.ts";
 import { type Format, format, number, numbers, text, texts } from "./format.ts";
-import { COMPARISON, EVIDENCE, OUTCOME, TRAITS, UNIT, WINDOW } from "./shared.ts";
+import { COMPARISON, EVIDENCE, FAILURE, OUTCOME, TRAITS, UNIT, WINDOW } from "./shared.ts";
 
 const verdict = z.enum(["valid", "invalid", "unknown"]);
 
@@ -40,6 +41,7 @@ const finding = z.object({
   shownNs: number.nullish(),
   byMember: z.record(text, number).optional(),
   byFault: z.record(text, number).optional(),
+  after: z.object({ fault: text, step: z.enum(["began", "healed"]), elapsedNs: number }).optional(),
   counterexample: counterexample.optional(),
 });
 
@@ -78,6 +80,17 @@ const threshold = z.object({
   beyondTiming: z.literal(true).optional(),
   onlyInStalls: z.literal(true).optional(),
   partial: z.object({ coveredNs: number, phaseNs: number, instead: text }).optional(),
+});
+
+const knownBug = z.object({
+  bug: text,
+  summary: text,
+  isAffected: z.boolean(),
+  fixedIn: text.nullable(),
+  evidence: text,
+  strength: z.enum(STRENGTHS),
+  plans: texts,
+  symptoms: z.array(FAILURE),
 });
 
 const staleness = {
@@ -119,6 +132,7 @@ export const VERDICT: Format<StoredVerdict> = format(
     interrupted: z.boolean(),
     crashed: texts.optional(),
     crashReasons: texts.optional(),
+    knownBugs: z.array(knownBug).optional(),
     thresholds: z.array(threshold).optional(),
     checks: z.array(check),
     silentPhases: silentPhases.optional(),

@@ -6,8 +6,8 @@ import { onPath, programIn, runCommand } from "../../host/exec.ts";
 import type { FileTarget, Runtime } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
 import { buildHash, commandChecksums } from "../build-hash.ts";
-import { findGoEtcd } from "../go-etcd.ts";
-import { findKine } from "../kine.ts";
+import { findGoEtcd, whyGoEtcdMissing } from "../go-etcd.ts";
+import { findKine, whyKineMissing } from "../kine.ts";
 import { type BuildName, type ResolveContext, TargetError } from "../target.ts";
 import { descriptionOf } from "./kind.ts";
 import { commandsOf } from "./parse.ts";
@@ -47,7 +47,7 @@ export async function findRoles(
 ): Promise<BuildName & { readonly roles: readonly FoundRole[] }> {
   const { name, version, file, roles: described } = descriptionOf(target);
   const folder = dirname(file);
-  const values = new Map(Object.entries({ dir: folder, ...(version === undefined ? {} : { version }) }));
+  const values = commonValues(folder, version);
   const roles: FoundRole[] = [];
   for (const [index, role] of described.entries()) {
     const programs = new Map<string, string>();
@@ -74,6 +74,42 @@ export async function findRoles(
     ...(checksums !== null && { hash: buildHash("files", [target.sha256, ...checksums]) }),
   };
   return { label: version === undefined ? name : `${name} ${version}`, identity, roles };
+}
+
+function commonValues(folder: string, version: string | undefined): ReadonlyMap<string, string> {
+  return new Map(Object.entries({ dir: folder, ...(version === undefined ? {} : { version }) }));
+}
+
+/** Why `findRoles` is sure to fail for processes, or null. It builds nothing, and runs none of the file's commands. */
+export async function whyRolesMissing(target: FileTarget, context: ResolveContext): Promise<string | null> {
+  const { version, file, roles } = descriptionOf(target);
+  const folder = dirname(file);
+  for (const role of roles)
+    for (const [, [written = ""]] of commandsOf(role)) {
+      const reason = await whyProgramMissing(expand(written, commonValues(folder, version)), role, folder, context);
+      if (reason !== null) return reason;
+    }
+  return null;
+}
+
+async function whyProgramMissing(
+  program: string,
+  role: RoleDescription,
+  folder: string,
+  context: ResolveContext,
+): Promise<string | null> {
+  const [, store, version = ""] = RELEASE.exec(program) ?? [];
+  if (MODULE_VERSION.test(version))
+    return store === "kine"
+      ? whyKineMissing(version, context)
+      : await whyGoEtcdMissing({ kind: "version", version }, context);
+  try {
+    await findProgram(program, role, folder, context);
+    return null;
+  } catch (error) {
+    if (error instanceof TargetError) return error.message;
+    throw error;
+  }
 }
 
 function roleChecksums(role: FoundRole, environment: NodeJS.ProcessEnv): readonly string[] {

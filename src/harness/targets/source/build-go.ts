@@ -1,24 +1,33 @@
 /** Builds Go etcd from a commit or a working tree into the cache. */
-import { existsSync, readFileSync, rmSync } from "node:fs";
-import { join, resolve } from "node:path";
+
+import { rmSync } from "node:fs";
+import { join } from "node:path";
 import { commitText } from "../../model/build.ts";
 import type { GitSource } from "../../model/plan.ts";
 import { cached, cacheRoot, SOURCE_BUILDS } from "../cache.ts";
 import type { BuildVariant } from "../go-etcd-build.ts";
-import { enableFailpoints } from "../go-etcd-failpoints.ts";
+import { embedFailpoints, enableFailpoints } from "../go-etcd-failpoints.ts";
 import { overlayDigest } from "../go-overlay.ts";
 import { goFor, instrumentingGo } from "../go-toolchain.ts";
-import { type ResolveContext, TargetError } from "../target.ts";
+import type { ResolveContext } from "../target.ts";
+import { DEPENDENCY_PATHS, goModulesOf, refuseOuterWorkspace } from "./go-modules.ts";
 import { type Project, type SourceIdentity, withSnapshot } from "./snapshot.ts";
 
-/** The server has been a module of its own since 3.5. */
-const GO_ETCD: Project = { name: "Go etcd", markers: ["server/etcdmain", "etcdmain"], untracked: "*.go" };
+/** What no build of the server reads. A file that is missing here only costs a bisection more builds. */
+const UNREAD = ["*.md", "*_test.go", "tests/*.go", ".github", "Documentation", "scripts"];
+
+export const GO_SOURCE: Project = {
+  name: "Go etcd",
+  // The server has been a module of its own since 3.5.
+  markers: ["server/etcdmain", "etcdmain"],
+  untracked: ["*.go", ":(glob)**/go.mod", ":(glob)**/go.sum"],
+  ignored: DEPENDENCY_PATHS,
+  inputs: [".", ...UNREAD.map((pattern) => `:(exclude)${pattern}`)],
+};
 /** The settings of Go with which the same source gives another binary. */
 const SETTINGS = ["GOVERSION", "GOTOOLCHAIN", "GOOS", "GOARCH", "GOAMD64", "GOARM64", "GOFLAGS", "GOEXPERIMENT"];
 /** With -trimpath, Go's own cache serves the packages that another commit, in another folder, has in common. */
-const FLAGS = ["-mod=mod", "-trimpath", "-buildvcs=false", "-ldflags=-s -w"];
-/** A `replace` directive of go.mod that names a folder. */
-const LOCAL_REPLACEMENT = /^(?!\s*\/\/).*=>\s*"?([./][^\s"]*)/gm;
+const FLAGS = ["-trimpath", "-buildvcs=false", "-ldflags=-s -w"];
 
 /** Finds or builds the binary. Rejects with the errors that `withBuildErrors` expects. */
 export function buildGoSource(
@@ -28,33 +37,32 @@ export function buildGoSource(
 ): Promise<{ readonly binary: string; readonly identity: SourceIdentity }> {
   const { environment, log } = context;
   const withoutGo = `install Go to build etcd from ${source.repository}`;
-  return withSnapshot(source, GO_ETCD, context, async ({ identity, extract }) => {
+  return withSnapshot(source, GO_SOURCE, context, async ({ root, identity, extract }) => {
     const settings = await goFor({ ...context, folder: cacheRoot(environment), withoutGo })("env", ...SETTINGS);
-    const inputs = [identity.tree, settings, ...FLAGS, String(failpoints), instrumented ? overlayDigest() : ""];
-    const entry = await cached(SOURCE_BUILDS, inputs, environment, async (work) => {
-      log(`building etcd ${commitText(identity)} from ${source.repository}: this can take minutes, and is cached`);
-      const checkout = join(work, "checkout");
-      const overlay = join(work, "overlay");
-      await extract(checkout);
-      const folder = existsSync(join(checkout, "server", "main.go")) ? join(checkout, "server") : checkout;
-      refuseOutsideModules(folder, checkout);
-      const build = { ...context, folder, withoutGo };
-      if (failpoints) await enableFailpoints(folder, goFor(build));
-      const compiler = instrumented ? await instrumentingGo(build, overlay) : goFor(build);
-      await compiler("build", ...FLAGS, "-o", join(work, "etcd"), ".");
-      for (const used of [checkout, overlay]) rmSync(used, { recursive: true, force: true });
-    });
+    const allowed = { workspace: environment["GOWORK"] !== "off", vendor: !/-mod=(mod|readonly)\b/.test(settings) };
+    if (source.revision === undefined && allowed.workspace) refuseOuterWorkspace(root, environment["GOWORK"]);
+    const variant = [JSON.stringify(allowed), String(failpoints), instrumented ? overlayDigest() : ""];
+    const entry = await cached(
+      SOURCE_BUILDS,
+      [identity.tree, settings, ...FLAGS, ...variant],
+      environment,
+      async (work) => {
+        const scratch = join(work, "scratch");
+        const checkout = join(scratch, "checkout");
+        await extract(checkout);
+        const { folder, workspace, mode, unusedVendors } = goModulesOf(checkout, allowed);
+        log(`building etcd ${commitText(identity)} from ${source.repository}: this can take minutes, and is cached`);
+        // An edit there changes the tree, so each one leads here.
+        for (const vendor of unusedVendors)
+          log(`warning: Go does not use ${vendor}/ for the server, so this build lacks any change in that folder`);
+        const build = { ...context, folder, workspace, withoutGo };
+        if (failpoints && mode === "mod") await enableFailpoints(folder, goFor(build));
+        else if (failpoints) await embedFailpoints(build, join(scratch, "gofail"));
+        const compiler = instrumented ? await instrumentingGo(build, join(scratch, "overlay")) : goFor(build);
+        await compiler("build", `-mod=${mode}`, ...FLAGS, "-o", join(work, "etcd"), ".");
+        rmSync(scratch, { recursive: true });
+      },
+    );
     return { binary: join(entry, "etcd"), identity };
   });
-}
-
-/**
- * A module outside the repository is not in the snapshot, so after an edit there the cache would serve an old build.
- */
-function refuseOutsideModules(module: string, checkout: string): void {
-  const manifest = join(module, "go.mod");
-  if (!existsSync(manifest)) throw new TargetError("this etcd has no go.mod, so it is too old to be built here");
-  for (const [, path = ""] of readFileSync(manifest, "utf8").matchAll(LOCAL_REPLACEMENT))
-    if (!`${resolve(module, path)}/`.startsWith(`${checkout}/`))
-      throw new TargetError(`go.mod uses ${path}, which is outside the repository: build etcd, and use etcd=BINARY`);
 }

@@ -11,14 +11,23 @@ import { type CacheSection, cached, SOURCE_BUILDS } from "../cache.ts";
 import { type ResolveContext, TargetError } from "../target.ts";
 import { type Project, type Snapshot, type SourceIdentity, withSnapshot } from "./snapshot.ts";
 
-const ETCD_TS: Project = { name: "etcd-ts", markers: ["src/etcd/main.ts"], untracked: "src" };
 const DEPENDENCIES: CacheSection = { name: "source-dependencies", entriesMax: 3 };
 const STEP_TIMEOUT_MS = 20 * 60_000;
 const LOCK_FILE = "package-lock.json";
 const INPUTS = ["src", "package.json", LOCK_FILE, "tsconfig.json"];
+/** What only the build's container image needs. A repository without it still runs as processes. */
+const IMAGE_INPUT = "docker/server";
 /** Native modules and V8's code cache depend on these. */
 const PLATFORM = [process.version, process.platform, process.arch];
 const BUNDLER = join("dist", "src", "bundle", "build-main.js");
+
+export const TS_SOURCE: Project = {
+  name: "etcd-ts",
+  markers: ["src/etcd/main.ts"],
+  untracked: ["src"],
+  ignored: [],
+  inputs: [...INPUTS, IMAGE_INPUT],
+};
 
 const SERVERS_ONLY = {
   extends: "./tsconfig.original.json",
@@ -31,14 +40,15 @@ export function buildTsSource(
   source: GitSource,
   context: ResolveContext,
 ): Promise<{ readonly root: string; readonly identity: SourceIdentity }> {
-  return withSnapshot(source, ETCD_TS, context, async (snapshot) => {
+  return withSnapshot(source, TS_SOURCE, context, async (snapshot) => {
     const { identity } = snapshot;
     // A cached build needs them too, for its native modules, and they may have been evicted before it.
     const dependencies = await installDependencies(snapshot, context);
-    const inputs = [await snapshot.fingerprint(INPUTS), JSON.stringify(SERVERS_ONLY), ...PLATFORM];
+    const inputs = [await snapshot.fingerprint([...INPUTS, IMAGE_INPUT]), JSON.stringify(SERVERS_ONLY), ...PLATFORM];
     const root = await cached(SOURCE_BUILDS, inputs, context.environment, async (work) => {
       context.log(`building etcd-ts ${commitText(identity)} from ${source.repository}`);
       await snapshot.extract(work, INPUTS);
+      if ((await snapshot.fingerprint([IMAGE_INPUT])) !== "") await snapshot.extract(work, [IMAGE_INPUT]);
       symlinkSync(relative(work, join(dependencies, "node_modules")), join(work, "node_modules"));
       renameSync(join(work, "tsconfig.json"), join(work, SERVERS_ONLY.extends));
       writeFileSync(join(work, "tsconfig.json"), JSON.stringify(SERVERS_ONLY));

@@ -1,8 +1,10 @@
 /** Runs git in a user's repository, without its hooks and without the variables that would select another one. */
+
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { CommandFailure, runCommand } from "../../host/exec.ts";
 import { type ResolveContext, TargetError } from "../target.ts";
+import { resolveUserPath } from "../user-path.ts";
 
 const GIT_TIMEOUT_MS = 5 * 60_000;
 const OUTPUT_MAX_CHARACTERS = 32 * 2 ** 20;
@@ -29,7 +31,7 @@ export class Repository {
 
   /** Opens a checkout or a bare repository. A relative path starts at the working directory. */
   static async open(path: string, context: ResolveContext): Promise<Repository> {
-    const root = resolve(path);
+    const root = resolveUserPath(path, context.environment);
     if (!existsSync(root)) throw new TargetError(`${root} does not exist: expected a git repository`);
     const repository = new Repository(root, context);
     const toTop = await repository.git(["rev-parse", "--show-cdup"]);
@@ -68,11 +70,32 @@ export class Repository {
     }
   }
 
-  /** The full hash of the commit that a branch, a tag or any other revision names. */
+  /**
+   * The full hash of the commit that a branch, a tag or any other revision names. A fresh clone has only one branch of
+   * its own, so an unknown name is also looked for on origin, or else on the only remote that has it.
+   */
   async commitOf(revision: string): Promise<string> {
-    const commit = await this.query(["rev-parse", "--quiet", "--verify", `${revision}^{commit}`]);
-    if (!/^[0-9a-f]+$/.test(commit)) throw new TargetError(`${this.root} has no commit "${revision}"`);
+    const commit = (await this.#find(revision)) ?? (await this.#findOnRemote(revision));
+    if (commit === null) throw new TargetError(`${this.root} has no commit "${revision}"`);
     return commit;
+  }
+
+  async #findOnRemote(revision: string): Promise<string | null> {
+    // If `main` exists but `main~9` does not, the remote's branch is not what the user meant.
+    if ((await this.#find(revision.replace(/[~^].*/, ""))) !== null) return null;
+    const commits = new Map<string, string>();
+    for (const remote of (await this.git(["remote"])).split("\n")) {
+      const commit = await this.#find(`refs/remotes/${remote}/${revision}`);
+      if (commit !== null) commits.set(remote, commit);
+    }
+    if (commits.size <= 1 || commits.has("origin")) return commits.get("origin") ?? [...commits.values()][0] ?? null;
+    const names = [...commits.keys()].map((remote) => `#${remote}/${revision}`);
+    throw new TargetError(`${this.root} has "${revision}" on several remotes: write ${names.join(" or ")}`);
+  }
+
+  async #find(revision: string): Promise<string | null> {
+    const commit = await this.query(["rev-parse", "--quiet", "--verify", `${revision}^{commit}`]);
+    return /^[0-9a-f]+$/.test(commit) ? commit : null;
   }
 
   /** Whether the working tree is a sparse checkout. */

@@ -2,6 +2,7 @@
  * Captures a commit or a working tree as a git tree, whose hash identifies the content. git gets an index and an object
  * store of its own for that, so the user's files, index, objects and refs stay as they are.
  */
+
 import { cpSync, existsSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { BuildIdentity } from "../../model/build.ts";
@@ -9,6 +10,7 @@ import type { GitSource } from "../../model/plan.ts";
 import { makeWorkFolder, SOURCE_BUILDS } from "../cache.ts";
 import { type ResolveContext, TargetError } from "../target.ts";
 import { Repository } from "./repository.ts";
+import { changeSinceTested } from "./tested.ts";
 
 /** Keeps a command line well below the system's limit. */
 const PATHS_PER_COMMAND = 500;
@@ -17,6 +19,8 @@ const PATHS_PER_COMMAND = 500;
 export type SourceIdentity = Required<Pick<BuildIdentity, "commit" | "dirty" | "tree">>;
 
 export interface Snapshot {
+  /** The absolute path of the repository. */
+  readonly root: string;
   readonly identity: SourceIdentity;
   /** A text that changes exactly if the content of one of these files or folders does. */
   fingerprint(paths: readonly string[]): Promise<string>;
@@ -29,8 +33,12 @@ export interface Project {
   readonly name: string;
   /** Every commit that can be built has one of these paths. */
   readonly markers: readonly string[];
-  /** A pathspec of the untracked files that count. Others, such as faultline's reports, must not cause a rebuild. */
-  readonly untracked: string;
+  /** Pathspecs of the untracked files that count. Others, such as faultline's reports, must not cause a rebuild. */
+  readonly untracked: readonly string[];
+  /** The files and folders that count even if git ignores them. */
+  readonly ignored: readonly string[];
+  /** Pathspecs of all files that can affect a build. */
+  readonly inputs: readonly string[];
 }
 
 /** Calls `use` with a snapshot that is valid until it settles. Rejects as `Repository` and `use` do. */
@@ -63,11 +71,15 @@ export async function withSnapshot<Result>(
       cpSync(original, index, { preserveTimestamps: true });
       await clearIndexFlags(repository, variables);
       await git("add", "--update");
-      await git("add", "--", project.untracked);
+      await addUntracked(repository, variables, project);
       tree = await git("write-tree");
     }
+    const identity = { commit, dirty: tree !== committed, tree };
+    const change = changeSinceTested(source, identity);
+    if (change !== null) context.log(`warning: ${change}`);
     return await use({
-      identity: { commit, dirty: tree !== committed, tree },
+      root: repository.root,
+      identity,
       fingerprint: (paths) => git("ls-tree", tree, "--", ...paths),
       async extract(folder, paths = ["."]) {
         mkdirSync(folder, { recursive: true });
@@ -94,8 +106,27 @@ async function clearIndexFlags(repository: Repository, variables: NodeJS.Process
     const isLeftOut = isSparse && tag !== "h" && !existsSync(join(repository.root, path));
     return isLeftOut ? [] : [path];
   });
-  for (let i = 0; i < flagged.length; i += PATHS_PER_COMMAND)
-    // git applies only one of these options per command.
-    for (const option of ["--no-assume-unchanged", "--no-skip-worktree"])
-      await repository.git(["update-index", option, "--", ...flagged.slice(i, i + PATHS_PER_COMMAND)], variables);
+  // git applies only one of these options per command.
+  for (const option of ["--no-assume-unchanged", "--no-skip-worktree"])
+    await updateIndex(repository, variables, option, flagged);
+}
+
+/** Adds the project's new files. `git add` would fail for a pathspec that matches none. */
+async function addUntracked(repository: Repository, variables: NodeJS.ProcessEnv, project: Project): Promise<void> {
+  const add = async (...selection: readonly string[]): Promise<void> => {
+    const listed = await repository.git(["ls-files", "--others", "-z", ...selection], variables);
+    await updateIndex(repository, variables, "--add", listed.split("\0").slice(0, -1));
+  };
+  await add("--exclude-standard", "--", ...project.untracked);
+  if (project.ignored.length > 0) await add("--", ...project.ignored);
+}
+
+async function updateIndex(
+  repository: Repository,
+  variables: NodeJS.ProcessEnv,
+  option: string,
+  paths: readonly string[],
+): Promise<void> {
+  for (let i = 0; i < paths.length; i += PATHS_PER_COMMAND)
+    await repository.git(["update-index", option, "--", ...paths.slice(i, i + PATHS_PER_COMMAND)], variables);
 }

@@ -104,6 +104,7 @@ export class RemoteResults {
         finished ??= record.result as Finished;
         over.abort();
       } else if (record.type === "log" || record.type === "status") {
+        if (record.atNs !== undefined) progress.setClock?.(record.atNs);
         if (record.text === null) progress.end();
         else progress[record.type](this.#withLocalPaths(record.text));
       }

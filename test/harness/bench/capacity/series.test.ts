@@ -226,3 +226,10 @@ test("slow links, a distant cluster and a container's CPU limit are bottlenecks 
     [null, "network", "network", "server CPU"],
   );
 });
+
+test("a step that the quota guard cuts short ends the search, and counts neither as held nor as missed", async () => {
+  const evidence = [{ subject: "run", kind: "inconclusive", cause: "near-quota", summary: "nearly full" }] as const;
+  const result = await simulate(cliff({ evidence }));
+  assert.deepEqual([result.outcome.exitCode, result.outcome.reasons[0]?.cause], [3, "near-quota"]);
+  assert.ok(first(result).steps.every(({ rate }) => rate <= 5000));
+});

@@ -6,7 +6,7 @@ import { conclude } from "../../../../src/harness/bench/capacity/conclude.ts";
 import { type CapacityOptions, prepareCapacity } from "../../../../src/harness/bench/capacity/prepare.ts";
 import { searchAll } from "../../../../src/harness/bench/capacity/series.ts";
 import type { StepRun } from "../../../../src/harness/bench/capacity/step.ts";
-import { saturatedPhases, saturationWarning } from "../../../../src/harness/load/saturation.ts";
+import { saturatedPhases } from "../../../../src/harness/load/saturation.ts";
 import { summaryOf } from "../../../../src/harness/metrics/percentiles.ts";
 import { Tally } from "../../../../src/harness/metrics/tally.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
@@ -19,6 +19,7 @@ import type { Phase, Plan } from "../../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../../src/harness/model/samples.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { saturationWarning } from "../../../../src/harness/report/text/warnings.ts";
 import { thresholdEvidence } from "../../../../src/harness/run/evaluate/gate.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
 

@@ -12,6 +12,7 @@ import { comparisonDocument, saveComparison } from "../../../../src/harness/benc
 import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
 import { sectionsMarkdown } from "../../../../src/harness/report/document/markdown.ts";
 import { resultPage } from "../../../../src/harness/report/document/page.ts";
+import { metricWords } from "../../../../src/harness/report/text/metric-change.ts";
 import { HOSTILE } from "../../report/example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
 import { type ByMetric, CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf, WATCH_P50 } from "./simulated.ts";
@@ -68,7 +69,12 @@ test("a significant regression in any default metric fails, and leads the headli
   for (const [metric, ratio] of Object.entries(regressions)) {
     const { exitCode, headline, outcome } = conclude(findingsOf(pairsWith({ [metric]: ratio })));
     assert.deepEqual([exitCode, outcome.reasons.length], [1, 1], metric);
-    assert.ok(headline.startsWith(`Regression in ts against ts=<old>: ${metric} ${ratio > 1 ? "+" : "-"}`), headline);
+    assert.ok(
+      headline.startsWith(
+        `Regression in ts against ts=<old>: ${metricWords(metric)} ${ratio > 1 ? "rose" : "fell"} from `,
+      ),
+      headline,
+    );
   }
 });
 
@@ -117,8 +123,11 @@ test("a large regression ends a comparison after three pairs, unless it is a tai
 
 test("a limit that fails without an interval says why, in its row and in its chart", async () => {
   const comparison = comparisonOf(findingsOf(pairsWith({ [P50]: 100 }, 3)));
-  assert.match(terminalText(comparisonDocument(comparison)), /over 3 times worse in all 3 pairs +FAIL$/m);
-  assert.match(await comparisonPage(comparison), /; over 3 times worse in all 3 pairs, limit/);
+  assert.match(
+    terminalText(comparisonDocument(comparison), { verbose: true }),
+    /over 3 times worse in all 3 pairs +FAIL$/m,
+  );
+  assert.match(await comparisonPage(comparison), /<figcaption>over 3 times worse in all 3 pairs, limit/);
 });
 
 test("a build that saves CPU by rejecting requests fails; a baseline that rejects them proves nothing", () => {
@@ -179,8 +188,11 @@ test("waiver unlucky-seeds stops at a threshold that over a third of B's runs co
 test("every output shows the outcome and the builds, and escapes user text", async () => {
   const withoutP99 = pairsWith({ [CPU]: 1.1 }).map((pair) => ({ ...pair, b: { ...pair.b, [P99]: 0 } }));
   const slower = comparisonOf(findingsOf(withoutP99));
-  const text = terminalText(comparisonDocument(slower));
-  assert.match(text, /^FAIL {2}Regression in ts against ts=<old>: request\.steady\.cpu \+10\.0 % \(/);
+  const text = terminalText(comparisonDocument(slower), { verbose: true });
+  assert.match(
+    text,
+    /^FAIL {2}Regression in ts against ts=<old>: CPU per request rose from 100 µs to 110 µs \(\+10\.0 %\)$/m,
+  );
   assert.match(text, /^ts: etcd-ts, build 0\.1\.0 \(f09421d-dirty\), label <rc1>$/m);
   assert.match(sectionsMarkdown(comparisonDocument(slower).sections), /label \\<rc1\\>/);
   const page = await comparisonPage(slower);
@@ -196,7 +208,10 @@ test("a comparison whose files cannot be written keeps its result, and is no pas
   const [equal, slower] = [await saved(1), await saved(1.1)];
   const { exitCode, pairs } = equal.json as Comparison;
   assert.deepEqual([equal.outcome.exitCode, exitCode, pairs.length, equal.report], [69, 69, 10, undefined]);
-  assert.match(terminalText(equal), /^INCONCLUSIVE {2}cannot write to \/dev\/null\/compare-1: .*request\.steady\.cpu/s);
+  assert.match(
+    terminalText(equal),
+    /^INCONCLUSIVE {2}cannot write to \/dev\/null\/compare-1: .*No regression.*CPU per request/s,
+  );
   assert.deepEqual([slower.outcome.exitCode, slower.outcome.reasons.at(-1)?.kind], [1, "environment"]);
 });
 

@@ -10,7 +10,7 @@ import { Operations } from "../../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../../src/harness/history/watch-events.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type { OperationRecord } from "../../../../src/harness/model/history.ts";
-import { decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
+import { classified, decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
 import { memberNames, type Phase, type Plan } from "../../../../src/harness/model/plan.ts";
 import { isSiteChoice, membersAt } from "../../../../src/harness/model/topology.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
@@ -137,6 +137,11 @@ class ModelHistory {
   }
 }
 
+const SUMMARIES: Readonly<Record<number, string>> = {
+  2: "Consistency violation (linearizable): 1 stale read",
+  3: "fault partition-leader could not be verified",
+};
+
 export function runOf(
   plan: Plan,
   exitCode: number,
@@ -153,7 +158,16 @@ export function runOf(
   }));
   const machine = { cpu: "c", cores: 2, filesystem: "ext4", fsyncP99Ns: MS, node: "20", faultlineVersion: "1" };
   const environment = { ...machine, saturated: saturatesGenerator ? capacity : [] };
-  const outcome = decideOutcome(["run"], [{ subject: "run", kind: kindOfExitCode(exitCode), summary: "ended" }]);
+  const outcome = decideOutcome(
+    ["run"],
+    [
+      {
+        subject: "run",
+        ...classified(kindOfExitCode(exitCode), "fault-unverified"),
+        summary: SUMMARIES[exitCode] ?? "ended",
+      },
+    ],
+  );
   const history = new ModelHistory(plan, throughput);
   const starvation = history.events
     .filter((event) => event.kind === "phase-started" && event.phase === busyPhase)

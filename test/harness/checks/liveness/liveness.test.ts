@@ -128,6 +128,13 @@ test("a class that mostly fails while faults excuse nearly all of its requests g
   assert.equal(kindOf({ events: fault(1, 35), put }), "pass");
 });
 
+test("a run without load of its own does not blame its faults for the lack of checked requests", () => {
+  const { events, liveness } = runOf({ events: fault(1, 5) });
+  const [pass] = checkLiveness({ header: HEADER, operations: Operations.of([]), events }, liveness);
+  assert.match(pass.summary, /^faultline sent no measured load of its own; every member/);
+  assert.match(evidenceOf({ events: fault(0, 40) })[0].summary, /^No measured request fell outside faults/);
+});
+
 test("a fault excuses requests in flight at its start, and those up to ten election timeouts after its end", () => {
   const events = fault(5, 10);
   assert.equal(kindOf({ events, put: between(3, 20, DEADLINE_REASON) }), "pass");

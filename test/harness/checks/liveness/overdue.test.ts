@@ -1,4 +1,5 @@
 /** What a healthy cluster must do in time: expire leases, answer progress requests and hand locks over. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkLiveness } from "../../../../src/harness/checks/liveness/liveness.ts";
@@ -6,6 +7,7 @@ import type { LivenessHistory } from "../../../../src/harness/checks/liveness/ov
 import { Operations } from "../../../../src/harness/history/operations.ts";
 import type { Call, CallResult } from "../../../../src/harness/model/calls.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { formatTimestamp } from "../../../../src/harness/model/format.ts";
 import type { LockRecord, OperationRecord, WatcherRecord } from "../../../../src/harness/model/history.ts";
 import type { Starvation } from "../../../../src/harness/model/samples.ts";
 import { leaseRecord } from "../simulated-leases.ts";
@@ -136,6 +138,11 @@ test("repeated progress requests on a caught-up stream must be answered", () => 
   assert.equal(kindOf({ ...watching(opened, ...requests((second) => 100 + second)), operations }), "liveness");
   assert.equal(kindOf({ ...watching(opened, ...requests((second) => 50 + second)), operations }), "pass");
   assert.equal(kindOf({ ...watching(opened, ...requests((second) => Math.max(5, second))), operations }), "pass");
+});
+
+test("a failure has the window that its text gives", () => {
+  const { summary = "", window } = evidenceOf({ leases: aliveAt(10) }) ?? {};
+  assert.ok(window && summary.includes(`(${formatTimestamp(window.startNs)} to ${formatTimestamp(window.endNs)},`));
 });
 
 test("a failure names each duty that was overdue", () => {

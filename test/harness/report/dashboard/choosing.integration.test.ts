@@ -14,7 +14,10 @@ const skip = NO_BROWSER;
 const folder = mkdtempSync(join(tmpdir(), "faultline dashboard-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-const HISTORY = generatedHistory({ length: 40, plans: 4, metrics: 6, seed: 7, failures: 0.01 });
+const HISTORY = generatedHistory({ length: 40, plans: 4, metrics: 6, seed: 7, failures: 0.01 }).map((suiteRun, i) => ({
+  ...suiteRun,
+  label: `rc${i}`,
+}));
 
 async function withDashboard(window: Window, use: (page: Page) => Promise<void>, suiteRuns = HISTORY): Promise<void> {
   writeFileSync(
@@ -30,8 +33,9 @@ async function withDashboard(window: Window, use: (page: Page) => Promise<void>,
   await inBrowser(writeDashboard(folder), window, use);
 }
 
+/** Columns count back from the latest suite run, which is 1. */
 const CELL = (row: number, column: number): string =>
-  `document.querySelector(".grid").tBodies[0].rows[${row}].cells[${column}]`;
+  `document.querySelector(".grid").tBodies[0].rows[${row}].cells[${HISTORY.length + 1 - column}]`;
 const PANEL = `document.getElementById("chosen")`;
 
 test("clicking two runs compares them, with the change of each metric", { skip }, async () => {
@@ -80,7 +84,7 @@ test("the grid of runs supports keyboard navigation and selection", { skip }, as
       );
     assert.equal(await page.evaluate(`document.querySelectorAll(".grid td[tabindex='0']").length`), 1);
     await page.evaluate(`document.querySelector(".grid td[tabindex='0']").focus()`);
-    for (const key of ["ArrowDown", "ArrowRight", "Enter"]) await press(key);
+    for (const key of ["ArrowDown", "ArrowLeft", "Enter"]) await press(key);
     await page.until(`${PANEL}.querySelector("h2")?.textContent === "steady on etcd@3.7.3"`);
     assert.equal(await page.evaluate(`document.activeElement === ${CELL(1, 2)}`), true);
     await press("Escape");
@@ -90,6 +94,8 @@ test("the grid of runs supports keyboard navigation and selection", { skip }, as
 
 test("in a 400-pixel window only the grid scrolls sideways, to its older suite runs", { skip }, async () => {
   await withDashboard({ width: 400, dark: false }, async (page) => {
+    const latest = `${CELL(0, 1)}.getBoundingClientRect()`;
+    assert.equal(await page.evaluate(`${latest}.left > 300 && ${latest}.right < 400`), true, "the latest is in view");
     await page.evaluate(
       `document.querySelectorAll("details").forEach((one) => one.open = true); ${CELL(0, 30)}.click()`,
     );
@@ -102,7 +108,7 @@ test("in a 400-pixel window only the grid scrolls sideways, to its older suite r
   });
 });
 
-test("a chart's tooltip has the date and each target's value", { skip }, async () => {
+test("a chart's tooltip has the date, the label and each target's value", { skip }, async () => {
   await withDashboard({ width: 1280, dark: false }, async (page) => {
     await page.until(`document.querySelector("#chart-1 .canvas").tabIndex === 0`);
     await page.evaluate(
@@ -110,7 +116,19 @@ test("a chart's tooltip has the date and each target's value", { skip }, async (
     );
     assert.match(
       String(await page.evaluate(`document.querySelector(".tip").textContent`)),
-      /^18 Dec 2026 02:00 UTC ts \d.*etcd@3\.7\.3 \d/,
+      /^18 Dec 2026 02:00 UTC rc39 ts \d.*etcd@3\.7\.3 \d/,
     );
   });
+});
+
+test("a phone's first screen reaches the command to run, after a failure and after a regression", {
+  skip,
+}, async () => {
+  const regressed = HISTORY.map((suiteRun) => ({ ...suiteRun, exitCode: 0, runs: suiteRun.runs.slice(0, 1) }));
+  const check = async (page: Page): Promise<void> => {
+    const bottom = await page.evaluate(`document.querySelector(".lead pre").getBoundingClientRect().bottom`);
+    assert.ok(Number(bottom) < 660, `${bottom}`);
+    await fitsItsWindow(page);
+  };
+  for (const history of [HISTORY, regressed]) await withDashboard({ width: 390, dark: false }, check, history);
 });

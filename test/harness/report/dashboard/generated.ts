@@ -58,7 +58,7 @@ export function generatedHistory({ length, plans, metrics, seed, failures }: Sha
           outcome: isKnown ? "known" : failed ? "failed" : "passed",
           exitCode: isKnown || failed ? 2 : 0,
           headline: isKnown
-            ? "etcd lost 12 leases that it had acknowledged as kept alive"
+            ? "etcd lost 12 leases that it had acknowledged as kept alive (known, issue 15247)"
             : failed
               ? "2 acknowledged writes were lost: n2 acknowledged put writes/017 at revision 4,212, but no member has it"
               : "All checks passed: linearizable, serializable, watch, converged",

@@ -1,12 +1,16 @@
 /** The trend dashboard, written from generated histories. */
+
 import assert from "node:assert/strict";
 import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import type { SuiteEntry, SuiteRun } from "../../../../src/harness/model/suite-run.ts";
+import { issueLinks } from "../../../../src/harness/report/dashboard/links.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { appendSuiteRun, SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
+import { historyEvidence } from "../../../../src/harness/suite/against-history.ts";
+import { decideSuiteRun } from "../../../../src/harness/suite/outcome.ts";
 import { HOSTILE } from "../example.ts";
 import { plotsOf, textOf } from "../pages.ts";
 import { onlyOwnScripts } from "../scripts-of-page.ts";
@@ -68,11 +72,14 @@ test("suite runs are listed newest first, with the commands that reproduce their
 
 test("the header shows the latest failures, since when they fail, and the known ones", () => {
   const head = MONTH_PAGE.split("<main>")[0] as string;
-  assert.ok(/\d+ open regressions/.test(head) && head.lastIndexOf("open regressions") < head.indexOf("<h2>writes"));
-  assert.match(head, /<h2>writes on ts<\/h2>[\s\S]*?Failed in 3 suite runs, since Wed 16 Dec; last passed Tue 15 Dec/);
+  assert.match(
+    textOf(head),
+    /FAIL.*writes on ts: 2 acknowledged writes were lost.*Failed in 3 suite runs, since Wed 16 Dec; last passed Tue 15 Dec.*\d+ open regressions.*Next:.*faultline run writes --target ts/s,
+  );
+  assert.equal(head.includes("<h2>writes on ts"), false, "the failure is shown once");
   assert.match(
     head,
-    /<details><summary>Known failures: 1<\/summary><article class="run known"><h2>bugs\/etcd-15247 on etcd@3.7.3/,
+    /<details><summary>Known failures: 1 \(<a [^>]+>etcd issue 15247<\/a>\)<\/summary><article class="run known"><h2>bugs\/etcd-15247 on etcd@3.7.3/,
   );
 });
 
@@ -94,6 +101,10 @@ test("the dashboard leads with a regression, and with its chart, until it is fix
   const regressed = [...new Array(10).fill(2), 6, 6, 6];
   const headOf = (history: readonly SuiteRun[]): string => indexOf(history).split("<main>")[0] as string;
   const page = indexOf(historyOf(regressed));
+  assert.match(
+    page,
+    /<h1>The suite passed, but steady on ts has regressed: median put latency rose from 2\.00 ms to 6\.00 ms.*id="lead-chart-1"/s,
+  );
   assert.match(page, /<h2>1 open regression<.*Since Wed 16 Dec, on the same build.*href="#chart-1".*<main>/s);
   assert.match(page, /id="chart-1".*class="labels of-alerts"><i[^>]*><\/i><span[^>]*>3\.00 times ts</s);
   assert.match(page, /steady on ts<.*>2\.00 ms<.*>6\.00 ms<.*class="worse">3\.00 times</);
@@ -105,6 +116,58 @@ test("the dashboard leads with a regression, and with its chart, until it is fix
   const young = headOf(historyOf([2, 6]));
   assert.match(young, /3 of 3 metrics could not be checked/);
   assert.doesNotMatch(young, /No open regression/);
+});
+
+test("the head, the grid, the charts and the list show labels, and the grid ends with the latest", () => {
+  const history = historyOf([...new Array(10).fill(2), 6, 6, 6, "skipped"]).map((one, i) => ({
+    ...one,
+    label: `rc${i}`,
+  }));
+  const [head = "", grid = "", charts = "", , list = ""] = indexOf(history).split(/<h2 id=/);
+  assert.match(head, /UTC · rc13<.*\[rc9\] and .*\[rc10\].*faultline bisect/s);
+  assert.deepEqual(
+    grid.match(/(?<=<span>)rc\d+/g),
+    history.map(({ label }) => label),
+  );
+  assert.match(grid, /steady on ts<\/th>(<td class=p>✓){13}<td class=s>/);
+  assert.match(charts, /Latest: ts 6\.00 ms \[rc12\], etcd\S+ \S+ ms \[rc13\].* ts \[rc10\]/s);
+  assert.match(list, /rc13.*rc0/s);
+});
+
+test("the head follows a stored outcome, and blames no build for a regression that the host explains", () => {
+  const headingOf = (history: readonly SuiteRun[], failsOnRegression = true): string => {
+    const latest = history.at(-1) as SuiteRun;
+    const earlier = history.slice(0, -1);
+    const evidence = historyEvidence(latest, { failsOnRegression, accepted: [], thresholds: [] }, earlier);
+    return /<h1>(.*?)</.exec(indexOf([...earlier, decideSuiteRun(latest, [], evidence)]))?.[1] ?? "";
+  };
+  const values = [...new Array(10).fill(2), 6, 6, 6];
+  assert.match(headingOf(historyOf(values)), /^steady on ts has regressed/);
+  assert.match(headingOf(MONTH), /^\S+ on \S+: 2 acknowledged writes were lost/);
+  const onSlowHost = historyOf(values).map((one, i) => {
+    const probes = [{ name: "cpu", beforeNs: values[i], afterNs: values[i], ratio: values[i] / 2 }];
+    return { ...one, machine: { ...one.machine, probes } };
+  });
+  assert.match(headingOf(onSlowHost), /^steady on ts may have regressed/);
+  assert.equal(headingOf(onSlowHost, false), "The suite nightly passed");
+});
+
+test("a known failure links to its issue, unless the tracker is unknown", () => {
+  const linksOf = (headline: string) => issueLinks([{ headline }])?.markup.match(/(?<=href=")[^"]*/g) ?? [];
+  const etcd = "https://github.com/etcd-io/etcd/issues";
+  assert.deepEqual(linksOf("watch (known, issue #15220, https://bugs.test/7)"), [
+    `${etcd}/15220`,
+    "https://bugs.test/7",
+  ]);
+  assert.deepEqual(linksOf("matches etcd 18667, fixed in 3.7.0"), [`${etcd}/18667`]);
+  assert.deepEqual(linksOf("revision 15220 at https://n1.test (known, issue 12, javascript:x)"), []);
+  assert.ok(MONTH_PAGE.split("<main>")[0]?.includes(`href="${etcd}/15247"`));
+});
+
+test("the status of every suite precedes the head of the latest", () => {
+  const [passed] = historyOf([2]) as [SuiteRun];
+  const page = indexOf([MONTH.at(-1) as SuiteRun, { ...passed, night: "20261218-020001-release", suite: "release" }]);
+  assert.match(textOf(page.split("<header>")[0] as string), /PASS\s+release\s*FAIL\s+nightly/);
 });
 
 test("a change point names the versions around it, or the host if its probes changed too", () => {
@@ -155,6 +218,7 @@ test("text from stores and suites is escaped", () => {
       suite: HOSTILE.replaceAll("/", ""),
       headline: HOSTILE,
       faultlineVersion: HOSTILE,
+      label: HOSTILE,
       exitCode: 2,
       runs,
     },
@@ -174,11 +238,11 @@ test("the dashboard handles an empty history, a torn line and a single suite run
   assert.equal(page.slice(page.indexOf('id="suite-runs"'), page.indexOf('id="chosen"')).split("<li>").length - 1, 1);
 });
 
-test("a first suite run has a short heading, and is marked if the host changed during it", () => {
+test("a first suite run says that its failure is new, and is marked if the host changed during it", () => {
   const first = MONTH.at(-1) as SuiteRun;
   const probes = [{ name: "cpu", beforeNs: 10, afterNs: 15, ratio: null }];
   const page = indexOf([{ ...first, machine: { ...first.machine, probes } }]);
-  assert.match(page, /<h1>nightly: (\d+ \w+,? ?)+<\/h1>/);
+  assert.match(page, /<h1>writes on ts: .*New failure; it has never passed/s);
   assert.match(page, /class="off" title="noisy host: cpu \+50 %/);
   const [plot] = plotsOf(page);
   assert.deepEqual(plot?.kind === "lines" && [plot.dots, plot.halos?.points.length], [true, 3]);

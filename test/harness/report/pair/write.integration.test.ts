@@ -68,13 +68,17 @@ test("a metric appears in the row of its interval and request type, with both va
   const table = page.slice(page.indexOf('id="metrics"'), page.indexOf('id="distribution"'));
   const changes = [
     ...table.matchAll(
-      /<td class="name">([^<]*)<\/td>(?:(?!<\/tr>).)*<b class="worse">([^<]*)<\/b> <small class="worse">worse<\/small><\/div><small>([^<]*)</g,
+      /<td class="name">([^<]*)<\/td>(?:(?!<\/tr>).)*<small>([^<]*)<\/small><div [^>]*><b class="worse">([^<]*)<\/b> <small class="worse">worse</g,
     ),
   ];
   const puts = slower.filter(({ classes }) => classes.some((one) => one.class === "put"));
   assert.equal(changes.length, puts.length);
+  assert.match(
+    page,
+    /<\/h1>\n<p>Worse in B: the median put latency in \S+ rose from .+ to .+ \(\+50 %\)\.<\/p>.*Next:/,
+  );
   assert.ok(puts.length > 0);
-  for (const [, request, change, values] of changes) {
+  for (const [, request, values, change] of changes) {
     assert.deepEqual([request, change], ["put", "+50 %"]);
     assert.match(values as string, /^[\d.]+( µs| ms| s)? → [\d.]+ (µs|ms|s)$/);
   }

@@ -8,7 +8,7 @@ import { saveBisection } from "../../../../src/harness/reproduce/bisect/document
 import { FailureSymptom, observationOf } from "../../../../src/harness/reproduce/bisect/failure.ts";
 import { resumeRecord, saveRecord } from "../../../../src/harness/reproduce/bisect/record.ts";
 import { trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
-import type { Revision } from "../../../../src/harness/targets/lineage.ts";
+import type { Revision } from "../../../../src/harness/targets/revision.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { CRASH, OUTAGE, VALID, verdictOf } from "../failures.ts";
 
@@ -33,11 +33,11 @@ test("only a single confirmed revision is a pass, and only an unfinished search 
   const location = { good: GOOD, bad: BAD, confidence: 1, candidates: [BAD], merges: [] };
   const resume = [["resume", `ts@git:.#c0 ts@git:.#c2 ${folder}`]];
   for (const [result, exitCode, footer, headline] of [
-    [{ ...location, kind: "found" }, 0, [], /^the first bad commit is new \(99\.9 % confidence\)$/],
+    [{ ...location, kind: "found" }, 0, [], /^The first bad commit is new \(99\.9 % confidence\)$/],
     [{ ...location, kind: "unfinished", confidence: 0.9599 }, 3, resume, /is probably new \(95\.9 % confidence\)/],
     [{ ...location, kind: "skipped", candidates: [BROKEN, BAD] }, 3, [], /is one of 2, from <b>broken to new /],
-    [{ kind: "ends-undecided" }, 3, resume, /^stopped before the failure was reproduced/],
-    [{ kind: "good-is-bad" }, 3, [], /^the good end \(old: /],
+    [{ kind: "ends-undecided" }, 3, resume, /^Stopped before the failure was reproduced/],
+    [{ kind: "good-is-bad" }, 3, [], /^The good end \(old: /],
   ] as const) {
     const document = await saveBisection(bisectionOf(folder, result), (changes) => Object.values(changes).join(" "));
     assert.match(document.headline, headline);
@@ -83,4 +83,12 @@ test("the result counts what was waived and discarded, also before the bisection
       "First on old: Consistency violation (watch): out of order",
     ],
   );
+});
+
+test("a bad merge base leads to the search for the fix on the other branch", async (t) => {
+  const bisection = bisectionOf(temporaryDirectory(t), { kind: "good-is-bad" });
+  const lineage = { ...bisection.lineage, divergedGood: { id: "release", title: "" } };
+  const { headline, command } = await saveBisection({ ...bisection, lineage }, ({ good }) => good);
+  assert.match(headline, /^The merge base \(old: .*\) is bad; .* use --bad 'ts@git:\.#c0'$/);
+  assert.equal(command, "ts@git:.#release");
 });

@@ -9,7 +9,7 @@ import {
 } from "../../../../src/harness/reproduce/bisect/record.ts";
 import { goodToBad, type History, type SearchResult } from "../../../../src/harness/reproduce/bisect/search.ts";
 import { searchFor } from "../../../../src/harness/reproduce/bisect/symptom.ts";
-import type { Line } from "../../../../src/harness/targets/lineage.ts";
+import type { Line } from "../../../../src/harness/targets/revision.ts";
 
 export const COMMITS = 32;
 export const CPU_LIMIT: Limit = { text: "", figure: "request.steady.cpu", share: 0.05, required: true };

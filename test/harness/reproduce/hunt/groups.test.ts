@@ -11,7 +11,7 @@ import type { DiagnosedRun } from "../../../../src/harness/reproduce/hunt/groups
 import { HuntTally } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { KeptData } from "../../../../src/harness/reproduce/hunt/kept-data.ts";
 import { outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/outcome.ts";
-import { crash, diagnosedRun, found, logLine, pause, step } from "../diagnosis/runs.ts";
+import { crash, diagnosedRun, found, logLine, pause, step } from "../../diagnosis/runs.ts";
 
 const EXPIRED = found(6, "lease/premature expiry/Expiry");
 const PAUSED = [...pause(1), EXPIRED];

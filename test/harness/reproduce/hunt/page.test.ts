@@ -4,12 +4,13 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
-import { huntResult } from "../../../../src/commands/hunt.ts";
 import type { StopSignal } from "../../../../src/harness/model/events.ts";
 import type { Failure } from "../../../../src/harness/model/failure.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { WAIVERS } from "../../../../src/harness/policy/waivers.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
+import { huntDocument } from "../../../../src/harness/reproduce/hunt/document.ts";
 import { HuntMemory } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
 import type { DiagnosedRun } from "../../../../src/harness/reproduce/hunt/groups.ts";
@@ -52,7 +53,11 @@ function resultOf(...runs: readonly DiagnosedRun[]): TargetHuntResult {
 }
 
 function documentOf(result: TargetHuntResult, interruptedBy: StopSignal | null = null) {
-  return huntResult(result, outcomeOfHunt(result, { interruptedBy, durationMs: 0, detailsOf: () => [] }), "etcd", 7);
+  return huntDocument(result, outcomeOfHunt(result, { interruptedBy, durationMs: 0, detailsOf: () => [] }), {
+    target: "etcd",
+    seed: 7,
+    commandOf: () => "faultline run it",
+  });
 }
 
 function pageIn(out: string): HuntPage {
@@ -103,7 +108,8 @@ test("unknown findings come first with their proof, then what was waived, exerci
     "phases:",
     "faultline run it",
     ">Waived<",
-    "known-bug",
+    WAIVERS["known-bug"].shown,
+    'href="https://github.com/etcd-io/etcd/issues/15220"',
     "matches etcd 15220, fixed in 3.4.31",
     "it asked",
     ">Exercised<",

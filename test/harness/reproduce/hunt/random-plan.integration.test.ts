@@ -199,3 +199,12 @@ test("a hunt draws only the faults that the base plan's runtime and proxy can in
   const plans = plansFor("ts", 20, { base, registry: { ...BUILT_IN, faults } });
   assert.deepEqual(new Set(plans.flatMap((plan) => plan.faults.map(({ fault }) => fault.kind))), new Set(["kill"]));
 });
+
+test("a hunt in containers needs no base plan to draw only what they can do", () => {
+  const impossible = ["power-loss", "corrupt", "failpoint", "clock"];
+  for (const { runtime, peerTls, faults } of plansFor("ts", 40, { runtime: "docker" })) {
+    assert.equal(runtime, "docker");
+    assert.notEqual(peerTls, true);
+    for (const { fault } of faults) assert.ok(!impossible.includes(fault.kind), fault.kind);
+  }
+});

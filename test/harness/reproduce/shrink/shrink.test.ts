@@ -244,3 +244,9 @@ test("another failure gets a shorter plan, which keeps the count and does not ch
     ["app-exits"],
   );
 });
+
+test("the progress names the faults that the search tries to drop", async () => {
+  const log = (await shrunkOn(isHurt)).context.logged.join("\n");
+  assert.match(log, /kinds of fault .*: without partition, kill: accepted/);
+  assert.match(log, /phases .*: without warm-up: accepted/);
+});

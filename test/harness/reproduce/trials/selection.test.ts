@@ -3,7 +3,11 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { type Failure, failureText, LIVENESS_CAUSES } from "../../../../src/harness/model/failure.ts";
+import { about } from "../../../../src/harness/model/outcome.ts";
+import { ANOMALY_CLASSES } from "../../../../src/harness/policy/anomaly-classes.ts";
 import { failureInRun } from "../../../../src/harness/reproduce/bisect/failure.ts";
+import { waiveUnrelated } from "../../../../src/harness/reproduce/bisect/waived.ts";
 import { isSpecific } from "../../../../src/harness/reproduce/trials/problems.ts";
 import { requireSelectable, selectFailure } from "../../../../src/harness/reproduce/trials/selection.ts";
 import { RUN_FILES } from "../../../../src/harness/stored/run-files.ts";
@@ -54,4 +58,29 @@ test("--check must name a rule that its check has, unless that is a plugin's", (
   assert.throws(follow("linearizable (Ordered)"), /expected one of linearizable$/);
   assert.throws(follow("lease (Expiry)"), /expected one of watch, linearizable, crash, liveness$/);
   requireSelectable("own (Balance)", ["own"]);
+});
+
+test("--check accepts every text with which a result names a failure", () => {
+  const failures: readonly Failure[] = [
+    ...ANOMALY_CLASSES.map((name): Failure => ({ kind: "violation", check: "linearizable", class: name })),
+    { kind: "violation", check: "watch", rule: "Reliable", class: "missed event", shape: "txn" },
+    { kind: "crash", site: "f (x), stale read" },
+    ...LIVENESS_CAUSES.map((cause): Failure => ({ kind: "liveness", cause })),
+  ];
+  for (const failure of failures) {
+    requireSelectable(failureText(failure), ["linearizable", "watch"]);
+    assert.equal(selectFailure(failures, failureText(failure)), failure);
+  }
+  assert.throws(() => requireSelectable("linearizable, stael read", ["linearizable"]), /no class of anomaly/);
+  assert.throws(() => requireSelectable("linearizable, stale read", ["watch"]), /expected one of watch/);
+});
+
+test("a doubt of the followed check is not waived when --check names a class", () => {
+  const doubt = {
+    ...about("check", "linearizable"),
+    kind: "inconclusive",
+    cause: "checker-budget",
+    summary: "",
+  } as const;
+  assert.deepEqual(waiveUnrelated([doubt], null, "linearizable, stale read"), [doubt]);
 });

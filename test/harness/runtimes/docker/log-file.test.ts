@@ -117,3 +117,20 @@ test("an attached stream that breaks has lost output only if the container still
     assert.equal(onLost.mock.callCount(), Number(isRunning));
   }
 });
+
+test("an attach without a response times out, and one with a response keeps its stream", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const signals: AbortSignal[] = [];
+  const attach = ({ abortSignal }: { readonly abortSignal: AbortSignal }): Promise<Readable> =>
+    new Promise((resolve, reject) => {
+      abortSignal.addEventListener("abort", () => reject(abortSignal.reason));
+      if (signals.push(abortSignal) === 1) resolve(Readable.from([]));
+    });
+  const container = { modem, attach } as unknown as EngineContainer;
+  const output = new AttachedOutput(join(temporaryDirectory(t), "a.log"), container, assert.fail);
+  await output.attach();
+  const unanswered = output.attach();
+  t.mock.timers.tick(30_000);
+  await assert.rejects(unanswered, /did not attach to the container within 30 s/);
+  assert.equal(signals[0]?.aborted, false);
+});

@@ -81,7 +81,7 @@ test("what pods cannot do is refused before a kubeconfig is even looked for", as
   await assert.rejects(run(etcd + fault("disk: { is: slow, member: n1 }")), /in pods only etcd-ts supports it/);
   await assert.rejects(run("peerTls: true"), /peerTls: run this plan with --runtime process/);
   await assert.rejects(run("proxy: toxiproxy"), /only the embedded proxy/);
-  await assert.rejects(run("target: ts=elsewhere"), /has no container image/);
+  await assert.rejects(run("target: ts=elsewhere"), /is a program on this machine, and pods need an image/);
   await assert.rejects(run("target: kine"), /role kine has no `image`: .* --runtime kubernetes$/);
   await assert.rejects(run(etcd + fault("kill: { member: n1 }")), /there is no kubeconfig at .*absent/);
   assert.deepEqual(fs.readdirSync(folder), []);

@@ -97,6 +97,7 @@ test("a pod's status tells a failed pull, an eviction, a deletion and an OOM kil
     "net/http: timeout awaiting response headers",
     "dial tcp: lookup r.test on 192.0.2.1:53: server misbehaving",
     "unexpected status from HEAD request to https://r.test/v2/denied/manifests/1: 502 Bad Gateway",
+    "dial tcp: lookup r.test: no such host",
     "an unfamiliar cause",
   ]) {
     assert.equal(whyLost("n1", waiting("ErrImagePull", head + cause)), null, cause);
@@ -110,7 +111,6 @@ test("a pod's status tells a failed pull, an eviction, a deletion and an OOM kil
     "manifest unknown",
     "pull access denied",
     "x509: certificate signed by unknown authority",
-    "dial tcp: lookup r.test: no such host",
   ])
     for (const reason of ["ErrImagePull", "ImagePullBackOff"])
       assert.match(whyLost("n1", waiting(reason, head + cause)) ?? "", /cannot pull the image/, cause);

@@ -11,7 +11,16 @@ import { formatTarget } from "../../../report/text/target.ts";
 import { TargetNames } from "../../../report/text/target-names.ts";
 import { latencyCurves } from "./curves.ts";
 import { groups, HEAT_STYLE, heatMaps } from "./heat-maps.ts";
-import { beyondText, bottleneckText, cellText, isGridded, rateText, searchName, stepText } from "./text.ts";
+import {
+  beyondText,
+  bottleneckText,
+  cellText,
+  isGridded,
+  isLowerBound,
+  rateText,
+  searchName,
+  stepText,
+} from "./text.ts";
 
 const STYLE = `${HEAT_STYLE}
 .tiles { grid-template-columns: repeat(auto-fit, minmax(min(100%, 260px), 1fr)); } .tile span { display: block; overflow-wrap: anywhere; }
@@ -45,6 +54,7 @@ export function capacityDocument(result: CapacityResult, folder: string): Result
     name: "bench capacity",
     outcome,
     headline,
+    ...(outcome.status === "PASS" && headOfPass(result)),
     command,
     targets,
     json: { ...result, report: join(folder, CAPACITY_PAGE) },
@@ -52,10 +62,28 @@ export function capacityDocument(result: CapacityResult, folder: string): Result
     page: { about: `capacity of plan ${plan} · ${startedAt}`, style: STYLE },
     sections: [
       { only: ["terminal", "markdown"], blocks: [{ columns: SUMMARY_COLUMNS, rows: searches.map(summaryRow) }] },
-      ...bottlenecks.map(({ title, facts }): ResultSection => ({ title, only: ["terminal"], blocks: [{ facts }] })),
+      ...bottlenecks.map(
+        ({ title, facts }): ResultSection => ({ title, only: ["terminal"], verbose: true, blocks: [{ facts }] }),
+      ),
       ...pageSections(shortened).map((section): ResultSection => ({ ...section, only: ["page"] })),
     ],
   };
+}
+
+function headOfPass({ thresholds, searches }: CapacityResult): Pick<ResultDocument, "proof" | "next"> {
+  const bottlenecks = searches.flatMap((search) =>
+    isGridded(search) || !search.bottleneck?.likely
+      ? []
+      : `Likely bottleneck of ${search.target}: ${search.bottleneck.likely}.`,
+  );
+  const text = searches.some(isLowerBound)
+    ? "Where something else was the limit, the store may sustain more. Remove that limit, and measure again."
+    : "Keep the peak load below this rate. The report shows how latency rises towards it.";
+  return { proof: [definitionText(thresholds), ...bottlenecks], next: [{ text }] };
+}
+
+function definitionText(thresholds: readonly string[]): string {
+  return `The capacity is the highest request rate at which these thresholds hold: ${thresholds.join(", ")}.`;
 }
 
 const SUMMARY_COLUMNS = ["target", "capacity", "missed at", "likely bottleneck", "checks", "steps"];
@@ -113,10 +141,10 @@ function pageSections(result: CapacityResult): readonly ResultSection[] {
   ];
 }
 
-function overview({ thresholds, searches }: CapacityResult): readonly (Block | null)[] {
+function overview({ outcome, thresholds, searches }: CapacityResult): readonly (Block | null)[] {
   const warnings = new Set(searches.flatMap(({ environment }) => environment?.warnings ?? []));
   return [
-    html`<p class="soft">The highest request rate at which these hold: ${thresholds.map((text, i) => html`${i === 0 ? "" : ", "}<code>${text}</code>`)}.</p>`,
+    outcome.status === "PASS" ? null : { text: definitionText(thresholds), style: "soft" },
     ...failedSteps(searches).map(({ run, name }) => ({
       text: `The report of the failed step: ${name}`,
       link: `${run}/report.html`,

@@ -32,8 +32,8 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
     "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases.",
   settings,
   // Each round lists the keys twice: in pages, and whole.
-  recordsPerSecond: ({ apiServers, listEveryMs }, keyCount) => ({
-    listBytes: apiServers * (1000 / listEveryMs) * 2 * keyCount * LISTED_KEY_BYTES,
+  recordsPerSecond: ({ apiServers, listEveryMs }, { keys }) => ({
+    listBytes: apiServers * (1000 / listEveryMs) * 2 * keys.count * LISTED_KEY_BYTES,
   }),
   ranges: {
     settings: (draw) => ({

@@ -1,7 +1,6 @@
 /** The workload `leases`: settings, validation and setup. */
 
 import { z } from "zod";
-import { asksForEpochs } from "../../../model/plan.ts";
 import { withKeyAliases } from "../../../plan/aliases.ts";
 import { duration } from "../../../plan/duration.ts";
 import type { WorkloadKind } from "../../kind.ts";
@@ -11,10 +10,8 @@ import { type LeasePlan, Leases } from "./workload.ts";
 const LEASES_MAX = 100_000;
 const ABANDONED_MAX = 100;
 const KEEPALIVE_MIN_MS = 10;
-/** The most keepalives that a plan without epochs may send. Each adds one record to the history. */
-const KEEPALIVES_MAX = 500_000;
-/** The most lease replacements that a plan may make. The workload remembers every lease, in epochs too. */
-const REPLACEMENTS_MAX = 100_000;
+/** A revocation, the queries before and after it, a last keepalive, and the new grant. */
+const RECORDS_PER_REPLACEMENT = 5;
 
 const settings: z.ZodType<LeasePlan> = withKeyAliases(
   z.strictObject({
@@ -79,27 +76,16 @@ export const LEASES: WorkloadKind<LeasePlan> = {
   },
   requires: ["etcd-api"],
   recordsAllWrites: true,
-  validate({ count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY }, plan) {
-    const { members, phases } = plan;
-    const durationMs = phases.reduce((sum, phase) => sum + phase.durationMs, 0);
-    const keepalives = count * (through === "every" ? members : 1) * (durationMs / keepAliveEveryMs);
-    const replacements = count * (durationMs / replaceEveryMs);
-    const tooMany = `${Math.ceil(keepalives)} keepalives in one run exceed the limit of ${KEEPALIVES_MAX}; use fewer leases or a longer keepAliveEvery, or add \`epochs: {}\``;
-    return [
-      ...(through === "followers" && members === 1
-        ? [{ path: ["leases", "via"], message: "a single member has no followers" }]
-        : []),
-      ...(keepalives > KEEPALIVES_MAX && !asksForEpochs(plan) ? [{ path: ["leases", "count"], message: tooMany }] : []),
-      ...(replacements > REPLACEMENTS_MAX
-        ? [
-            {
-              path: ["leases", "replaceEvery"],
-              message: `${Math.ceil(replacements)} new leases in one run exceed the limit of ${REPLACEMENTS_MAX}`,
-            },
-          ]
-        : []),
-    ];
+  isScheduled: true,
+  recordsPerSecond({ count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY }, { members }) {
+    const keepalives = (count * (through === "every" ? members : 1) * 1000) / keepAliveEveryMs;
+    const replacements = (count * 1000) / replaceEveryMs;
+    return { leaseRecords: keepalives + replacements * RECORDS_PER_REPLACEMENT };
   },
+  validate: ({ through }, { members }) =>
+    through === "followers" && members === 1
+      ? [{ path: ["leases", "via"], message: "a single member has no followers" }]
+      : [],
   async open(plan, context) {
     const { members, nowNs, onEvent } = context;
     const metrics = new Map(members.map(({ name, metricsUrl = null }) => [name, metricsUrl]));

@@ -1,6 +1,8 @@
 /** Grants leases, keeps them alive, optionally replaces them, lets others expire, and records every lease request. */
+
 import { assert } from "../../../../base/assert.ts";
 import type { Prng } from "../../../../base/prng.ts";
+import { Queue } from "../../../../base/queue.ts";
 import type { Login } from "../../../../client/login.ts";
 import type { Clock, Timer } from "../../../../env/clock.ts";
 import { pollUntil } from "../../../../env/poll.ts";
@@ -100,19 +102,19 @@ export class Leases {
   readonly #members: readonly LoadMember[];
   readonly #links: readonly Link[];
   readonly #streams: readonly (readonly KeepAliveStream[])[];
-  /** All leases, in the order in which they were granted. */
-  readonly #leases: bigint[] = [];
-  /** Leases that are revoked, or that the store reported as not found. They get no more keepalives. */
-  readonly #gone = new Set<bigint>();
-  /** Leases that are being replaced, or have been. */
-  readonly #replaced = new Set<bigint>();
+  /** The leases that are not being replaced yet, in the order in which they were granted. */
+  readonly #held = new Queue<bigint>();
+  /** The held leases that get keepalives, which ends when the store reports one as not found. */
+  readonly #renewed = new Set<bigint>();
+  /** The held and replaced leases that may still exist. */
+  readonly #unrevoked = new Set<bigint>();
+  #grantCount = 0;
   /** The scheduled keepalives, ordered by due time. All have the same interval, so appending keeps the order. */
   #keeps: Keep[] = [];
-  /** The index in `#leases` of the next lease to replace. */
-  #oldest = 0;
+  #replacementCount = 0;
   #replaceNs: number = Number.POSITIVE_INFINITY;
   readonly #replacing = new Set<Promise<void>>();
-  /** The leases that are left to expire. They are not in `#leases`. */
+  /** The leases that are left to expire. They are not in `#held`. */
   readonly #abandoned = new Set<bigint>();
   #abandoning: Promise<void> = Promise.resolve();
   readonly #stopped = new AbortController();
@@ -184,12 +186,11 @@ export class Leases {
     await pollUntil(() => this.#hasSeenExpiry || !this.#isExpiryPending, polling);
     this.#stopKeeping();
     await Promise.all([...this.#replacing, this.#abandoning]);
-    const held = this.#leases.filter((lease) => !this.#replaced.has(lease));
     let next = 0;
     await this.#lanes(async () => {
-      if (next >= held.length) return false;
-      const index = next++;
-      await this.#queryTtl(index % this.#members.length, held[index] as bigint);
+      const lease = this.#held.shift();
+      if (lease === undefined) return false;
+      await this.#queryTtl(next++ % this.#members.length, lease);
       return true;
     });
   }
@@ -203,8 +204,7 @@ export class Leases {
     const { clock } = this.#options;
     const untilMs = clock.monotonicMs() + REVOKE_TIMEOUT_MS;
     await Promise.all([...this.#replacing, this.#abandoning]);
-    const left = this.#leases.filter((lease) => !this.#gone.has(lease));
-    left.push(...this.#abandoned);
+    const left = [...this.#unrevoked, ...this.#abandoned];
     let kept = 0;
     const lane = async (): Promise<void> => {
       while (clock.monotonicMs() < untilMs) {
@@ -241,7 +241,7 @@ export class Leases {
     for (const keep of this.#keeps) {
       if (keep.dueNs > now) break;
       done++;
-      if (this.#gone.has(keep.lease) || this.#replaced.has(keep.lease)) continue;
+      if (!this.#renewed.has(keep.lease)) continue;
       keep.stream.keep(keep.lease);
       // Keepalives that were missed while this process stalled are skipped, not sent in a burst.
       keep.dueNs = Math.max(keep.dueNs, now - everyNs) + everyNs;
@@ -258,10 +258,10 @@ export class Leases {
     const { count, replaceEveryMs } = this.#options.plan;
     if (replaceEveryMs === undefined) return;
     const everyNs = (replaceEveryMs * 1e6) / count;
-    while (this.#replaceNs + everyNs <= now && this.#oldest < this.#leases.length) {
+    while (this.#replaceNs + everyNs <= now && this.#held.length > 0) {
       this.#replaceNs += everyNs;
-      const index = this.#oldest++;
-      const replacing = this.#replace(this.#leases[index] as bigint, index % this.#members.length);
+      const index = this.#replacementCount++;
+      const replacing = this.#replace(this.#held.shift() as bigint, index % this.#members.length);
       this.#replacing.add(replacing);
       void replacing.finally(() => this.#replacing.delete(replacing));
     }
@@ -302,12 +302,12 @@ export class Leases {
    */
   async #replace(lease: bigint, member: number): Promise<void> {
     const { clock, deadlineMs } = this.#options;
-    this.#replaced.add(lease);
+    this.#renewed.delete(lease);
     const isIdle = (): boolean => !this.#streams.flat().some((stream) => stream.isInFlight(lease));
     await pollUntil(isIdle, { clock, intervalMs: TICK_MS });
     await this.#queryTtl(member, lease);
     if (await this.#revokeOne(lease, clock.monotonicMs() + deadlineMs, member)) {
-      this.#gone.add(lease);
+      this.#unrevoked.delete(lease);
       this.#streams[member]?.[0]?.keep(lease);
       await this.#queryTtl((member + 1) % this.#members.length, lease);
     }
@@ -336,9 +336,9 @@ export class Leases {
         await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
       }
     });
-    if (this.#leases.length < plan.count && !signal.aborted)
+    if (this.#grantCount < plan.count && !signal.aborted)
       throw new LoadError(
-        `${this.#leases.length} of ${plan.count} leases were granted within ${timeoutMs} ms; last error: ${reason}`,
+        `${this.#grantCount} of ${plan.count} leases were granted within ${timeoutMs} ms; last error: ${reason}`,
       );
   }
 
@@ -368,7 +368,10 @@ export class Leases {
   #keep(lease: bigint): void {
     const { plan } = this.#options;
     const dueNs = this.#nowNs() + plan.keepAliveEveryMs * 1e6;
-    const index = this.#leases.push(lease) - 1;
+    const index = this.#grantCount++;
+    this.#held.push(lease);
+    this.#renewed.add(lease);
+    this.#unrevoked.add(lease);
     const shares = plan.through === "every" ? this.#streams : [this.#streams[index % this.#streams.length] ?? []];
     for (const share of shares) {
       const stream = share[Math.floor(index / this.#streams.length) % share.length];
@@ -464,7 +467,10 @@ export class Leases {
     endNs: number,
     outcome: LeaseRecord["outcome"],
   ): void {
-    if (action === "keepalive" && outcome.kind === "ok" && outcome.ttlSeconds <= 0) this.#gone.add(lease);
+    if (action === "keepalive" && outcome.kind === "ok" && outcome.ttlSeconds <= 0) {
+      this.#renewed.delete(lease);
+      this.#unrevoked.delete(lease);
+    }
     this.#options.recorder.lease({
       type: "lease",
       lease: leaseName(lease),

@@ -35,14 +35,15 @@ export interface LockPlan {
 
 /**
  * The name of a lock or an election. It includes the key prefix, so that two runs with different prefixes in one store
- * do not compete.
+ * do not compete. Both the name and the prefix start with `root`.
  */
-export function lockName(prefix: string, index: number | string): string {
-  return `locks/${prefix}${index}`;
+export function lockName(prefix: string, index: number | string, root = ""): string {
+  return `${root}locks/${prefix.slice(root.length)}${index}`;
 }
 
 export type LocksContext = Pick<
   WorkloadContext,
+  | "rootPrefix"
   | "members"
   | "network"
   | "login"
@@ -120,7 +121,9 @@ export abstract class Contenders {
     this.#plan = plan;
     this.#context = context;
     this.#keepEveryNs = (plan.ttlSeconds * 1e9) / 3;
-    this.names = Array.from({ length: plan.names }, (_, i) => lockName(keys.prefix, `${label}${i}`));
+    this.names = Array.from({ length: plan.names }, (_, i) =>
+      lockName(keys.prefix, `${label}${i}`, context.rootPrefix),
+    );
     const link = ({ address, scheme = "http" }: LoadMember) => ({ ...context, address, scheme, prng: prng.fork() });
     this.#links = members.map((member) => new Link(link(member)));
     this.#streams = members.map(

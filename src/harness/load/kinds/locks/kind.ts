@@ -1,6 +1,7 @@
 /** The workloads `locks` and `campaigns`: settings, validation and setup. */
 
 import { z } from "zod";
+import type { Amounts } from "../../../history/limits.ts";
 import type { Plan } from "../../../model/plan.ts";
 import { hasOperation } from "../../../plan/checks.ts";
 import { duration } from "../../../plan/duration.ts";
@@ -17,6 +18,8 @@ const ELECTIONS_MAX = 100;
 const HOLD_MIN_MS = 10;
 /** Bounds how long a lock that could not be released stays in an external cluster. */
 const TTL_MAX_MS = 60_000;
+/** The requests that `takeTurn` records. Each member's observer also sees a leader's campaign and proclamation. */
+const RECORDS_PER_TURN = { lock: 4, campaign: 7, observer: 2 } as const;
 
 function settingsOf(what: "lock" | "election", namesMax: number, hold: string): z.ZodType<LockPlan> {
   return z
@@ -56,6 +59,13 @@ function drawContenders(draw: Draw): object {
   };
 }
 
+/** Each name has one holder at a time, and each turn has a lease of its own. */
+function recordsOfTurns({ clients, names, holdMs, ttlSeconds }: LockPlan, perTurn: number): Partial<Amounts> {
+  const turnsPerSecond = (Math.min(clients, names) * 1000) / holdMs;
+  const keepalivesPerSecond = (clients * 3) / ttlSeconds;
+  return { lockRecords: turnsPerSecond * perTurn, leaseRecords: turnsPerSecond + keepalivesPerSecond };
+}
+
 function workloadOf(clients: Contenders): Workload {
   return { during: (_, ended) => clients.run(ended), close: () => clients.close() };
 }
@@ -67,6 +77,7 @@ export const LOCKS: WorkloadKind<LockPlan> = {
   settings: settingsOf("lock", CLIENTS_MAX, "a lock is held"),
   ranges: { settings: (draw) => (draw.avoids("lock-without-lease") ? null : drawContenders(draw)) },
   requires: ["etcd-api"],
+  recordsPerSecond: (settings) => recordsOfTurns(settings, RECORDS_PER_TURN.lock),
   validate: (_, plan) => validate("locks", plan),
   open: async (plan, context) => workloadOf(new Locks(plan, context)),
 };
@@ -78,6 +89,8 @@ export const CAMPAIGNS: WorkloadKind<LockPlan> = {
   settings: settingsOf("election", ELECTIONS_MAX, "a client leads"),
   ranges: { weight: 0.5, settings: drawContenders },
   requires: ["etcd-api"],
+  recordsPerSecond: (settings, { members }) =>
+    recordsOfTurns(settings, RECORDS_PER_TURN.campaign + members * RECORDS_PER_TURN.observer),
   validate: (_, plan) => validate("campaigns", plan),
   open: async (plan, context) => workloadOf(new Campaigns(plan, context)),
 };

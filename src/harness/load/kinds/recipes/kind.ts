@@ -60,6 +60,8 @@ export const RECIPES: WorkloadKind<RecipePlan> = {
     return {
       during: async (_, ended) => void (await Promise.all(clients.map((client) => client.run(ended)))),
       finish: () => settle(clients, plan, context),
+      // The last registrations are still held, and would be recorded as lost when the prefix is deleted.
+      cleanUp: async () => close(),
       close,
     };
   },

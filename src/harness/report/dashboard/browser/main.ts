@@ -42,7 +42,8 @@ function rowIndexOf(cell: Cell): number {
 
 function runOf({ suites }: DashboardData, cell: Cell): ChosenRun {
   const suite = suites[Number(cell.closest("table")?.dataset["suite"])];
-  const at = cell.cellIndex - 1;
+  // The data has the newest suite run first, and the grid has it last.
+  const at = (suite?.suiteRuns.length ?? 0) - cell.cellIndex;
   const outcome = OUTCOMES[cell.textContent ?? ""] ?? "";
   return { row: suite?.rows[rowIndexOf(cell)] as RowData, at, suiteRun: suite?.suiteRuns[at] ?? "", outcome };
 }
@@ -123,7 +124,7 @@ function clear(): void {
 function connect(table: HTMLTableElement): void {
   const body = table.tBodies[0] as HTMLTableSectionElement;
   table.setAttribute("role", "grid");
-  body.rows[0]?.cells[1]?.setAttribute("tabindex", "0");
+  body.rows[0]?.lastElementChild?.setAttribute("tabindex", "0");
   body.addEventListener("click", ({ target }) => {
     const cell = (target as Element).closest("td");
     if (cell !== null) choose(cell).catch(console.error);
@@ -142,6 +143,10 @@ function connect(table: HTMLTableElement): void {
     cell.tabIndex = -1;
     next.tabIndex = 0;
     next.focus();
+    // The browser does not know that the row's sticky heading may cover the cell.
+    const heading = next.parentElement?.firstElementChild as Element;
+    const covered = heading.getBoundingClientRect().right - next.getBoundingClientRect().left;
+    if (covered > 0) table.parentElement?.scrollBy(-covered, 0);
   });
 }
 

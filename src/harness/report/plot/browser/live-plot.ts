@@ -202,7 +202,7 @@ export class LivePlot {
       return;
     }
     const { left, top, width } = this.#area.getBoundingClientRect();
-    const { unit, epochMs, bands = [], marks = [] } = this.#axis;
+    const { unit, epochMs, names = [], bands = [], marks = [] } = this.#axis;
     const at = valueAt(view, position);
     const range = stop ?? { from: at, to: at };
     const lines: TooltipLine[] = [
@@ -212,6 +212,7 @@ export class LivePlot {
           ? { value: `${wallClockText(epochMs, range.from)} UTC` }
           : {}),
       },
+      ...names.filter(([x]) => x === stop?.from).map(([, text]) => ({ text })),
       ...(stop?.lines ?? []),
       ...bands
         .filter((band) => overlaps(band, { from: at, to: at }))

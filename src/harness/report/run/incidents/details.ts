@@ -9,6 +9,8 @@ import type { Samples } from "../../../model/samples.ts";
 import type { Counterexample, CounterexampleStep, Finding, Verdict } from "../../../model/verdict.ts";
 import { isInEpochs } from "../../../stored/epochs/files.ts";
 import { HistoryError } from "../../../stored/reader.ts";
+import { logOf } from "../../../stored/run-files.ts";
+import { readLastLines } from "../member-log.ts";
 import type { DrawnStep } from "../step-records.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
 import { type LogExcerpt, outputExcerpt, readExcerpts } from "./logs.ts";
@@ -33,12 +35,16 @@ export interface IncidentDetails {
   readonly surroundings: Surroundings | null;
   /** Null if the incident has no time. */
   readonly logs: LogExcerpt | null;
+  /** For a crash: the end of the member's log. */
+  readonly lastLines?: readonly string[] | undefined;
 }
 
 export interface Incidents {
   readonly all: readonly Incident[];
   /** The details of the first few. */
   readonly details: readonly IncidentDetails[];
+  /** The logs at the start of the first liveness failure. Absent without one. */
+  readonly liveness?: { readonly atNs: number; readonly logs: LogExcerpt } | undefined;
   /** The run folder, as commands name it. */
   readonly folder: string;
   /** Whether the history is stored in epochs. Default: false. */
@@ -83,14 +89,24 @@ export async function readIncidents(
     shutdownNs: end?.atNs ?? Number.POSITIVE_INFINITY,
   };
   const logs = await attempt("the logs", readExcerpts(folder, [...members], times, moments));
+  const ends = await attempt(
+    "the logs",
+    Promise.all(
+      detailed.map(({ crash }) => crash && readLastLines(logOf(folder, crash.member), times.startedMs, crash.atNs)),
+    ),
+  );
+  const window = run.verdict.outcome.reasons.find(({ kind }) => kind === "liveness")?.window;
+  const inWindow =
+    window && (await attempt("the logs", readExcerpts(folder, [...members], times, [window.startNs])))?.[0];
+  const liveness = window && inWindow && { atNs: window.startNs, logs: inWindow };
   const details = proofs.map((proof, i) => {
     const { check, atNs } = detailed[i] as Incident;
     // The load's requests and the members' logs say nothing about an application.
     if (check?.subject === "application" && atNs !== null && run.appRecords?.length)
       return { proof, surroundings: null, logs: outputExcerpt(run.appRecords, atNs) };
-    return { proof, surroundings: surroundings?.[i] ?? null, logs: logs?.[i] ?? null };
+    return { proof, surroundings: surroundings?.[i] ?? null, logs: logs?.[i] ?? null, lastLines: ends?.[i] };
   });
-  return { all, details, folder, isInEpochs: isInEpochs(folder), problems: [...problems] };
+  return { all, details, liveness, folder, isInEpochs: isInEpochs(folder), problems: [...problems] };
 }
 
 /** The incidents as far as the verdict describes them, without the history and the logs. */

@@ -15,6 +15,8 @@ export interface Incident {
   readonly atNs: number | null;
   /** The check that found it; null for a crash. */
   readonly check: CheckResult | null;
+  /** The exit, if it is a crash. */
+  readonly crash?: { readonly member: string; readonly atNs: number; readonly reason?: string };
   readonly finding: Finding;
   /** Further findings of the same rule and class, or further crashes with the same signature. */
   readonly similar: readonly Finding[];
@@ -37,6 +39,7 @@ export function incidentsOf({ checks }: Pick<Verdict, "checks">, events: readonl
     return {
       title: rest.length === 0 ? `${first.member} crashed` : "crash",
       check: null,
+      crash: first,
       finding: findingOf(first),
       similar: rest.map(findingOf),
     };

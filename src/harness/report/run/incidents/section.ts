@@ -1,19 +1,23 @@
 /** The report's section on violations and crashes: each with its counterexample, the logs and the next commands. */
+
 import { join } from "node:path";
 import { shellLine, shellWords } from "../../../../base/shell-word.ts";
 import type { RunEvent } from "../../../model/events.ts";
+import { precedingFault, precedingText } from "../../../model/fault-spans.ts";
 import { clip, formatCount, formatTimestamp, plural } from "../../../model/format.ts";
+import { NPX_FAULTLINE } from "../../../model/npx.ts";
 import { isExternal, type Plan } from "../../../model/plan.ts";
 import type { Samples } from "../../../model/samples.ts";
-import type { Finding } from "../../../model/verdict.ts";
+import type { Finding, Verdict } from "../../../model/verdict.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
 import type { Section } from "../../document/frame.ts";
 import { type Html, html } from "../../document/html.ts";
 import { wallClockText } from "../../plot/scale.ts";
+import type { Answer } from "../first-screen.ts";
 import { epochOf, faultBands, leaderMarks } from "../time-axis.ts";
 import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";
 import type { IncidentDetails, Incidents } from "./details.ts";
-import { findingText } from "./finding-text.ts";
+import { findingText, incidentLinks } from "./finding-text.ts";
 import { checkLabel, type Incident } from "./incidents.ts";
 import { LOG_REACH_NS, type LogExcerpt } from "./logs.ts";
 import { surroundingsPlot } from "./surroundings-plot.ts";
@@ -25,69 +29,100 @@ const SHARE_MIN = 0.01;
 const LISTED_MAX = 40;
 const SIMILAR_MAX = 19;
 const BREAKDOWN_MAX = 8;
-/** Requests that a fault held up return within about this time of its end. */
-const JUST_AFTER_NS = 3e9;
 
 interface IncidentContext {
   readonly plan: Plan;
   readonly events: readonly RunEvent[];
   readonly samples: Samples;
+  readonly verdict: Verdict;
 }
 
-/** The section details as many incidents as fit, and fills the remaining room with surrounding operations. */
-export function incidentSection(run: IncidentContext, incidents: Incidents): Section {
-  const { all, details, problems } = incidents;
-  const kinds = new Set(all.map(({ check }) => (check === null ? "crashes" : "violations")));
-  const title = kinds.size > 1 ? "Violations and crashes" : kinds.has("crashes") ? "Crashes" : "Violations";
-  if (all.length === 0) return { id: "violations", title, body: null };
-  const render = (detailed: number, share: number): Html =>
-    html`${problems.map((text) => html`<p class="warning">${text}.</p>`)}
-${details.slice(0, detailed).map((one, i) => article(run, incidents, all[i] as Incident, one, share))}
-${listed(all.slice(detailed))}`;
-  const bytesOf = ({ markup }: Html): number => Buffer.byteLength(markup);
-  let detailed = details.length;
+interface IncidentParts {
+  /** The proof of the first violation, or else of the first crash, for the first screen. Null if there is neither. */
+  readonly lead: Answer | null;
+  readonly section: Section;
+}
+
+/** Details as many incidents as fit, and fills the remaining room with surrounding operations. */
+export function incidentParts(run: IncidentContext, incidents: Incidents): IncidentParts {
+  const render = (detailed: number, share: number): IncidentParts => partsOf(run, incidents, detailed, share);
+  const bytesOf = ({ lead, section }: IncidentParts): number =>
+    Buffer.byteLength(html`${lead?.figure ?? null}${section.body}`.markup);
+  let detailed = incidents.details.length;
   while (detailed > 0 && bytesOf(render(detailed, 0)) > SECTION_MAX_BYTES) detailed--;
   const bare = render(detailed, 0);
   const room = SECTION_MAX_BYTES - bytesOf(bare);
   for (let share = 1 / Math.max(1, detailed); share >= SHARE_MIN; ) {
-    const body = render(detailed, share);
-    const used = bytesOf(body) - bytesOf(bare);
-    if (used <= room) return { id: "violations", title, body };
+    const parts = render(detailed, share);
+    const used = bytesOf(parts) - bytesOf(bare);
+    if (used <= room) return parts;
     share *= (0.8 * room) / used;
   }
-  return { id: "violations", title, body: bare };
+  return bare;
 }
 
-function article(
-  run: IncidentContext,
-  { folder, isInEpochs = false }: Incidents,
-  incident: Incident,
-  details: IncidentDetails,
-  share: number,
-): Html {
-  const { id, finding, similar, atNs } = incident;
-  const { proof, surroundings, logs } = details;
+function partsOf(run: IncidentContext, incidents: Incidents, detailed: number, share: number): IncidentParts {
+  const { all, problems, folder } = incidents;
+  const kinds = new Set(all.map(({ check }) => (check === null ? "crashes" : "violations")));
+  const title = kinds.size > 1 ? "Violations and crashes" : kinds.has("crashes") ? "Crashes" : "Violations";
+  const entries = incidents.details.slice(0, detailed).map((details, i) => ({ ...(all[i] as Incident), ...details }));
+  const first = entries.find(({ check }) => check !== null) ?? entries[0];
+  const articles = entries.map((entry) => {
+    const context = contextOf(run, incidents, entry, entry !== first);
+    return entry === first
+      ? html`<article class="incident"><h3>${entry.number}. ${clip(entry.title, 80)} <a class="soft" href="#${entry.id}">continued from the top</a></h3>${context}</article>\n`
+      : html`<article class="incident" id="${entry.id}">${proofOf(run, entry, share)}${context}</article>\n`;
+  });
+  const body = html`${problems.map((text) => html`<p class="warning">${text}.</p>`)}
+${articles}${listed(all.slice(detailed))}`;
+  const section = { id: "violations", title, body: all.length === 0 ? null : body };
+  if (first === undefined) return { lead: null, section };
+  const others = all.filter(({ id }) => id !== first.id);
+  const figure = html`<article class="incident" id="${first.id}">${proofOf(run, first, share)}</article>
+${others.length === 0 ? null : html`<p>Also found: ${incidentLinks(others)}</p>`}`;
+  return { lead: { figure, replacesProof: true, shrink: shrinkCommand(run, folder, first) }, section };
+}
+
+type Entry = Incident & IncidentDetails;
+
+/** What happened: a violation's counterexample, or a crashed member's last lines. */
+function proofOf(run: IncidentContext, entry: Entry, share: number): Html {
+  const { id, finding, proof, surroundings, lastLines = [] } = entry;
   const around = {
     bands: faultBands(run.events, run.samples.durationNs),
     marks: leaderMarks(run.events),
     epochMs: epochOf(run.samples),
   };
-  const isInFigure = finding.text === clip(proof.conflict?.reason ?? "", REASON_MAX_CHARACTERS);
-  const operations = proof.steps.flatMap(({ operation }) => operation ?? []);
-  const commands = commandsFor(
-    incident,
-    { plan: run.plan, command: run.samples.command, folder, isInEpochs },
-    operations,
-  );
-  return html`<article class="incident" id="${id}">${heading(incident)}
-${isInFigure ? null : html`<p>${findingText(finding, proof.steps.length === 0, 2000)}</p>`}
+  return html`${heading(entry)}
+${isShownWithoutText(entry, run.verdict) ? null : html`<p>${findingText(finding, proof.steps.length === 0, 2000)}</p>`}
 ${breakdown(finding, run.events)}
+${lastLines.length === 0 ? null : html`<pre class="log" tabindex="0">${lastLines.join("\n")}</pre>`}
 ${proof.steps.length === 0 ? null : counterexampleFigure(proof, around)}
-${surroundings === null ? null : surroundingsPlot(`${id}-surroundings`, proof, surroundings, around, share)}
-${similarList(similar)}
-${logs === null || atNs === null ? null : logExcerpt(logs, atNs, incident, around.epochMs)}
-<dl class="commands">${commands.map(([purpose, command]) => html`<dt>${purpose}</dt><dd><code>${command}</code></dd>`)}</dl></article>
-`;
+${surroundings === null ? null : surroundingsPlot(`${id}-surroundings`, proof, surroundings, around, share)}`;
+}
+
+/** Whether the finding's sentence would only repeat its counterexample or the page's heading. */
+function isShownWithoutText({ finding, proof: { conflict }, crash, similar }: Entry, { headline }: Verdict): boolean {
+  if (crash?.reason !== undefined) return similar.length === 0 && headline.includes(crash.reason);
+  if (conflict === null || conflict.reason.length > REASON_MAX_CHARACTERS) return false;
+  return finding.text === conflict.reason || finding.text.includes(`, but ${conflict.reason}`);
+}
+
+/** What helps to debug it: similar findings, all members' logs and the commands. */
+function contextOf(run: IncidentContext, incidents: Incidents, entry: Entry, withShrink: boolean): Html {
+  const { similar, atNs, title, logs, proof } = entry;
+  const shrink = withShrink ? shrinkCommand(run, incidents.folder, entry) : undefined;
+  const operations = proof.steps.flatMap(({ operation }) => operation ?? []);
+  const commands = commandsFor(run, incidents, operations, shrink);
+  return html`${similarList(similar)}
+${logs === null || atNs === null ? null : logExcerpt(logs, atNs, title, epochOf(run.samples))}
+<dl class="commands">${commands.map(([purpose, command]) => html`<dt>${purpose}</dt><dd><code>${command}</code></dd>`)}</dl>`;
+}
+
+/** What the members logged when a liveness failure began; null without one. */
+export function livenessLogs({ samples }: IncidentContext, { liveness }: Incidents): Html | null {
+  const excerpt = liveness && logExcerpt(liveness.logs, liveness.atNs, "the failing window begins", epochOf(samples));
+  return excerpt ? html`<article class="incident">${excerpt}</article>` : null;
 }
 
 function heading({ number, title, check, finding, atNs }: Incident): Html {
@@ -99,35 +134,23 @@ function heading({ number, title, check, finding, atNs }: Incident): Html {
   return html`<h3>${number}. ${clip(title, 80)} <span class="soft">${clip(facts.join(" · "), 200)}</span></h3>`;
 }
 
-/** How often the anomaly occurred, and where: "313 in all, of which this is the first. By member: n1 313." */
-function breakdown({ count = 1, byMember, byFault, atNs, shownNs }: Finding, events: readonly RunEvent[]): Html | null {
-  if (count <= 1) return null;
-  const part = (
-    name: string,
-    counts: Readonly<Record<string, number>> = {},
-    none = (total: string) => `none ${total}`,
-  ): Html | null => {
-    const all = Object.entries(counts).sort((a, b) => b[1] - a[1]);
-    if (all.length === 0) return null;
-    const parts = all
-      .slice(0, BREAKDOWN_MAX)
-      .map(([key, value]) => (key === "none" ? none(formatCount(value)) : `${clip(key, 60)} ${formatCount(value)}`));
-    return html` <span class="soft">By ${name}:</span> ${parts.join(", ")}${all.length > BREAKDOWN_MAX ? ", …" : ""}.`;
-  };
-  const healed = atNs === null ? null : faultJustBefore(atNs, events);
-  const outside = (total: string): string =>
-    `outside faults ${total}${healed === null ? "" : ` (the first just after ${clip(healed, 60)})`}`;
-  const first = shownNs === undefined || atNs === null ? null : `; the first was at ${formatTimestamp(atNs)}`;
-  return html`<p class="breakdown">This is the ${first === null ? "first" : "clearest"} of <b>${formatCount(count)}</b>${first}.${part("member", byMember)}${part("fault", byFault, outside)}</p>`;
-}
-
-/** The fault that healed last, if that was just before `atNs` and no other fault is active. */
-function faultJustBefore(atNs: number, events: readonly RunEvent[]): string | null {
-  const before = events.filter((event) => event.atNs <= atNs);
-  const heals = before.filter((event) => event.kind === "fault-healed");
-  const isActive = before.filter(({ kind }) => kind === "fault-injected").length > heals.length;
-  const last = heals.at(-1);
-  return isActive || last === undefined || atNs - last.atNs > JUST_AFTER_NS ? null : last.fault;
+/** When, how often and where: "This is the first of 9, and came 1.3 s after partition-n3 healed. By member: n3 9." */
+function breakdown({ count = 1, byMember = {}, atNs, shownNs }: Finding, events: readonly RunEvent[]): Html | null {
+  // Crashes, and the findings of earlier releases, have no `after`.
+  const preceding = atNs === null ? null : precedingFault(events, atNs);
+  const after = preceding === null ? null : html`<b>${clip(precedingText(preceding), 120)}</b>`;
+  if (count <= 1) return after && html`<p class="breakdown">It came ${after}.</p>`;
+  const total = html`<b>${formatCount(count)}</b>`;
+  const which =
+    shownNs === undefined || atNs === null
+      ? html`first of ${total}${after && html`, and came ${after}`}`
+      : html`clearest of ${total}; the first was at ${formatTimestamp(atNs)}${after && html`, ${after}`}`;
+  const members = Object.entries(byMember)
+    .sort((a, b) => b[1] - a[1])
+    .map(([member, times]) => `${clip(member, 60)} ${formatCount(times)}`);
+  const shown = members.length > BREAKDOWN_MAX ? [...members.slice(0, BREAKDOWN_MAX), "…"] : members;
+  const where = shown.length === 0 ? null : html` <span class="soft">By member:</span> ${shown.join(", ")}.`;
+  return html`<p class="breakdown">This is the ${which}.${where}</p>`;
 }
 
 function similarList(similar: readonly Finding[]): Html | null {
@@ -140,7 +163,7 @@ function similarList(similar: readonly Finding[]): Html | null {
 function logExcerpt(
   { members, lines, startUp }: LogExcerpt,
   atNs: number,
-  { title }: Incident,
+  title: string,
   epochMs?: number,
 ): Html | null {
   if (members.length === 0) return null;
@@ -175,33 +198,45 @@ function listed(rest: readonly Incident[]): Html | null {
   return html`<ol>${items}</ol>${more > 0 ? html`<p class="soft">and ${formatCount(more)} more in verdict.json</p>` : null}`;
 }
 
-/** Pairs of a purpose and its command. `command` is the one that repeats the run. */
-function commandsFor(
-  { check, finding }: Incident,
-  run: { readonly plan: Plan; readonly command: string; readonly folder: string; readonly isInEpochs?: boolean },
-  operations: readonly number[],
-): readonly (readonly [purpose: string, command: string])[] {
-  const { plan, command, folder } = run;
-  // Start faultline as the run was started. The stored command is input, so only the script's path is taken from it.
-  const recorded = shellWords(command) ?? [];
+/** The command that shrinks an incident, or else the run's first failure. Undefined for an external cluster. */
+export function shrinkCommand(run: IncidentContext, folder: string, incident?: Incident): string | undefined {
+  if (isExternal(run.plan.target)) return undefined;
+  const failure = incident === undefined ? [] : ["--check", failureOf(incident)];
+  const plugins = (run.plan.plugins ?? []).flatMap((file) => ["--plugin", file]);
+  return commandLine(run, ["shrink", folder, ...failure, ...plugins]);
+}
+
+function failureOf({ check, finding: { rule } }: Incident): string {
+  if (check === null) return "crash";
+  return rule !== undefined && check.rules?.includes(rule) ? `${check.check} (${rule})` : check.check;
+}
+
+/** Starts faultline as the run was started. The stored command is input, so only the script's path is taken from it. */
+function commandLine({ samples }: IncidentContext, words: readonly string[]): string {
+  const recorded = shellWords(samples.command) ?? [];
   const [runner, script = "", subcommand] = recorded;
   const isScript = runner === "node" && subcommand === "run" && !script.startsWith("-");
-  const program = isScript ? shellLine("node", [script]) : "faultline";
-  const line = (...words: string[]): string => shellLine(program, words);
-  const rule = finding.rule !== undefined && check?.rules?.includes(finding.rule) ? ` (${finding.rule})` : "";
-  const plugins = (plan.plugins ?? []).flatMap((file) => ["--plugin", file]);
+  const byName = samples.command.startsWith(`${NPX_FAULTLINE} `) ? NPX_FAULTLINE : "faultline";
   // A plan that needed consent to run needs it to be shrunk, and its applications' files to be packed.
   const trust = recorded.includes("--trust") ? ["--trust"] : [];
-  const failure = check === null ? "crash" : check.check + rule;
-  const shrink = line("shrink", folder, "--check", failure, ...plugins, ...trust);
+  return shellLine(isScript ? shellLine("node", [script]) : byName, [...words, ...trust]);
+}
+
+/** Pairs of a purpose and its command. */
+function commandsFor(
+  run: IncidentContext,
+  { folder, isInEpochs = false }: Incidents,
+  operations: readonly number[],
+  shrink: string | undefined,
+): readonly (readonly [purpose: string, command: string])[] {
   const pattern = `"type":"operation","id":(${operations.join("|")}),`;
-  const records = run.isInEpochs
+  const records = isInEpochs
     ? `${shellLine("zgrep", ["-hE", pattern, join(folder, RUN_FILES.epochs)])}/*/${RUN_FILES.history}`
     : shellLine("zgrep", ["-E", pattern, join(folder, RUN_FILES.history)]);
   return [
-    ["Repeat the run", command],
-    ...(isExternal(plan.target) ? [] : [["Shrink it", shrink] as const]),
-    ["Pack it for a bug report", `${line("pack", folder, ...trust)} > run.yaml`],
+    ["Repeat the run", run.samples.command],
+    ...(shrink === undefined ? [] : [["Shrink it", shrink] as const]),
+    ["Pack it for a bug report", `${commandLine(run, ["pack", folder])} > run.yaml`],
     ...(operations.length === 0 ? [] : [["Print the operations", records] as const]),
   ];
 }

@@ -4,8 +4,10 @@ import { createHash } from "node:crypto";
 import { basename } from "node:path";
 import { failureText } from "../../../model/failure.ts";
 import { clip, formatCount, formatDuration, formatShare, plural } from "../../../model/format.ts";
+import { type BugMatch, issueUrl, matchText } from "../../../model/known-bug.ts";
 import { evidenceOf, type Outcome } from "../../../model/outcome.ts";
 import { planText } from "../../../plan/plan.ts";
+import { WAIVERS } from "../../../policy/waivers.ts";
 import type { Registry } from "../../../registry.ts";
 import { type Html, hrefOf, html } from "../../../report/document/html.ts";
 import type { Block, ResultSection } from "../../../report/document/result.ts";
@@ -14,9 +16,9 @@ import { counterexampleFigure } from "../../../report/run/incidents/counterexamp
 import { proofOfCounterexample } from "../../../report/run/incidents/details.ts";
 import { redact } from "../../../secrets/known.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
-import { type BugMatch, matchText } from "../../diagnosis/diagnosis.ts";
 import { rateText, type ShrunkPlan } from "../../shrink/shrink.ts";
 import type { TrialRecord } from "../../trials/trial.ts";
+import { HEAD_FINDINGS_MAX } from "../document.ts";
 import { type CauseGroup, isUnknown } from "../groups.ts";
 import type { HuntResult } from "../hunt.ts";
 
@@ -51,7 +53,10 @@ export function findingSections(
       ? "Nothing was waived."
       : "These did not fail the hunt, but a bug can hide among them.";
   return [
-    { blocks: groups.length === 0 ? [] : [overview(redact(groups.slice(0, ROWS_MAX)), plans)] },
+    {
+      title: "All findings",
+      blocks: groups.length <= HEAD_FINDINGS_MAX ? [] : [overview(redact(groups.slice(0, ROWS_MAX)), plans)],
+    },
     { title: "Unknown findings", blocks: unknown.length === 0 ? ["None."] : cards(unknown) },
     { title: "Known bugs", blocks: cards(known) },
     { title: "Waived", blocks: [caution, waiverTable(outcome), ...cards(waived)] },
@@ -98,7 +103,9 @@ ${planDetails(group, registry)}
 }
 
 function matchParagraph(match: BugMatch): Html {
-  return html`<p><b>It ${matchText(match)}:</b> ${match.summary}</p><p><b>Evidence:</b> ${clip(match.evidence, TEXT_MAX_LENGTH)}</p>`;
+  const url = issueUrl(match.bug);
+  const name = url === null ? matchText(match) : html`<a href="${url}">${matchText(match)}</a>`;
+  return html`<p><b>It ${name}:</b> ${match.summary}</p><p><b>Evidence:</b> ${clip(match.evidence, TEXT_MAX_LENGTH)}</p>`;
 }
 
 function symptomTable({ symptoms, match }: CauseGroup): Html {
@@ -143,7 +150,9 @@ function shrunkNotes({ after, stoppedBy }: ShrunkPlan): string {
 
 function waiverTable(outcome: Outcome): Block {
   const rows = evidenceOf(redact(outcome)).flatMap(({ waived, summary }) =>
-    waived === undefined ? [] : [[waived.by, clip(summary, TEXT_MAX_LENGTH), formatCount(waived.count ?? 1)]],
+    waived === undefined
+      ? []
+      : [[WAIVERS[waived.by].shown, clip(summary, TEXT_MAX_LENGTH), formatCount(waived.count ?? 1)]],
   );
-  return { columns: [{ title: "waiver", kind: "name" }, { title: "what it forgave", kind: "text" }, "times"], rows };
+  return { columns: [{ title: "waived", kind: "text" }, { title: "evidence", kind: "text" }, "times"], rows };
 }

@@ -1,14 +1,14 @@
 /** Writes the page and the summary of a hunt, also while it runs, so that a hunt that is killed leaves them too. */
 import { join } from "node:path";
-import { formatDuration, plural } from "../../../model/format.ts";
-import { type Evidence, headlineOf, withEvidence } from "../../../model/outcome.ts";
+import { formatDuration } from "../../../model/format.ts";
+import { type Evidence, withEvidence } from "../../../model/outcome.ts";
 import type { ResultDocument } from "../../../report/document/result.ts";
 import { INCIDENT_STYLE } from "../../../report/run/incidents/style.ts";
 import { makeRunFolder } from "../../../run/folder.ts";
 import { saveResult } from "../../../run/series/save-result.ts";
 import { HUNT_FILES, type HuntSummary } from "../../../stored/hunt-files.ts";
 import { unreachedIn } from "../../trials/coverage.ts";
-import { isUnknown } from "../groups.ts";
+import { huntTitle } from "../document.ts";
 import type { TargetHuntResult } from "../hunt-target.ts";
 import { COVERAGE_STYLE, coverageSections } from "./coverage.ts";
 import { type FindingContext, findingSections } from "./findings.ts";
@@ -50,7 +50,9 @@ export class HuntPage {
     this.#refreshed = now;
     const document = documentOf(result);
     const outcome = withEvidence(document.outcome, [UNFINISHED]);
-    await this.save(result, { ...document, outcome, headline: headlineOf(outcome, document.headline) });
+    const headline = `${UNFINISHED.summary}. So far: ${huntTitle(result).toLowerCase()}`;
+    const next = document.next ?? [{ text: "Reload this page later. If the hunt was killed, repeat it." }];
+    await this.save(result, { ...document, outcome, headline, next });
   }
 
   /** Returns `document` with the path of the page, or with the error as evidence, as `saveResult` does. */
@@ -58,21 +60,17 @@ export class HuntPage {
     const { registry, target, command } = this.#options;
     const { outcome } = document;
     const startedAt = this.#startedAt.toISOString();
-    const title = titleOf(result);
+    const title = huntTitle(result);
     const summary: HuntSummary = { version: 1, target, startedAt, title, outcome };
     const unreached = unreachedIn(result.coverage, registry);
     const took = formatDuration((performance.now() - this.#startMs) * 1e6);
-    const warnings = outcome.notes.filter(({ kind, waived }) => kind === "warning" && waived === undefined);
     const page: ResultDocument = {
       ...document,
       command,
-      // The findings have sections of their own.
-      evidence: outcome.reasons.filter(({ kind }) => !["violation", "crash", "liveness"].includes(kind)),
-      page: { title, about: `hunt on ${target}, ${startedAt}, ${took}`, style: INCIDENT_STYLE + COVERAGE_STYLE },
+      page: { about: `hunt on ${target}, ${startedAt}, ${took}`, style: INCIDENT_STYLE + COVERAGE_STYLE },
       sections: [
         ...document.sections,
         ...findingSections(result, outcome, this.#options),
-        { title: "Warnings", blocks: warnings.map((warning) => warning.summary) },
         ...coverageSections(result, unreached),
       ],
     };
@@ -82,7 +80,8 @@ export class HuntPage {
       page: HUNT_FILES.page,
       json: [HUNT_FILES.summary, { ...summary, ...json }],
     });
-    if (report === undefined) return { ...document, json, outcome: saved.outcome, headline: saved.headline };
+    if (report === undefined)
+      return { ...document, json, outcome: saved.outcome, headline: saved.headline, evidence: saved.evidence ?? [] };
     return { ...document, json: { ...json, report }, report };
   }
 
@@ -91,14 +90,4 @@ export class HuntPage {
     this.#name ??= makeRunFolder(reportsDir, `hunt-${seed}`, this.#startedAt);
     return join(reportsDir, this.#name);
   }
-}
-
-function titleOf({ groups, plans }: TargetHuntResult): string {
-  const unknown = groups.filter(isUnknown).length;
-  const known = groups.length - unknown;
-  const counts = [
-    ...(unknown === 0 ? [] : [plural(unknown, "unknown finding")]),
-    ...(known === 0 ? [] : [plural(known, "known bug")]),
-  ];
-  return `${counts.join(" and ") || "No finding"} in ${plural(plans, "plan")}`;
 }

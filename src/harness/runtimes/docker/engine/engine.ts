@@ -47,7 +47,7 @@ interface EngineInfo {
 }
 
 /** The timeout for each request, except for the event and log streams. */
-const REQUEST_TIMEOUT_MS = 30_000;
+export const REQUEST_TIMEOUT_MS = 30_000;
 
 /** A request timeout, as a dockerode option. */
 export function withTimeout(timeoutMs: number = REQUEST_TIMEOUT_MS): { readonly abortSignal: AbortSignal } {

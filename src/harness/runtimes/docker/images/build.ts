@@ -19,6 +19,12 @@ const BUILD_TIMEOUT_MS = 10 * 60_000;
 const PULL_IDLE_TIMEOUT_MS = 15_000;
 const OUTPUT_LINES_KEPT = 4;
 
+/**
+ * The images that this process has asked for, which it does not prune. A bisection returns to its first build after
+ * many others, and an image from the build cache keeps its old creation time.
+ */
+const requested = new Set<string>();
+
 /** Resolves with null if the engine does not have the image. */
 export async function inspectImage(
   reference: string,
@@ -88,6 +94,7 @@ export async function buildImage(recipe: Recipe, options: ImageOptions): Promise
     .update(context)
     .update(JSON.stringify([kind, version, dockerfile, target, base.id]));
   const reference = `faultline-${kind}:${hash.digest("hex").slice(0, 16)}`;
+  requested.add(reference);
   if ((await inspectImage(reference, options)) !== null) return reference;
   log(`building the image ${reference}`);
   const abortSignal = withTimeout(signal, BUILD_TIMEOUT_MS);
@@ -114,8 +121,8 @@ export async function buildImage(recipe: Recipe, options: ImageOptions): Promise
     failure = abortSignal.aborted ? `timed out after ${BUILD_TIMEOUT_MS / 60_000} minutes` : firstErrorLine(error);
   }
   if (failure !== null) throw new ImageError(`cannot build ${reference}: ${failure}; ${output.join(" | ")}`);
-  await removeOlder({ label: [`${KIND_LABEL}=${kind}`] }, reference, IMAGES_KEPT, options);
-  await removeOlder({ label: [STAGE_LABEL], dangling: ["true"] }, reference, 1, options);
+  await removeOlder({ label: [`${KIND_LABEL}=${kind}`] }, IMAGES_KEPT, options);
+  await removeOlder({ label: [STAGE_LABEL], dangling: ["true"] }, 1, options);
   return reference;
 }
 
@@ -134,15 +141,14 @@ export async function builtImage(
 /** Removes all but the newest `kept` images. The engine refuses to remove those in use. */
 async function removeOlder(
   filters: Record<string, string[]>,
-  except: string,
   kept: number,
   { dockerode, signal }: ImageOptions,
 ): Promise<void> {
   const abortSignal = withTimeout(signal, INSPECT_TIMEOUT_MS);
   const found = await dockerode.listImages({ filters, abortSignal });
   for (const { Id, RepoTags } of found.sort((a, b) => b.Created - a.Created).slice(kept)) {
-    // An image from the build cache keeps its old creation time, so the one just built may sort among the oldest.
-    if (RepoTags?.includes(except)) continue;
+    // Podman puts a registry's name before each tag.
+    if (RepoTags?.some((tag) => requested.has(tag.slice(tag.lastIndexOf("/") + 1)))) continue;
     await dockerode
       .getImage(Id)
       .remove({ abortSignal })

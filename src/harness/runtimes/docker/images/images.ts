@@ -1,12 +1,13 @@
 /** Finds or builds the images for members and for the proxy, and the base image under them. */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { basename, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { assert } from "../../../../base/assert.ts";
 import { CommandFailure, onPath, runCommand } from "../../../host/exec.ts";
 import { faultlineVersion, PACKAGE_FOLDER } from "../../../host/package.ts";
 import type { LaunchedTarget, ProxyChoice, Target } from "../../../model/plan.ts";
 import { buildHash } from "../../../targets/build-hash.ts";
+import { architectureOptIn } from "../../../targets/command-line.ts";
 import { OFFICIAL_PROGRAM, officialImage } from "../../../targets/go-etcd-image.ts";
 import { describeFound, describeTarget, withHash } from "../../../targets/resolve.ts";
 import type { Program, TargetKind } from "../../../targets/target.ts";
@@ -26,6 +27,18 @@ const LDD_TIMEOUT_MS = 10_000;
 const DOCKERFILE = "docker/Dockerfile";
 /** The folder in the image for the etcd binary and its libraries. */
 const ETCD_ROOT = "/opt/etcd";
+/**
+ * What the Dockerfile's steps expect, but a member can do without. A build from source has only the servers, and the
+ * first releases have neither bundles nor mutants.
+ */
+const OPTIONAL_FILES = [
+  "dist/src/bundle/cache-main.js",
+  "dist/src/bundle/etcdctl.bundle.js",
+  "dist/src/client/client.js",
+  "dist/src/etcdctl/main.js",
+  "dist/src/mutants/main.js",
+  "dist/src/toxiproxy/main.js",
+];
 
 type Base = { readonly reference: string; readonly id: string };
 
@@ -41,7 +54,7 @@ export async function findMemberImage(
   const found = await describeTarget(target, kinds).image?.(options, {
     fromBinary: (binary, version) => binaryImage(binary, version, options),
     fromRelease: (version) => releaseImage(version, options),
-    fromStage: (stage) => serverImage(stage, options),
+    fromStage: (stage, root) => serverImage(stage, options, root),
   });
   assert(found !== undefined, "targets without an image have been refused", { target: target.kind });
   const { image: reference, args = [] } = found;
@@ -163,10 +176,10 @@ async function shopifyProxyImage(options: ImageOptions): Promise<ProxyImage | nu
   return { image, name: "toxiproxy", command: (port) => ["-host=0.0.0.0", `-port=${port}`] };
 }
 
-async function serverImage(target: string, options: ImageOptions): Promise<string> {
-  const root = packageRoot();
-  const dockerfile = readFileSync(join(root, DOCKERFILE), "utf8");
-  const files = contextFiles(dockerfile, root, join(root, "dist"));
+/** Every build gets this package's Dockerfile, so that two compared builds have the same Node with the same options. */
+async function serverImage(target: string, options: ImageOptions, root: string = PACKAGE_FOLDER): Promise<string> {
+  const dockerfile = readFileSync(join(packageRoot(), DOCKERFILE), "utf8");
+  const files = contextFiles(dockerfile, root, join(root, "dist"), root === PACKAGE_FOLDER ? [] : OPTIONAL_FILES);
   const version = faultlineVersion();
   const base = await ensureBase(options);
   return await buildImage({ kind: target, version, files, dockerfile: DOCKERFILE, target, base }, options);
@@ -174,23 +187,34 @@ async function serverImage(target: string, options: ImageOptions): Promise<strin
 
 /**
  * The build context: the files that the Dockerfile's COPY lines name. Paths under dist/ come from `built`, others from
- * `root`.
+ * `root`. Each of the files `optional` that is missing becomes an empty one. Throws `ImageError` for any other.
  */
-export function contextFiles(dockerfile: string, root: string, built: string): readonly TarFile[] {
+export function contextFiles(
+  dockerfile: string,
+  root: string,
+  built: string,
+  optional: readonly string[] = [],
+): readonly TarFile[] {
   const copied = [...dockerfile.matchAll(/^COPY (?!--from)(.+)$/gm)].flatMap((line) =>
     (line[1] as string).split(" ").slice(0, -1),
   );
   const files = [text(DOCKERFILE, dockerfile)];
   for (const name of copied) {
     const path = name.startsWith("dist/") ? join(built, name.slice("dist/".length)) : join(root, name);
-    if (!existsSync(path)) throw new ImageError(`${path} is missing, which ${DOCKERFILE} needs: run npm run build`);
+    if (!existsSync(path)) {
+      if (optional.some((one) => dirname(one) === name)) continue;
+      throw new ImageError(
+        `${path} is missing, which ${DOCKERFILE} needs: use a complete package, and run npm run build`,
+      );
+    }
     for (const each of filesUnder(path)) {
       // Type declarations are not needed at run time, and the image makes its own code caches.
       if (!/\.(d\.ts|cache)$/.test(each))
         files.push(file(`${name}${each}`, `${path}${each}`, each.endsWith("/main.js")));
     }
   }
-  return files;
+  const missing = optional.filter((name) => !files.some((one) => one.name === name));
+  return [...files, ...missing.map((name) => text(name, ""))];
 }
 
 /** Returns [""] for a file, and a suffix such as "/a/b.js" for each file in a folder. */
@@ -230,9 +254,10 @@ async function etcdFiles(binary: string, options: ImageOptions): Promise<readonl
  */
 function etcdDockerfile(entrypoint: readonly string[]): string {
   const health = ["node", `${ETCD_ROOT}/health.js`, "http://127.0.0.1:2379/health"];
+  const variables = Object.entries(architectureOptIn({})).map(([name, value]) => `ENV ${name}=${value}\n`);
   return `ARG BASE
 FROM \${BASE}
-COPY files/ ${ETCD_ROOT}/
+${variables.join("")}COPY files/ ${ETCD_ROOT}/
 RUN mkdir /data && chown node:node /data
 RUN ${JSON.stringify([...entrypoint, "--version"])}
 USER node

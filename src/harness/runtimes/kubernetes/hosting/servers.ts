@@ -76,8 +76,8 @@ async function findImageServer(
   const name = formatTarget(target, kinds);
   let known: readonly string[] | undefined;
   const found = await describeTarget(target, kinds).image?.(context, {
-    async fromStage(stage) {
-      const folder = STAGE_PROGRAMS[stage];
+    async fromStage(stage, root) {
+      const folder = root === undefined ? STAGE_PROGRAMS[stage] : undefined;
       if (folder === undefined) throw new TargetError(`${name} needs the image ${stage}, which pods do not have`);
       known = nodeCommand("node", MEMBER_NODE_OPTIONS, `${IMAGE_ROOT}/dist/src/${folder}/main.js`);
       return ownImage;

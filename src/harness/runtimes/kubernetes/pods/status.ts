@@ -7,8 +7,8 @@ const CREATE_FAILURES = ["CreateContainerConfigError", "RunContainerError"];
 const PERMANENT_REASONS = ["ErrImageNeverPull", "InvalidImageName"];
 /** Causes that the kubelet's retries cannot overcome. Any other is waited for, until the start timeout. */
 const PERMANENT_CAUSES = [
-  // The registry, the image, or something that the container needs does not exist.
-  /no such host|not found|(?:manifest|name) unknown|does not exist/i,
+  // The image, or something that the container needs, does not exist. "no such host" may be an outage of DNS.
+  /not found|(?:manifest|name) unknown|does not exist/i,
   // The registry refuses the node.
   /\b(?:unauthorized|forbidden|denied)\b|authentication required|no basic auth credentials/i,
   // The node does not trust the registry.

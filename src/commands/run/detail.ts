@@ -1,0 +1,121 @@
+/** The measurements of a run that `--verbose` shows: every interval, and the facts about the whole. */
+
+import { labelledBuildText } from "../../harness/model/build.ts";
+import { formatCount, formatDuration, formatMicros, formatRate, NO_VALUE, plural } from "../../harness/model/format.ts";
+import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
+import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
+import type { IntervalRow } from "../../harness/model/stored-run.ts";
+import type { Verdict } from "../../harness/model/verdict.ts";
+import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
+import { classIn, intervalDetails } from "../../harness/report/run/intervals.ts";
+import { classesOf, errorRate } from "../../harness/report/run/periods.ts";
+import { comparisonTexts } from "../../harness/report/text/comparison.ts";
+import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
+import { worstPlaceTexts } from "../../harness/report/text/places.ts";
+import { storeTexts } from "../../harness/report/text/store.ts";
+import { environmentRemarks } from "../../harness/report/text/warnings.ts";
+
+export function detailSections(samples: Samples, verdict: Verdict): readonly ResultSection[] {
+  const facts = [
+    ...named("ratio", comparisonTexts(samples)),
+    ...outageFacts(samples),
+    ...named("worst", worstPlaceTexts(samples)),
+    ...recoveryFacts(samples),
+    ...electionFacts(samples),
+    ...failoverFacts(samples),
+    ...named("stale", stalenessTexts(verdict)),
+    ...named("note", [...environmentRemarks(samples).notes, indicativeText(samples)]),
+    ...droppedFacts(samples),
+    ...named("build", [labelledBuildText(samples.environment)]),
+  ];
+  return [intervalBlocks(samples), [{ facts }]].map((blocks) => ({ only: ["terminal"], verbose: true, blocks }));
+}
+
+/** A fact of this name for each text. */
+export function named(name: string, texts: readonly (string | null)[]): readonly Fact[] {
+  return texts.filter((text) => text !== null).map((text) => [name, text]);
+}
+
+function intervalBlocks({ stretches: intervals = [] }: Samples): readonly TextBlock[] {
+  const classes = classesOf(intervals);
+  if (classes.length === 0) return [];
+  const isWatched = intervals.some(({ watchDelivery }) => watchDelivery.count > 0);
+  const columns = ["", ...classes.map((one) => OPERATIONS[one].label), ...(isWatched ? ["watch delivery"] : [])];
+  const rows = intervals.flatMap((row) =>
+    row.classes.length + row.watchDelivery.count === 0 ? [] : rowsOf(row, classes),
+  );
+  return [{ columns, rows }, ...legendFor(rows)];
+}
+
+function rowsOf(row: IntervalRow, classes: readonly OperationClass[]): string[][] {
+  const { watchDelivery: delivery, loop, serverCpuMicrosPerOperation: cpu } = row;
+  const line = (label: string, cell: (summary: ClassSummary) => string, watch = ""): string[] => [
+    label,
+    ...classes.map((one) => {
+      const summary = classIn(row, one);
+      return summary === undefined ? "" : cell(summary);
+    }),
+    watch,
+  ];
+  const quantiles = (["p50", "p99", "p99.9"] as const)
+    .map((measure) => {
+      const watched = delivery.count === 0 ? "" : latencyText(delivery, measure);
+      return line(`  ${measure}`, (one) => latencyText(one.latency, measure), watched);
+    })
+    .filter(([, ...cells]) => cells.some((cell) => cell !== "" && cell !== NO_VALUE));
+  return [
+    line(
+      `${row.name} (${intervalDetails(row)})`,
+      (one) => formatRate(one.perSecond),
+      delivery.count === 0 ? "" : formatCount(delivery.count),
+    ),
+    ...(cpu === null ? [] : [line(`  server CPU per request: ${formatMicros(cpu)}`, () => "")]),
+    ...storeTexts(row).map((text) => line(`  ${text}`, () => "")),
+    ...(loop === "closed" ? [] : quantiles),
+    ...(loop === "closed" || row.classes.length === 0 ? [] : [line("  error rate", errorRate)]),
+  ];
+}
+
+export function outageFacts(samples: Samples): readonly Fact[] {
+  if (samples.outage === null) return [];
+  const { startNs, endNs } = samples.outage;
+  return named("outage", [
+    `${formatDuration(endNs - startNs)} without an acknowledged write on any member, from ${(startNs / 1e9).toFixed(1)} s`,
+  ]);
+}
+
+export function electionFacts({ total, electionsWithoutFault: unprovoked = 0 }: Samples): readonly Fact[] {
+  const { elections = 0 } = total ?? {};
+  if (elections === 0) return [];
+  const without = unprovoked === 0 ? "" : `, ${formatCount(unprovoked)} without a fault`;
+  return [["leader", plural(elections, "election") + without]];
+}
+
+function stalenessTexts(verdict: Verdict): string[] {
+  return verdict.staleness
+    .filter((one) => one.stale > 0 && one.window === "during")
+    .map(
+      (one) =>
+        `${formatCount(one.stale)} of ${formatCount(one.reads)} serializable reads on ${one.member} from first fault to last heal were at an old revision, ` +
+        `up to ${formatDuration(one.worstNs)} and ${plural(one.worstRevisions, "revision")} behind` +
+        (one.outdated === undefined ? "" : `; ${formatCount(one.outdated)} returned an outdated value`),
+    );
+}
+
+function recoveryFacts({ recoveryNs }: Samples): readonly Fact[] {
+  if (recoveryNs === undefined) return [];
+  return [
+    ["recovery", `${formatDuration(recoveryNs)} from the last heal until every member served every request shape`],
+  ];
+}
+
+export function failoverFacts({ failovers = [] }: Samples): readonly Fact[] {
+  return failovers.map(({ app, count, maxNs }) => [
+    "failover",
+    `${formatDuration(maxNs)} until ${app} had a new holder (max, n = ${count})`,
+  ]);
+}
+
+export function droppedFacts({ unsent }: Samples): readonly Fact[] {
+  return unsent === 0 ? [] : [["note", `${plural(unsent, "dropped request")}: too many were already in flight`]];
+}

@@ -1,0 +1,89 @@
+/** The result of one run or history, as far as its verdict tells it: the proof, the warnings and the next steps. */
+
+import { join } from "node:path";
+import { findingLines } from "../../harness/checks/findings.ts";
+import { issueUrl } from "../../harness/model/known-bug.ts";
+import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
+import type { Verdict } from "../../harness/model/verdict.ts";
+import { nextStepsOf } from "../../harness/report/document/head.ts";
+import type { NextStep, ResultDocument, ResultSection } from "../../harness/report/document/result.ts";
+import { checkText, fixSteps, knownBugText, verdictHead } from "../../harness/report/run/verdict-head.ts";
+import { RUN_FILES } from "../../harness/stored/run-files.ts";
+import { commandText } from "../shared/program-text.ts";
+
+interface VerdictContext {
+  /** The run folder; null for a history on its own. */
+  readonly folder: string | null;
+  /** The proof of a pass. */
+  readonly ifPassed: readonly string[];
+  /** Whether `faultline shrink` can launch the run's store. */
+  readonly canShrink?: boolean;
+}
+
+export function verdictDocument(verdict: Verdict, context: VerdictContext): ResultDocument {
+  const head = verdictHead(verdict, "--verbose lists all");
+  const bugs = (verdict.knownBugs ?? []).flatMap((bug) => [knownBugText(bug, verdict), issueUrl(bug.bug)]);
+  return {
+    ...head,
+    name: verdict.run,
+    proof: verdict.outcome.status === "PASS" ? context.ifPassed : [...head.proof, ...bugs],
+    next: [...fixSteps(verdict), ...stepsOf(verdict, context)],
+    json: verdict,
+    sections: limitSections(verdict),
+    terminal: { isVerdict: true },
+  };
+}
+
+/** The result of `faultline check`. `folder` is null for a history on its own. */
+export function checkDocument(verdict: Verdict, folder: string | null): ResultDocument {
+  const document = verdictDocument(verdict, { folder, ifPassed: verdict.checks.map(checkText) });
+  const blocks = verdict.checks.flatMap(({ check, findings }) =>
+    findings.map((finding) => `${check}: ${findingLines(finding).join("\n")}`),
+  );
+  const findings: ResultSection = { title: "Findings", only: ["terminal"], verbose: true, blocks };
+  const steps =
+    folder === null || verdict.outcome.status !== "FAIL"
+      ? []
+      : [{ text: "Write the report for this verdict:", command: commandText(["report", folder]) }];
+  return { ...document, next: [...steps, ...(document.next ?? [])], sections: [findings, ...document.sections] };
+}
+
+/** What the checks could not cover. */
+function limitSections(verdict: Verdict): readonly ResultSection[] {
+  const { checks, outcome } = verdict;
+  const unchecked = new Set(checks.flatMap((check) => check.unchecked ?? []));
+  const idle = checks.flatMap(({ check, notExercised }) =>
+    notExercised ? `${check} (${notExercised.join(", ")})` : [],
+  );
+  const traits = traitNotes(traitsOf(verdict)).filter((note) => !outcome.notes.some(({ summary }) => summary === note));
+  return [
+    { verbose: true, blocks: [idle.length === 0 ? null : `Not exercised: ${idle.join("; ")}.`] },
+    { blocks: [...traits, ...[...unchecked].map((note) => `Note: ${note}`)] },
+  ];
+}
+
+function stepsOf(verdict: Verdict, { folder, canShrink = false }: VerdictContext): readonly NextStep[] {
+  const kind = verdict.outcome.reasons[0]?.kind;
+  if (folder === null)
+    return kind === "violation"
+      ? [{ text: "Look up these requests in the store's logs. `--verbose` lists every finding." }]
+      : nextStepsOf(verdict.outcome);
+  const shrink = canShrink
+    ? [{ text: "Then find the smallest plan that fails in this way:", command: commandText(["shrink", folder]) }]
+    : [];
+  switch (kind) {
+    case "violation":
+      return [{ text: "Open the report for the counterexample and the logs around it." }, ...shrink];
+    case "crash":
+      return [
+        { text: `Read the crashed member's log, in the report or in ${join(folder, RUN_FILES.logs)}` },
+        ...shrink,
+      ];
+    case "liveness":
+      return [{ text: "Open the report for the errors and the members' logs at that time." }];
+    case "threshold":
+      return [{ text: "Look for the cause in the report's charts. If the value is acceptable, change the threshold." }];
+    default:
+      return nextStepsOf(verdict.outcome);
+  }
+}

@@ -1,0 +1,13 @@
+/** The step of `npm run build` that writes the JSON Schemas of the built-in kinds as files, for editors. */
+import { mkdirSync } from "node:fs";
+import { dirname } from "node:path";
+import { replaceFile } from "../env/node/replace-file.ts";
+import { BUILT_IN } from "../harness/registry.ts";
+import { SCHEMAS } from "./schema.ts";
+import { schemaFile } from "./shared/schema-files.ts";
+
+for (const [name, schemaOf] of SCHEMAS) {
+  const file = schemaFile(name);
+  mkdirSync(dirname(file), { recursive: true });
+  replaceFile(file, `${JSON.stringify(schemaOf(BUILT_IN), null, 2)}\n`);
+}

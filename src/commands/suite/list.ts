@@ -1,0 +1,50 @@
+/** `faultline suite --list`: what a suite would run. */
+import { redact } from "../../harness/secrets/known.ts";
+import { expectedMs } from "../../harness/suite/schedule.ts";
+import type { Part, Suite } from "../../harness/suite/suite.ts";
+import type { Printout } from "../shared/command.ts";
+import { formatTable } from "../shared/table.ts";
+
+const PART_LABELS: Readonly<Record<Part, string>> = {
+  before: "self-check",
+  mustFail: "self-check",
+  upgrades: "upgrade",
+  plans: "plan",
+  compare: "comparison",
+  hunts: "hunt",
+  search: "search, repeated",
+  after: "self-check",
+};
+const TIME_COLUMN = 2;
+
+/** One row for each entry, with the time that the schedule reserves for one of its runs. */
+export function suiteListing(suite: Suite, warnings: readonly string[]): Printout {
+  const { name, budgetMs, against, only } = suite;
+  const entries = suite.entries.map((entry) => ({
+    name: entry.name,
+    part: entry.part,
+    targets: entry.targets,
+    optional: entry.isOptional === true,
+    expectedMs: expectedMs(entry, []),
+  }));
+  const rows = entries.map((entry) => [
+    entry.name,
+    `${PART_LABELS[entry.part]}${entry.optional ? ", optional" : ""}`,
+    timeText(entry.expectedMs),
+    entry.targets.join(", "),
+  ]);
+  const title = only === undefined ? `suite ${name}` : `a part of suite ${name}`;
+  const lines = [
+    `${title}, with a budget of ${timeText(budgetMs)}${against === null ? "" : `, against ${against}`}`,
+    "",
+    formatTable([["entry", "kind", "each run", "targets"], ...rows], (column) => column !== TIME_COLUMN),
+    "",
+    ...warnings.map((warning) => `warning: ${warning}`),
+    "--only ENTRY runs chosen entries, without the self-checks.",
+  ];
+  return { text: redact(lines.join("\n")), json: redact({ suite: name, budgetMs, against, only, entries, warnings }) };
+}
+
+function timeText(ms: number): string {
+  return ms < 120_000 ? `${Math.round(ms / 1000)} s` : `${Math.round(ms / 60_000)} min`;
+}

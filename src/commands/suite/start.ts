@@ -1,0 +1,31 @@
+/** What `faultline suite` says before its first run, and when it does not start at all. */
+import { EXIT } from "../../harness/model/exit.ts";
+import type { Suite } from "../../harness/suite/suite.ts";
+import { missingTargets, suiteWarnings } from "../../harness/suite/warnings.ts";
+import { CommandError } from "../shared/exit.ts";
+
+interface Surroundings {
+  readonly environment: NodeJS.ProcessEnv;
+  /** Whether the runs take place in pods, which do not use this machine's programs. */
+  readonly isInPods: boolean;
+  /** Whether the user is there to install what is missing. An unattended job gains more from the other results. */
+  readonly isInteractive: boolean;
+}
+
+/** Some CI services give their jobs a terminal. */
+export function isInteractiveTerminal(): boolean {
+  return process.stdin.isTTY === true && process.stderr.isTTY === true && !process.env["CI"];
+}
+
+/** The suite's warnings, missing targets first. Rejects with `CommandError` for those if it `isInteractive`. */
+export async function warningsAtStart(suite: Suite, surroundings: Surroundings): Promise<readonly string[]> {
+  const { environment, isInPods, isInteractive } = surroundings;
+  const missing = isInPods ? [] : await missingTargets(suite, environment);
+  const lines = missing.map(({ text }) => text);
+  if (missing.some(({ isRequired }) => isRequired)) {
+    lines.push("the suite cannot pass with a missing target: install it, or choose others with --target");
+    if (isInteractive)
+      throw new CommandError([...lines, "to run the rest anyway, add </dev/null"].join("\n"), EXIT.environment);
+  }
+  return [...lines, ...suiteWarnings(suite)];
+}

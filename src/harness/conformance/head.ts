@@ -1,0 +1,62 @@
+/** The head of a conformance result: the targets that differ from etcd, the first such rows, and what to do next. */
+import { plural } from "../model/format.ts";
+import { headlineOf, isFailure } from "../model/outcome.ts";
+import type { NextStep, ResultDocument } from "../report/document/result.ts";
+import type { ConformanceResult, TargetConformance } from "./conformance.ts";
+import { countsText } from "./matrix.ts";
+import { statusText } from "./result.ts";
+import { evidenceOfRow, type RowResult } from "./verdict.ts";
+
+const ROWS_MAX = 3;
+
+export function conformanceHead(
+  result: ConformanceResult,
+): Pick<ResultDocument, "headline" | "proof" | "next" | "evidence"> {
+  const { outcome, targets } = result;
+  if (outcome.status === "PASS") return headOfPass(result);
+  const failing = targets.filter((target) => failedRows(target).length > 0);
+  if (failing.length === 0 || outcome.reasons[0]?.source?.type !== "row")
+    return { headline: headlineOf(outcome, ""), ...stepsAfterDoubt(result) };
+  const rows = failing.flatMap((one) =>
+    failedRows(one).map(
+      ({ id, title, status, detail }) => `"${title}" (${id}) is ${statusText(status)} on ${one.target}: ${detail}`,
+    ),
+  );
+  const counts = failing.map(
+    (one) => `${one.target} differs from etcd in ${failedRows(one).length} of ${plural(one.rows.length, "row")}`,
+  );
+  const hidden = rows.length - ROWS_MAX;
+  return {
+    headline: counts.join("; "),
+    proof: [...rows.slice(0, ROWS_MAX), hidden > 0 ? `The report has ${plural(hidden, "more row")}.` : null],
+    next: [
+      { text: "Compare the expected and the actual response in the report. After a fix, test that row with `--only`." },
+    ],
+    evidence: outcome.reasons.filter(({ source }) => source?.type !== "row"),
+  };
+}
+
+function headOfPass({ outcome, targets }: ConformanceResult): ReturnType<typeof conformanceHead> {
+  const profiles = [...new Set(targets.map(({ profile }) => profile))].join(" or ");
+  const known = outcome.notes.filter(({ kind }) => kind === "known").length;
+  const apart = known === 0 ? "" : `, apart from ${known} known or declared`;
+  const isPartial = targets.some(({ profile, verdicts }) =>
+    verdicts.some((verdict) => verdict.profile === profile && verdict.untested.length > 0),
+  );
+  return {
+    headline: `All selected rows of the profile ${profiles} are supported${apart}`,
+    proof: targets.map((one) => `${one.target}: ${countsText(one)}.`),
+    next: isPartial ? [{ text: "Run all rows before you call the store compatible: some were not selected." }] : [],
+    evidence: [],
+  };
+}
+
+function stepsAfterDoubt({ outcome }: ConformanceResult): { readonly next?: readonly NextStep[] } {
+  if (outcome.reasons[0]?.source?.type !== "row") return {};
+  return { next: [{ text: "Remove what kept these rows from being tested, and run them again with `--only`." }] };
+}
+
+/** The rows that fail the target's own profile, and have no exemption. */
+function failedRows({ rows, profile }: TargetConformance): readonly RowResult[] {
+  return rows.filter((row) => isFailure(evidenceOfRow(row.id, row, profile).kind));
+}

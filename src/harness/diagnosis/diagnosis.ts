@@ -1,0 +1,16 @@
+/** The diagnosis of one failed run: its causes, each with its symptoms and the known bug that it matches. */
+
+import type { Failure } from "../model/failure.ts";
+import type { BugMatch } from "../model/known-bug.ts";
+import type { Counterexample } from "../model/verdict.ts";
+
+export interface Diagnosis {
+  /** Names the cause, in the same words in every run that has it. Files of findings store it. */
+  readonly cause: string;
+  /** The earliest first. */
+  readonly symptoms: readonly Failure[];
+  /** The earliest symptom in a sentence. Empty if the run's records were not read. */
+  readonly text: string;
+  readonly counterexample: Counterexample | null;
+  readonly match: BugMatch | null;
+}

@@ -1,0 +1,86 @@
+/** The input of a diagnosis: the few facts of a run's stored records that tell causes apart. */
+import { executedCalls } from "../checks/index/calls.ts";
+import { isAcquire } from "../checks/lock.ts";
+import { isCompacted } from "../model/etcd-errors.ts";
+import type { CallRecord, HistoryRecord, OperationRecord } from "../model/history.ts";
+import type { Plan } from "../model/plan.ts";
+import type { Verdict } from "../model/verdict.ts";
+import type { Timeline } from "./timeline.ts";
+
+export interface RunFacts extends Timeline {
+  readonly plan: Plan;
+  readonly verdict: Pick<Verdict, "checks" | "outcome">;
+  /** By crash signature: the innermost functions of the store's own code. */
+  readonly frames: ReadonlyMap<string, readonly string[]>;
+  readonly requests: RequestFacts;
+}
+
+/** The most facts from the history, and from the logs. A trigger beyond them goes unseen, and its bug unnamed. */
+export const FACTS_MAX = 200_000;
+
+/** Collects the requests of a history that can trigger a known bug. */
+export class RequestFacts {
+  /** The transactions with a put and a historical read that were rejected for its revision, or had no response. */
+  readonly lookBacks: OperationRecord[] = [];
+  /** The transactions that may have deleted a key and created it again. */
+  readonly rewrites: OperationRecord[] = [];
+  /** The revisions that are known to have put a key. */
+  readonly putRevisions: Set<number> = new Set();
+  /** The revisions that are known to have deleted a key. */
+  readonly deleteRevisions: Set<number> = new Set();
+  /** By member: when a watcher first requested a progress notification. */
+  readonly progressRequestedNs: Map<string, number> = new Map();
+  /** The times of the events that lacked their prev_kv, before any event of their watch had one. */
+  readonly earlyWithoutPrevKvNs: Set<number> = new Set();
+  /** By member: when each waiting Lock or Campaign call lost its connection or was cancelled. */
+  readonly abandonedWaitsNs: Map<string, number[]> = new Map();
+  readonly #watchersWithPrevKv = new Set<number>();
+
+  add(record: HistoryRecord): void {
+    const count = this.lookBacks.length + this.rewrites.length + this.putRevisions.size + this.deleteRevisions.size;
+    if (count + this.earlyWithoutPrevKvNs.size >= FACTS_MAX) return;
+    if (record.type === "operation") this.#addOperation(record);
+    if (record.type === "call") this.#addCall(record);
+    if (record.type === "lock" && isAcquire(record) && record.outcome.kind === "unknown") {
+      const timesNs = this.abandonedWaitsNs.get(record.member) ?? [];
+      if (timesNs.length < FACTS_MAX) timesNs.push(record.endNs);
+      this.abandonedWaitsNs.set(record.member, timesNs);
+    }
+    if (record.type === "watcher") {
+      const { what, watcher, member, atNs } = record;
+      if (what === "opened") this.#watchersWithPrevKv.delete(watcher);
+      if (what === "progress-requested" && !this.progressRequestedNs.has(member))
+        this.progressRequestedNs.set(member, atNs);
+    }
+    if (record.type === "event" && record.previous !== undefined) {
+      if (record.previous !== null) this.#watchersWithPrevKv.add(record.watcher);
+      else if (!this.#watchersWithPrevKv.has(record.watcher)) this.earlyWithoutPrevKvNs.add(record.atNs);
+    }
+  }
+
+  /** No response has the revision of an expiry, or of a delete whose outcome is unknown. */
+  mayHaveDeleted(revision: number): boolean {
+    return this.deleteRevisions.has(revision) || !this.putRevisions.has(revision);
+  }
+
+  #addCall({ request, outcome }: CallRecord): void {
+    if (outcome.kind !== "ok") return;
+    for (const [{ kind }, result] of executedCalls(request, outcome.response)) {
+      if (kind === "put") this.putRevisions.add(outcome.response.revision);
+      if (result?.kind === "delete" && result.deleted > 0) this.deleteRevisions.add(outcome.response.revision);
+    }
+  }
+
+  #addOperation(record: OperationRecord): void {
+    const { request, outcome } = record;
+    if (outcome.kind === "ok" && outcome.response.kind === "delete" && outcome.response.deleted > 0)
+      this.deleteRevisions.add(outcome.response.revision);
+    if (request.kind !== "put") return;
+    if (outcome.kind === "ok") {
+      if (request.form === "rewrite" && outcome.response.replaced !== 0) this.rewrites.push(record);
+      this.putRevisions.add(outcome.response.revision);
+    } else if (request.form === "rewrite" && outcome.kind === "unknown") this.rewrites.push(record);
+    else if (request.form === "look-back" && (outcome.kind === "unknown" || isCompacted(outcome.reason)))
+      this.lookBacks.push(record);
+  }
+}

@@ -1,0 +1,72 @@
+/** Finds when and where each symptom of a run first showed. */
+import type { RunEvent } from "../model/events.ts";
+import { type Failure, failureKey, failureText, type Violation } from "../model/failure.ts";
+import type { Counterexample, CounterexampleStep } from "../model/verdict.ts";
+import { crashWith, violationOf } from "../policy/identify.ts";
+import { matches } from "../policy/match.ts";
+import type { RunFacts } from "./facts.ts";
+
+/** The first occurrence of a symptom. */
+export interface Onset {
+  readonly symptom: Failure;
+  /** When a client or the harness saw it. Infinity if the run does not say. */
+  readonly atNs: number;
+  readonly text: string;
+  /** The member that responded or crashed. */
+  readonly member?: string | undefined;
+  readonly counterexample?: Counterexample | undefined;
+  /** The step of the counterexample that cannot be right, and the one that it contradicts. */
+  readonly wrong?: CounterexampleStep | undefined;
+  readonly against?: CounterexampleStep | undefined;
+  /** For a crash: the innermost functions of the store's own code. */
+  readonly frames?: readonly string[] | undefined;
+  /** For a liveness failure: what the cluster did not serve. */
+  readonly stuck?: string | undefined;
+}
+
+/** The onset of each of `symptoms`, the earliest first. */
+export function onsetsOf(symptoms: readonly Failure[], facts: RunFacts): readonly Onset[] {
+  return symptoms
+    .map((symptom) => ({ symptom, atNs: Infinity, text: failureText(symptom), ...detailsOf(symptom, facts) }))
+    .sort((a, b) => (a.atNs === b.atNs ? 0 : a.atNs - b.atNs));
+}
+
+function detailsOf(symptom: Failure, facts: RunFacts): Partial<Onset> {
+  const { events, verdict, frames } = facts;
+  if (symptom.kind === "violation") return violationDetails(symptom, facts);
+  if (symptom.kind === "crash") {
+    const exit = events
+      .filter((event) => event.kind === "member-exited")
+      .find(({ crashed, reason }) => crashed && matches(crashWith(reason), symptom));
+    if (exit === undefined) return {};
+    const { atNs, member, reason = "it logged no cause" } = exit;
+    return { atNs, member, text: `${member} crashed: ${reason}`, frames: frames.get(reason) };
+  }
+  if (symptom.cause === "unavailable") {
+    const outage = verdict.outcome.reasons.find(({ kind }) => kind === "liveness");
+    return outage === undefined ? {} : { text: outage.summary, stuck: unservedAtEnd(events) ?? outage.stuck };
+  }
+  const timeout = events
+    .filter((event) => event.kind === "fault-unproven")
+    .find(({ cause }) => cause === symptom.cause);
+  return timeout === undefined ? {} : { atNs: timeout.atNs, text: `fault ${timeout.fault}: ${timeout.reason}` };
+}
+
+function violationDetails(symptom: Violation, { verdict }: RunFacts): Partial<Onset> {
+  const result = verdict.checks.find(({ check }) => check === symptom.check);
+  const finding = result?.findings.find((listed) => failureKey(violationOf(result, listed)) === failureKey(symptom));
+  if (finding === undefined) return {};
+  const { text, counterexample, shownNs } = finding;
+  const wrong = counterexample?.steps[counterexample.conflict.wrong];
+  const against = counterexample?.steps[counterexample.conflict.against ?? -1];
+  // A finding has the time of the request, but what caused the response may have happened while it waited.
+  const respondedNs = shownNs === undefined ? wrong?.endNs : undefined;
+  return { atNs: respondedNs ?? finding.atNs ?? Infinity, text, member: wrong?.member, counterexample, wrong, against };
+}
+
+/** The probe's shapes have a fixed order, the simplest first, so one defect fails the same shape first in every run. */
+function unservedAtEnd(events: readonly RunEvent[]): string | undefined {
+  const { unserved = {} } = events.find((event) => event.kind === "converged") ?? {};
+  const { shapes = [], failures = [] } = events.find((event) => event.kind === "recovery-probed") ?? {};
+  return Object.values(unserved).sort()[0] ?? shapes.find((name) => failures.some(({ shape }) => shape === name));
+}

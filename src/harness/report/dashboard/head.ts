@@ -1,0 +1,124 @@
+/** The first screen of the dashboard: what matters most about a suite's latest run, its proof, and what to do next. */
+import type { MetricPoint, Regression } from "../../metrics/trends/standing.ts";
+import { isSameSource } from "../../model/build.ts";
+import { clip, formatChange, plural } from "../../model/format.ts";
+import { standardName } from "../../model/metric.ts";
+import { ABOUT_RUN, classified, decideOutcome, kindOfExitCode, type Outcome } from "../../model/outcome.ts";
+import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
+import { nextStepsOf } from "../document/head.ts";
+import { type Html, html } from "../document/html.ts";
+import { headHtml } from "../document/page.ts";
+import type { NextStep } from "../document/result.ts";
+import { metricWords } from "../text/metric-change.ts";
+import { acceptanceEntry, doubtText, levelStartOf, levelText, onsetText } from "../text/regression.ts";
+import { besideStatus } from "../text/status.ts";
+import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
+import { type OpenRegression, regressionSubject, type SuiteStanding } from "./regressions.ts";
+import { type RunRow, type SuiteTable, streakText } from "./table.ts";
+import { countsOf, dayOf, durationOf, hostNoiseText, labelledTimeOf } from "./text.ts";
+
+/** A longer sentence would push the next step off a phone's screen. */
+const SENTENCE_MAX = 180;
+
+/** The one thing that the head is about. */
+interface Lead {
+  readonly sentence: string;
+  readonly proof?: Html;
+  readonly next: readonly NextStep[];
+  /** The entry that the head shows in full, so that it needs no card. */
+  readonly row?: RunRow | undefined;
+  readonly regression?: OpenRegression;
+}
+
+/** The worst reason against a pass, or else the largest open regression that is certain. */
+export function leadOf({ suiteRuns, rows }: SuiteTable, { latest, open }: SuiteStanding, links: ReportLinks): Lead {
+  const outcome = outcomeOf(latest);
+  const [reason] = outcome.reasons;
+  const regression = open.find((one) =>
+    reason === undefined ? doubtText(one.regression) === "" : regressionSubject(one) === reason.subject,
+  );
+  if (regression !== undefined) return regressionLead(regression, reason !== undefined);
+  if (reason === undefined) return { sentence: passText(latest), next: [] };
+  const isCause = (run: SuiteEntry | null = null): boolean =>
+    (run?.outcome === "failed" || run?.outcome === "inconclusive") &&
+    run.exitCode === outcome.exitCode &&
+    (latest.outcome === undefined || runSubject(run) === reason.subject);
+  const row = rows.find(({ runs }) => isCause(runs[0]));
+  if (row === undefined) return { sentence: reason.summary, next: nextStepsOf(outcome) };
+  const run = row.runs[0] as SuiteEntry;
+  const sentence = `${row.label}: ${besideStatus(outcome.status, run.headline)}`;
+  // The exit code of an earlier release does not tell a crash from a missed threshold.
+  const steps = latest.outcome === undefined ? [] : nextStepsOf(outcome);
+  const advice = steps.slice(0, 1).map(({ text }) => text);
+  return {
+    sentence,
+    proof: html`${streakText(row, suiteRuns)} ${reportLink(run, links, "Open its report.")} ${issueLinks([run])}`,
+    next: [{ text: [...advice, "This repeats the run:"].join(" "), command: run.command }],
+    row: sentence.length > SENTENCE_MAX ? undefined : row,
+  };
+}
+
+function passText({ suite, shard }: SuiteRun): string {
+  if (shard === undefined || shard.of === 1) return `The suite ${suite} passed`;
+  return `Shard ${shard.index} of ${shard.of} of the suite ${suite} passed`;
+}
+
+/** A label may change every night, so it counts only if the builds were not recorded. */
+function haveSameBuild(a: MetricPoint, b: MetricPoint): boolean {
+  if (a.run.target !== b.run.target) return false;
+  if (a.run.build !== undefined && b.run.build !== undefined) return isSameSource(a.run.build, b.run.build);
+  return testedBuild(a.run, a.suiteRun) === testedBuild(b.run, b.suiteRun);
+}
+
+function adviceOn(regression: Regression): string {
+  const { last, first, driftedTo } = regression;
+  if (haveSameBuild(last, driftedTo ?? first))
+    return "The build is the same, so find out what else changed on that day.";
+  if (doubtText(regression) !== "") return "Measure both builds under the same conditions with `faultline compare`.";
+  return "Find the commit between these builds with `faultline bisect --limit`.";
+}
+
+function regressionLead(open: OpenRegression, preventsPass: boolean): Lead {
+  const { run, series, regression } = open;
+  const { before, after, first } = regression;
+  const levels = `from ${levelText(regression, "before")} to ${levelText(regression, "after")}`;
+  const change = `${metricWords(series.metric)} ${after > before ? "rose" : "fell"} ${levels} (${formatChange(after / before)})`;
+  const doubt = doubtText(regression);
+  return {
+    sentence: `${preventsPass ? "" : "The suite passed, but "}${runSubject(run)} ${doubt === "" ? "has" : "may have"} regressed: ${change}`,
+    proof: html`<code>${standardName(series.metric)}</code> got worse on ${dayOf(first.suiteRun)}, ${onsetText(regression)}${doubt}.`,
+    next: [
+      { text: `${adviceOn(regression)} This repeats the run:`, command: run.command },
+      {
+        text: "If the change is intended, add this to the suite's `accepted`:",
+        command: acceptanceEntry(series, levelStartOf(regression)),
+      },
+    ],
+    regression: open,
+  };
+}
+
+/** `chart` is that of the lead's regression. It is beside the text, and on a narrow screen below it. */
+export function suiteHead({ sentence, proof, next }: Lead, { latest, open }: SuiteStanding, chart: Html | null): Html {
+  const noise = hostNoiseText(latest);
+  const regressions = open.length === 0 ? "" : `; ${plural(open.length, "open regression")}`;
+  const source = {
+    outcome: outcomeOf(latest),
+    headline: clip(sentence, SENTENCE_MAX),
+    // The cards below the head show the evidence.
+    evidence: [],
+    warnings: noise === "" ? [] : [`Noisy host: ${noise}. The metrics of this run are less reliable.`],
+    next,
+    page: { about: `${latest.suite} · ${labelledTimeOf(latest)}` },
+  };
+  const facts = html`${proof === undefined ? null : html`<p>${proof}</p>`}
+<p>Runs: ${countsOf(latest) || "none"}${regressions}. <span class="soft">Took ${durationOf(latest)} with faultline ${latest.faultlineVersion}.</span></p>`;
+  return html`<div class="lead"><div>${headHtml(source, facts)}</div>${chart}</div>`;
+}
+
+/** Earlier releases stored only an exit code and a headline. */
+function outcomeOf({ outcome, exitCode, headline }: SuiteRun): Outcome {
+  if (outcome !== undefined) return outcome;
+  const evidence = { ...ABOUT_RUN, ...classified(kindOfExitCode(exitCode), "unrecorded"), summary: headline };
+  return decideOutcome([ABOUT_RUN.subject], [evidence]);
+}

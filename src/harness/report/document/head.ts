@@ -1,0 +1,146 @@
+/**
+ * The head of a result: its status, one sentence, the proof, and what to do next. The terminal ends on it, and Markdown
+ * and pages begin with it. What is derived here is bounded, so that the head fits one screen.
+ */
+
+import { DOUBTS } from "../../model/doubts.ts";
+import { plural } from "../../model/format.ts";
+import {
+  type Evidence,
+  type EvidenceKind,
+  isFailure,
+  type Outcome,
+  type Status,
+  statusOf,
+} from "../../model/outcome.ts";
+import { causesOf, policyLines } from "../text/policy.ts";
+import { distinctWarnings } from "../text/series-warnings.ts";
+import { besideStatus } from "../text/status.ts";
+import { isActionable } from "../text/warnings.ts";
+import { listedEvidence, type NextStep, type ResultDocument, sectionsFor, type TextBlock } from "./result.ts";
+
+/** The part of a document that its head is derived from. */
+export type HeadSource = Pick<
+  ResultDocument,
+  "outcome" | "headline" | "proof" | "next" | "warnings" | "evidence" | "report" | "page"
+>;
+
+export interface Head {
+  readonly status: Status;
+  readonly sentence: string;
+  /** The first reasons against a pass, unless `proof` stands for them. */
+  readonly reasons: readonly Reason[];
+  readonly proof: readonly TextBlock[];
+  /** Sentences on why the result is inconclusive, what was waived, and how much was checked. */
+  readonly waivers: readonly string[];
+  readonly warnings: readonly string[];
+  readonly next: readonly NextStep[];
+  readonly report: string | undefined;
+  /** The listed evidence that the head leaves out. A renderer shows it outside the head. */
+  readonly rest: readonly Evidence[];
+}
+
+interface Reason {
+  readonly status: Status;
+  /** Null if the head's sentence already says it. */
+  readonly text: string | null;
+  readonly details: readonly string[];
+}
+
+const REASONS_MAX = 3;
+const DETAILS_MAX = 8;
+const WARNINGS_MAX = 3;
+
+const INTERRUPTED = "Run it again, and let it finish.";
+const ADVICE: Readonly<Partial<Record<EvidenceKind, string>>> = {
+  violation: "Read the counterexample, and repeat the failure to debug it.",
+  crash: "Read the end of the crashed member's log, which is in the report of its run.",
+  liveness: "Read the errors and the members' logs from that time, which are in the report of the run.",
+  threshold: "Find out why the limit was missed, or change it if the measured value is acceptable.",
+  regression: "Find the commit that caused it with `faultline bisect`.",
+  bug: "This is a bug in faultline. Please report it with this output.",
+  environment: "Remove that cause, and run again. `faultline doctor` checks this machine.",
+  SIGHUP: INTERRUPTED,
+  SIGINT: INTERRUPTED,
+  SIGTERM: INTERRUPTED,
+};
+
+export function headOf(document: HeadSource): Head {
+  const { outcome, headline, proof, next = nextStepsOf(outcome), report } = document;
+  const sentence = besideStatus(outcome.status, headline);
+  const listed = listedEvidence(document);
+  // An error or a signal can be added after the proof was written.
+  const reasons = listed.filter(
+    ({ kind }) => statusOf(kind) !== "PASS" && (proof === undefined || !(isFailure(kind) || kind === "inconclusive")),
+  );
+  const shown = reasons.slice(0, REASONS_MAX);
+  const omitted = reasons.slice(REASONS_MAX);
+  const warnings = warningsOf(document, listed);
+  const more = [
+    ...(omitted.length > 0 ? [plural(omitted.length, "more reason")] : []),
+    ...(warnings.length > WARNINGS_MAX ? [plural(warnings.length - WARNINGS_MAX, "more warning")] : []),
+  ];
+  const blocks = [...(proof ?? []), more.length === 0 ? null : `The details have ${more.join(" and ")}.`];
+  return {
+    status: outcome.status,
+    sentence,
+    reasons: shown.map((one, i) => reasonOf(one, i === 0 ? sentence : "")),
+    proof: sectionsFor("terminal", [{ blocks }]).flatMap((section) => section.blocks),
+    waivers: policyLines(outcome),
+    warnings: warnings.slice(0, WARNINGS_MAX).map(evidenceText),
+    next,
+    report,
+    rest: [
+      ...(document.evidence === undefined
+        ? omitted
+        : listed.filter((one) => one.kind !== "warning" && !shown.includes(one))),
+      ...warnings.slice(WARNINGS_MAX),
+    ],
+  };
+}
+
+/** The general advice for an outcome: that for the causes of its doubts, or for its worst reason. None for a pass. */
+export function nextStepsOf(outcome: Outcome): readonly NextStep[] {
+  const advice = ADVICE[outcome.reasons[0]?.kind ?? "pass"];
+  return advice === undefined ? causesOf(outcome).map((cause) => ({ text: DOUBTS[cause].advice })) : [{ text: advice }];
+}
+
+/** The warnings that the user can act on, each once. */
+function warningsOf({ warnings = [] }: HeadSource, listed: readonly Evidence[]): readonly Evidence[] {
+  const given = warnings.map((summary): Evidence => ({ subject: summary, kind: "warning", summary }));
+  return distinctWarnings([...given, ...listed]);
+}
+
+function reasonOf(evidence: Evidence, sentence: string): Reason {
+  const { kind, summary, details = [] } = evidence;
+  const status = statusOf(kind);
+  return {
+    status,
+    text: sentence.includes(besideStatus(status, summary)) ? null : evidenceText(evidence),
+    details: details.filter((line, i) => i < DETAILS_MAX || i === details.length - 1 || line.startsWith("repeat")),
+  };
+}
+
+/** The summary as it is shown beside its status. It follows its subject, unless it mentions that subject. */
+export function evidenceText({ subject, source, kind, summary }: Evidence): string {
+  const name = source !== undefined && "name" in source ? source.name : subject;
+  const hasPrefix = (kind === "pass" && source?.type === "check") || !mentions(summary, name);
+  return besideStatus(statusOf(kind), hasPrefix ? `${name}: ${summary}` : summary);
+}
+
+/** Whether `summary` contains `name` at the end of a word: "1 watcher" does not mention the check "watch". */
+function mentions(summary: string, name: string): boolean {
+  const [, ...following] = summary.toLowerCase().split(name.toLowerCase());
+  return following.some((text) => !/^[a-z]/.test(text));
+}
+
+/** The word that precedes a piece of evidence in a list. */
+export function evidenceLabel(evidence: Evidence): Status | "KNOWN" | "WARNING" | "NOTE" {
+  if (evidence.kind === "warning") return isActionable(evidence) ? "WARNING" : "NOTE";
+  return evidence.kind === "known" ? "KNOWN" : statusOf(evidence.kind);
+}
+
+/** Splits a step's text at its `code spans`, which get the odd indexes. */
+export function splitAtCode(text: string): readonly string[] {
+  return text.split(/(?<!`)`([^`\r\n]+)`(?!`)/);
+}

@@ -1,0 +1,113 @@
+/** The first screen of a run's page: the head that the terminal ends on, around the figure that proves it. */
+import { formatDuration } from "../../model/format.ts";
+import { issueUrl, type KnownBug } from "../../model/known-bug.ts";
+import { isFailure, sourceName, statusOf } from "../../model/outcome.ts";
+import type { StoredRun } from "../../model/stored-run.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { statusBadge } from "../document/badge.ts";
+import { evidenceText, headOf, nextStepsOf } from "../document/head.ts";
+import { type Html, html } from "../document/html.ts";
+import { headHtml } from "../document/page.ts";
+import type { NextStep } from "../document/result.ts";
+import { besideStatus } from "../text/status.ts";
+import { formatTarget } from "../text/target.ts";
+import { environmentRemarks } from "../text/warnings.ts";
+import { fixSteps, knownBugText, verdictHead } from "./verdict-head.ts";
+
+/** A longer headline is set smaller, so that it leaves room for the figure. */
+const SHORT_HEADLINE_MAX = 90;
+const UNVERIFIED_MAX = 3;
+
+interface HeadedRun extends Pick<StoredRun, "plan" | "samples" | "events"> {
+  readonly verdict: Verdict;
+  readonly isRunning?: boolean;
+}
+
+export interface Answer {
+  readonly figure: Html | null;
+  /** Whether the figure shows what the proof's sentences would say. Default: false. */
+  readonly replacesProof?: boolean;
+  /** The command that shrinks the failure. Absent if there is none. */
+  readonly shrink?: string | undefined;
+}
+
+interface FirstScreen {
+  readonly header: Html;
+  /** The reasons and warnings that neither the header nor the tables of checks and thresholds have. */
+  readonly rest: Html | null;
+}
+
+export function firstScreen(run: HeadedRun, { figure, replacesProof = false, shrink }: Answer): FirstScreen {
+  const { plan, samples, verdict } = run;
+  const { outcome, knownBugs = [] } = verdict;
+  const shared = verdictHead(verdict, "they are listed below");
+  const description = outcome.status === "PASS" && plan.description ? [plan.description] : [];
+  const head = {
+    ...shared,
+    headline: headlineOf(verdict),
+    proof: replacesProof ? [] : [...description, ...shared.proof, ...unverifiedTexts(run)],
+    warnings: [...progressTexts(run), ...shared.warnings, ...environmentRemarks(samples).warnings],
+    next: run.isRunning ? [] : [...fixSteps(verdict), ...stepsOf(verdict, shrink)],
+    page: { about: `${samples.run} · ${formatTarget(samples.environment.target)} · ${samples.startedAt}` },
+  };
+  const { reasons, rest: omitted } = headOf(head);
+  const said = [head.headline, ...head.proof, ...reasons.map(({ text }) => text)].join("\n");
+  const unsaid = outcome.reasons
+    .filter(({ source }) => source?.type !== "check" && source?.type !== "threshold")
+    .flatMap(({ kind, summary, details = [] }) =>
+      [besideStatus(statusOf(kind), summary), ...details]
+        .filter((text) => !said.includes(text))
+        .map((text) => html`<p class="cause">${statusBadge(statusOf(kind))} ${text}</p>`),
+    );
+  const rest = [
+    ...knownBugs.map(({ bug, evidence }) => html`<p class="cause"><b>Evidence of etcd ${bug}:</b> ${evidence}</p>`),
+    ...unsaid,
+    ...omitted.filter(({ kind }) => kind === "warning").map((one) => html`<p class="warning">${evidenceText(one)}</p>`),
+  ];
+  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${figure}`;
+  // A warning must not hide behind the metrics of a pass.
+  const header = outcome.status === "PASS" ? html`${headHtml(head)}${proof}` : headHtml(head, proof);
+  return {
+    header: head.headline.length > SHORT_HEADLINE_MAX ? html`<div class="wordy">${header}</div>` : header,
+    rest: rest.length === 0 ? null : html`${rest}`,
+  };
+}
+
+/** The proof of a missed threshold has its value, so the heading leaves that out. */
+function headlineOf({ outcome, headline }: Verdict): string {
+  const [first, ...others] = outcome.reasons.filter(({ kind }) => isFailure(kind));
+  const threshold = first === undefined ? null : sourceName(first, "threshold");
+  if (threshold === null) return headline;
+  return `Threshold missed: ${threshold}${others.length === 0 ? "" : ` (and ${others.length} more)`}`;
+}
+
+/** The verdict names a fault that could not be verified, and only its event says why. */
+function unverifiedTexts({ verdict, events }: HeadedRun): readonly string[] {
+  if (verdict.outcome.reasons[0]?.kind !== "inconclusive") return [];
+  const texts = events.flatMap((event) =>
+    event.kind === "fault-unproven" ? `Fault ${event.fault}: ${event.reason}` : [],
+  );
+  return texts.slice(0, UNVERIFIED_MAX);
+}
+
+function progressTexts({ samples, verdict, isRunning }: HeadedRun): readonly string[] {
+  if (!isRunning) return verdict.interrupted ? ["This run was interrupted, so its results are partial."] : [];
+  const covered = formatDuration(samples.durationNs);
+  return [`This run had not ended when the page was written. It covers the first ${covered}; reload it for more.`];
+}
+
+function knownBugHtml(bug: KnownBug, verdict: Verdict): Html {
+  const url = issueUrl(bug.bug);
+  const link = url === null ? null : html` <a href="${url}" rel="noreferrer">etcd-io/etcd#${bug.bug}</a>`;
+  return html`<p>${knownBugText(bug, verdict)}${link}</p>`;
+}
+
+/** The terminal's steps lead to this page, and these go on from it. */
+function stepsOf({ outcome }: Verdict, shrink: string | undefined): readonly NextStep[] {
+  const kind = outcome.reasons[0]?.kind;
+  if (kind === "threshold")
+    return [{ text: "Look for the cause in the charts below. If the value is acceptable, change the threshold." }];
+  if (kind !== "violation" && kind !== "crash" && kind !== "liveness") return nextStepsOf(outcome);
+  if (shrink === undefined) return [{ text: "Read the members' logs from that time." }];
+  return [{ text: "Read the logs below, and find the smallest plan that fails in this way:", command: shrink }];
+}

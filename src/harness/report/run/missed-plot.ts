@@ -1,0 +1,38 @@
+/** Chooses the chart that shows why a run missed a threshold. */
+import { measureOf } from "../../metrics/measures.ts";
+import { splitMetricName, standardName } from "../../model/metric.ts";
+import { sourceName } from "../../model/outcome.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { keysOf } from "../plot/draw.ts";
+import type { Plot } from "../plot/model.ts";
+
+/** By the quantity that a measure is about, whether it takes its level or its growth. */
+const PLOT_IDS: ReadonlyMap<string, string> = new Map([
+  ["memory", "server-memory"],
+  ["db-size", "server-database"],
+  ["open-files", "server-files"],
+  ["watchers", "server-watchers"],
+  ["cpu", "server-cpu"],
+  ["warm-cpu", "server-cpu"],
+  ["latency", "latency-p50"],
+  ["degradation", "latency-p50"],
+  ["p50", "latency-p50"],
+  ["errors", "errors"],
+  ["throughput", "throughput"],
+  ["outage", "throughput"],
+]);
+
+/** The one of `plots` for the threshold that is the outcome's first reason; undefined if none draws its metric. */
+export function missedPlot({ outcome, thresholds = [] }: Verdict, plots: readonly Plot[]): Plot | undefined {
+  const [reason] = outcome.reasons;
+  const missed = reason && thresholds.find(({ text }) => text === sourceName(reason, "threshold"));
+  const id = missed && plotIdOf(standardName(missed.figure));
+  return plots.find((plot) => plot.id === id && keysOf(plot).length > 0);
+}
+
+function plotIdOf(metric: string): string | undefined {
+  const { what, measure = "" } = splitMetricName(metric) ?? {};
+  if (what === "harness") return "harness-memory";
+  if (what === "watch" || what === "watch-lag") return measureOf(metric)?.isLatency ? "watch-latency" : "watch-events";
+  return PLOT_IDS.get(measure.replace(/-(growth|rise)$/, "")) ?? (measureOf(metric)?.isLatency ? "latency" : undefined);
+}

@@ -1,0 +1,87 @@
+/** The head of a run's result, which the terminal, Markdown and the run's page share. */
+import { findingLines } from "../../checks/findings.ts";
+import { failureText } from "../../model/failure.ts";
+import { clip, plural } from "../../model/format.ts";
+import { type KnownBug, matchText } from "../../model/known-bug.ts";
+import { type Evidence, failuresIn, isFailure, sourceName } from "../../model/outcome.ts";
+import type { CheckResult, Verdict } from "../../model/verdict.ts";
+import { redact } from "../../secrets/known.ts";
+import type { NextStep, ResultDocument } from "../document/result.ts";
+import { besideStatus } from "../text/status.ts";
+import { thresholdSentence } from "../text/threshold.ts";
+import { unresponsiveText } from "../text/unresponsive.ts";
+
+interface VerdictHead extends Pick<ResultDocument, "outcome" | "headline"> {
+  readonly proof: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/** With these limits, the head fits a screen of 80 by 30. */
+const REASONS_MAX = 3;
+const FINDING_LINES_MAX = 3;
+const LINE_CHARACTERS_MAX = 400;
+const PROOF_CHARACTERS_MAX = 900;
+
+/** `more` says where the reasons are that do not fit, as in "--verbose lists all". A pass has no proof here. */
+export function verdictHead(verdict: Verdict, more: string): VerdictHead {
+  const { outcome, headline, silentPhases = [] } = verdict;
+  return { outcome, headline, proof: proofOf(verdict, more), warnings: silentPhases.map(unresponsiveText) };
+}
+
+/** Says which failures match the bug, unless all do, so that it cannot seem to explain another. */
+export function knownBugText(bug: KnownBug, { outcome }: Verdict): string {
+  const failures = failuresIn(outcome.reasons).length;
+  const [first] = bug.symptoms;
+  const subject =
+    first === undefined || bug.symptoms.length === failures ? "This" : `Of these failures, "${failureText(first)}"`;
+  return `${subject} ${matchText(bug)}: ${bug.summary}`;
+}
+
+/** Names the release that fixes the first known bug, if there is one. */
+export function fixSteps({ knownBugs = [] }: Verdict): readonly NextStep[] {
+  const fixed = knownBugs.find(({ isAffected, fixedIn }) => isAffected && fixedIn !== null);
+  return fixed === undefined ? [] : [{ text: `Run the plan on etcd ${fixed.fixedIn} to confirm the fix.` }];
+}
+
+export function checkText({ check, summary }: CheckResult): string {
+  return `${check}: ${summary}`;
+}
+
+/** Doubts beside a failure or a signal usually follow from it, so they are only counted. */
+function proofOf(verdict: Verdict, more: string): readonly string[] {
+  const reasons = verdict.outcome.reasons.filter(({ kind }) => isFailure(kind) || kind === "inconclusive");
+  const hasOnlyDoubts = verdict.outcome.reasons.every(({ kind }) => kind === "inconclusive");
+  const proofs: (readonly string[])[] = [];
+  for (const reason of reasons.filter(({ kind }) => hasOnlyDoubts || isFailure(kind)).slice(0, REASONS_MAX)) {
+    // A secret that was cut could no longer be redacted.
+    const lines = reasonLines(reason, verdict).map((line) =>
+      clip(redact(line).replaceAll("\n", " "), LINE_CHARACTERS_MAX),
+    );
+    if (proofs.length > 0 && [...proofs.flat(), ...lines].join("").length > PROOF_CHARACTERS_MAX) break;
+    proofs.push(lines);
+  }
+  const omitted = reasons.length - proofs.length;
+  return [...proofs.flat(), ...(omitted > 0 ? [`${plural(omitted, "more result")} did not pass; ${more}.`] : [])];
+}
+
+function reasonLines(reason: Evidence, verdict: Verdict): readonly string[] {
+  const { kind, summary, details = [] } = reason;
+  const check = verdict.checks.find((one) => one.check === sourceName(reason, "check"));
+  if (check !== undefined) return checkLines(check);
+  const threshold = verdict.thresholds?.find(({ text }) => text === sourceName(reason, "threshold"));
+  if (threshold !== undefined) return [thresholdSentence(threshold)];
+  const more = kind === "crash" ? (verdict.crashReasons ?? []).slice(1) : details;
+  return [
+    ...(verdict.headline.includes(summary) ? [] : [besideStatus("INCONCLUSIVE", summary)]),
+    ...more.slice(0, 1).map((line) => `Also: ${line}`),
+  ];
+}
+
+/** The check's summary, and its first finding. */
+function checkLines(check: CheckResult): readonly string[] {
+  const lines = check.findings.slice(0, 1).flatMap(findingLines);
+  const shown = lines.filter(
+    (line, i) => (i < FINDING_LINES_MAX - 1 || i === lines.length - 1) && !check.summary.includes(line),
+  );
+  return [checkText(check), ...shown.map((line) => `  ${line.trimStart()}`)];
+}

@@ -1,0 +1,47 @@
+/** Puts a metric and its change into words, for a reader who does not know the grammar of metrics' names. */
+import { measureOf } from "../../metrics/measures.ts";
+import { formatChange, formatMetric } from "../../model/format.ts";
+import { HEALTHY, type MetricUnit, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
+
+/** The subjects that are neither an operation class nor an application. Most go without saying. */
+const SUBJECTS: ReadonlyMap<string, string> = new Map([
+  ["request", ""],
+  ["member", ""],
+  ["cluster", ""],
+  ["harness", "faultline's own"],
+  ["watch-lag", "watch lag"],
+]);
+
+/** A metric without its interval: "median put latency" for `put.steady.p50`. An unknown name is returned as it is. */
+export function metricWords(name: string): string {
+  const parts = splitMetricName(standardName(name));
+  const row = measureOf(name);
+  if (parts === null || row === undefined) return name;
+  const { what, place, measure } = parts;
+  const operation = OPERATION_CLASSES.find((known) => known === what);
+  const subject = operation === undefined ? (SUBJECTS.get(what) ?? what) : OPERATIONS[operation].label;
+  const words = row.isLatency
+    ? [measure === "p50" ? "median" : measure, subject, what === "watch-lag" ? "" : "latency"]
+    : [subject, row.label.replace("/", " per ")];
+  return [...words, place === undefined ? "" : `through ${place}`].filter((word) => word !== "").join(" ");
+}
+
+/**
+ * For example "rose from 2.40 ms to 303 ms (126 times)". `change` replaces the ratio of the two values, for a better
+ * estimate.
+ */
+export function movementText(before: number, after: number, unit: MetricUnit, change?: string): string {
+  const from = formatMetric({ value: before, unit });
+  const to = formatMetric({ value: after, unit });
+  const ratio = before > 0 && after > 0 ? ` (${change ?? formatChange(after / before)})` : "";
+  if (from === to) return `stayed at ${to}${ratio}`;
+  return `${after > before ? "rose" : "fell"} from ${from} to ${to}${ratio}`;
+}
+
+/** `metricWords` with the interval, unless that is the whole run: "median put latency in steady". */
+export function metricPhrase(name: string): string {
+  const { where = WHOLE_RUN } = splitMetricName(name) ?? {};
+  if (where === WHOLE_RUN || measureOf(name) === undefined) return metricWords(name);
+  return `${metricWords(name)} ${where === HEALTHY ? "while healthy" : `in ${where}`}`;
+}

@@ -1,0 +1,52 @@
+/** The result of `shrink`, as a document. The plan itself is printed before it. */
+import type { StopSignal } from "../../model/events.ts";
+import { formatDuration, plural } from "../../model/format.ts";
+import { decideOutcome, interruptEvidence } from "../../model/outcome.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Fact, ResultDocument } from "../../report/document/result.ts";
+import { loadMsOf } from "./schedule.ts";
+import { rateText } from "./shrink.ts";
+import type { ShrinkResult } from "./shrink-run.ts";
+import { stockText } from "./stock.ts";
+
+const SUBJECT = "shrink";
+/** The comment in the plan's file has the rates without the other faults. */
+const FAULTS_MAX = 5;
+
+/** `runCommand` runs the smaller plan. */
+export function shrinkDocument(
+  original: Plan,
+  shrunk: ShrinkResult,
+  runCommand: string,
+  interruptedBy: StopSignal | null,
+): ResultDocument {
+  const { plan, failure, after, without, stock, doubt, stoppedBy, runs, file } = shrunk;
+  const headline = `The smallest plan found in ${plural(runs, "run")} has ${plural(plan.faults.length, "fault")}, and the same failure: ${failure}`;
+  const facts: readonly Fact[] = [
+    ["before", sizeText(original)],
+    ["after", `${sizeText(plan)}; ${after === null ? "its failure rate was not measured" : rateText(after)}`],
+    ...without.slice(0, FAULTS_MAX).map(({ fault, rate }): Fact => [`without ${fault}`, rateText(rate)]),
+  ];
+  return {
+    name: SUBJECT,
+    outcome: decideOutcome(
+      [SUBJECT],
+      [{ subject: SUBJECT, kind: "pass", summary: headline }, ...interruptEvidence(SUBJECT, interruptedBy)],
+    ),
+    headline,
+    proof: [{ facts }, stock === undefined ? null : stockText(stock)],
+    warnings: [
+      ...(stoppedBy === null ? [] : [`It may not be minimal: ${stoppedBy}. Shrink the new plan to continue.`]),
+      ...(doubt === undefined ? [] : [`Inconclusive runs may have hidden the failure in smaller plans. ${doubt}`]),
+    ],
+    next: [{ text: "Debug the failure with this plan, or attach it to a bug report:", command: runCommand }],
+    terminal: { footer: [["plan", file]] },
+    json: shrunk,
+    sections: [],
+  };
+}
+
+function sizeText(plan: Plan): string {
+  const load = formatDuration(loadMsOf(plan) * 1e6);
+  return `${plural(plan.members, "member")}, ${plural(plan.faults.length, "fault")}, ${load} of load`;
+}

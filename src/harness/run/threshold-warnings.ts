@@ -1,0 +1,73 @@
+/** Finds the thresholds that a plan's run will be unable to decide. */
+import { RECOVERY_ELECTIONS } from "../checks/liveness/liveness.ts";
+import { expectedIntervals, expectedSamples, type PlannedDisruptions } from "../metrics/expected-samples.ts";
+import { measureOf } from "../metrics/measures.ts";
+import { samplesNeeded } from "../metrics/percentiles.ts";
+import { readThresholds } from "../metrics/thresholds.ts";
+import { formatCount, formatRoughDuration, plural } from "../model/format.ts";
+import { HEALTHY, joinMetricName, type MetricName, splitMetricName, standardName, WHOLE_RUN } from "../model/metric.ts";
+import { type Plan, RATE_MAX, roleOf } from "../model/plan.ts";
+import type { Threshold } from "../model/threshold.ts";
+import { peakRate } from "../plan/scale.ts";
+import type { Registry } from "../registry.ts";
+import { kindOf, launchedSettings } from "./launch/extra-targets.ts";
+
+/** A remedy aims at this many times the samples that are needed, because the mix is random and some requests fail. */
+const SAMPLES_MARGIN = 1.3;
+/** The measures that can stand in for a percentile, from the most demanding one down. */
+const FALLBACKS = ["p99", "p95", "p90", "p50", "max"];
+
+/** One line for each such threshold, with a remedy. */
+export function thresholdWarnings(plan: Plan, registry: Registry): readonly string[] {
+  return readThresholds(plan).thresholds.flatMap((threshold) => warningOf(threshold, plan, registry) ?? []);
+}
+
+function warningOf({ text, figure }: Threshold, plan: Plan, registry: Registry): string | null {
+  const metric = splitMetricName(standardName(figure));
+  if (metric === null) return null;
+  const role = roleOf(plan.target);
+  if (metric.what === "cluster" && role?.hasLeader === false)
+    return `${text} is always INCONCLUSIVE, because ${role.name} has no leader`;
+
+  const disruptions = plannedDisruptions(plan, registry);
+  const intervals = expectedIntervals(metric.where, plan, disruptions);
+  if (intervals === null) return null;
+  if (intervals.length === 0 && metric.where === HEALTHY) {
+    const recovery = formatRoughDuration(disruptions.recoveryNs);
+    const instead = joinMetricName({ ...metric, where: WHOLE_RUN });
+    return `${text} is always INCONCLUSIVE, because the faults and ${recovery} of recovery after each leave no healthy time: start them later, or use ${instead}`;
+  }
+
+  if (measureOf(figure)?.isLatency !== true) return null;
+  const expected = expectedSamples(metric, intervals, plan);
+  const needed = samplesNeeded(metric.measure);
+  if (Math.round(expected) >= needed) return null;
+  const shortage = `it needs ${plural(needed, "sample")} and gets about ${formatCount(Math.round(expected))}`;
+  return `${text} is likely to be INCONCLUSIVE, because ${shortage}: ${samplesRemedy(metric, expected, plan)}`;
+}
+
+function samplesRemedy(metric: MetricName, expected: number, plan: Plan): string {
+  if (metric.what.startsWith("watch") && plan.clients.watchersPerMember === 0)
+    return "add --set clients.watchersPerMember=1";
+  if (expected === 0) return `send such requests in the interval ${metric.where}`;
+  const factor = Math.ceil((samplesNeeded(metric.measure) * SAMPLES_MARGIN) / expected);
+  const rate = Math.ceil(peakRate(plan) * factor);
+  const measure = FALLBACKS.find((name) => samplesNeeded(name) * SAMPLES_MARGIN <= expected);
+  return [
+    `make the interval ${metric.where} ${formatCount(factor)} times as long`,
+    ...(rate > RATE_MAX ? [] : [`add --rate ${rate}`]),
+    ...(measure === undefined ? [] : [`use ${joinMetricName({ ...metric, measure })}`]),
+  ].join(", or ");
+}
+
+/** A fault states its consequence only when injected. Those that delay links or stop members always have one. */
+function plannedDisruptions(plan: Plan, registry: Registry): PlannedDisruptions {
+  const disrupting = plan.faults.filter(({ fault }) => {
+    const { onlyDelays = false, targetCommands = [] } = kindOf(fault.kind, registry) ?? {};
+    return fault["app"] === undefined && (onlyDelays || targetCommands.length > 0);
+  });
+  return {
+    faults: disrupting.map(({ name }) => name),
+    recoveryNs: RECOVERY_ELECTIONS * launchedSettings(plan, registry).electionTimeoutMs * 1e6,
+  };
+}

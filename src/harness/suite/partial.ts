@@ -1,0 +1,23 @@
+/** Reduces a suite to the entries that the user has chosen. */
+import { suggestion } from "../plan/advice.ts";
+import { PlanError } from "../plan/error.ts";
+import { SELF_CHECKS, type Suite } from "./suite.ts";
+
+/**
+ * The reports directory of partial runs, inside that of the whole ones. There they enter no baseline of the suite, do
+ * not count towards its `keep` limits, and leave its hunts' findings and its interrupted run as they are.
+ */
+export const PARTIAL_FOLDER = "partial";
+
+/** The named entries without the self-checks. None is optional any more. Throws `PlanError` for an unknown name. */
+export function withOnly(suite: Suite, names: readonly string[]): Suite {
+  const listed = suite.entries.filter(({ part }) => !SELF_CHECKS.includes(part));
+  const all = listed.map(({ name }) => name);
+  const unknown = names.find((name) => !all.includes(name));
+  if (unknown !== undefined)
+    throw new PlanError(
+      `--only: the suite ${suite.name} has no entry "${unknown}" (${all.join(", ")})${suggestion(unknown, all)}`,
+    );
+  const entries = listed.filter(({ name }) => names.includes(name)).map(({ isOptional: _, ...entry }) => entry);
+  return { ...suite, entries, only: entries.map(({ name }) => name) };
+}

@@ -1,0 +1,92 @@
+/** What is known to keep a suite from passing before its first run. */
+import { sum } from "../../base/sum.ts";
+import { refersToBaseline } from "../metrics/thresholds.ts";
+import { plural } from "../model/format.ts";
+import { loadDurationMs } from "../model/plan.ts";
+import { withTarget } from "../plan/overrides.ts";
+import { readTarget } from "../plan/target.ts";
+import { whyImpossible } from "../run/launch/possible.ts";
+import { planWarnings } from "../run/plan-warnings.ts";
+import { whyTargetMissing } from "../targets/missing.ts";
+import { expectedMs, type Job, jobsOf } from "./schedule.ts";
+import { type Part, SELF_CHECKS, type Suite, type SuitePlan } from "./suite.ts";
+import { unknownClassWarnings } from "./validate.ts";
+
+/** The parts that run their plans as written. A hunt and a comparison derive their own. */
+const AS_WRITTEN: readonly Part[] = ["upgrades", "plans", "search"];
+
+interface MissingTarget {
+  /** Names the target, the reason and the remedy. */
+  readonly text: string;
+  /** False for a reference build, without which the suite can still pass. */
+  readonly isRequired: boolean;
+}
+
+/** The targets that this machine lacks, each once. */
+export async function missingTargets(suite: Suite, environment: NodeJS.ProcessEnv): Promise<readonly MissingTarget[]> {
+  const missing = new Map<string, MissingTarget>();
+  for (const { part, targets, plan, registry } of suite.entries) {
+    const usesPrevious = suite.against !== null && (part === "upgrades" || part === "compare");
+    for (const name of usesPrevious ? [...targets, suite.against] : targets) {
+      if (missing.get(name)?.isRequired) continue;
+      const target = readTarget(name, registry.targets, "suite");
+      const reason = await whyTargetMissing({ ...plan, target }, registry.targets, environment);
+      if (reason === null) continue;
+      const isRequired = !isReference(part);
+      const text = `the ${isRequired ? "target" : "reference build"} ${name} is missing: ${reason}`;
+      missing.set(name, { text, isRequired });
+    }
+  }
+  return [...missing.values()];
+}
+
+/** The warnings of the budget, and those of each entry under its name. */
+export function suiteWarnings(suite: Suite): readonly string[] {
+  const ofEntries = suite.entries
+    .filter(({ part }) => !SELF_CHECKS.includes(part))
+    .flatMap((entry) => entryWarnings(entry, suite).map((warning) => `${entry.name}: ${warning}`));
+  return [...budgetWarnings(suite), ...ofEntries];
+}
+
+/** The warnings of an entry's plan on any of its targets, with the thresholds that the suite adds. */
+export function entryWarnings(entry: SuitePlan, { known }: Suite): readonly string[] {
+  const { part, name, targets, registry } = entry;
+  const added = entry.thresholds.filter((text) => !refersToBaseline(text));
+  const gated = { ...entry.plan, thresholds: [...(entry.plan.thresholds ?? []), ...added] };
+  const ofTargets = (AS_WRITTEN.includes(part) ? targets : []).flatMap((text) => {
+    // An upgrade starts on the previous build.
+    if (part === "upgrades") return planWarnings(gated, registry);
+    const plan = withTarget(gated, readTarget(text, registry.targets, "suite"), registry);
+    const refusal = whyImpossible({ plan, registry });
+    return refusal === null ? planWarnings(plan, registry) : [`it cannot run on ${text}: ${refusal}`];
+  });
+  return [...new Set(ofTargets), ...unknownClassWarnings(known, name)];
+}
+
+/** Warns if required runs cannot start even though launching and checking take no time. */
+export function budgetWarnings(suite: Suite): readonly string[] {
+  const jobs = jobsOf(suite, []).filter(({ entry }) => !entry.isOptional);
+  const skipped: Job[] = [];
+  let leftMs = suite.budgetMs;
+  for (const job of jobs.filter(({ part }) => !isReference(part))) {
+    if (expectedMs(job.entry, []) > leftMs) skipped.push(job);
+    else leftMs -= shortestMs(job.entry);
+  }
+  const [first] = skipped;
+  if (first === undefined) return [];
+  const others = skipped.length === 1 ? "" : ` and ${plural(skipped.length - 1, "other run")}`;
+  const minutes = Math.ceil(sum(jobs.map(({ entry }) => expectedMs(entry, []))) / 60_000);
+  return [
+    `the suite cannot pass, because its budget has no time for ${first.entry.name} on ${first.target}${others}: allow at least --budget ${minutes}m`,
+  ];
+}
+
+/** A comparison ends as soon as it is decided, and a hunt uses its whole budget. */
+function shortestMs(entry: SuitePlan): number {
+  if (entry.part === "compare") return 0;
+  return entry.part === "hunts" ? expectedMs(entry, []) : loadDurationMs(entry.plan);
+}
+
+function isReference(part: Part): boolean {
+  return part === "before" || part === "after";
+}

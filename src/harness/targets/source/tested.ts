@@ -1,0 +1,46 @@
+/**
+ * Ties a source target to the build that a run tested. A revision becomes its commit, because a branch moves. A working
+ * tree stays one, since the user repeats a run there to try an edit, but a change of it is reported.
+ */
+import { shellWord } from "../../../base/shell-word.ts";
+import { type BuildIdentity, commitText } from "../../model/build.ts";
+import type { GitSource, Target } from "../../model/plan.ts";
+import { isSourceTarget } from "./spec.ts";
+
+/** The revision of a source target, up to its suffixes. */
+const REVISION = /#.+?(?=(?:\+failpoints|\+instrumented)*$)/;
+
+/** Null unless the target is built from a repository. */
+export function gitSourceOf(target: Target): GitSource | null {
+  return "source" in target && typeof target.source === "object" && target.source?.kind === "git"
+    ? target.source
+    : null;
+}
+
+/** The text of a target, with the commit of `build` in place of its revision if it has one. */
+export function targetAtCommit(text: string, build: BuildIdentity | undefined): string {
+  return isSourceTarget(text) && build?.commit != null ? text.replace(REVISION, `#${build.commit}`) : text;
+}
+
+/** Applies `targetAtCommit` to each word of a command line that is `target`, with whichever suffixes. */
+export function commandAtCommit(command: string, target: string, build: BuildIdentity | undefined): string {
+  // A word with a revision is always quoted, because of its "#".
+  const start = (text: string): string => shellWord(text).replace(/(?:\+failpoints|\+instrumented)*'$/, "");
+  const pinned = start(targetAtCommit(target, build));
+  return ["'", "+failpoints", "+instrumented"].reduce(
+    (line, next) => line.replaceAll(`${start(target)}${next}`, () => `${pinned}${next}`),
+    command,
+  );
+}
+
+/** Says how the source differs from what the run that is being repeated tested. Null if it does not. */
+export function changeSinceTested(
+  { repository, revision, tested }: GitSource,
+  now: Pick<BuildIdentity, "commit" | "dirty" | "tree">,
+): string | null {
+  if (tested?.tree === undefined || tested.tree === now.tree) return null;
+  const subject = revision === undefined ? `the working tree of ${repository}` : `${repository}#${revision}`;
+  const change = `${subject} has changed since the original run`;
+  if (tested.dirty) return `${change}, whose uncommitted changes (${commitText(tested)}) were not stored`;
+  return `${change}, and is now ${commitText(now)}; to test the same code, name #${commitText(tested)} in the target`;
+}

@@ -1,0 +1,59 @@
+/** What a suite says before its first run. */
+import assert from "node:assert/strict";
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { warningsAtStart } from "../../../src/commands/suite/start.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { loadSuite } from "../../../src/harness/suite/load.ts";
+import { missingTargets, suiteWarnings } from "../../../src/harness/suite/warnings.ts";
+import { temporaryDirectory } from "../../harness/cluster/support.ts";
+
+const UNATTENDED = { environment: {}, isInPods: false, isInteractive: false };
+const INTERACTIVE = { ...UNATTENDED, isInteractive: true };
+
+function suiteWith(keys: object) {
+  const text = JSON.stringify({ name: "ours", budget: "5m", mustFail: null, plans: ["trial"], ...keys });
+  return loadSuite("-", { registry: BUILT_IN, trust: true }, text);
+}
+
+test("a missing target comes first, and stops a suite only at a terminal", async () => {
+  const suite = await suiteWith({ targets: ["ts", "etcd=./mistyped"], thresholds: ["request.run.p99.99 < 1s"] });
+  const warnings = await warningsAtStart(suite, UNATTENDED);
+  assert.equal(warnings.length, 3);
+  assert.match(warnings[0], /^the target etcd=\S*mistyped is missing/);
+  assert.match(warnings[2], /^trial: request\.run\.p99\.99 < 1s is likely to be INCONCLUSIVE/);
+  await assert.rejects(warningsAtStart(suite, INTERACTIVE), { exitCode: 69, message: /mistyped is missing/ });
+  assert.equal((await warningsAtStart(suite, { ...INTERACTIVE, isInPods: true })).length, 1);
+});
+
+test("a missing reference build stops nothing", async () => {
+  const warnings = await warningsAtStart(await suiteWith({ reference: "etcd=./mistyped" }), INTERACTIVE);
+  assert.match(warnings.join("\n"), /^the reference build \S+ is missing: .*$/);
+});
+
+test("a release is missing unless Go can build it, and no program of the file is run to find out", async (t) => {
+  const folder = temporaryDirectory(t);
+  const environment = { PATH: folder, HOME: folder, XDG_CACHE_HOME: folder };
+  const targets = ["etcd@3.7.3", "kine", "grpc-proxy", "etcd=~/go", `ts=${folder}/absent`];
+  const suite = await suiteWith({ targets, plans: ["objects"] });
+  const missing = async () => (await missingTargets(suite, environment)).map(({ text }) => text.split(" ")[2]);
+  assert.deepEqual(await missing(), targets);
+  writeFileSync(join(folder, "go"), `#!/bin/sh\n: > ${folder}/ran\n`, { mode: 0o755 });
+  assert.deepEqual(await missing(), targets.slice(-1));
+  assert.equal(existsSync(join(folder, "ran")), false);
+});
+
+test("a plan that only the second target refuses is named", async () => {
+  const suite = await suiteWith({ targets: ["ts", "grpc-proxy"], plans: ["quickstart"] });
+  assert.match(suiteWarnings(suite).join("\n"), /^quickstart: it cannot run on grpc-proxy: .*$/);
+});
+
+test("the shipped suites have no warning until their budget is too short, and then name one that fits", async () => {
+  assert.deepEqual(suiteWarnings(await loadSuite("nightly", { registry: BUILT_IN })), []);
+  const release = await loadSuite("release", { registry: BUILT_IN, against: "ts" });
+  assert.deepEqual(suiteWarnings(release), []);
+  const [warning] = suiteWarnings({ ...release, budgetMs: 12 * 60_000 });
+  const [, minutes] = /no time for compare steady on ts: allow at least --budget (\d+)m$/.exec(warning);
+  assert.deepEqual(suiteWarnings({ ...release, budgetMs: minutes * 60_000 }), []);
+});

@@ -1,0 +1,274 @@
+/** Which symptoms of a run share a cause, and what it takes to name a known bug. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { logParser } from "../../../src/harness/diagnosis/timeline.ts";
+import { matchText } from "../../../src/harness/model/known-bug.ts";
+import { BUGS } from "../../../src/harness/policy/known-issues.ts";
+import { crashFrames } from "../../../src/harness/targets/crash-signature.ts";
+import { OUTAGE } from "../reproduce/failures.ts";
+import { crash, diagnosedRun, event, found, logLine, type Part, pause, put, restart, step } from "./runs.ts";
+
+function causesOf(parts: readonly Part[], version?: string): readonly string[] {
+  return diagnosedRun(parts, version).diagnoses.map(({ cause }) => cause);
+}
+
+const DIVERGED = found(20, "converged/diverged members");
+const EXPIRED = found(6, "lease/premature expiry/Expiry");
+const LOST = found(6, "linearizable/lost write", step(3, { revision: 9 }));
+const MISSED_AT_START = found(6, "watch/missed event/Resumable", step(1, { revision: 9 }), step(5, { revision: 9 }));
+const SNAPSHOT = logLine(2, "applying snapshot");
+const DEFRAGMENT = logLine(1.9, "starting defragment");
+const COMPACTED = logLine(2, "compact tree index", { revision: 9 });
+const RESUMED = logLine(4, "resume scheduled compaction", { "scheduled-compact-revision": 9 });
+const REJECTED = put(2, "look-back", { kind: "failed", reason: "required revision has been compacted" });
+const RECEIVED = logLine(2, "received and saved database snapshot");
+
+test("a divergence is one cause, whichever request notices it first and whatever follows", () => {
+  const later = [
+    found(7, "watch/missed event/Reliable"),
+    found(8, "lock/two lock holders"),
+    DIVERGED,
+    { outage: OUTAGE },
+  ];
+  for (const first of [
+    "linearizable/stale read",
+    "lists/wrong error",
+    "watch/wrong event",
+    "linearizable/lost write",
+  ]) {
+    const { diagnoses } = diagnosedRun([...later, found(5, first)]);
+    const summaries = diagnoses.map(({ cause, text, symptoms }) => [cause, text, symptoms.length]);
+    assert.deepEqual(summaries, [["wrong state in normal operation", first, 5]]);
+  }
+});
+
+test("a divergence keeps its name if the members' revisions agree again, or a rejected write shows after a restart", () => {
+  for (const parts of [
+    [found(5, "linearizable/duplicate revision")],
+    [...restart(3), found(5, "lists/failed write applied")],
+  ])
+    assert.deepEqual(causesOf([...parts, LOST]), causesOf([DIVERGED]));
+});
+
+test("a wrong state explains no earlier lease expiry, no disorder within a watch, and no crash", () => {
+  const parts = [EXPIRED, DIVERGED, found(21, "watch/stale progress notification"), crash(22, "oops")];
+  assert.deepEqual(causesOf(parts), [
+    "premature expiry",
+    "wrong state in normal operation",
+    "progress notification out of order",
+    "crash (oops)",
+  ]);
+});
+
+test("wrong states differ by how a member last rebuilt its state before them", () => {
+  const histories = [restart(7), [SNAPSHOT], restart(3), [...restart(3), DEFRAGMENT], [...restart(3), RESUMED]];
+  assert.deepEqual(
+    histories.flatMap((history) => causesOf([...history, LOST])),
+    [
+      "lost write",
+      "wrong state after a snapshot",
+      "wrong state after a restart",
+      "wrong state after a defragmentation and a restart",
+      "wrong state after a restart during a compaction",
+    ],
+  );
+});
+
+test("crashes differ by the store's own frames, and outages by what is stuck", () => {
+  const log = `panic: oops
+
+goroutine 1 [running]:
+go.uber.org/zap.(*Logger).Panic(0x1)
+go.etcd.io/etcd/server/v3/etcdserver.(*zapRaftLogger).Panicf(0x1)
+go.etcd.io/raft/v3.(*raftLog).commitTo(0x1)
+\tgo.etcd.io/raft/v3/log.go:1 +0x1
+go.etcd.io/raft/v3.stepFollower(0x1)
+go.etcd.io/raft/v3.(*raft).Step(0x1)
+`;
+  assert.deepEqual(causesOf([crash(1, "oops"), { frames: { oops: crashFrames(log) } }, { outage: OUTAGE }]), [
+    "crash (oops) in raft.(*raftLog).commitTo < raft.stepFollower",
+  ]);
+  assert.deepEqual(crashFrames("etcd-ts: oops\n    at f (node:fs:1:1)\n    at Wal.sync (/a/b.js:1:1)"), ["Wal.sync"]);
+  const probe = event(9, "recovery-probed", { shapes: ["put", "range"], failures: [{ shape: "range" }] });
+  assert.deepEqual(causesOf([probe, { outage: OUTAGE }]), ["liveness failure of range"]);
+  assert.deepEqual(causesOf([{ outage: { ...OUTAGE, stuck: "lock handover" } }]), [
+    "liveness failure of lock handover",
+  ]);
+});
+
+const NO_HANDOVER = [{ outage: { ...OUTAGE, stuck: "lock handover" } }, event(4, "fault-healed")];
+
+function abandonedWaits(length: number, from: number, interval = 0): Part[] {
+  const fields = { type: "lock", action: "campaign", outcome: { kind: "unknown" } };
+  return Array.from({ length }, (_, i) => ({ record: step(from + i * interval, fields) }));
+}
+
+function storeLoaded(at: number, revision: number, member = "n1"): Part {
+  return logLine(at, "kvstore restored", { "current-rev": revision }, member);
+}
+
+function wentDown(at: number, how: string, member = "n1"): Part[] {
+  return [
+    event(at, "fault-injected", { members: [member], description: `follower ${member} ${how}` }),
+    event(at + 0.5, "member-started", { member }),
+  ];
+}
+
+/** For each bug: an affected release, a run with its symptom, and the trigger that the run lacks. */
+const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly Part[]]>> = {
+  11456: [
+    "3.4.23",
+    [found(7, "lock/two lock holders")],
+    [found(6, "lock/holder without a lease/FirstWaiter", step(7))],
+  ],
+  12292: [
+    "3.4.23",
+    [{ outage: { ...OUTAGE, stuck: "lease expiry" } }, { plan: { faults: [{ name: "f", fault: { jump: 1 } }] } }],
+    [event(1, "fault-injected", { fault: "f", members: [] })],
+  ],
+  14370: ["3.5.4", [LOST, ...restart(3)], [{ plan: { members: 1 } }]],
+  14571: ["3.5.5", [found(5, "auth"), DIVERGED], [SNAPSHOT]],
+  14685: ["3.5.4", [LOST, ...restart(3)], [DEFRAGMENT]],
+  15220: [
+    "3.4.23",
+    [found(6, "watch/stale progress notification/Bookmarkable")],
+    [{ record: { type: "watcher", what: "progress-requested", member: "n1", atNs: 1 } }],
+  ],
+  15247: ["3.7.5", [EXPIRED], pause(1)],
+  15271: [
+    "3.5.4",
+    [found(6, "watch/duplicate event/Unique", step(1)), logLine(2, "applying snapshot", {}, "n2")],
+    [SNAPSHOT],
+  ],
+  17529: ["3.5.4", [found(6, "watch/missed event/Reliable", step(1, { revision: 8 }))], [COMPACTED]],
+  17780: ["3.5.4", [LOST, ...restart(3)], [RESUMED]],
+  18055: ["3.7.5", [crash(6, "failed to open snapshot backend"), RECEIVED], [RECEIVED]],
+  18089: ["3.5.4", [MISSED_AT_START], [COMPACTED]],
+  18667: ["3.6.4", [LOST, DIVERGED], [REJECTED]],
+  19179: ["3.5.16", [MISSED_AT_START], [COMPACTED, RESUMED]],
+  19557: ["3.5.16", [crash(6, "too many learner members in cluster")], [logLine(1, "promote member")]],
+  20221: ["3.5.4", [found(6, "watch/early event/Resumable", step(1))], [SNAPSHOT]],
+  20271: ["3.5.4", [crash(6, "failed to find database snapshot file"), SNAPSHOT, ...restart(3)], [DEFRAGMENT]],
+  20418: [
+    "3.5.4",
+    [found(6, "linearizable/stale read"), event(5, "leader", { member: "n2" })],
+    [logLine(4, "waiting for ReadIndex response took too long, retrying")],
+  ],
+  20426: ["3.7.5", [crash(6, "consistent_index isn't equal to snapshot index"), SNAPSHOT], restart(1, "n2")],
+  20716: ["3.7.5", NO_HANDOVER, abandonedWaits(129, 3)],
+  21966: ["3.7.5", [crash(6, "failed to find local ID in cluster")], [logLine(5, "removed member")]],
+  22376: [
+    "3.7.5",
+    [crash(6, "range failed to find revision pair"), put(1, "rewrite", { kind: "ok", response: { revision: 9 } })],
+    [COMPACTED],
+  ],
+  "auth-snapshot": [
+    "3.7.5",
+    [crash(6, "nil pointer dereference in bbolt.(*Tx).Bucket"), SNAPSHOT],
+    [{ plan: { clients: { users: 1 } } }],
+  ],
+  "lost-snapshot": [
+    "3.7.5",
+    [LOST, DIVERGED, SNAPSHOT, storeLoaded(2.1, 8), ...wentDown(3, "lost power")],
+    [storeLoaded(4, 5)],
+  ],
+  "prev-kv": [
+    "3.7.5",
+    [found(6, "watch/wrong prev_kv/PrevKV")],
+    [{ record: { type: "event", previous: null, atNs: 6e9 } }],
+  ],
+};
+
+for (const { id } of BUGS.filter((bug) => !["13766", "19710"].includes(bug.id)))
+  test(`etcd ${id} is named with its trigger, but not without it or on another store`, () => {
+    const [version, symptoms, trigger] = CASES[id];
+    assert.deepEqual(causesOf([...symptoms, ...trigger], version), [`etcd ${id}`]);
+    assert.doesNotMatch(causesOf(symptoms, version).join(), /etcd/);
+    assert.doesNotMatch(causesOf([...symptoms, ...trigger]).join(), /etcd/);
+  });
+
+test("18055 is named although the panic logs the first snapshot as applied, but not if it was applied in time", () => {
+  const parts = [RECEIVED, logLine(4, "received and saved database snapshot")];
+  const failed = crash(6, "failed to open snapshot backend");
+  assert.deepEqual(causesOf([...parts, logLine(5.9, "applied snapshot"), failed], "3.7.5"), ["etcd 18055"]);
+  assert.doesNotMatch(causesOf([...parts, logLine(3, "applied snapshot"), failed], "3.7.5").join(), /etcd/);
+});
+
+test("20426 is named on the sender of a snapshot too, but only if it leads after its own restart", () => {
+  const failed = crash(6, "consistent_index isn't equal to snapshot index");
+  const elected = event(2, "leader");
+  const deposed = event(3, "leader", { member: "n2" });
+  assert.deepEqual(causesOf([...restart(1), elected, failed], "3.7.5"), ["etcd 20426"]);
+  for (const parts of [restart(1, "n2"), restart(1), [...restart(1), elected, deposed]])
+    assert.doesNotMatch(causesOf([...parts, failed], "3.7.5").join(), /etcd/);
+});
+
+test("a wrong state is not lost-snapshot unless a power loss alone took that member back before it", () => {
+  for (const parts of [
+    [...wentDown(3, "lost power"), storeLoaded(4, 8)],
+    [...wentDown(3, "lost power"), storeLoaded(4, 5, "n2")],
+    [...wentDown(3, "lost power"), storeLoaded(4, 5), DEFRAGMENT],
+    [...wentDown(3, "killed"), ...wentDown(1, "lost power"), ...wentDown(3, "lost power", "n2"), storeLoaded(4, 5)],
+    [...wentDown(7, "lost power"), storeLoaded(8, 5)],
+  ])
+    assert.doesNotMatch(causesOf([LOST, SNAPSHOT, storeLoaded(2.1, 8), ...parts], "3.7.5").join(), /etcd/);
+});
+
+test("a stuck handover is not 20716 after few or gradual cancellations, or those at the end of the load", () => {
+  for (const parts of [
+    abandonedWaits(128, 3),
+    abandonedWaits(200, 1, 0.01),
+    [...abandonedWaits(200, 9), event(9, "phase-ended", { phase: "steady" }), event(10, "fault-healed")],
+  ])
+    assert.deepEqual(causesOf([...NO_HANDOVER, ...parts], "3.7.5"), ["liveness failure of lock handover"]);
+});
+
+test("an early expiry is not 15247 after a follower's pause, before the leader resumes, or long afterwards", () => {
+  const late = found(15, "lease/premature expiry/Expiry");
+  for (const parts of [
+    [...pause(1, "n2"), EXPIRED],
+    [...pause(5), EXPIRED],
+    [...pause(1), late],
+  ])
+    assert.deepEqual(causesOf(parts, "3.7.5"), ["premature expiry"]);
+});
+
+test("a bug of the store is named even if a watch is the first to show it", () => {
+  assert.deepEqual(causesOf([REJECTED, found(3, "watch/failed write applied/Reliable"), LOST], "3.5.4"), [
+    "etcd 18667",
+  ]);
+  assert.deepEqual(causesOf([...pause(1), found(5, "watch/premature expiry/Reliable"), EXPIRED], "3.7.5"), [
+    "etcd 15247",
+  ]);
+});
+
+test("two bugs in one run stay apart, and two equally likely ones give no name", () => {
+  const divergence = [REJECTED, found(3, "linearizable/lost write")];
+  assert.deepEqual(causesOf([...divergence, COMPACTED, MISSED_AT_START], "3.5.4"), ["etcd 18667", "etcd 18089"]);
+  assert.doesNotMatch(causesOf([LOST, ...restart(3), DEFRAGMENT, { plan: { members: 1 } }], "3.5.4").join(), /etcd/);
+});
+
+test("a stale read is not 22376 if it is of another key, or came before the compaction", () => {
+  const rewritten = [put(1, "rewrite", { kind: "ok", response: { revision: 9 } }), ...restart(3)];
+  const staleRead = (key: string) => found(6, "linearizable/stale read", step(2, { entries: [{ key }] }));
+  const compactedLater = logLine(8, "compact tree index", { revision: 9 });
+  assert.deepEqual(causesOf([...rewritten, COMPACTED, staleRead("k")], "3.7.5"), ["etcd 22376"]);
+  assert.deepEqual(causesOf([...rewritten, COMPACTED, staleRead("other")], "3.7.5"), ["stale read"]);
+  assert.deepEqual(causesOf([...rewritten, compactedLater, staleRead("k")], "3.7.5"), ["stale read"]);
+});
+
+test("a fixed release and a checkout only resemble a bug, and the former only on direct evidence", () => {
+  const parts = [REJECTED, found(3, "linearizable/failed write applied", step(2, { operation: 1 }))];
+  const textOn = (version: string, isRelease = true) =>
+    matchText(diagnosedRun(parts, version, isRelease).diagnoses[0].match);
+  assert.equal(textOn("3.6.4"), "matches etcd 18667, fixed in 3.7.0");
+  assert.equal(textOn("3.6.4", false), "resembles etcd 18667");
+  assert.equal(textOn("3.7.5"), "resembles etcd 18667");
+  assert.deepEqual(causesOf([REJECTED, LOST], "3.7.5"), ["lost write"]);
+});
+
+test("the log of etcd 3.4 is read in any time zone", () => {
+  const parse = logParser("n1", Date.parse("2026-01-01T10:00:00Z"));
+  const entry = parse("2026-01-01 15:30:02.500000 I | mvcc: store.index: compact 7");
+  assert.deepEqual(entry, { activity: "compacted", member: "n1", atNs: 2.5e9, revision: 7 });
+});

@@ -1,0 +1,137 @@
+/** What a run's page begins with, for each outcome. */
+import assert from "node:assert/strict";
+import { appendFileSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { checkDocument } from "../../../src/commands/run/verdict-document.ts";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
+import { DOUBTS } from "../../../src/harness/model/doubts.ts";
+import type { RunEvent } from "../../../src/harness/model/events.ts";
+import { ABOUT_RUN, about, type Evidence, failuresIn } from "../../../src/harness/model/outcome.ts";
+import { writeReport } from "../../../src/harness/report/run/write.ts";
+import { writeServer } from "../../../src/harness/stored/run-files.ts";
+import { folderOf, headerOf, pageOf, plotsOf, sectionOf, textOf } from "./pages.ts";
+import { failedCheck, partitionedRun, S, STALE_READ } from "./partitioned-run.ts";
+
+const PASSED = { ...partitionedRun([failedCheck("watch", [], { verdict: "valid" })]), records: [] };
+const VIOLATED = { ...partitionedRun([failedCheck("linearizable", [STALE_READ])]), records: [] };
+const CRASH: Evidence = { ...ABOUT_RUN, kind: "crash", summary: "n2 crashed" };
+
+function runWith(...evidence: readonly Evidence[]): typeof PASSED {
+  return { ...PASSED, verdict: amendVerdict(PASSED.verdict, evidence) };
+}
+
+test("a violation begins with its counterexample and the next step, and not with metrics", async () => {
+  const page = await pageOf(VIOLATED);
+  assert.match(headerOf(page), /<figure class="proof">.*Next:.* shrink /s);
+  assert.doesNotMatch(headerOf(page), /class="tile|class="modes/);
+  assert.equal(page.match(/<figure class="proof">/g)?.length, 1);
+});
+
+test("the page and the terminal link a known bug, and do not let it explain another failure", async () => {
+  const symptoms = failuresIn(VIOLATED.verdict.outcome.reasons);
+  const bug = {
+    bug: "20418",
+    summary: "Reads are stale.",
+    isAffected: true,
+    fixedIn: "3.6.9",
+    evidence: "n1 retried",
+    strength: "direct",
+    plans: [],
+    symptoms,
+  } as const;
+  const verdict = { ...VIOLATED.verdict, knownBugs: [bug] };
+  for (const text of [headerOf(await pageOf({ ...VIOLATED, verdict })), terminalText(checkDocument(verdict, null))])
+    assert.match(
+      text,
+      /This matches etcd 20418, fixed in 3\.6\.9.*https:\/\/github\.com\/etcd-io\/etcd\/issues\/20418.*on etcd 3\.6\.9/s,
+    );
+  const crashed = amendVerdict({ ...verdict, crashed: ["n2"] }, [CRASH]);
+  assert.match(terminalText(checkDocument(crashed, null)), /Of these failures, "linearizable, stale read" matches/);
+});
+
+test("a crash begins with the member's last lines, without those of its next life", async () => {
+  const exit: RunEvent = {
+    atNs: 12.5 * S,
+    kind: "member-exited",
+    member: "n2",
+    code: 2,
+    signal: null,
+    planned: false,
+    crashed: true,
+  };
+  const folder = await folderOf({ ...runWith(CRASH), events: [...PASSED.events, exit] }, { n2: [[12, "applying"]] });
+  const restart = JSON.stringify({ ts: new Date(Date.parse(PASSED.samples.startedAt) + 13_000), msg: "starting" });
+  appendFileSync(join(folder, "logs", "n2.log"), `panic: <nil>\n\n\tapply.go:7\n${restart}\n`);
+  const header = headerOf(readFileSync(await writeReport(folder), "utf8"));
+  assert.match(header, /applying {2}term=3\npanic: &lt;nil&gt;\n {2}apply\.go:7<\/pre>/);
+});
+
+test("a liveness failure is said once, above a timeline that reaches to the end of its window", async () => {
+  const failure = { subject: "liveness", kind: "liveness" } as const;
+  const run = runWith(
+    { ...failure, summary: "n1 served no reads", window: { startNs: 12 * S, endNs: 32 * S } },
+    { ...failure, summary: "puts hung", details: ["gets hung", "locks hung"] },
+  );
+  const page = await pageOf(run, { n1: [[12.1, "index is gone"]] });
+  assert.deepEqual(page.match(/n1 served no reads|\w+ hung/g), [
+    "n1 served no reads",
+    "puts hung",
+    "gets hung",
+    "locks hung",
+  ]);
+  const [timeline] = plotsOf(headerOf(page));
+  assert.deepEqual(timeline?.axis.marks?.at(-1), {
+    at: 12 * S,
+    until: 32 * S,
+    kind: "alert",
+    label: "liveness failure",
+  });
+  assert.ok(timeline.axis.to > 32 * S);
+  assert.match(headerOf(page), /class="alert window"/);
+  assert.match(sectionOf(page, "details"), /index is gone/);
+});
+
+test("a leak begins with the chart of what grew", async () => {
+  const figure = "member.run.memory-growth";
+  const text = `${figure} < 1MB/h`;
+  const run = runWith({ ...about("threshold", text), kind: "threshold", summary: "missed" });
+  const missed = {
+    text,
+    figure,
+    comparison: "<",
+    limit: 1e6,
+    verdict: "missed",
+    value: 9e9,
+    unit: "bytes-per-hour",
+    samples: 2,
+  } as const;
+  const folder = await folderOf({ ...run, verdict: { ...run.verdict, thresholds: [missed] } });
+  const process = [2, 3].map((at) => ({ startNs: at * S, endNs: (at + 1) * S, cpuSeconds: 1, residentBytes: at }));
+  writeServer(folder, { members: [{ member: "n1", process, metrics: [] }] });
+  const [chart] = plotsOf(headerOf(readFileSync(await writeReport(folder), "utf8")));
+  assert.equal(chart?.title, "Memory");
+});
+
+test("an inconclusive run begins with its reason and its remedy, and a note stands beside the metrics", async () => {
+  const unverified: RunEvent = {
+    atNs: 13 * S,
+    kind: "fault-unproven",
+    fault: "kill",
+    cause: "no-effect",
+    reason: "n1 lived",
+  };
+  const page = await pageOf({
+    ...runWith(
+      { ...ABOUT_RUN, kind: "inconclusive", cause: "fault-unverified", summary: "The kill had no effect" },
+      { ...ABOUT_RUN, kind: "warning", isRemark: true, summary: "Most reads missed" },
+    ),
+    events: [...PASSED.events, unverified],
+  });
+  const header = textOf(headerOf(page));
+  assert.match(header, /^INCONCLUSIVE .* The kill had no effect Fault kill: n1 lived /);
+  assert.ok(header.includes(`Next: ${DOUBTS["fault-unverified"].advice.split("`")[0]}`), header);
+  assert.doesNotMatch(header, /Error rate|Most reads missed/);
+  assert.match(sectionOf(page, "performance"), /Note: Most reads missed/);
+});

@@ -1,0 +1,33 @@
+/** Which of a run's notes are displayed as warnings. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { warmingWarnings } from "../../../src/harness/metrics/warm-up.ts";
+import { waive } from "../../../src/harness/policy/waivers.ts";
+import { environmentRemarks, isActionable, saturationWarning } from "../../../src/harness/report/text/warnings.ts";
+import { missWarnings } from "../../../src/harness/run/evaluate/misses.ts";
+
+test("missed reads are a warning in a benchmark, also under delays, but not in a fault test", () => {
+  const samples = { stretches: [{ name: "steady", reads: { count: 100, hits: 1 } }] };
+  const shown = (...events) =>
+    missWarnings({ keys: {}, phases: [] }, samples, events).map((note) => [note.kind, isActionable(note)]);
+  assert.deepEqual(shown(), [["warning", true]]);
+  assert.deepEqual(shown({ kind: "fault-injected", onlyDelays: true }), [["warning", true]]);
+  assert.deepEqual(shown({ kind: "fault-injected", onlyDelays: false }), [["warning", false]]);
+});
+
+test("waived evidence is a warning only if it leaves something to do", () => {
+  const isShown = (waiver, kind, cause) => isActionable(waive(waiver, { subject: "s", summary: "s", kind, cause }));
+  assert.ok(isShown("ungated-metric", "regression"));
+  assert.ok(isShown("unrelated-result", "violation"));
+  assert.ok(isShown("optional-entry", "inconclusive", "no-result"));
+  assert.ok(!isShown("ungated-metric", "inconclusive", "too-few-samples"));
+  assert.ok(!isShown("declared-deviation", "violation"));
+});
+
+test("warming up and a saturated generator are notes, and data in memory is a warning", () => {
+  const stretches = [{ name: "steady", warmingRatio: 1.3 }];
+  const saturated = [{ phase: "capacity", busyPercent: 99 }];
+  const notes = [saturationWarning(saturated[0]), ...warmingWarnings({ stretches })];
+  const environment = { saturated, warnings: ["the data is in memory", ...notes] };
+  assert.deepEqual(environmentRemarks({ environment, stretches }), { warnings: ["the data is in memory"], notes });
+});

@@ -1,0 +1,90 @@
+/** What a plan's warnings foresee, where they stop, and that their remedies work. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { announce } from "../../../src/commands/shared/announce.ts";
+import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
+import { loadPlanFile, loadPlanText } from "../../../src/harness/run/plan-file.ts";
+import { planWarnings } from "../../../src/harness/run/plan-warnings.ts";
+
+const PLAN = `
+name: config-store
+phases:
+  - { name: steady, open: { ratePerSecond: 150 }, duration: 8s, mix: { get-linearizable: 90, put: 10 } }
+faults:
+  - { partition: { isolate: leader }, phase: steady, at: 3s, duration: 3s }`;
+const HOUR_MS = 3_600_000;
+const P99 = "thresholds=put.steady.p99 < 50ms";
+
+function load(...set: string[]) {
+  return loadPlanText(PLAN, "plan", ".", { set });
+}
+
+async function said(...set: string[]): Promise<string> {
+  const { plan, registry } = await load(...set);
+  return planWarnings(plan, registry).join("\n");
+}
+
+test("a percentile with too few samples has three remedies, each of which ends the warning", async () => {
+  assert.equal(
+    await said(P99),
+    "put.steady.p99 < 50ms is likely to be INCONCLUSIVE, because it needs 1,000 samples and gets about 45: " +
+      "make the interval steady 29 times as long, or add --rate 4350, or use put.steady.p50",
+  );
+  assert.equal(await said(P99, "phases.steady.duration=100s", "faults.0.at=87s"), "");
+  assert.equal(await said(P99, "phases.steady.open.ratePerSecond=4350"), "");
+  assert.equal(await said("thresholds=put.steady.p50 < 50ms"), "");
+});
+
+test("samples are counted by subject, member and interval", async () => {
+  assert.equal(await said("thresholds=request.run.p99 < 1s"), "");
+  assert.match(await said("thresholds=request@n2.run.p99 < 1s"), /gets about 400:/);
+  assert.match(await said("thresholds=put.after-partition-leader.p90 < 1s"), /needs 100 samples and gets about 30:/);
+  assert.equal(await said("thresholds=watch.run.p99 < 1s", "clients.watchersPerMember=10"), "");
+  assert.match(await said("thresholds=watch.run.p50 < 1s", "clients.watchersPerMember=0"), /watchersPerMember=1$/);
+});
+
+test("nothing is claimed of a closed loop, or of an interval that a condition ends", async () => {
+  assert.equal(await said(P99, "faults=[]", "phases.steady.open=null", "phases.steady.closed.concurrency=1"), "");
+  assert.equal(await said("thresholds=put.after-partition-leader.p90 < 1s", "faults.0.until=leader-change"), "");
+});
+
+test("a fault and its recovery leave no healthy time, but maintenance does", async () => {
+  const healthy = "thresholds=put.healthy.errors < 1%";
+  assert.equal(await said(healthy), "");
+  assert.match(await said(healthy, "faults.0.at=0s"), /leave no healthy time: .* use put\.run\.errors$/);
+  assert.equal(await said(healthy, "faults.0.at=0s", "phases.steady.duration=20s"), "");
+  assert.equal(await said(healthy, "faults=[{ compact: {}, phase: steady }]"), "");
+});
+
+test("a listed check without requests, and a trigger without a cause, are foreseen", async () => {
+  assert.match(await said("checks=[serializable]"), /^the check serializable is likely to be INCONCLUSIVE/);
+  assert.equal(await said("checks=[serializable]", "phases.steady.mix.get-serializable=1"), "");
+  assert.match(await said("faults.0.after=leader-change"), /every fault waits for a trigger/);
+});
+
+test("many keys draw a warning only if they are written and checked in epochs", async () => {
+  const many = ["keys.count=300000", "compactions.every=5s"];
+  const both = [...many, "keys.preload=true", "epochs={}"];
+  assert.match(await said(...both), /300,000 keys in epochs takes about 1\.2 GB.* --set keys\.count=100000$/);
+  assert.equal(await said(...both, "keys.count=100000"), "");
+  assert.equal(await said(...many, "keys.preload=true"), "");
+  assert.equal(await said(...many, "epochs={}"), "");
+});
+
+test("no shipped plan has a warning", async () => {
+  for (const { name } of shippedPlans()) {
+    const { plan, registry } = await loadPlanFile(name, { trust: true });
+    assert.deepEqual(planWarnings(plan, registry), [], name);
+  }
+});
+
+test("a command says a warning once, and how a long one outlives its connection", async () => {
+  const announced = (plans, durationMs: number, environment = {}): string[] => {
+    const lines: string[] = [];
+    announce({ progress: { log: (line) => lines.push(line) }, environment }, plans, durationMs);
+    return lines;
+  };
+  assert.equal(announced([await load(P99), await load(P99, "members=5")], HOUR_MS).length, 1);
+  assert.match(announced([], 8 * HOUR_MS).join(), /even under nohup.*setsid or in tmux/);
+  assert.deepEqual(announced([], 8 * HOUR_MS, { TMUX: "session" }), []);
+});

@@ -1,0 +1,60 @@
+/** The images of other builds of etcd-ts, in a mock engine. */
+import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { Readable } from "node:stream";
+import { test } from "node:test";
+import type Dockerode from "dockerode";
+import { findMemberImage } from "../../../../../src/harness/runtimes/docker/images/images.ts";
+import { TARGET_KINDS } from "../../../../../src/harness/targets/catalogue.ts";
+import { temporaryDirectory } from "../../../cluster/support.ts";
+
+/** `tags` are its images, oldest first. */
+function engineWith(tags: Set<string>): Dockerode {
+  return {
+    getImage: (tag: string) => ({
+      inspect: async () =>
+        tag === "base" || tags.has(tag) ? { Id: tag, Config: {} } : Promise.reject({ statusCode: 404 }),
+      remove: async () => tags.delete(tag),
+    }),
+    listImages: async ({ filters }: { readonly filters: object }) =>
+      "dangling" in filters ? [] : [...tags].map((tag, i) => ({ Id: tag, RepoTags: [tag], Created: i })),
+    async buildImage(_: unknown, { t }: { readonly t: string }) {
+      tags.add(t);
+      return Readable.from([]);
+    },
+  } as unknown as Dockerode;
+}
+
+test("builds with one path and version share an image only if they are equal, and none is pruned while in use", async (t) => {
+  const directory = temporaryDirectory(t);
+  const write = (name: string, text: string): void => {
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    writeFileSync(join(directory, name), text);
+  };
+  write("package.json", '{ "name": "faultline", "version": "1.0.0" }');
+  for (const name of ["base", "env", "proto", "grpc", "etcd"]) write(`dist/src/${name}/main.js`, "");
+  const tags = new Set(["faultline-etcd-ts:stale"]);
+  const options = {
+    dockerode: engineWith(tags),
+    environment: { FAULTLINE_BASE_IMAGE: "base" },
+    log() {},
+    signal: t.signal,
+  };
+  const image = async () => (await findMemberImage({ kind: "ts", directory }, TARGET_KINDS, options)).reference;
+  await assert.rejects(image(), /docker\/server\/package\.json is missing/);
+
+  for (const name of ["package.json", "npm-shrinkwrap.json", "health.js"]) write(`docker/server/${name}`, "");
+  const images = [await image()];
+  assert.equal(await image(), images[0]);
+  for (const name of [
+    "dist/src/etcd/main.js",
+    "dist/src/grpc/main.js",
+    "dist/src/bundle/etcd.bundle.js",
+    "docker/server/npm-shrinkwrap.json",
+  ]) {
+    write(name, "{}");
+    images.push(await image());
+  }
+  assert.deepEqual([...tags], images);
+});
