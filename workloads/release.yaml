@@ -20,7 +20,7 @@ plans:
   - plan: soak
     duration: 10m
     optional: true
-    set: { thresholds: [member.run.memory-growth < 600MB/h] }
+    set: { thresholds: [member.run.memory-growth < 600MB/h, member.run.memory-rise <= 100%] }
 compare:
   - { plan: steady, budget: 15m }
 # The soak and the hunt fit even if the comparison takes all of its time. They are optional for a smaller --budget.

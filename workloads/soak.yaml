@@ -7,7 +7,7 @@ keys: { prefix: soak/, count: 1000 }
 flags: { snapshot-count: 10000 }
 compactions: { every: 15s }
 epochs: {}
-stopEarly: [violation]
+stopEarly: [violation, crash, liveness]
 phases:
   # A cold store serves a fraction of its later rate, so a high `--rate` would begin with seconds of timeouts.
   - name: warm-up
@@ -26,6 +26,8 @@ faults:
   - { pause: { member: n2 }, phase: steady, at: 90s, duration: 3s, every: 5m }
 thresholds:
   - member.run.memory-growth < 300MB/h
+  # That slope adds up to 2.4 GB in a night. This fails a member that ends at over twice, and 500 MB above, its warm level.
+  - member.run.memory-rise <= 100%
   - member.run.db-size-growth < 30MB/h
   - member.run.open-files-growth < 60/h
   - member.run.watchers-growth < 10/h

@@ -1,10 +1,12 @@
 /** Fits how fast each member's memory, open files, watchers, database and latency grew during a run. */
+
 import { sum } from "../../base/sum.ts";
-import { GROWTH_MEASURES, type Growth, type GrowthMeasure } from "../model/growth.ts";
+import { GROWTH_MEASURES, type Growth, type GrowthMeasure, type MemoryRise, riseShare } from "../model/growth.ts";
 import type { Phase } from "../model/plan.ts";
 import type { Timeline } from "../model/samples.ts";
 import type { MemberSamples, ServerSamples } from "../model/server.ts";
 import { DRIFT_BATCHES, driftOf } from "../stats/drift.ts";
+import { median } from "../stats/median.ts";
 import { lengthOf, type Span, type TimedPhase } from "./intervals.ts";
 
 const HOUR_NS = 3600e9;
@@ -16,6 +18,11 @@ export const LIFE_MIN_NS = 420e9;
 const LIFE_SHARE_MIN = 0.5;
 /** The share of a life's warm part that its readings must span. */
 const SPANNED_SHARE_MIN = 0.75;
+/** A rise starts no later than this, because the first quarter of a night is long enough to hide one. */
+const RISE_WARM_UP_MAX_NS = 900e9;
+/** A level is the median of this long, and of enough merged samples to drop a spike. */
+const LEVEL_NS = 120e9;
+const LEVEL_READINGS_MIN = 5;
 
 /** Why a run has no value for a growth. */
 export const GROWTH_NEEDS: string = `too few samples (growth needs ${LIFE_MIN_NS / 60e9} minutes of constant load on a running member that reports it)`;
@@ -94,16 +101,26 @@ function fit(
   const { slope, ...drift } = driftOf(
     series.map((warm) => warm.map(({ startNs, endNs, value }) => ({ x: (startNs + endNs) / 2 / HOUR_NS, y: value }))),
   );
-  return [
-    { ...subject, perHour: slope, ...drift, durationNs: sum(series.map(spannedNs)), samples: series.flat().length },
-  ];
+  const fitted = { durationNs: sum(series.map(spannedNs)), samples: series.flat().length };
+  const rises = subject.measure === "memory-growth" ? lives.flatMap((life) => riseIn(readings, life) ?? []) : [];
+  const [rise] = rises.sort((a, b) => riseShare(b) - riseShare(a));
+  return [{ ...subject, perHour: slope, ...drift, ...fitted, ...(rise && { rise }) }];
+}
+
+/** Null if the life has too few readings. */
+function riseIn(readings: readonly Reading[], life: Span): MemoryRise | null {
+  const warm = warmReadings(readings, life, RISE_WARM_UP_MAX_NS);
+  if (warm === null) return null;
+  const values = warm.map(({ value }) => value);
+  const count = Math.max(LEVEL_READINGS_MIN, Math.round((values.length * LEVEL_NS) / spannedNs(warm)));
+  return { warmBytes: median(values.slice(0, count)), endBytes: median(values.slice(-count)) };
 }
 
 /** The readings of a life after its warm-up; null if they are too few. */
-function warmReadings(readings: readonly Reading[], life: Span): readonly Reading[] | null {
+function warmReadings(readings: readonly Reading[], life: Span, warmUpMaxNs = Infinity): readonly Reading[] | null {
   const lifeNs = lengthOf([life]);
   if (lifeNs < LIFE_MIN_NS) return null;
-  const warmNs = life.startNs + Math.max(WARM_UP_MIN_NS, WARM_UP_SHARE * lifeNs);
+  const warmNs = life.startNs + Math.max(WARM_UP_MIN_NS, Math.min(WARM_UP_SHARE * lifeNs, warmUpMaxNs));
   const warm = readings.filter(({ startNs, endNs }) => startNs >= warmNs && endNs <= life.endNs);
   return warm.length >= DRIFT_BATCHES && spannedNs(warm) >= SPANNED_SHARE_MIN * (life.endNs - warmNs) ? warm : null;
 }

@@ -2,7 +2,9 @@
  * The table of measures: what the last part of a metric's name means, which plans have it, and how its value is read
  * from a run's samples. A new measure needs its collector, a row here, and a case in the calibration test.
  */
+
 import { sum } from "../../base/sum.ts";
+import { RISE_BASE_MIN_BYTES, riseShare } from "../model/growth.ts";
 import {
   type Metric,
   type MetricName,
@@ -93,6 +95,7 @@ export type MeasureName =
   | "db-size"
   | "memory"
   | "memory-growth"
+  | "memory-rise"
   | "open-files-growth"
   | "watchers-growth"
   | "db-size-growth"
@@ -279,6 +282,16 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     unit: "bytes-per-hour",
     subjects: ["member", "harness"],
   },
+  "memory-rise": {
+    ...GROWTH,
+    label: "memory rise",
+    definition: `The largest rise of any member's resident set from its warm level to the end of its process, as a share of that level or of ${RISE_BASE_MIN_BYTES / 1e6} MB, whichever is more.`,
+    unit: "share",
+    aggregation: "single value",
+    // A healthy heap wanders by tens of megabytes.
+    floor: 0.2,
+    read: readMemoryRise,
+  },
   "open-files-growth": {
     ...GROWTH,
     label: "growth of open files",
@@ -440,6 +453,11 @@ function readGrowth({ run: { growth = [] }, subject }: Scope, measure: string): 
     samples: sum(fits.map(({ samples }) => samples)),
     interval: { low: highest("low"), high: highest("high") },
   };
+}
+
+function readMemoryRise({ run: { growth = [] } }: Scope): Reading | undefined {
+  const shares = growth.flatMap(({ member, rise }) => (member === null || rise === undefined ? [] : riseShare(rise)));
+  return shares.length === 0 ? undefined : { value: Math.max(...shares) };
 }
 
 function hasReads({ mix }: Phase): boolean {

@@ -250,6 +250,7 @@ function notMeasured(threshold: Threshold): ThresholdResult {
 
 /** Whether a missed threshold is also missed without everything that depends on the host's speed. */
 function isBeyondTiming(result: ThresholdResult, requests: Population | undefined): boolean {
+  if (measureOf(result.figure) === MEASURES["memory-rise"]) return true;
   if (requests === undefined || measureOf(result.figure) !== MEASURES.errors)
     return result.unit === "bytes" || result.unit === "bytes-per-hour" || result.unit === "count-per-hour";
   const { ok, failed, unknown, timeouts = 0, backpressure = 0 } = requests;

@@ -175,7 +175,11 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "note"; readonly text: string }
 );
 
-export type EarlyEnd = "limit" | "quota" | "violation" | "threshold";
+/** The kinds of failure that a plan's `stopEarly` can list. */
+export const STOP_CAUSES = ["violation", "crash", "liveness", "threshold"] as const;
+export type StopCause = (typeof STOP_CAUSES)[number];
+
+export type EarlyEnd = "limit" | "quota" | StopCause;
 
 export type DeniedCheck = Extract<RunEvent, { kind: "check-denied" }>;
 

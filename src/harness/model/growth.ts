@@ -23,4 +23,20 @@ export interface Growth {
   /** The time and the number of samples that were fitted. */
   readonly durationNs: number;
   readonly samples: number;
+  /** For memory: the life in which it rose most. Unlike the slope, this includes a step and a late leak in full. */
+  readonly rise?: MemoryRise;
+}
+
+/** A process's resident set just after its warm-up, and at its end. */
+export interface MemoryRise {
+  readonly warmBytes: number;
+  readonly endBytes: number;
+}
+
+/** A small heap can double without a leak, so a rise is relative to at least this many bytes. */
+export const RISE_BASE_MIN_BYTES = 500e6;
+
+/** The rise as a share of the warm level. It is above 1 if memory more than doubled, and rose by more than 500 MB. */
+export function riseShare({ warmBytes, endBytes }: MemoryRise): number {
+  return Math.max(0, endBytes - warmBytes) / Math.max(warmBytes, RISE_BASE_MIN_BYTES);
 }

@@ -15,6 +15,7 @@
 
 import type { App } from "../apps/model/app.ts";
 import type { BuildIdentity } from "./build.ts";
+import type { StopCause } from "./events.ts";
 import type { OperationClass } from "./operations.ts";
 import type { Role } from "./roles.ts";
 import type { HasTraits, StoreTraits } from "./store-traits.ts";
@@ -52,7 +53,7 @@ export interface Plan {
   /** Absent unless the plan asks for epochs. `epochsOf` says whether its run has them. */
   readonly epochs?: EpochPlan | undefined;
   /** What ends the run before its last phase does. Default: nothing. */
-  readonly stopEarly?: readonly ("violation" | "threshold")[] | undefined;
+  readonly stopEarly?: readonly StopCause[] | undefined;
   /**
    * The parsed settings of each additional workload, keyed by its kind (see load/). Null or absent if the workload is
    * off. `settingsOf` returns them typed.

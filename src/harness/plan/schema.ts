@@ -1,7 +1,9 @@
 /** The schema of a plan file: every key with its limits, default and description. */
+
 import { z } from "zod";
 import { appsSchema, NO_LOOP } from "../apps/plan/apps.ts";
 import { SLICES_MAX, SLICES_MIN } from "../model/alternation.ts";
+import { STOP_CAUSES } from "../model/events.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import {
   CANCEL_PERCENT_MAX,
@@ -326,9 +328,9 @@ const planSchema = (kinds: PlanKinds) =>
       .describe("Checks the run as it goes, in flat memory. Default: only if the plan is too long for one history.")
       .optional(),
     stopEarly: z
-      .array(z.enum(["violation", "threshold"]))
-      .max(2)
-      .describe("Ends the run at the first violation, or once a threshold can no longer be met. Implies `epochs`.")
+      .array(z.enum(STOP_CAUSES))
+      .max(STOP_CAUSES.length)
+      .describe("Ends the run at the first failure of a listed kind. Implies `epochs`.")
       .optional(),
     // Repeated, so that a plugin's workload replaces any key of its name. The first spread sets the keys' order.
     ...workloadFields(kinds.workloads),

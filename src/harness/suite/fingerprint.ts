@@ -50,6 +50,8 @@ function normalized(plan: Plan): Plan {
     keys: { ...keys, preload: keys.preload === true ? true : undefined },
     clients: { ...clients, workers: clients.workers === 1 ? undefined : clients.workers },
     phases: phases.map(normalizedPhase),
+    // `stopEarly` counts because it implies epochs. Listing these two as well measures nothing else.
+    stopEarly: plan.stopEarly?.filter((cause) => cause !== "crash" && cause !== "liveness"),
     faults: faults.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
   };
 }

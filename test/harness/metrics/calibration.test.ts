@@ -90,6 +90,8 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
   "db-size": [[warmingUp(0.4), { "member.cut.db-size": 15e6, "member.run.db-size": 30e6 }]],
   memory: [[BUSY, { "member.cut.memory": 115e6, "member.run.memory": 130e6 }]],
   "memory-growth": [[leaking(), { "member.run.memory-growth": 60e6, "harness.run.memory-growth": 120e6 }]],
+  // The first and the last two minutes after the warm-up of 150 s are 5.5 minutes apart.
+  "memory-rise": [[leaking(), { "member.run.memory-rise": 5.5 / 500 }]],
   "open-files-growth": [[leaking(), { "member.run.open-files-growth": 60 }]],
   "watchers-growth": [[leaking(), { "member.run.watchers-growth": 600 }]],
   "db-size-growth": [[leaking(), { "member.run.db-size-growth": 60e3 }]],

@@ -1,6 +1,8 @@
 /** Slopes of constructed series whose true growth is known, from a member's readings to a threshold's result. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { parse } from "yaml";
 import { Prng } from "../../../src/base/prng.ts";
 import { growthOf } from "../../../src/harness/metrics/growth.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
@@ -149,7 +151,35 @@ test("a threshold takes the steepest member, and its limit is per hour", () => {
     assert.match(resultOf(`member.run.memory-growth < ${limit}`, []).message, /not a growth per hour; .* 20MB\/h/);
 });
 
-test("without a threshold, only growth that is both steady and large gets a warning", () => {
+test("soak fails a member that ends at over twice, and 500 MB above, its warm level, whenever it grew", () => {
+  const night = 8 * HOUR;
+  const { thresholds } = parse(readFileSync("workloads/soak.yaml", "utf8"));
+  const ramp = (from, to, start, end) => (age) =>
+    from + (to - from) * Math.min(1, Math.max(0, (age - start) / (end - start)));
+  const cases = [
+    ["all night", ramp(200, 2000, 0, night), true],
+    ["in the last half hour", ramp(200, 2000, 7.5 * HOUR, night), true],
+    ["before the slope is fitted", ramp(200, 2000, HOUR, 2 * HOUR), true],
+    ["just over both limits", ramp(500, 1001, HOUR, 7 * HOUR), true],
+    ["six times, but only by 500 MB", ramp(100, 600, HOUR, 7 * HOUR), false],
+    ["by 1 GB, but only to twice", ramp(1000, 2000, HOUR, 7 * HOUR), false],
+    ["while warming up", ramp(100, 2000, 0, 600), false],
+    ["in a final spike", ramp(200, 2000, night - 20, night), false],
+  ];
+  for (const [name, memory, fails] of cases) {
+    const growth = growthIn(night, [{ memory }]);
+    const verdicts = thresholds.map((text) => resultOf(text, growth).verdict);
+    assert.equal(verdicts.includes("missed"), fails, name);
+  }
+});
+
+test("a restart does not hide the rise before it", () => {
+  const growth = growthIn(1.7 * HOUR, [{ memory: (age) => (age < 0.9 * HOUR ? 100 : 1100), restartsEvery: HOUR }]);
+  const { verdict, value, beyondTiming } = resultOf("member.run.memory-rise <= 100%", growth);
+  assert.deepEqual([verdict, value, beyondTiming], ["missed", 2, true]);
+});
+
+test("without a threshold, only large growth gets a warning, and a step must be larger than steady growth", () => {
   const warningsOf = (memory: Member["memory"]): string =>
     stabilityWarnings({ events: [], samples: { growth: growthIn(HOUR, [{ memory }]) } })
       .map(({ summary }) => summary)
@@ -165,5 +195,9 @@ test("without a threshold, only growth that is both steady and large gets a warn
   assert.equal(
     warningsOf((age) => (age < HOUR / 2 ? 100 : 600)),
     "",
+  );
+  assert.equal(
+    warningsOf((age) => (age < HOUR / 2 ? 100 : 601)),
+    "Memory on n1 rose from 100 MB when warm to 601 MB",
   );
 });

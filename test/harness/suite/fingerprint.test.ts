@@ -33,6 +33,10 @@ test("the fingerprint that histories have stored for a plan never changes", () =
   assert.equal(isRevisedSinceRelease("test/harness/suite/released/steady.yaml"), false);
 });
 
+test("a plan that also stops at a crash or a liveness failure keeps its series", () => {
+  assert.equal(of(`${PLAN}stopEarly: [violation, crash, liveness]`).id, of(`${PLAN}stopEarly: [violation]`).id);
+});
+
 test("labels, order, aliases, units, spelled-out defaults, seeds, checks and thresholds do not count", () => {
   const same = `
 # A comment.

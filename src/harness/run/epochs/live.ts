@@ -5,7 +5,7 @@ import type { Clock, Timer } from "../../../env/clock.ts";
 import { type HealthyPeriod, healthyPeriodOf } from "../../metrics/degradation.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { EpochFacts, EpochSpan } from "../../model/epochs.ts";
-import type { EarlyEnd } from "../../model/events.ts";
+import type { EarlyEnd, StopCause } from "../../model/events.ts";
 import { EXIT } from "../../model/exit.ts";
 import { formatCount } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
@@ -28,7 +28,12 @@ const BACKLOG_MAX_MINUTES = 10;
 const STALL_REACH_NS = 15 * 60e9;
 /** Every stall is kept, since it may explain a finding, and the load's thread copies them all for each epoch. */
 const STALLS_MAX = 100_000;
-const STOP_REASONS = { violation: "a check found a violation", threshold: "a threshold can no longer be met" } as const;
+const STOP_REASONS: Readonly<Record<StopCause, string>> = {
+  violation: "a check found a violation",
+  crash: "a member crashed",
+  liveness: "the cluster had a liveness failure",
+  threshold: "a threshold can no longer be met",
+};
 
 interface LiveEpochsOptions extends RecordingOptions {
   readonly everyMs: number;

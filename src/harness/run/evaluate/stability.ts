@@ -2,6 +2,7 @@
  * Checks three ways in which a store can serve every request and still be unfit: it stays slow after a fault, keeps
  * electing leaders without one, or keeps growing. All are warnings, unless a threshold makes them fail the run.
  */
+
 import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
 import { Stalls } from "../../checks/liveness/stalls.ts";
 import { seconds } from "../../checks/liveness/texts.ts";
@@ -10,7 +11,8 @@ import { type Span, timedPhases } from "../../metrics/intervals.ts";
 import { MEASURES } from "../../metrics/measures.ts";
 import { meetsThreshold } from "../../metrics/thresholds.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { formatDuration, plural } from "../../model/format.ts";
+import { formatBytes, formatDuration, plural } from "../../model/format.ts";
+import { type Growth, riseShare } from "../../model/growth.ts";
 import { DEGRADATION_METRIC, UNPROVOKED_METRIC } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -32,7 +34,7 @@ interface StabilityFacts {
   readonly recoveryNs: number;
 }
 
-/** The warnings about lasting degradation, repeated elections and steady growth. */
+/** The warnings about lasting degradation, repeated elections and growth. */
 export function stabilityWarnings({ events, samples }: StabilityFacts): readonly Evidence[] {
   const warnings: Evidence[] = [];
   const { slowdowns = [], continuedNs = 0 } = events.find((event) => event.kind === "recovery-probed")?.latency ?? {};
@@ -55,13 +57,20 @@ export function stabilityWarnings({ events, samples }: StabilityFacts): readonly
 }
 
 function growthWarnings({ growth = [] }: Samples): readonly Evidence[] {
-  const [first, ...details] = growth
-    .filter(({ member, low, from, to }) => member !== null && low > 0 && to >= GROWTH_FACTOR_MIN * from)
-    .map((fit) => {
-      const { slope, from, to } = growthTexts(fit);
-      return `${MEASURES[fit.measure].label} on ${fit.member}: ${slope}, from ${from} to ${to}`;
-    });
-  return first === undefined ? [] : [{ subject: "growth", kind: "warning", summary: `Steady ${first}`, details }];
+  const [first, ...details] = growth.flatMap((fit) => (fit.member === null ? [] : (largeGrowthText(fit) ?? [])));
+  if (first === undefined) return [];
+  return [{ subject: "growth", kind: "warning", summary: first, details }];
+}
+
+/** Null unless the growth is steady and large, or memory has more than doubled in some other way. */
+function largeGrowthText(fit: Growth): string | null {
+  const { member, measure, rise } = fit;
+  if (fit.low > 0 && fit.to >= GROWTH_FACTOR_MIN * fit.from) {
+    const { slope, from, to } = growthTexts(fit);
+    return `Steady ${MEASURES[measure].label} on ${member}: ${slope}, from ${from} to ${to}`;
+  }
+  if (rise === undefined || riseShare(rise) <= 1) return null;
+  return `Memory on ${member} rose from ${formatBytes(rise.warmBytes)} when warm to ${formatBytes(rise.endBytes)}`;
 }
 
 /** Whether a measured stall of the host explains why a threshold on degradation or elections was not met. */

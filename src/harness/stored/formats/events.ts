@@ -5,6 +5,7 @@ import type { AppRecord } from "../../apps/model/checks.ts";
 import { END_CAUSES, TRAFFIC_KINDS } from "../../apps/model/traffic.ts";
 import { EXPLAINABLE_ERRORS, EXPLAINABLE_EXITS } from "../../model/consequence.ts";
 import type { FaultMetric } from "../../model/events.ts";
+import { STOP_CAUSES } from "../../model/events.ts";
 import type { StoredEvent } from "../upgrade/causes.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
 import { WINDOW } from "./shared.ts";
@@ -105,11 +106,7 @@ export const EVENT: Format<StoredEvent> = format(
         })
         .optional(),
     }),
-    event.extend({
-      kind: z.literal("ended-early"),
-      cause: z.enum(["limit", "quota", "violation", "threshold"]),
-      reason: text,
-    }),
+    event.extend({ kind: z.literal("ended-early"), cause: z.enum(["limit", "quota", ...STOP_CAUSES]), reason: text }),
     event.extend({ kind: z.literal("harness-broke"), reason: text }),
     event.extend({ kind: z.literal("note"), text: anyValue as z.ZodType<string> }),
   ]),

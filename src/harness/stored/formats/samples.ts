@@ -149,6 +149,7 @@ const growth = z.object({
   to: number,
   durationNs: number,
   samples: number,
+  rise: z.object({ warmBytes: number, endBytes: number }).optional(),
 });
 
 const starvation = z.array(

@@ -242,6 +242,21 @@ test("stopEarly ends the run at a violation", async (t) => {
   assert.equal((await run.finish()).exitCode, 2);
 });
 
+test("stopEarly ends the run at a crash only if it lists that", async (t) => {
+  for (const [cause, ending] of [
+    ["crash", /^crash/],
+    ["violation", /^$/],
+  ]) {
+    const run = new ScriptedRun(t, { stopEarly: [cause] });
+    await run.play("good");
+    const exit = { member: "n1", code: null, signal: "SIGABRT", planned: false, crashed: true };
+    run.journal.record({ atNs: run.journal.nowNs(), kind: "member-exited", ...exit });
+    await run.play("good", "good");
+    assert.match(run.ending, ending);
+    assert.equal((await run.finish()).outcome.reasons[0].kind, "crash");
+  }
+});
+
 test("stopEarly ends the run at a threshold that cannot recover, and not at one that can", async (t) => {
   const run = new ScriptedRun(t, {
     stopEarly: ["threshold"],
