@@ -50,7 +50,11 @@ export class Reads {
   /** Counts one request, which succeeded if `reason` is null. */
   add(reason: string | null, latencyNs: number): void {
     this.tally.add(reason === null ? "ok" : "failed", reason === TIMED_OUT ? DEADLINE_REASON : "", latencyNs);
-    if (reason === null) return;
+    if (reason === null) {
+      // A round lasts until its last response, so every success counts towards the throughput.
+      this.tally.completed++;
+      return;
+    }
     const line = reason.replaceAll(/\s+/g, " ").trim().slice(0, REASON_MAX_LENGTH);
     const name = this.reasons.has(line) || this.reasons.size < REASONS_MAX ? line : "other";
     this.reasons.set(name, (this.reasons.get(name) ?? 0) + 1);

@@ -24,7 +24,7 @@ test("both read modes are measured as the given user, and only the benchmark's o
   assert.equal(code, 0, stdout + stderr);
   const { measurements }: HttpResult = JSON.parse(stdout);
   assert.deepEqual(
-    measurements.map(({ mode, ok, failed }) => [mode, ok > 0, failed]),
+    measurements.map(({ mode, ok, perSecond, failed }) => [mode, ok > 0 && perSecond > 0, failed]),
     [
       ["serializable", true, 0],
       ["linearizable", true, 0],

@@ -56,6 +56,7 @@ test("only a 200 with the key's value succeeds; error bodies and closed connecti
     respond(200, GOOD),
   ]);
   assert.deepEqual([reads.tally.ok, reads.tally.failed, reads.tally.latency.count], [2, 8, 2]);
+  assert.equal(reads.tally.summary(0.5e9, []).perSecond, 4);
   assert.deepEqual(Object.fromEntries(reads.reasons), {
     "HTTP 503: etcdserver: no leader": 1,
     'HTTP 200: {"grpc_code":2}': 1,
