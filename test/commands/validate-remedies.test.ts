@@ -62,6 +62,11 @@ test("soak runs on grpc-proxy with its partition among the members behind the pr
   assert.match(plan.thresholds.join(), /db-size-growth/);
 });
 
+test("a threshold on the rise of memory alone also rules out restarts of the only member", async () => {
+  const refusal = await refusalOn("soak", "kine", ["thresholds=[member.run.memory-rise <= 100%]"]);
+  assert.match(refusal, /without .*the fault kill-n3/);
+});
+
 test("soak runs on kine without restarts, which would hide a leak, and the remedy says what it leaves out", async () => {
   const refusal = await refusalOn("soak", "kine");
   assert.match(

@@ -57,6 +57,8 @@ export interface Measure {
   readonly byPlace?: true;
   /** Set if it summarizes the latencies of requests or events, so that timeouts count as the slowest ones. */
   readonly isLatency?: true;
+  /** Set if it follows a quantity through a long phase of constant load, between restarts. */
+  readonly isGrowth?: true;
   /** Set if a slow host makes it worse, so that a stall is a caveat. */
   readonly isTimed?: true;
   /**
@@ -120,6 +122,7 @@ const LATENCY = {
 const GROWTH = {
   better: "lower",
   aggregation: "slope",
+  isGrowth: true,
   subjects: ["member"],
   only: "run",
   read: readGrowth,

@@ -89,7 +89,7 @@ function orShorter(plan: Plan, registry: Registry): string {
 
 function growthWarnings(plan: Plan): readonly string[] {
   if (plan.phases.some((phase) => phase.measured && canShowGrowth(phase))) return [];
-  if (!readThresholds(plan).thresholds.some(({ figure }) => measureOf(figure)?.aggregation === "slope")) return [];
+  if (!readThresholds(plan).thresholds.some(({ figure }) => measureOf(figure)?.isGrowth)) return [];
   return [
     `the run cannot pass: a threshold on growth needs a phase with ${LIFE_MIN_NS / 60e9} minutes of constant load; run for longer, or remove it`,
   ];

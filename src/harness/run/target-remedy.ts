@@ -155,7 +155,7 @@ class Adaptation {
     // A growth is fitted between restarts, and the first member may be the only one.
     const hidesGrowth =
       kindOf(fault.kind, this.#registry)?.pauses !== true &&
-      thresholds.some(({ figure }) => measureOf(figure)?.aggregation === "slope");
+      thresholds.some(({ figure }) => measureOf(figure)?.isGrowth);
     if (fault["member"] === undefined || hidesGrowth) return variants;
     return [...variants, { ...planned, fault: { ...fault, member: "n1" } }];
   }

@@ -54,9 +54,11 @@ test("a plan that may end at a limit says so beforehand", () => {
 });
 
 test("a plan that is too short for its threshold on growth says so beforehand", () => {
-  const more = { thresholds: ["member.run.memory-growth < 20MB/h"] };
-  assert.match(modeOf(open(10), "419s", more).said, /^the run cannot pass.* 7 minutes/);
-  assert.equal(modeOf(open(10), "7m", more).said, "");
+  for (const threshold of ["member.run.memory-growth < 20MB/h", "member.run.memory-rise <= 100%"]) {
+    const more = { thresholds: [threshold] };
+    assert.match(modeOf(open(10), "419s", more).said, /^the run cannot pass.* 7 minutes/);
+    assert.equal(modeOf(open(10), "7m", more).said, "");
+  }
 });
 
 test("a plan that may fit one history is not refused", () => {
