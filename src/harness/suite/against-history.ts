@@ -31,6 +31,9 @@ import {
 } from "../report/text/regression.ts";
 import type { Attempt } from "./attempt.ts";
 
+/** Begins the subject of each note on a change of series. */
+const SERIES_OF = "series of";
+
 /**
  * Checks the metrics of the `current` suite run against `history`, which holds every suite run of the reports
  * directory.
@@ -85,7 +88,17 @@ export function missedAgainstBaseline(
   });
 }
 
-/** One warning for each new path or checkout that has taken the place of others. */
+/** The sentences that say which targets continue the series of others. */
+export function continuationsIn(notes: readonly Evidence[]): readonly string[] {
+  return notes
+    .filter(({ subject, isRemark }) => isRemark && subject.startsWith(SERIES_OF))
+    .map(({ summary }) => summary);
+}
+
+/**
+ * One warning for each new path or checkout that has taken the place of others. A continued series is only a remark,
+ * because a job that builds into a new folder has one every night.
+ */
 function targetChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evidence[] {
   const warnings = new Map<string, Evidence>();
   for (const { run, targetChange } of tracked) {
@@ -94,7 +107,8 @@ function targetChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evid
     const summary = targetChange.isContinued
       ? `${run.target} continues the series of ${gone}, which it replaced`
       : `${run.target} starts a new series, because it is unclear which target replaced ${gone}; to track several builds, give each a path or branch that stays the same`;
-    warnings.set(summary, { subject: `series of ${run.target}`, kind: "warning", summary });
+    const warning: Evidence = { subject: `${SERIES_OF} ${run.target}`, kind: "warning", summary };
+    warnings.set(summary, targetChange.isContinued ? { ...warning, isRemark: true } : warning);
   }
   return [...warnings.values()];
 }
@@ -105,14 +119,14 @@ function planChangeWarnings(tracked: readonly SeriesStanding[]): readonly Eviden
   return [...changes].map(([plan, { keys, after, revertsTo }]) => {
     const effect = revertsTo === null ? "start a new series" : `continue the series that ended on ${dateOf(revertsTo)}`;
     const summary = `${plan}: ${planChangeText(keys)} after ${dateOf(after)}, so its metrics ${effect}`;
-    return { subject: `series of ${plan}`, kind: "warning", summary };
+    return { subject: `${SERIES_OF} ${plan}`, kind: "warning", summary };
   });
 }
 
 function redefinitionWarnings(tracked: readonly SeriesStanding[]): readonly Evidence[] {
   const metrics = new Set(tracked.flatMap(({ series, isRedefined }) => (isRedefined ? series.metric : [])));
   return [...metrics].map((metric) => ({
-    subject: `series of ${metric}`,
+    subject: `${SERIES_OF} ${metric}`,
     kind: "warning",
     summary: `${metric}: ${REDEFINED}, so it starts a new series`,
   }));

@@ -12,6 +12,7 @@ import type { NextStep, ResultDocument } from "../report/document/result.ts";
 import { withCaveat } from "../report/text/indicative.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
 import { SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
+import { continuationsIn } from "./against-history.ts";
 import type { DecidedSuiteRun } from "./outcome.ts";
 
 /** `reportsDir` is the directory that holds the suite history. */
@@ -39,6 +40,7 @@ export function suiteRunResult(suiteRun: DecidedSuiteRun, reportsDir: string): R
       {
         blocks: [
           builds === "" ? null : `Builds: ${builds}`,
+          ...continuationsIn(outcome.notes),
           noise === "" ? null : { text: `Noisy host: ${noise}`, style: "warning" },
         ],
       },

@@ -11,6 +11,7 @@ import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { SuiteHost } from "../../../src/harness/model/suite-run.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
+import { isActionable } from "../../../src/harness/report/text/warnings.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { trackedValues } from "../../../src/harness/suite/metrics.ts";
@@ -296,6 +297,7 @@ test("a job that builds into a new folder each night finds a regression, and kee
   const confirmed = results.at(-1) as DecidedSuiteRun;
   assert.match(confirmed.headline, /of steady on etcd=b\/9: .* between etcd=b\/6 and etcd=b\/7/);
   assert.match(terminalText(suiteRunResult(confirmed, "")), /etcd=b\/9 continues the series of etcd=b\/8,/);
+  assert.deepEqual(confirmed.outcome.notes.filter(isActionable), []);
   const dashboard = readFileSync(join(fake.reports, "index.html"), "utf8");
   assert.match(dashboard, /1 open regression<.*steady on etcd=b\/9<div class="soft">and 8 earlier builds/s);
   const [trend] = trendsOf(readSuiteHistory(fake.reports).suiteRuns);
