@@ -15,6 +15,7 @@ import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { Recorder } from "../../../../src/harness/history/recorder.ts";
+import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
 import type { Verdict } from "../../../../src/harness/model/verdict.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
@@ -135,11 +136,26 @@ class ScriptedRun {
       recorder.completeGet(get, ns + 1e6, version + 1, 2 * version - 1, 2, version + 1, version, version > 0);
       const put = recorder.begin(0, 0, OPERATION_CLASSES.indexOf("put"), 0, ns + 2e6, ns + 2e6);
       recorder.completePut(put, ns + (kind === "slow" ? 1.5e9 : 3e6), ++this.#epochs + 1);
-      this.nowMs = this.#epochs * EPOCH_MS;
-      await this.live.tick();
-      await this.#checking;
-      await nextTurn();
+      await this.#endEpoch();
     }
+  }
+
+  /** Plays an epoch in which every read times out. */
+  async hang(): Promise<void> {
+    for (let second = 1; second <= 7; second++) {
+      const ns = this.journal.nowNs() + second * 1e9;
+      const get = this.#recorder.begin(0, 0, OPERATION_CLASSES.indexOf("get-linearizable"), 0, ns, ns);
+      this.#recorder.fail(get, ns + 2e9, "unknown", DEADLINE_REASON);
+    }
+    this.#epochs++;
+    await this.#endEpoch();
+  }
+
+  async #endEpoch(): Promise<void> {
+    this.nowMs = this.#epochs * EPOCH_MS;
+    await this.live.tick();
+    await this.#checking;
+    await nextTurn();
   }
 
   async finish(): Promise<Verdict> {
@@ -255,6 +271,14 @@ test("stopEarly ends the run at a crash only if it lists that", async (t) => {
     assert.match(run.ending, ending);
     assert.equal((await run.finish()).outcome.reasons[0].kind, "crash");
   }
+});
+
+test("stopEarly ends the run within minutes of a hang, also if no fault or phase follows", async (t) => {
+  const run = new ScriptedRun(t, { stopEarly: ["liveness"] });
+  await run.play("good", "good");
+  while (run.ending === "" && run.nowMs < 200_000) await run.hang();
+  assert.match(run.ending, /^liveness/);
+  assert.equal((await run.finish()).outcome.reasons[0].kind, "liveness");
 });
 
 test("stopEarly ends the run at a threshold that cannot recover, and not at one that can", async (t) => {
