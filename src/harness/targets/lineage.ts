@@ -104,15 +104,19 @@ async function commitsBetween(
   const lines = new CommitLines(repository, project);
   const line = await lines.between(base, isFix ? goodCommit : badCommit);
   const isDiverged = !isFix && base !== goodCommit;
-  if (poolsOf(line).length === 1)
+  const isOneBuild = poolsOf(line).length === 1;
+  if (isOneBuild && isDiverged)
     throw refusal(
-      isDiverged
-        ? `diverge at ${line[0]?.title}, whose build is that of --bad: to find the fix, make that commit --bad`
-        : "have the same build: no commit between them changes the server's source",
+      `diverge at ${line[0]?.title}, whose build is that of --bad: to find the fix, make that commit --bad`,
+    );
+  if (isOneBuild)
+    context.log(
+      "warning: --good and --bad have the same build, so only chance can tell them apart: choose ends that are further apart",
     );
   return {
     unit: "commit",
-    line,
+    // A search needs two ends with runs of their own, which still tell whether both are good or both bad.
+    line: isOneBuild ? line.map(({ id, title }) => ({ id, title })) : line,
     isFix,
     ...(isDiverged && { divergedGood: await lines.commit(goodCommit) }),
     async branchesOf(merge, parent) {

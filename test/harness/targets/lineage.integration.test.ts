@@ -82,7 +82,20 @@ test("diverging ends are searched from their merge base", async (t) => {
   const { line, isFix, divergedGood } = await between(at("release"), at("main"));
   assert.deepEqual([line.map(({ id }) => id), isFix, divergedGood?.id], [[base, docs, bad], false, good]);
   await assert.rejects(between(at("release"), at(docs)), /diverge at \w{10} base, whose build is that of --bad/);
-  await assert.rejects(between(at(base), at(docs)), /have the same build/);
+});
+
+test("ends with the same build get a warning, and runs of their own", async (t) => {
+  const repository = new ScratchRepository(temporaryDirectory(t));
+  const at = (revision: string): string => `ts@git:${repository.root}#${revision}`;
+  const base = edit(repository, "base");
+  const docs = repository.commit("docs", { "README.md": "" });
+  const logged: string[] = [];
+  const { line } = await lineageOf(read(at(base)), read(at(docs)), { ...CONTEXT, log: (text) => logged.push(text) });
+  assert.deepEqual(
+    line.map(({ id, sameBuildAs }) => sameBuildAs ?? id),
+    [base, docs],
+  );
+  assert.match(logged.join(), /^warning: .* have the same build/);
 });
 
 test("commits with the same build are tested once, and only the oldest of them can be the change", async (t) => {
