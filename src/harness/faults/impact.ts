@@ -10,15 +10,15 @@ const RECOVERY_TIMEOUT_MS = 10_000;
 export interface LoadProgressSource {
   /** Nanoseconds since the run began. */
   readonly nowNs: () => number;
-  /** The highest revision of a change that the load has observed. */
-  readonly newestChange: () => number;
+  /** A count, not a revision: in the midst of an outage, a read can reveal a write that was never acknowledged. */
+  readonly acknowledgedWrites: () => number;
 }
 
 /** Measures one fault's impact. It starts when it is constructed, and holds a timer until `end` is called. */
 export class ImpactMeter {
   readonly #witness: LoadProgressSource;
   readonly #timer: NodeJS.Timeout;
-  #newest: number;
+  #writes: number;
   #changedNs: number;
   #longestNs = 0;
   #hasWrites = false;
@@ -26,7 +26,7 @@ export class ImpactMeter {
   constructor(progress: LoadProgressSource) {
     this.#witness = progress;
     this.#changedNs = progress.nowNs();
-    this.#newest = progress.newestChange();
+    this.#writes = progress.acknowledgedWrites();
     this.#timer = setInterval(() => this.#poll(), SAMPLE_INTERVAL_MS);
   }
 
@@ -47,11 +47,12 @@ export class ImpactMeter {
   }
 
   #poll(): void {
-    const [nowNs, newest] = [this.#witness.nowNs(), this.#witness.newestChange()];
-    if (newest === this.#newest) return;
+    const writes = this.#witness.acknowledgedWrites();
+    if (writes === this.#writes) return;
+    const nowNs = this.#witness.nowNs();
     this.#hasWrites = true;
     this.#longestNs = Math.max(this.#longestNs, nowNs - this.#changedNs);
-    this.#newest = newest;
+    this.#writes = writes;
     this.#changedNs = nowNs;
   }
 }

@@ -19,10 +19,10 @@ export interface InjectionOptions
   readonly proxy?: ProxyChoice | undefined;
   readonly nowNs: LoadProgressSource["nowNs"];
   /**
-   * Returns the revision of the latest change that the load has observed. Absent if faultline does not generate the
+   * Returns the number of writes that the cluster has acknowledged. Absent if faultline does not generate the
    * load; the fault's effect on writes is then not measured.
    */
-  readonly newestChange?: LoadProgressSource["newestChange"];
+  readonly acknowledgedWrites?: LoadProgressSource["acknowledgedWrites"];
   /** Whether the current phase sends no requests, so that a gap between writes is no outage. */
   readonly isLoadIdle?: () => boolean;
   /** The time from the injection to the first election that the fault has caused so far. */
@@ -153,7 +153,8 @@ export class Injection {
   async #inject({ fault, durationMs, repetition, triggerMember }: Injected): Promise<void> {
     const kind = this.#options.kinds.find(({ name }) => name === fault.kind);
     assert(kind !== undefined, "a validated plan names only registered faults", { fault });
-    const { cluster, apps, topology, toxiproxy, proxy, putLarge, seed, nowNs, newestChange, record } = this.#options;
+    const { cluster, apps, topology, toxiproxy, proxy, putLarge, seed, nowNs, acknowledgedWrites, record } =
+      this.#options;
     const name = this.#fault;
     let atNs: number | null = null;
     try {
@@ -173,8 +174,8 @@ export class Injection {
         undo: (step) => {
           // The fault starts with its first undoable step: nothing before that changed the cluster.
           atNs ??= nowNs();
-          if (newestChange !== undefined && !this.#options.isLoadIdle?.())
-            this.#impact ??= new ImpactMeter({ nowNs, newestChange });
+          if (acknowledgedWrites !== undefined && !this.#options.isLoadIdle?.())
+            this.#impact ??= new ImpactMeter({ nowNs, acknowledgedWrites });
           this.#undoSteps.add(step);
         },
         metric: (metric) => this.#metrics.set(metric.name, metric),

@@ -108,6 +108,7 @@ export class Recorder {
   /** During a handover, returns the number of operations that have started, on any thread. */
   #started: (() => number) | null = null;
   #addedClients = 0;
+  #acknowledgedWrites = 0;
   /** The header of each member's latest response. */
   readonly #responders = new Map<string, Responder>();
   /** The member code of each watcher. */
@@ -310,13 +311,20 @@ export class Recorder {
     if (present) this.operations.setResult(id, value, createRevision, modRevision, version);
   }
 
+  /** The number of puts and deletes that have succeeded since the run began. */
+  get acknowledgedWrites(): number {
+    return this.#acknowledgedWrites;
+  }
+
   /** `replaced` is the number of keys that a `rewrite` deleted, and -1 for any other put. */
   completePut(id: number, endNs: number, revision: number, replaced = -1): void {
+    this.#acknowledgedWrites++;
     this.operations.complete(id, endNs, revision);
     if (replaced !== -1) this.operations.setReplaced(id, replaced);
   }
 
   completeDelete(id: number, endNs: number, revision: number, deleted: number): void {
+    this.#acknowledgedWrites++;
     this.operations.complete(id, endNs, revision);
     this.operations.deleted.set(id, deleted);
   }

@@ -38,7 +38,7 @@ async function control(t: TestContext): Promise<Controlled> {
     seed: 5,
     nowNs,
     putLarge: () => false,
-    newestChange: () => 0,
+    acknowledgedWrites: () => 0,
     record: (event) => events.push(event),
   });
   const toxics = async (): Promise<boolean> =>

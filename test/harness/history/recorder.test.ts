@@ -239,6 +239,17 @@ test("a read with a lease or with unexpected fields keeps them in its line", () 
   assert.match(lines.take().toString(), /^.*"endNs":1000000000,.*"lease":"1f".*\n.*"unexpected":.*\n$/);
 });
 
+test("a write counts as acknowledged by its own response, and not because a read shows it", () => {
+  const recorder = new Recorder(NAMES);
+  const begin = () => recorder.begin(0, 0, 0, 0, 1, 1);
+  recorder.fail(begin(), 2, "unknown", "timeout");
+  recorder.completeGet(begin(), 3, 5, 0, 5, 5, 1, true);
+  assert.equal(recorder.acknowledgedWrites, 0);
+  recorder.completePut(begin(), 4, 6);
+  recorder.completeDelete(begin(), 5, 7, 1);
+  assert.equal(recorder.acknowledgedWrites, 2);
+});
+
 test("recorded histories round-trip through the history file", async () => {
   await inDirectory(async (directory) => {
     const file = join(directory, "history.jsonl.gz");

@@ -136,7 +136,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
   const controller = controllerOf(context, {
     nowNs,
     record,
-    newestChange: () => driver?.newestChange ?? 0,
+    acknowledgedWrites: () => driver?.recorder.acknowledgedWrites ?? 0,
     isLoadIdle: () => plan.phases.some((phase) => phase.name === live.phase && isIdle(phase)),
     recordCustom: (...entry) => driver?.recordCustom(...entry),
     putLarge: () => driver?.putLarge() ?? false,
@@ -367,7 +367,7 @@ function loadMember({
  */
 function controllerOf(
   { plan, registry, apps, cluster: { launched } }: LoadContext,
-  load: Pick<InjectionOptions, "nowNs" | "record" | "newestChange" | "isLoadIdle" | "putLarge" | "recordCustom">,
+  load: Pick<InjectionOptions, "nowNs" | "record" | "acknowledgedWrites" | "isLoadIdle" | "putLarge" | "recordCustom">,
 ): FaultController | null {
   if (launched === null) return null;
   const toxiproxy = new ToxiproxyClient(launched.proxyUrl);
