@@ -7,11 +7,12 @@ import { withKnownBugs } from "../diagnosis/known-bugs.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 import { isInEpochs } from "../stored/epochs/files.ts";
-import { isUnfinished, RUN_FILES } from "../stored/run-files.ts";
+import { isUnfinished, RUN_FILES, writeVerdict } from "../stored/run-files.ts";
 import { IN_EPOCHS } from "./epochs/layout.ts";
 import { epochsOf } from "./history-size.ts";
 import type { HistoryLayout, Recording, RecordingOptions } from "./layout.ts";
 import { WHOLE } from "./whole/layout.ts";
+import { toWriteError } from "./write-error.ts";
 
 /** See `HistoryLayout.record`. */
 export function startRecording(options: RecordingOptions): Recording {
@@ -21,7 +22,14 @@ export function startRecording(options: RecordingOptions): Recording {
 
 /** See `HistoryLayout.check`. */
 export async function checkRunFolder(folder: string, registry: Registry, onProgress?: OnProgress): Promise<Verdict> {
-  return await withKnownBugs(folder, await layoutOf(folder).check(folder, registry, onProgress));
+  const checked = await layoutOf(folder).check(folder, registry, onProgress);
+  const verdict = await withKnownBugs(folder, checked);
+  try {
+    if (verdict.knownBugs !== undefined) writeVerdict(folder, verdict);
+  } catch (error) {
+    throw toWriteError(error, folder, verdict);
+  }
+  return verdict;
 }
 
 /** Gives a killed run a verdict if it has none, and leaves any other folder as it is. Loads no plugin. */

@@ -1,4 +1,5 @@
 /** A single run names a known bug only on the evidence that a hunt needs, and still fails. */
+
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -7,6 +8,8 @@ import { withKnownBugs } from "../../../src/harness/diagnosis/known-bugs.ts";
 import type { BuildIdentity } from "../../../src/harness/model/build.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { issueUrl, matchText } from "../../../src/harness/model/known-bug.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { checkRunFolder } from "../../../src/harness/run/layouts.ts";
 import { readRunHeader } from "../../../src/harness/stored/open-run.ts";
 import { RUN_FILES, readVerdict, writeVerdict } from "../../../src/harness/stored/run-files.ts";
 import { writeHistory } from "../history/write-history.ts";
@@ -51,6 +54,8 @@ async function bugsOf(
   writeVerdict(folder, await withKnownBugs(folder, VERDICT));
   const { knownBugs, outcome } = readVerdict(folder);
   assert.deepEqual(outcome, VERDICT.outcome);
+  await checkRunFolder(folder, BUILT_IN);
+  assert.deepEqual(readVerdict(folder).knownBugs, knownBugs, "after checking again");
   return knownBugs?.map(matchText);
 }
 
