@@ -101,10 +101,9 @@ export class QuotaGuard {
   async stop(): Promise<void> {
     if (this.#closed.signal.aborted) return;
     this.#closed.abort();
-    // Every member knows the cluster's alarms.
-    const last = await Promise.race(this.#members.map(({ probe }) => probe.space("status")));
+    const last = await Promise.all(this.#members.map(({ probe }) => probe.space("status")));
     this.#close();
-    if (last?.hasAlarm !== true || this.#reason === ALARM) return;
+    if (!last.some((space) => space?.hasAlarm) || this.#reason === ALARM) return;
     if (this.#reason === null) this.#end(ALARM);
     else this.#options.log(ALARM);
   }

@@ -76,6 +76,7 @@ test("a user with rights on one prefix passes, and a missing right is named", as
   );
   const recipes = await runIn("team/", { recipes: { clients: 2, hold: "20ms" } });
   assert.notEqual(recipes.status, "FAIL", recipes.headline);
+  assert.doesNotMatch(JSON.stringify(recipes.verdict.outcome.reasons), /denied|missing-right/i);
   await assert.rejects(runIn("other/"), /user team may not read the keys under other\//);
   await assert.rejects(runIn("shown/"), /user team may not write the keys under shown\//);
   assert.equal((await runIn("shown/", { phases: [READS] })).status, "PASS");

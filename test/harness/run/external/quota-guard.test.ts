@@ -1,7 +1,9 @@
 /** When the quota guard refuses or ends a load, and when it does not. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { nodeClock } from "../../../../src/env/node/clock.ts";
+import { pollUntil } from "../../../../src/env/poll.ts";
 import { type Space, spaceInMetrics } from "../../../../src/harness/cluster/space.ts";
 import { parseQuota } from "../../../../src/harness/model/quota.ts";
 import { type Demand, Headroom } from "../../../../src/harness/run/external/headroom.ts";
@@ -29,7 +31,7 @@ const using = (megabytes: number): Member => ({ status: { sizeBytes: megabytes *
 
 test("a burst ends at the room of the fullest member, before any reading shows it", async (t) => {
   const { guard, lines } = await started(t, [using(10), using(68)], { largestBytes: MB });
-  while (guard.reason === null) guard.budget.send(MB);
+  while (guard.reason === null && guard.budget.writes < 100) guard.budget.send(MB);
   assert.equal(guard.budget.writes, 10);
   assert.match(lines.join(), /up to 20.0 MB in flight, .* m1 uses 68.0 MB of its quota of 100 MB; .*etcdctl compact/);
 });
@@ -59,12 +61,25 @@ test("the quota is the reported or a lower stated one, or else etcd's default un
   assert.match(larger.lines.join("\n"), /^.*nothing keeps the load from filling it.*$/);
 });
 
-test("an alarm that the last writes have raised is named with its remedy", async (t) => {
+test("an alarm that the last writes have raised is named with its remedy, even if a member is down", async (t) => {
   const member = using(1);
-  const { guard } = await started(t, [member]);
+  const { guard } = await started(t, [{}, member]);
   member.status = { hasAlarm: true };
   await guard.stop();
   assert.match(guard.reason ?? "", /NOSPACE .*etcdctl alarm disarm/);
+});
+
+test("an alarm or growth that other clients cause ends the load at the next reading", async (t) => {
+  for (const [status, reason] of [
+    [{ hasAlarm: true }, /NOSPACE/],
+    [{ sizeBytes: 99 * MB }, /m0 uses 99.0 MB/],
+  ] as const) {
+    const member = using(1);
+    const { guard } = await started(t, [member]);
+    member.status = status;
+    await pollUntil(() => guard.reason !== null, { clock: nodeClock, intervalMs: 10, signal: t.signal });
+    assert.match(guard.reason ?? "", reason);
+  }
 });
 
 test("writes that reuse free pages go on for ever, but those without a response keep their space", () => {
@@ -82,7 +97,7 @@ test("writes that reuse free pages go on for ever, but those without a response 
 test("other clients' growth ends the load two seconds before the reserve", () => {
   const headroom = new Headroom(100 * MB, SMALL);
   let megabytes = 0;
-  while (headroom.limitAfter(megabytes * 100, megabytes * MB, IDLE) !== null) megabytes++;
+  while (megabytes < 100 && headroom.limitAfter(megabytes * 100, megabytes * MB, IDLE) !== null) megabytes++;
   assert.equal(megabytes, 75);
 });
 
