@@ -1,6 +1,8 @@
 /** How a kind of fault or workload declares the settings with which `faultline hunt` uses it. */
+
 import type { Prng } from "../../base/prng.ts";
 import type { TrafficKind } from "../apps/model/traffic.ts";
+import { maxValueBytes } from "../model/data-set.ts";
 import type { FaultCondition, Plan } from "../model/plan.ts";
 import type { KnownIssue } from "../policy/known-issues.ts";
 
@@ -148,6 +150,6 @@ function onLogScale(low: number, high: number, position: number): number {
 
 /** The highest rate at which the plan's open-loop phases can write values, in bytes per second. */
 export function bytesPerSecond({ keys: { valueBytes }, phases }: Plan): number {
-  const largest = typeof valueBytes === "number" ? valueBytes : Math.max(...Object.keys(valueBytes).map(Number));
+  const largest = maxValueBytes({ valueBytes });
   return largest * Math.max(1, ...phases.map(({ loop }) => (loop.kind === "open" ? loop.ratePerSecond : 0)));
 }

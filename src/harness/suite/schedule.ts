@@ -4,6 +4,7 @@ import { parseDurationMs } from "../../base/duration.ts";
 import { preloadMs } from "../model/data-set.ts";
 import { EXIT } from "../model/exit.ts";
 import { statusOf } from "../model/outcome.ts";
+import { loadDurationMs } from "../model/plan.ts";
 import { WAIVER_LIMITS } from "../policy/waivers.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { applyRetries, type JobRuns, pendingRetry } from "./retries.ts";
@@ -86,7 +87,7 @@ export function expectedMs({ part, name, plan, scale }: PlanSettings, attempts: 
   // Match the part too: a self-check may have the name of a longer plan of the suite.
   const before = attempts.filter((one) => one.part === part && one.plan === name && !hasNoVerdict(one));
   if (before.length > 0) return Math.max(...before.map(({ tookMs }) => tookMs));
-  return plan.phases.reduce((sum, { durationMs }) => sum + durationMs, OVERHEAD_MS + preloadMs(plan.keys));
+  return OVERHEAD_MS + preloadMs(plan.keys) + loadDurationMs(plan);
 }
 
 /** Whether the job needs another run before time is spent on new search seeds. */

@@ -15,13 +15,10 @@ test("a fault's polled values are labelled as observed", () => {
 });
 
 test("every decrease is a percentage, and never rounds to all of it", () => {
-  assert.deepEqual([0.51, 0.45, 0.004, 4e-6, 3.4].map(formatChange), [
-    "-49 %",
-    "-55 %",
-    "-99.6 %",
-    "-99.9 %",
-    "3.40 times",
-  ]);
+  assert.deepEqual(
+    [0.51, 0.45, 0.004, 4e-6, 3.4].map((ratio) => formatChange(ratio)),
+    ["-49 %", "-55 %", "-99.6 %", "-99.9 %", "3.40 times"],
+  );
 });
 
 test("members that had no revision to reach are said to have responded", () => {

@@ -22,7 +22,7 @@ test("each known issue of Go etcd ends with the release that fixed it", () => {
   assert.deepEqual(buildOf("ts").knownIssues, []);
 });
 
-test("only this package's etcd-ts has disk hooks, and another package's has no image", () => {
+test("only this package's etcd-ts has disk hooks, and every build has an image", () => {
   const targets = ["ts", "mutant:slower", "ts=elsewhere", "etcd"].map(buildOf);
   assert.deepEqual(
     targets.map(({ capabilities }) => capabilities.includes("disk-hooks")),
@@ -30,6 +30,6 @@ test("only this package's etcd-ts has disk hooks, and another package's has no i
   );
   assert.deepEqual(
     targets.map(({ image }) => image !== undefined),
-    [true, true, false, true],
+    [true, true, true, true],
   );
 });

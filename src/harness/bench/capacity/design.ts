@@ -1,7 +1,9 @@
 /** Derives the steps of a search from a plan: which phase and thresholds apply, and how long a step takes. */
+
 import { knownMetrics } from "../../metrics/known.ts";
 import { samplesNeeded } from "../../metrics/percentiles.ts";
 import { parseThreshold, readThresholds } from "../../metrics/thresholds.ts";
+import { maxValueBytes } from "../../model/data-set.ts";
 import { percentileOf, splitMetricName, standardName } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
@@ -139,7 +141,7 @@ export class Design {
   /** The rate of the first step: `guess`, or else the plan's own. */
   startRate(guess: number | null): number {
     const [{ valueBytes }, { loop }] = [this.#load.plan.keys, this.#load.phase];
-    const largest = typeof valueBytes === "number" ? valueBytes : Math.max(...Object.keys(valueBytes).map(Number));
+    const largest = maxValueBytes({ valueBytes });
     const ownRate = loop.kind === "open" ? loop.ratePerSecond || (loop.to ?? 0) : 0;
     return Math.min(guess ?? ownRate, START_BYTES_PER_SECOND_MAX / largest);
   }

@@ -4,6 +4,7 @@ import { Prng } from "../../../base/prng.ts";
 import { clientOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Plan } from "../../model/plan.ts";
+import { loadDurationMs } from "../../model/plan.ts";
 import { hasDataOnDiskOf } from "../../run/launch/data-disk.ts";
 import { countsFlushes, flushedShare, flushesDone } from "./flushes.ts";
 
@@ -16,7 +17,7 @@ export async function syncsOf(cluster: Cluster, folder: string, plan: Plan): Pro
   const [member] = cluster.members;
   if (member === undefined || !hasDataOnDiskOf(folder, cluster, plan) || !countsFlushes(folder)) return null;
   // A slow server gets fewer puts: the probe takes no longer than the load.
-  const untilMs = performance.now() + plan.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
+  const untilMs = performance.now() + loadDurationMs(plan);
   const key = new TextEncoder().encode(probeKey(plan.keys.prefix));
   const client = clientOf([member.directClientEndpoint], {
     prng: new Prng(plan.seed),

@@ -3,11 +3,10 @@
 import { longestTtlMs } from "../../apps/metrics/locks.ts";
 import { type AppRecord, recordsOfKind } from "../../apps/model/checks.ts";
 import { type TrafficKind, whyUnobserved } from "../../apps/model/traffic.ts";
-import { IDLE, type Plan } from "../../model/plan.ts";
+import { IDLE, loadDurationMs, type Plan } from "../../model/plan.ts";
 import { defaultChecks } from "../../plan/checks.ts";
 import type { SeenTraffic } from "../../plan/ranges.ts";
 import type { Registry } from "../../registry.ts";
-import { loadMsOf } from "../shrink/schedule.ts";
 import { hasVerify } from "../trials/controls.ts";
 import { FAULT_PHASE, PHASE_MS } from "./ground.ts";
 
@@ -15,7 +14,7 @@ import { FAULT_PHASE, PHASE_MS } from "./ground.ts";
 export function baselinePlan(base: Plan, registry: Registry): Plan | null {
   if (!base.apps?.some(({ command }) => command !== undefined)) return null;
   // Traffic that starts later than this would not meet a drawn fault.
-  const durationMs = Math.min(Math.max(loadMsOf(base), PHASE_MS.low), PHASE_MS.max);
+  const durationMs = Math.min(Math.max(loadDurationMs(base), PHASE_MS.low), PHASE_MS.max);
   const phases = hasVerify(base) ? base.phases : [{ name: FAULT_PHASE, ...IDLE, durationMs, measured: true }];
   const plan = { ...base, name: "baseline", phases, faults: [], thresholds: [] };
   return { ...plan, checks: defaultChecks(plan, registry) };

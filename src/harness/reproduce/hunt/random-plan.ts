@@ -2,6 +2,7 @@
  * Generates the plans of `faultline hunt` by swarm testing: each has few features, because features suppress each
  * other, and uses those densely. The order of the random choices decides which plan a seed gives.
  */
+
 import { namedPrng } from "../../../base/named-prng.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { randomSettings } from "../../faults/random-settings.ts";
@@ -10,6 +11,7 @@ import {
   CANCEL_PERCENT_MAX,
   isFileTarget,
   LEASE_EXPIRED,
+  loadDurationMs,
   memberCount,
   NEEDS_SNAPSHOT,
   type Plan,
@@ -23,7 +25,6 @@ import { formatTarget } from "../../plan/target.ts";
 import { PluginError } from "../../plugins/error.ts";
 import { RunError } from "../../run/error.ts";
 import { refuseImpossible } from "../../run/launch/possible.ts";
-import { loadMsOf } from "../shrink/schedule.ts";
 import { hasVerify } from "../trials/controls.ts";
 import { FAULT_PHASE, type Ground, PHASE_MS, QUIET_PHASE, type Written } from "./ground.ts";
 import { randomFaults } from "./random-faults.ts";
@@ -71,7 +72,7 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
   const members = ground.base?.members ?? memberCount(target, prng.pick([1, 1, 3, 3, 3, 3, 3, 3, 3, 5]));
   const draw = drawFor(start, members);
   const upgrade = upgradeOf(draw, ground);
-  const baseMs = loadMsOf(start);
+  const baseMs = loadDurationMs(start);
   const phaseMs =
     upgrade?.durationMs ?? Math.max(draw.integer(PHASE_MS.low, PHASE_MS.high), Math.min(baseMs, PHASE_MS.max));
   const found = { ...ground.builds, others: new Map(upgrade === undefined ? [] : [[upgrade.target, upgrade.build]]) };

@@ -1,10 +1,11 @@
 /** The result of `shrink`, as a document. The plan itself is printed before it. */
+
 import type { StopSignal } from "../../model/events.ts";
 import { formatDuration, plural } from "../../model/format.ts";
 import { decideOutcome, interruptEvidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import { loadDurationMs } from "../../model/plan.ts";
 import type { Fact, ResultDocument } from "../../report/document/result.ts";
-import { loadMsOf } from "./schedule.ts";
 import { rateText } from "./shrink.ts";
 import type { ShrinkResult } from "./shrink-run.ts";
 import { stockText } from "./stock.ts";
@@ -47,6 +48,6 @@ export function shrinkDocument(
 }
 
 function sizeText(plan: Plan): string {
-  const load = formatDuration(loadMsOf(plan) * 1e6);
+  const load = formatDuration(loadDurationMs(plan) * 1e6);
   return `${plural(plan.members, "member")}, ${plural(plan.faults.length, "fault")}, ${load} of load`;
 }

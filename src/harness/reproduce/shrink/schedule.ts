@@ -1,6 +1,8 @@
 /** Changes a plan's timeline, and keeps the generated names and the `after` references of its faults consistent. */
+
 import { type MaybeNamed, withNames } from "../../model/fault-names.ts";
 import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
+import { loadDurationMs } from "../../model/plan.ts";
 
 /** A point in a run's load. */
 export interface Moment {
@@ -48,15 +50,10 @@ export function stretched(plan: Plan, times: number): Plan {
   };
 }
 
-/** The planned duration of all phases. */
-export function loadMsOf({ phases }: Plan): number {
-  return phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
-}
-
 /** Lengthens the last phase, but none of its faults, so that the load lasts at least `loadMs`. */
 export function lengthenedTo(plan: Plan, loadMs: number): Plan {
   const last = plan.phases.at(-1);
-  const missingMs = loadMs - loadMsOf(plan);
+  const missingMs = loadMs - loadDurationMs(plan);
   if (last === undefined || missingMs <= 0) return plan;
   return { ...plan, phases: plan.phases.with(-1, { ...last, durationMs: last.durationMs + missingMs }) };
 }

@@ -6,9 +6,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { formatDuration, plural } from "../../model/format.ts";
 import type { Plan, PlannedFault } from "../../model/plan.ts";
+import { loadDurationMs } from "../../model/plan.ts";
 import type { Series } from "../../run/series/series.ts";
 import type { Rate } from "../../stats/binomial.ts";
-import { cutAfter, loadMsOf, repeated, stretched } from "./schedule.ts";
+import { cutAfter, repeated, stretched } from "./schedule.ts";
 import { type PlanBasics, withOnlyCheck } from "./simplifications.ts";
 import { type Sighting, STAGES, type Stage, type Step, single, without } from "./steps.ts";
 import type { StockResult } from "./stock.ts";
@@ -349,7 +350,7 @@ class Shrinker {
   /** Such as "step 2 of 13, faults (14 lines, 6.00 s of load; run 9, at most 12 min left)". */
   #progressText(): string {
     const { plan, lines } = this.#current;
-    const loadMs = loadMsOf(plan);
+    const loadMs = loadDurationMs(plan);
     const spentMs = this.#series.elapsedMs - this.#startMs;
     const runMs = this.#endedRuns === 0 ? loadMs : spentMs / this.#endedRuns;
     const leftMs = Math.min(this.#budgetMs - spentMs, (this.#options.runsMax - this.#runs) * runMs);

@@ -1,6 +1,8 @@
 /** The candidate simplifications of a plan. The caller checks whether a result is still valid and still fails. */
+
 import { isDeepStrictEqual } from "node:util";
 import type { App } from "../../apps/model/app.ts";
+import { maxValueBytes } from "../../model/data-set.ts";
 import { DEFAULT_KEYS, type Phase, type Plan, type PlannedFault } from "../../model/plan.ts";
 import { spansPhase } from "./schedule.ts";
 
@@ -233,8 +235,7 @@ export function amountsOf(plan: Plan, workloads: readonly string[]): readonly Am
     {
       name: "value size",
       min: DEFAULT_KEYS.valueBytes,
-      read: ({ keys: { valueBytes } }) =>
-        typeof valueBytes === "number" ? valueBytes : Math.max(...Object.keys(valueBytes).map(Number)),
+      read: ({ keys: { valueBytes } }) => maxValueBytes({ valueBytes }),
       write: (from, valueBytes) => ({ ...from, keys: { ...from.keys, valueBytes } }),
     },
   ];

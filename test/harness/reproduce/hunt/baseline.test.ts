@@ -1,15 +1,16 @@
 /** What a hunt learns from its baseline, and which plans it then draws for an application. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AppRecord } from "../../../../src/harness/apps/model/checks.ts";
 import type { Plan, PlannedFault } from "../../../../src/harness/model/plan.ts";
+import { loadDurationMs } from "../../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import type { SeenTraffic } from "../../../../src/harness/plan/ranges.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { baselinePlan, trafficIn } from "../../../../src/harness/reproduce/hunt/baseline.ts";
 import { HuntMemory } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
-import { loadMsOf } from "../../../../src/harness/reproduce/shrink/schedule.ts";
 import { trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
 import { Series } from "../../../../src/harness/run/series/series.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
@@ -84,7 +85,7 @@ test("with verify, the baseline and each plan give the application its whole tim
     assert.deepEqual([apps, last?.durationMs], [base.apps, 300_000]);
     assert.ok(faults.every(({ phase }) => phase !== last?.name));
   }
-  assert.equal(loadMsOf(baselinePlan(ELECTION, BUILT_IN) as Plan), 60_000);
+  assert.equal(loadDurationMs(baselinePlan(ELECTION, BUILT_IN) as Plan), 60_000);
 });
 
 test("a baseline's failure is reported, and its pass does not count for the hunt", async () => {

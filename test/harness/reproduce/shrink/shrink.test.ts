@@ -5,11 +5,10 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { API } from "../../../../src/harness/load/kinds/api/kind.ts";
 import { hasStep } from "../../../../src/harness/load/kinds/api/plan.ts";
-import { DEFAULT_KEYS, type Plan } from "../../../../src/harness/model/plan.ts";
+import { DEFAULT_KEYS, loadDurationMs, type Plan } from "../../../../src/harness/model/plan.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { loadMsOf } from "../../../../src/harness/reproduce/shrink/schedule.ts";
 import { shrunkText } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
 import { EXPIRY } from "../failures.ts";
 import { SEARCH, simulateShrinking } from "./simulated.ts";
@@ -61,7 +60,7 @@ test("the result keeps what the failure needs, and nothing else", async () => {
   const small = shrunk.plan;
   assert.deepEqual([shrunk.after, shrunk.stoppedBy], [{ failed: 5, runs: 5 }, null]);
   assert.deepEqual([pauses(small), small.faults.length, small.phases.length, small.members], [1, 1, 1, 1]);
-  assert.ok(loadMsOf(small) < 5000);
+  assert.ok(loadDurationMs(small) < 5000);
   assert.deepEqual([small.keys, small.flags], [DEFAULT_KEYS, { "election-timeout": 500 }]);
   assert.deepEqual(shrunk.without, [{ fault: "pause-leader", rate: { failed: 0, runs: 2 } }]);
   assert.ok(shrunk.runs <= 60, `${shrunk.runs} runs`);
@@ -74,9 +73,9 @@ test("the result keeps what the failure needs, and nothing else", async () => {
 test("the first candidate ends just after the failure, and one failure accepts it", async () => {
   const moment = { phase: "steady", afterMs: 15_200, faults: plan.faults.slice(0, 3).map(({ name }) => name) };
   const { tried, before } = await shrunkOn(isHurt, { seen: { moment, pinned: plan } });
-  assert.deepEqual([loadMsOf(tried[0] as Plan), tried[0]?.faults.length, before.runs], [5000 + 19_500, 3, 0]);
+  assert.deepEqual([loadDurationMs(tried[0] as Plan), tried[0]?.faults.length, before.runs], [5000 + 19_500, 3, 0]);
   assert.notDeepEqual(tried[1], tried[0]);
-  assert.ok(tried.every((one) => loadMsOf(one) < loadMsOf(plan)));
+  assert.ok(tried.every((one) => loadDurationMs(one) < loadDurationMs(plan)));
 });
 
 test("a soak loses its epochs, and each repetition that the failure does not need", async () => {
@@ -120,9 +119,9 @@ test("a result that is too short to fail often is stretched", async () => {
   const shrunk = await shrunkOn((candidate) => {
     const runs = seen.get(JSON.stringify(candidate)) ?? 0;
     seen.set(JSON.stringify(candidate), runs + 1);
-    return Number(loadMsOf(candidate) >= 3000 || runs % 3 === 0);
+    return Number(loadDurationMs(candidate) >= 3000 || runs % 3 === 0);
   });
-  assert.deepEqual([loadMsOf(shrunk.plan), shrunk.after], [4000, { failed: 5, runs: 5 }]);
+  assert.deepEqual([loadDurationMs(shrunk.plan), shrunk.after], [4000, { failed: 5, runs: 5 }]);
 });
 
 test("a stretched plan that has always failed is kept when the runs end before it is confirmed", async () => {
@@ -131,7 +130,7 @@ test("a stretched plan that has always failed is kept when the runs end before i
     const probability = (candidate: Plan): number => {
       const runs = seen.get(JSON.stringify(candidate)) ?? 0;
       seen.set(JSON.stringify(candidate), runs + 1);
-      return Number(loadMsOf(candidate) >= 3000 || runs === 0);
+      return Number(loadDurationMs(candidate) >= 3000 || runs === 0);
     };
     return shrunkOn(probability, { runsMax });
   };
@@ -175,7 +174,7 @@ test("a fault that must not start at 0 has its start time halved, and its phase 
   const pauseOf = ({ faults }: Plan) => faults.find(({ fault }) => fault.kind === "pause");
   const { plan: small, tried } = await shrunkOn((candidate) => ((pauseOf(candidate)?.atMs ?? 0) > 0 ? 1 : 0));
   assert.equal(pauseOf(small)?.atMs, 1300);
-  assert.equal(loadMsOf(tried.find((one) => pauseOf(one)?.atMs === 5000) as Plan), 5000 + 5000 + 1000);
+  assert.equal(loadDurationMs(tried.find((one) => pauseOf(one)?.atMs === 5000) as Plan), 5000 + 5000 + 1000);
 });
 
 test("a plan that never fails gives null, and one that fails only when its faults are repeated is shrunk", async () => {
@@ -212,7 +211,7 @@ test("applications and their instances are reduced, and so is an idle phase", as
   const fails = ({ apps = [] }: Plan): number => Number(apps.some(({ name, count }) => name === "worker" && count > 1));
   const { plan: small } = await shrunkOn(fails, { plan: from, check: null });
   const left = small.apps?.map(({ name, count }) => `${count} of ${name}`);
-  assert.deepEqual([left, small.faults, loadMsOf(small)], [["2 of worker"], [], 1000]);
+  assert.deepEqual([left, small.faults, loadDurationMs(small)], [["2 of worker"], [], 1000]);
 });
 
 const COUNTER = `apps: [{ name: feeder, command: [a], count: 2 }, { name: counter, command: [b], count: 3, verify: [c] }]
@@ -225,10 +224,10 @@ const losesResponse = ({ faults }: Plan): boolean => faults.some(({ fault }) => 
 test("a failure of verify keeps the applications and their time, without which a correct one fails too", async () => {
   const from = planOf(COUNTER);
   const isUnfinished = (tried: Plan): boolean =>
-    loadMsOf(tried) < 30_000 || tried.apps?.map(({ count }) => count).join() !== "2,3";
+    loadDurationMs(tried) < 30_000 || tried.apps?.map(({ count }) => count).join() !== "2,3";
   const fails = (tried: Plan): number => Number(losesResponse(tried) || isUnfinished(tried));
   const { plan: small } = await shrunkOn(fails, { plan: from, check: "app-verify" });
-  assert.deepEqual([small.apps, loadMsOf(small), small.members], [from.apps, 30_000, 1]);
+  assert.deepEqual([small.apps, loadDurationMs(small), small.members], [from.apps, 30_000, 1]);
   assert.deepEqual(
     small.faults.map(({ fault, atMs, durationMs }) => [fault.kind, atMs, durationMs]),
     [["lose-response", 0, 500]],
@@ -238,7 +237,7 @@ test("a failure of verify keeps the applications and their time, without which a
 test("another failure gets a shorter plan, which keeps the count and does not check verify", async () => {
   const fails = (tried: Plan): number => Number(losesResponse(tried));
   const { plan: small } = await shrunkOn(fails, { plan: planOf(COUNTER), check: "app-exits" });
-  assert.deepEqual([small.apps?.map(({ count }) => count), loadMsOf(small)], [[3], 1500]);
+  assert.deepEqual([small.apps?.map(({ count }) => count), loadDurationMs(small)], [[3], 1500]);
   assert.deepEqual(
     small.checks.filter((name) => name.startsWith("app-")),
     ["app-exits"],

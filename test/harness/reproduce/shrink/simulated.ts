@@ -1,8 +1,9 @@
 /** Runs the shrinking search in logical time against a simulated store: a function that says how often a plan fails. */
+
 import { Prng } from "../../../../src/base/prng.ts";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
+import { loadDurationMs } from "../../../../src/harness/model/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { loadMsOf } from "../../../../src/harness/reproduce/shrink/schedule.ts";
 import { type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "../../../../src/harness/reproduce/shrink/shrink.ts";
 import { searchOptionsOf } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
 import type { Sighting } from "../../../../src/harness/reproduce/shrink/steps.ts";
@@ -37,7 +38,7 @@ export async function simulateShrinking(
     runsMax: 200,
     async run(plan) {
       tried.push(plan);
-      await context.sleep(loadMsOf(plan) + OVERHEAD_MS);
+      await context.sleep(loadDurationMs(plan) + OVERHEAD_MS);
       return prng.float() < probability(plan, context) ? seenIn(plan) : null;
     },
     ...options,
