@@ -15,6 +15,7 @@ import { RunError } from "../../harness/run/error.ts";
 import { refusalOf } from "../../harness/run/launch/possible.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
+import { mayHaveLineage } from "../../harness/targets/lineage.ts";
 import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
@@ -93,10 +94,15 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
         `safety plan ${request.safety.name}: ${refusal.message}; choose another with --safety-plan`,
       );
   }
+  const { runtime, set, keepFaults, duration } = OPTIONS;
+  const settings = line.words({ runtime, set, keepFaults, duration, ...PLUGIN_OPTIONS });
+  const bisect = mayHaveLineage(request.a.target, request.b.target)
+    ? (limit: string) => commandText(["bisect", options.plan, "--good", a, "--bad", b, "--limit", limit, ...settings])
+    : undefined;
   return await withSeriesContext("stopping", async (context) => {
     announce(context, [{ plan: request.safety, registry: request.registry }], request.budgetMs);
     const comparison = await compare({ ...request, ...namingTargets(context, [a, b]) });
-    return await saveComparison(comparison, options.out);
+    return await saveComparison(comparison, options.out, bisect);
   });
 }
 

@@ -1,6 +1,7 @@
 /** Turns the result of one run into what `run`, `fetch` and `up` publish. */
 
 import { dirname } from "node:path";
+import { shellWords } from "../../base/shell-word.ts";
 import { sum } from "../../base/sum.ts";
 import { amendVerdict } from "../../harness/checks/verdict.ts";
 import { metricsOf } from "../../harness/metrics/metrics.ts";
@@ -8,6 +9,7 @@ import type { StopSignal } from "../../harness/model/events.ts";
 import { formatDuration, plural } from "../../harness/model/format.ts";
 import { ABOUT_RUN, interruptEvidence } from "../../harness/model/outcome.ts";
 import type { Samples } from "../../harness/model/samples.ts";
+import type { Verdict } from "../../harness/model/verdict.ts";
 import { detailedOutcome, metricsSections } from "../../harness/report/ci/run-result.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { environmentRemarks } from "../../harness/report/text/warnings.ts";
@@ -25,9 +27,9 @@ export function resultOf(
   const verdict = written.interrupted ? written : amendVerdict(written, interruptEvidence(ABOUT_RUN, signal));
   const document = verdictDocument(verdict, {
     folder: dirname(reportPath),
-    ifPassed: verdict.checks.length === 0 ? [] : [extentText(samples)],
+    ifPassed: verdict.checks.length === 0 ? [] : [extentText(samples, verdict)],
     // Only a cluster that faultline has launched has a build name.
-    canShrink: samples.environment.buildName !== undefined,
+    ...(samples.environment.buildName !== undefined && { shrinkOptions: consentIn(samples.command) }),
   });
   return {
     ...document,
@@ -48,8 +50,16 @@ export function resultOf(
 }
 
 /** How much a run that passed has exercised. */
-function extentText({ durationNs, total, environment }: Samples): string {
+function extentText({ durationNs, total, environment }: Samples, { outcome }: Verdict): string {
   const requests = sum((total?.classes ?? []).map(({ ok, failed, unknown }) => ok + failed + unknown));
   const load = requests === 0 ? "" : ` and ${plural(requests, "measured request")}`;
-  return `No violation in ${formatDuration(durationNs)}${load} on ${environment.buildName ?? "the cluster"}`;
+  const isAnyWaived = outcome.notes.some(({ waived }) => waived?.kind === "violation");
+  return `${isAnyWaived ? "Only waived violations" : "No violation"} in ${formatDuration(durationNs)}${load} on ${environment.buildName ?? "the cluster"}`;
+}
+
+/** The `--plugin` and `--trust` options of a run's command, without which its folder's plan is refused. */
+function consentIn(command: string): readonly string[] {
+  return (shellWords(command) ?? []).filter(
+    (word, i, words) => word === "--trust" || word === "--plugin" || words[i - 1] === "--plugin",
+  );
 }

@@ -8,6 +8,7 @@ import type { Verdict } from "../../harness/model/verdict.ts";
 import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument, ResultSection } from "../../harness/report/document/result.ts";
 import { checkText, fixSteps, knownBugText, verdictHead } from "../../harness/report/run/verdict-head.ts";
+import { causesOf } from "../../harness/report/text/policy.ts";
 import { RUN_FILES } from "../../harness/stored/run-files.ts";
 import { commandText } from "../shared/program-text.ts";
 
@@ -16,8 +17,8 @@ interface VerdictContext {
   readonly folder: string | null;
   /** The proof of a pass. */
   readonly ifPassed: readonly string[];
-  /** Whether `faultline shrink` can launch the run's store. */
-  readonly canShrink?: boolean;
+  /** The options that `faultline shrink` needs for this run. Absent if it cannot launch the run's store. */
+  readonly shrinkOptions?: readonly string[];
 }
 
 export function verdictDocument(verdict: Verdict, context: VerdictContext): ResultDocument {
@@ -62,14 +63,19 @@ function limitSections(verdict: Verdict): readonly ResultSection[] {
   ];
 }
 
-function stepsOf(verdict: Verdict, { folder, canShrink = false }: VerdictContext): readonly NextStep[] {
+function stepsOf(verdict: Verdict, { folder, shrinkOptions }: VerdictContext): readonly NextStep[] {
   const kind = verdict.outcome.reasons[0]?.kind;
   if (folder === null)
     return kind === "violation"
       ? [{ text: "Look up these requests in the store's logs. `--verbose` lists every finding." }]
       : nextStepsOf(verdict.outcome);
-  const shrink = canShrink
-    ? [{ text: "Then find the smallest plan that fails in this way:", command: commandText(["shrink", folder]) }]
+  const shrink = shrinkOptions
+    ? [
+        {
+          text: "Then find the smallest plan that fails in this way:",
+          command: commandText(["shrink", folder, ...shrinkOptions]),
+        },
+      ]
     : [];
   switch (kind) {
     case "violation":
@@ -83,7 +89,10 @@ function stepsOf(verdict: Verdict, { folder, canShrink = false }: VerdictContext
       return [{ text: "Open the report for the errors and the members' logs at that time." }];
     case "threshold":
       return [{ text: "Look for the cause in the report's charts. If the value is acceptable, change the threshold." }];
-    default:
-      return nextStepsOf(verdict.outcome);
+    default: {
+      const isUnverified = causesOf(verdict.outcome).includes("fault-unverified");
+      const open = isUnverified ? [{ text: "Open the report for why the fault could not be verified." }] : [];
+      return [...open, ...nextStepsOf(verdict.outcome)];
+    }
   }
 }

@@ -69,7 +69,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "fault-unverified": {
     meaning: "A fault was not injected or had no visible effect, so surviving it proves nothing.",
-    advice: "The report gives the reason. Make the fault longer, or move it away from other faults.",
+    advice: "Make the fault longer, or move it away from other faults.",
   },
   "harness-failed": {
     meaning: "faultline, its runtime or a plugin failed during the run, or the run was killed.",

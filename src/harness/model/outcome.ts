@@ -87,6 +87,8 @@ export type Evidence = Classification & {
   readonly coverage?: AvailabilityCoverage;
   /** For a warning: it is to be expected in this run, so it is displayed only with the details. */
   readonly isRemark?: true;
+  /** A phrase of the summary that JSON and JUnit keep as it was released, and the one that people are shown instead. */
+  readonly rewording?: { readonly stored: string; readonly shown: string };
   /** Set by `waive`: the waiver, the kind that it lowered, and the number of occurrences (default: 1). */
   readonly waived?: { readonly by: WaiverName; readonly kind: EvidenceKind; readonly count?: number };
 };

@@ -143,13 +143,16 @@ function regressionEvidence(
   gate: HistoryGate,
 ): Evidence {
   const { first, before, after } = regression;
-  const size = `${levelText(regression, "before")} to ${levelText(regression, "after")} (${formatChange(after / before)})`;
+  const levels = `${levelText(regression, "before")} to ${levelText(regression, "after")}`;
+  const change = formatChange(after / before);
+  const size = `${change} (${levels})`;
   const doubt = doubtText(regression);
   const day = dateOf(first.suiteRun);
   const evidence: Evidence = {
     subject: `${series.metric} of ${runSubject(run)}`,
     kind: "regression",
     summary: `Regression in ${series.metric} of ${runSubject(run)}: ${size} since ${day}, ${onsetText(regression)}${doubt}`,
+    rewording: { stored: size, shown: `${levels} (${change})` },
     details: [acceptanceText(series, levelStartOf(regression)), `repeat: ${run.command}`],
   };
   if (!gate.failsOnRegression) return waive("ungated-metric", evidence);

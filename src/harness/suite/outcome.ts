@@ -16,7 +16,6 @@ import {
 import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
 import { evaluateSeries } from "../policy/series.ts";
 import { waive } from "../policy/waivers.ts";
-import { distinctWarnings } from "../report/text/series-warnings.ts";
 
 /** A suite run before it has an outcome. */
 export type UndecidedSuiteRun = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
@@ -38,9 +37,14 @@ export function decideSuiteRun(
     [...expected, ...required.map(runSubject)],
     [...evidence, ...ofRuns, ...partialEvidence(suiteRun), ...noiseWarning(runs)],
   );
-  const counts = countsText(runs, outcome);
-  const headline = outcome.status === "PASS" ? counts : `${headlineOf(outcome, "").replace(/\.$/, "")}; ${counts}`;
-  return { ...suiteRun, exitCode: outcome.exitCode, headline, outcome };
+  const warnings = outcome.notes.filter(({ kind }) => kind === "warning");
+  return { ...suiteRun, exitCode: outcome.exitCode, headline: suiteHeadline(runs, outcome, warnings.length), outcome };
+}
+
+/** The stored headline counts all `warnings`, and the displayed one those that are displayed. */
+export function suiteHeadline(runs: readonly SuiteEntry[], outcome: Outcome, warnings: number): string {
+  const counts = countsText(runs, warnings);
+  return outcome.status === "PASS" ? counts : `${headlineOf(outcome, "").replace(/\.$/, "")}; ${counts}`;
 }
 
 /** The outcome of an entry whose runs took place, given their notable evidence. */
@@ -105,10 +109,9 @@ function searchEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly 
 }
 
 /** For example "19 of 21 passed, 2 known, 1 warning". */
-function countsText(runs: readonly SuiteEntry[], { notes }: Outcome): string {
+function countsText(runs: readonly SuiteEntry[], warnings: number): string {
   const count = (outcome: SuiteEntry["outcome"]): number => runs.filter((one) => one.outcome === outcome).length;
   const others = (["failed", "inconclusive", "skipped", "known"] as const).filter((outcome) => count(outcome) > 0);
-  const warnings = distinctWarnings(notes).length;
   return [
     `${count("passed")} of ${runs.length} passed`,
     ...others.map((outcome) => `${count(outcome)} ${outcome}`),

@@ -10,20 +10,21 @@ import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import { nextStepsOf } from "../report/document/head.ts";
 import type { NextStep, ResultDocument } from "../report/document/result.ts";
 import { withCaveat } from "../report/text/indicative.ts";
+import { distinctWarnings } from "../report/text/series-warnings.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
 import { SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
 import { continuationsIn } from "./against-history.ts";
-import type { DecidedSuiteRun } from "./outcome.ts";
+import { type DecidedSuiteRun, suiteHeadline } from "./outcome.ts";
 
 /** `reportsDir` is the directory that holds the suite history. */
 export function suiteRunResult(suiteRun: DecidedSuiteRun, reportsDir: string): ResultDocument {
-  const { suite, outcome, headline, runs, tookMs, night } = suiteRun;
+  const { suite, outcome, runs, tookMs, night } = suiteRun;
   const [columns = [], ...rows] = metricRows(runs);
   const [builds, noise] = [buildsText(suiteRun), hostNoiseText(suiteRun)];
   return {
     name: suite,
     outcome,
-    headline,
+    headline: suiteHeadline(runs, outcome, distinctWarnings(outcome.notes).length),
     json: suiteRun,
     targets: targetsOfSuiteRun(suiteRun),
     evidence: evidenceOf(outcome).filter(({ kind }) => kind !== "pass"),

@@ -49,6 +49,17 @@ export async function lineageOf(good: LaunchedTarget, bad: LaunchedTarget, conte
   );
 }
 
+/** Whether the targets are written as `lineageOf` needs them: two releases, or two commits of one repository. */
+export function mayHaveLineage(good: LaunchedTarget, bad: LaunchedTarget): boolean {
+  const from = sourceOf(good);
+  const to = sourceOf(bad);
+  if (variantOf(good) !== variantOf(bad)) return false;
+  if (from?.kind === "version" && to?.kind === "version")
+    return FINAL_RELEASE.test(from.version) && FINAL_RELEASE.test(to.version);
+  if (from?.kind !== "git" || to?.kind !== "git") return false;
+  return from.repository === to.repository && from.revision !== undefined && to.revision !== undefined;
+}
+
 function sourceOf(target: LaunchedTarget): EtcdSource | null {
   return "source" in target && typeof target.source === "object" ? target.source : null;
 }

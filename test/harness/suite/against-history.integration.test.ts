@@ -62,11 +62,14 @@ test("a fivefold regression fails once it is confirmed, names its size and build
   assert.deepEqual(exitCodes(slow), [0, 0, 1, 1, 1]);
   const confirmed = slow[2] as DecidedSuiteRun;
   const sentence =
-    "Regression in put.steady.p99 of steady on ts: 5.00 ms to 25.0 ms (5.00 times) since 2026-01-07, between 1.0 (aaaaaaa) and 1.0 (bbbbbbb)";
+    "Regression in put.steady.p99 of steady on ts: 5.00 times (5.00 ms to 25.0 ms) since 2026-01-07, between 1.0 (aaaaaaa) and 1.0 (bbbbbbb)";
   assert.ok(
-    terminalText(suiteRunResult(confirmed, ""), { quiet: true }).split("\n")[0]?.includes(sentence),
+    terminalText(suiteRunResult(confirmed, ""), { quiet: true })
+      .split("\n")[0]
+      ?.includes(": 5.00 ms to 25.0 ms (5.00 times) since"),
     confirmed.headline,
   );
+  assert.ok(confirmed.headline.includes(sentence));
   assert.ok(annotationsOf(confirmed.outcome)[0]?.includes(sentence));
   assert.match(
     readFileSync(join(fake.reports, "index.html"), "utf8"),
@@ -213,7 +216,7 @@ test("a metric keeps its baseline and chart when its alias is replaced, and a le
     }));
   for (let i = 0; i < 6; i++) await runWith("put.steady.unanswered", 0);
   for (let i = 0; i < 2; i++) await runWith("put.steady.errors", 0.04);
-  assert.match((await runWith("put.steady.errors", 0.04)).headline, /^Regression .*: at most 0\.1 % to 4 % \(/);
+  assert.match((await runWith("put.steady.errors", 0.04)).headline, /^Regression .* \(at most 0\.1 % to 4 %\)/);
   const page = readFileSync(join(fake.reports, "index.html"), "utf8");
   assert.deepEqual(page.match(/(?<=id="chart-\d+"><figcaption><h3>)[^<]+/g), ["put.steady.errors"]);
 });

@@ -1,8 +1,10 @@
 /** How a suite run's entries add up to its outcome. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { evidenceOf } from "../../../src/harness/model/outcome.ts";
 import { decideSuiteRun, storageEvidence } from "../../../src/harness/suite/outcome.ts";
+import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
 import { doubt } from "../reproduce/failures.ts";
 
 const PASSED = { plan: "steady", target: "ts", outcome: "passed", exitCode: 0, headline: "Done", command: "again" };
@@ -15,7 +17,8 @@ function decide(...runs) {
 
 test("only runs of the same plan on the same target make up for a search's inconclusive run", () => {
   const twice = { ...PASSED, times: 2 };
-  assert.equal(decide(UNLUCKY, twice).headline, "1 of 2 passed, 1 inconclusive");
+  assert.equal(decide(UNLUCKY, twice).headline, "1 of 2 passed, 1 inconclusive, 1 warning");
+  assert.equal(suiteRunResult(decide(UNLUCKY, twice), "").headline, "1 of 2 passed, 1 inconclusive");
   assert.deepEqual(decide(UNLUCKY, twice).outcome.waived, [{ by: "unlucky-seeds", count: 1 }]);
   for (const other of [{ plan: "short" }, { target: "etcd" }, SKIPPED])
     assert.match(

@@ -1,18 +1,16 @@
 /** Turns a comparison's measurements into evidence and an outcome. It has no side effects. */
 
 import { evaluateOverRuns } from "../../metrics/thresholds.ts";
-import { plural } from "../../model/format.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { evaluateSeries, type SeriesRun } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
-import { metricWords } from "../../report/text/metric-change.ts";
 import { concludeThreshold, thresholdEvidence } from "../../run/evaluate/gate.ts";
 import { changeOf, evaluateLimits, isLarge } from "./changes.ts";
 import type { Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
 import { safetySubject } from "./safety.ts";
-import { changeSentence, changeText, limitText, neededText } from "./text.ts";
+import { changeText, neededText, regressionText, storedChangeText, storedPercent } from "./text.ts";
 import { compareErrorRates, compareHitRates, WORK_SUBJECT } from "./work.ts";
 
 export interface ComparisonFindings {
@@ -103,48 +101,35 @@ export function limitSubject({ text }: Limit): string {
 }
 
 function changeEvidence(change: LimitResult, [a, b]: ComparisonFindings["names"]): Evidence {
-  const [subject, text] = [limitSubject(change.limit), changeText(change)];
-  if (change.decision === "pass") return { subject, kind: "pass", summary: text };
-  if (change.decision === "fail") return { subject, kind: "regression", summary: `${regressionText(a, b)}: ${text}` };
+  const subject = limitSubject(change.limit);
+  const text = storedChangeText(change);
+  const rewording = { stored: text, shown: changeText(change) };
+  if (change.decision === "pass") return { subject, kind: "pass", summary: text, rewording };
+  if (change.decision === "fail")
+    return { subject, kind: "regression", summary: `${regressionText(a, b)}: ${text}`, rewording };
   const summary = `Inconclusive: ${text}${change.pairs === 0 ? "" : `: ${neededText(change)} would decide it`}`;
-  const doubt: Evidence = { subject, kind: "inconclusive", cause: "too-few-samples", summary };
+  const doubt: Evidence = { subject, kind: "inconclusive", cause: "too-few-samples", summary, rewording };
   return change.limit.required ? doubt : waive("ungated-metric", doubt);
 }
 
-function regressionText(a: string, b: string): string {
-  return `Regression in ${b} against ${a}`;
-}
-
+/** The headline of JSON, whose wording scripts rely on. head.ts has the one that is displayed. */
 function withHeadline(
   outcome: Outcome,
   judged: readonly LimitResult[],
-  names: ComparisonFindings["names"],
+  [a, b]: ComparisonFindings["names"],
 ): Pick<Conclusion, "outcome" | "headline" | "exitCode"> {
-  return { outcome, headline: answerText(outcome, judged, names), exitCode: outcome.exitCode };
-}
-
-function answerText(outcome: Outcome, judged: readonly LimitResult[], [a, b]: ComparisonFindings["names"]): string {
   const having = (decision: LimitResult["decision"]): readonly LimitResult[] =>
     judged.filter((one) => one.decision === decision);
+  const failed = having("fail");
+  const undecided = having("inconclusive").map(({ figure }) => figure);
+  const passed = having("pass").map(({ figure, median }) => `${figure} ${storedPercent(median)}`);
+  const ifPassed = `No regression in ${b} against ${a}: ${passed.join(", ")}${undecided.length === 0 ? "" : `; inconclusive: ${undecided.join(", ")}`}`;
   // Checks that did not run because of a failure are not listed as further causes.
   const causes = outcome.reasons.filter(({ kind }) => statusOf(kind) === outcome.status);
-  const decisive = judged.find(({ limit }) => limitSubject(limit) === causes[0]?.subject);
-  if (decisive === undefined) {
-    const within = plural(having("pass").length, "metric is within its limit", "metrics are within their limits");
-    const undecided = having("inconclusive").map(({ figure }) => metricWords(figure));
-    const rest = undecided.length === 0 ? "" : `; inconclusive: ${undecided.join(", ")}`;
-    return headlineOf({ ...outcome, reasons: causes }, `No regression in ${b} against ${a}: ${within}${rest}`);
-  }
-  if (decisive.decision === "inconclusive") {
-    const { pairs, limit } = decisive;
-    const why =
-      pairs === 0 ? "" : `, and ${plural(pairs, "pair")} of runs cannot decide its limit of ${limitText(limit)}`;
-    return `Cannot tell whether ${b} is worse than ${a}: ${changeSentence(decisive)}${why}`;
-  }
-  const size = ({ median }: LimitResult): number => Math.abs(Math.log1p(median));
-  const [worst = decisive, ...others] = having("fail").toSorted((one, other) => size(other) - size(one));
-  const rest = others.length === 0 ? "" : `, and ${plural(others.length, "more metric")} regressed`;
-  return `${regressionText(a, b)}: ${changeSentence(worst)}${rest}`;
+  const headline = failed.some(({ limit }) => limitSubject(limit) === causes[0]?.subject)
+    ? `${regressionText(a, b)}: ${failed.map(storedChangeText).join(", ")}`
+    : headlineOf({ ...outcome, reasons: causes }, ifPassed);
+  return { outcome, headline, exitCode: outcome.exitCode };
 }
 
 function othersOf({ pairs, units, limits }: ComparisonFindings): readonly Change[] {

@@ -21,29 +21,35 @@ import { redact } from "../../secrets/known.ts";
 import type { Calibration } from "./calibration.ts";
 import { limitChart } from "./chart.ts";
 import type { Build, Change, Comparison, RegressionProfile } from "./comparison.ts";
-import { comparisonHead, decisionText, loadText } from "./head.ts";
+import { answerText, type BisectCommand, comparisonHead, decisionText, loadText } from "./head.ts";
 import { buildTexts, caveatNotes, intervalText, namesOf, proofText, signed, syncText, valuesText } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
 
 /** Writes comparison.json and the report into the comparison's folder. */
-export async function saveComparison(comparison: Comparison, reportsDir: string): Promise<ResultDocument> {
-  const document = comparisonDocument(comparison);
+export async function saveComparison(
+  comparison: Comparison,
+  reportsDir: string,
+  bisect?: BisectCommand,
+): Promise<ResultDocument> {
+  const document = comparisonDocument(comparison, bisect);
   const saved = await saveResult(document, {
     folder: () => join(reportsDir, comparison.run),
     page: COMPARISON_FILES.page,
     json: [COMPARISON_FILES.comparison, document.json],
   });
-  return { ...saved, json: { ...document.json, headline: saved.headline, exitCode: saved.outcome.exitCode } };
+  // An error in saving takes the place of a pass.
+  const { headline } = saved.outcome.status === comparison.outcome.status ? comparison : saved;
+  return { ...saved, json: { ...document.json, headline, exitCode: saved.outcome.exitCode } };
 }
 
-export function comparisonDocument(comparison: Comparison): ResultDocument {
-  const { run, outcome, headline, command, judged, thresholds, pairs, startedAt, interrupted, diagnosis } = comparison;
+export function comparisonDocument(comparison: Comparison, bisect?: BisectCommand): ResultDocument {
+  const { run, outcome, command, judged, thresholds, pairs, startedAt, interrupted, diagnosis } = comparison;
   const names = namesOf(comparison);
   const others = comparison.others.filter(({ figure }) => figure === standardName(figure));
   const mainOthers = others.filter(({ figure }) => /\.(p50|p99|max|errors)$/.test(figure));
   const measured = judged.filter((one) => one.pairs > 0);
-  const head = comparisonHead(comparison);
+  const head = comparisonHead(comparison, bisect);
   const took = formatDuration(comparison.tookMs * 1e6);
   const columns = [{ title: "metric", kind: "name" } as const, ...names, "change", "interval"];
   const table = (changes: readonly Change[]): readonly Block[] => [
@@ -71,7 +77,7 @@ export function comparisonDocument(comparison: Comparison): ResultDocument {
   return {
     name: run,
     outcome,
-    headline,
+    headline: answerText(comparison),
     command,
     targets: [comparison.a.target, comparison.b.target],
     json: diagnosis === undefined ? comparison : { ...comparison, diagnosis: diagnosisJson(diagnosis) },

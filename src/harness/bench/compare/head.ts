@@ -1,16 +1,57 @@
-/** The proof of a comparison's headline, and what to do next. */
-import { shellLine } from "../../../base/shell-word.ts";
+/** A comparison's headline, its proof, and what to do next. */
+import { shellWord } from "../../../base/shell-word.ts";
 import { formatDuration, formatRate, NO_VALUE, plural } from "../../model/format.ts";
 import { type NextStep, type ResultDocument, statusText, type Text } from "../../report/document/result.ts";
 import { metricWords } from "../../report/text/metric-change.ts";
 import type { Comparison, LimitResult } from "./comparison.ts";
 import { limitSubject } from "./conclude.ts";
-import { caveatNotes, limitText, namesOf, neededText, signed, valuesText } from "./text.ts";
+import {
+  caveatNotes,
+  changeSentence,
+  limitText,
+  namesOf,
+  neededText,
+  regressionText,
+  signed,
+  valuesText,
+} from "./text.ts";
 
 const STATUSES = { pass: "PASS", fail: "FAIL", inconclusive: "INCONCLUSIVE" } as const;
 
+/** Gives the command that bisects the compared builds for a limit. Absent if no history lies between them. */
+export type BisectCommand = (limit: string) => string;
+
+/** The displayed headline, which names the one change that matters most. */
+export function answerText(comparison: Comparison): string {
+  const { outcome, judged, headline } = comparison;
+  const [a, b] = namesOf(comparison);
+  const having = (decision: LimitResult["decision"]): readonly LimitResult[] =>
+    judged.filter((one) => one.decision === decision);
+  const decisive = judged.find(({ limit }) => limitSubject(limit) === outcome.reasons[0]?.subject);
+  if (outcome.status === "PASS") {
+    const within = plural(having("pass").length, "metric is within its limit", "metrics are within their limits");
+    const undecided = having("inconclusive").map(({ figure }) => metricWords(figure));
+    const rest = undecided.length === 0 ? "" : `; inconclusive: ${undecided.join(", ")}`;
+    return `No regression in ${b} against ${a}: ${within}${rest}`;
+  }
+  if (decisive === undefined) return headline;
+  if (decisive.decision === "inconclusive") {
+    const { pairs, limit } = decisive;
+    const why =
+      pairs === 0 ? "" : `, and ${plural(pairs, "pair")} of runs cannot decide its limit of ${limitText(limit)}`;
+    return `Cannot tell whether ${b} is worse than ${a}: ${changeSentence(decisive)}${why}`;
+  }
+  const size = ({ median }: LimitResult): number => Math.abs(Math.log1p(median));
+  const [worst = decisive, ...others] = having("fail").toSorted((one, other) => size(other) - size(one));
+  const rest = others.length === 0 ? "" : `, and ${plural(others.length, "more metric")} regressed`;
+  return `${regressionText(a, b)}: ${changeSentence(worst)}${rest}`;
+}
+
 /** Has a `proof` only if the limits alone have decided the outcome. */
-export function comparisonHead(comparison: Comparison): Pick<ResultDocument, "proof" | "next" | "evidence"> {
+export function comparisonHead(
+  comparison: Comparison,
+  bisect?: BisectCommand,
+): Pick<ResultDocument, "proof" | "explainsDoubts" | "next" | "evidence"> {
   const { outcome, judged, pairs, tookMs } = comparison;
   // A failure ends the comparison, so the doubts beside it only say that it ended early.
   const causes = outcome.reasons.filter(({ kind }) => kind !== "inconclusive" || outcome.status !== "FAIL");
@@ -37,7 +78,8 @@ export function comparisonHead(comparison: Comparison): Pick<ResultDocument, "pr
   const basis = `Medians of ${plural(pairs.length, "pair")} of runs at ${loadText(comparison)}, in ${formatDuration(tookMs * 1e6)}.`;
   return {
     proof: [{ columns, rows }, ...caveatNotes(shown, pairs), basis],
-    ...(decisive[0] && { next: stepsFor(decisive[0], comparison) }),
+    explainsDoubts: true,
+    ...(decisive[0] && { next: stepsFor(decisive[0], comparison, bisect) }),
   };
 }
 
@@ -47,16 +89,20 @@ function limitRow(result: LimitResult): readonly Text[] {
   return [metricWords(figure), ...values, limitText(limit)];
 }
 
-function stepsFor(result: LimitResult, { diagnosis }: Comparison): readonly NextStep[] {
+function stepsFor(result: LimitResult, { diagnosis }: Comparison, bisect?: BisectCommand): readonly NextStep[] {
   if (result.pairs === 0)
     return [{ text: "Raise `--duration` or the plan's rate, so that each run has enough samples of this metric." }];
   if (result.decision === "inconclusive")
     return [{ text: `Repeat it with a larger \`--budget\`: ${neededText(result)} would decide it.` }];
-  const command = shellLine("faultline bisect PLAN --good OLD --bad NEW", ["--limit", result.limit.text]);
-
+  const advice = "If the change is intended, raise its `--limit`. Otherwise find the commit";
+  const { text: limit } = result.limit;
   return [
     ...(diagnosis?.server ? [{ text: 'Read "What moved in the server" in the report.' }] : []),
-    { text: "If the change is intended, raise its `--limit`. Otherwise find the commit:", command },
+    bisect === undefined
+      ? {
+          text: `${advice}: give \`faultline bisect\` both builds as commits or releases, and \`--limit ${shellWord(limit)}\`.`,
+        }
+      : { text: `${advice}:`, command: bisect(limit) },
   ];
 }
 

@@ -29,17 +29,20 @@ export function limitText({ share }: Limit): string {
 }
 
 /** Formats a confidence interval, such as "+8.1 to +12.4 %". */
-export function intervalText({ low, high }: Pick<Change, "low" | "high">): string {
-  if (low === null) return high === null ? "too few pairs" : `at most ${signed(high)}`;
-  if (high === null) return `at least ${signed(low)}`;
-  const upper = signed(high);
+export function intervalText(
+  { low, high }: Pick<Change, "low" | "high">,
+  format: (share: number) => string = signed,
+): string {
+  if (low === null) return high === null ? "too few pairs" : `at most ${format(high)}`;
+  if (high === null) return `at least ${format(low)}`;
+  const upper = format(high);
   const unit = upper.slice(upper.indexOf(" "));
-  return `${signed(low).replace(unit, "")} to ${upper}`;
+  return `${format(low).replace(unit, "")} to ${upper}`;
 }
 
 /** What a limit's decision rests on: the confidence interval, unless the regression is too large to need one. */
-export function proofText(change: LimitResult): string {
-  return change.large ? `over ${LARGE.factor} times worse in all ${change.pairs} pairs` : intervalText(change);
+export function proofText(change: LimitResult, format: (share: number) => string = signed): string {
+  return change.large ? `over ${LARGE.factor} times worse in all ${change.pairs} pairs` : intervalText(change, format);
 }
 
 /** For example "request.steady.cpu 100 µs to 110 µs, +10.2 % (+8.1 to +12.4 %, limit +5 %)". */
@@ -47,6 +50,22 @@ export function changeText(change: LimitResult): string {
   const { figure, median, pairs, limit } = change;
   if (pairs === 0) return `${figure} was not measured, or has too few samples`;
   return `${figure} ${valuesText(change).join(" to ")}, ${signed(median)} (${proofText(change)}, limit ${limitText(limit)})`;
+}
+
+/** `signed` as JSON has it, where even a large change is a percentage. */
+export function storedPercent(share: number): string {
+  return `${share < 0 ? "-" : "+"}${Math.abs(share * 100).toFixed(1)} %`;
+}
+
+/** `changeText` as JSON has it: "request.steady.cpu +10.2 % (+8.1 to +12.4 %, limit +5 %)". */
+export function storedChangeText(change: LimitResult): string {
+  const { figure, median, pairs, limit } = change;
+  if (pairs === 0) return changeText(change);
+  return `${figure} ${storedPercent(median)} (${proofText(change, storedPercent)}, limit ${limitText(limit)})`;
+}
+
+export function regressionText(a: string, b: string): string {
+  return `Regression in ${b} against ${a}`;
 }
 
 /** For example "CPU per request rose from 100 µs to 110 µs (+10.2 %)". */

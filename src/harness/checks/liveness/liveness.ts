@@ -122,7 +122,10 @@ export function checkLiveness(
   if (doubts.length > 0) return [...doubts, ...notes];
   const hasLoad = coverage.requests > 0 || state.classes.length > 0;
   return [
-    evidence("pass", passText(rates.shapes, events, [...disruptions.lostNs.keys()], hasLoad)),
+    {
+      ...evidence("pass", passText(rates.shapes, events, [...disruptions.lostNs.keys()])),
+      ...(!hasLoad && { rewording: { stored: NONE_CHECKED, shown: "faultline sent no measured load of its own" } }),
+    },
     ...notes,
     ...(has("recovery-probed") ? [] : unchecked(state.classes, rates.shapes)),
   ];
@@ -234,12 +237,9 @@ function total(shapes: readonly ShapeSum[], part: "requests" | "errors" | "overl
   return shapes.reduce((sum, shape) => sum + shape[part], 0);
 }
 
-function passText(
-  all: readonly ShapeSum[],
-  events: readonly RunEvent[],
-  lost: readonly string[],
-  hasLoad: boolean,
-): string {
+const NONE_CHECKED = "No measured request fell outside faults and their recovery time";
+
+function passText(all: readonly ShapeSum[], events: readonly RunEvent[], lost: readonly string[]): string {
   const shapes = all.filter(({ shape }) => shape !== WATCH_STREAM);
   const breaks = total(all, "errors") - total(shapes, "errors");
   const broken = breaks === 0 ? "" : `, and ${plural(breaks, "broken watch stream")}`;
@@ -248,12 +248,9 @@ function passText(
   const overQuota = total(shapes, "overQuota");
   const full = overQuota === 0 ? "" : ` (and ${formatCount(overQuota)} from a full store)`;
   const when = events.some(({ kind }) => kind === "fault-injected") ? "that no fault excused" : "with no fault active";
-  const none = hasLoad
-    ? "No measured request fell outside faults and their recovery time"
-    : "faultline sent no measured load of its own";
   const errors =
     shapes.length === 0
-      ? none
+      ? NONE_CHECKED
       : `${plural(total(shapes, "errors"), "error")}${overload}${full} in ${plural(total(shapes, "requests"), "request")} ${when}`;
   const probe = events.find((event) => event.kind === "recovery-probed");
   const probed = probe === undefined ? "" : ` ${plural(probe.shapes.length, "request shape")}`;

@@ -1,4 +1,5 @@
 /** The first screen of the dashboard: what matters most about a suite's latest run, its proof, and what to do next. */
+
 import type { MetricPoint, Regression } from "../../metrics/trends/standing.ts";
 import { isSameSource } from "../../model/build.ts";
 import { clip, formatChange, plural } from "../../model/format.ts";
@@ -11,6 +12,7 @@ import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import { metricWords } from "../text/metric-change.ts";
 import { acceptanceEntry, doubtText, levelStartOf, levelText, onsetText } from "../text/regression.ts";
+import { reworded } from "../text/rewording.ts";
 import { besideStatus } from "../text/status.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
 import { type OpenRegression, regressionSubject, type SuiteStanding } from "./regressions.ts";
@@ -46,7 +48,7 @@ export function leadOf({ suiteRuns, rows }: SuiteTable, { latest, open }: SuiteS
   const row = rows.find(({ runs }) => isCause(runs[0]));
   if (row === undefined) return { sentence: reason.summary, next: nextStepsOf(outcome) };
   const run = row.runs[0] as SuiteEntry;
-  const sentence = `${row.label}: ${besideStatus(outcome.status, run.headline)}`;
+  const sentence = `${row.label}: ${besideStatus(outcome.status, reworded(run.headline, run.evidence))}`;
   // The exit code of an earlier release does not tell a crash from a missed threshold.
   const steps = latest.outcome === undefined ? [] : nextStepsOf(outcome);
   const advice = steps.slice(0, 1).map(({ text }) => text);

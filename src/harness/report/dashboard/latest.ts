@@ -1,7 +1,9 @@
 /** The dashboard's header: the result of a suite's latest run, and its open regressions. */
+
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
+import { reworded } from "../text/rewording.ts";
 import { isActionable } from "../text/warnings.ts";
 import { leadOf, suiteHead } from "./head.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
@@ -77,7 +79,7 @@ function runCard(row: RunRow, suiteRuns: readonly SuiteRun[], links: ReportLinks
   const run = row.runs[0] as SuiteEntry;
   const streak = streakText(row, suiteRuns);
   return html`<article class="run ${run.outcome}"><h2>${row.label}</h2>
-<p>${run.headline} ${reportLink(run, links)} ${issueLinks([run])}</p>
+<p>${reworded(run.headline, run.evidence)} ${reportLink(run, links)} ${issueLinks([run])}</p>
 ${streak === null ? null : html`<p class="soft">${streak}</p>`}<pre>${run.command}</pre></article>
 `;
 }

@@ -14,6 +14,7 @@ import {
   statusOf,
 } from "../../model/outcome.ts";
 import { causesOf, policyLines } from "../text/policy.ts";
+import { reworded, shownSummary } from "../text/rewording.ts";
 import { distinctWarnings } from "../text/series-warnings.ts";
 import { besideStatus } from "../text/status.ts";
 import { isActionable } from "../text/warnings.ts";
@@ -22,7 +23,7 @@ import { listedEvidence, type NextStep, type ResultDocument, sectionsFor, type T
 /** The part of a document that its head is derived from. */
 export type HeadSource = Pick<
   ResultDocument,
-  "outcome" | "headline" | "proof" | "next" | "warnings" | "evidence" | "report" | "page"
+  "outcome" | "headline" | "proof" | "explainsDoubts" | "next" | "warnings" | "evidence" | "report" | "page"
 >;
 
 export interface Head {
@@ -67,7 +68,7 @@ const ADVICE: Readonly<Partial<Record<EvidenceKind, string>>> = {
 
 export function headOf(document: HeadSource): Head {
   const { outcome, headline, proof, next = nextStepsOf(outcome), report } = document;
-  const sentence = besideStatus(outcome.status, headline);
+  const sentence = besideStatus(outcome.status, reworded(headline, outcome.reasons));
   const listed = listedEvidence(document);
   // An error or a signal can be added after the proof was written.
   const reasons = listed.filter(
@@ -86,7 +87,7 @@ export function headOf(document: HeadSource): Head {
     sentence,
     reasons: shown.map((one, i) => reasonOf(one, i === 0 ? sentence : "")),
     proof: sectionsFor("terminal", [{ blocks }]).flatMap((section) => section.blocks),
-    waivers: policyLines(outcome),
+    waivers: policyLines(outcome, document.explainsDoubts),
     warnings: warnings.slice(0, WARNINGS_MAX).map(evidenceText),
     next,
     report,
@@ -112,17 +113,19 @@ function warningsOf({ warnings = [] }: HeadSource, listed: readonly Evidence[]):
 }
 
 function reasonOf(evidence: Evidence, sentence: string): Reason {
-  const { kind, summary, details = [] } = evidence;
+  const { kind, details = [] } = evidence;
   const status = statusOf(kind);
   return {
     status,
-    text: sentence.includes(besideStatus(status, summary)) ? null : evidenceText(evidence),
+    text: sentence.includes(besideStatus(status, shownSummary(evidence))) ? null : evidenceText(evidence),
     details: details.filter((line, i) => i < DETAILS_MAX || i === details.length - 1 || line.startsWith("repeat")),
   };
 }
 
 /** The summary as it is shown beside its status. It follows its subject, unless it mentions that subject. */
-export function evidenceText({ subject, source, kind, summary }: Evidence): string {
+export function evidenceText(evidence: Evidence): string {
+  const { subject, source, kind } = evidence;
+  const summary = shownSummary(evidence);
   const name = source !== undefined && "name" in source ? source.name : subject;
   const hasPrefix = (kind === "pass" && source?.type === "check") || !mentions(summary, name);
   return besideStatus(statusOf(kind), hasPrefix ? `${name}: ${summary}` : summary);

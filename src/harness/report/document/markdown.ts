@@ -2,6 +2,7 @@
 
 import { evidenceOf, type Outcome } from "../../model/outcome.ts";
 import { itemized } from "../text/policy.ts";
+import { shownSummary } from "../text/rewording.ts";
 import { trimDetails } from "./details.ts";
 import { evidenceLabel, type Head, headOf, splitAtCode } from "./head.ts";
 import { html } from "./html.ts";
@@ -82,7 +83,7 @@ function lineStart(text: string): string {
 /** A row for each piece of evidence, worst first. */
 function evidenceSection(outcome: Outcome): ResultSection {
   const evidence = itemized(evidenceOf(outcome));
-  const rows = evidence.slice(0, ROWS_MAX).map((one) => [MARKS[evidenceLabel(one)], one.subject, one.summary]);
+  const rows = evidence.slice(0, ROWS_MAX).map((one) => [MARKS[evidenceLabel(one)], one.subject, shownSummary(one)]);
   const more = evidence.length > ROWS_MAX ? `and ${evidence.length - ROWS_MAX} more` : null;
   return { title: "Details", folded: true, blocks: [{ columns: ["", "subject", "result"], rows }, more] };
 }

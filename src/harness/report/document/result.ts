@@ -20,6 +20,8 @@ export interface ResultDocument {
   readonly headline: string;
   /** The few facts that prove the headline. They stand for all failures and doubts. Default: the first reasons. */
   readonly proof?: readonly (TextBlock | null)[];
+  /** Whether the headline says why the result is inconclusive, so that its causes' general meanings are left out. */
+  readonly explainsDoubts?: boolean;
   /** What to do next. Default: `nextStepsOf(outcome)`. */
   readonly next?: readonly NextStep[];
   /** Warnings that are not evidence of the outcome, such as those about the host. */

@@ -17,8 +17,10 @@ export function waivedText({ waived = [] }: Outcome): string | null {
 }
 
 /** A line each for the causes of an INCONCLUSIVE outcome, the waivers, and what faults have left to check, if any. */
-export function policyLines(outcome: Outcome): readonly string[] {
-  return [causesText(outcome), waivedText(outcome), availabilityText(outcome)].filter((line) => line !== null);
+export function policyLines(outcome: Outcome, areDoubtsExplained = false): readonly string[] {
+  return [causesText(outcome, areDoubtsExplained), waivedText(outcome), availabilityText(outcome)].filter(
+    (line) => line !== null,
+  );
 }
 
 /** The evidence that gets a line of its own. `policyLines` sums up the rest. */
@@ -40,7 +42,8 @@ export function causesOf({ reasons }: Outcome): readonly DoubtCause[] {
   return [...new Set(reasons.flatMap(({ cause }) => cause ?? []))].slice(0, CAUSES_MAX);
 }
 
-function causesText(outcome: Outcome): string | null {
+function causesText(outcome: Outcome, isExplained: boolean): string | null {
   const meanings = causesOf(outcome).map((cause) => DOUBTS[cause].meaning.replaceAll("`", ""));
-  return meanings.length === 0 ? null : `This is neither a pass nor a failure. ${meanings.join(" ")}`;
+  if (meanings.length === 0) return null;
+  return ["This is neither a pass nor a failure.", ...(isExplained ? [] : meanings)].join(" ");
 }

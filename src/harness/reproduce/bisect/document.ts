@@ -14,7 +14,7 @@ import type { Bisection } from "./bisect.ts";
 import { isSkipped, type Tally } from "./policy.ts";
 import { type Observation, observationsOf } from "./record.ts";
 import type { Location, SearchResult } from "./search.ts";
-import { resultText, tallyOf } from "./symptom.ts";
+import { resultText, type Symptom, tallyOf } from "./symptom.ts";
 import { discardedRuns, waivedInCleanRuns } from "./waived.ts";
 
 const SUBJECT = "bisection";
@@ -70,6 +70,7 @@ export function bisectionDocument(bisection: Bisection, repeat: Repeat): ResultD
     outcome,
     headline: capitalize(headline),
     proof: [{ facts: factsOf(bisection) }, explanation?.text ?? null],
+    explainsDoubts: true,
     next: [stepAfter(bisection)],
     command: repeat({ ...ends, resume: [] }),
     json,
@@ -150,14 +151,22 @@ function locationText({ kind, candidates, confidence }: Location): string {
   return `one of ${candidates.length}, from ${oldest} to ${candidates.at(-1)?.title} (${certainty}); ${why}`;
 }
 
+/** `resultText` after the measured values, if there are any. */
+function runsText(observations: readonly Observation[], symptom: Symptom): string {
+  const levels = symptom.levels?.(observations) ?? null;
+  const result = resultText(observations, symptom);
+  return levels === null ? result : `${levels}, ${result}`;
+}
+
 function factsOf(bisection: Bisection): readonly Fact[] {
   const { symptom, result, session } = bisection;
   const side = (revision: Revision): string => {
-    const runs = resultText(observationsOf(session.record, testedAs(revision).id), symptom);
+    const runs = runsText(observationsOf(session.record, testedAs(revision).id), symptom);
     return `${targetText(revision, bisection)}${runs === "" ? "" : ` (${runs})`}`;
   };
   const followed: Fact[] = symptom.name === null ? [] : [[symptom.kind, symptom.name]];
-  if (!("candidates" in result)) return followed;
+  if (!("candidates" in result))
+    return symptom.kind === "regression" ? [...followed, ["bad end", side(session.bad)]] : followed;
   return [
     ...followed,
     ...result.merges.map(({ title }): Fact => ["merged by", title]),
@@ -184,7 +193,7 @@ function buildsSection(builds: readonly TriedBuild[], { lineage, symptom, result
     const run = observations.find((observation) => observation.kind === "failed")?.run;
     return [
       clip(title, TITLE_MAX_CHARACTERS),
-      { text: resultText(observations, symptom), ...(run !== undefined && { link: `${run}/${RUN_FILES.report}` }) },
+      { text: runsText(observations, symptom), ...(run !== undefined && { link: `${run}/${RUN_FILES.report}` }) },
       change !== undefined && id === testedAs(change).id ? mark : "",
     ];
   });

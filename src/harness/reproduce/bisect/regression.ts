@@ -10,12 +10,14 @@ import { type Duet, runDuet } from "../../bench/compare/duet.ts";
 import { capacityPlan, fixedRate, MEASURED_MS, measuredMs, pairPlan } from "../../bench/compare/load.ts";
 import { pairedMetrics } from "../../bench/compare/metrics.ts";
 import { type FindOptions, type ResolvedBuild, runAlone } from "../../bench/compare/qualify.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { percentilesIn } from "../../metrics/thresholds.ts";
-import { formatChange, plural } from "../../model/format.ts";
+import { formatChange, formatMetric, plural } from "../../model/format.ts";
 import { isFailure } from "../../model/outcome.ts";
 import type { Phase } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { resultOf } from "../../run/series/series.ts";
+import { median } from "../../stats/median.ts";
 import { type Revision, testedAs } from "../../targets/revision.ts";
 import { countRegressed, differenceOf, measured, medianLogRatio } from "./ratios.ts";
 import { type Observation, observationsOf } from "./record.ts";
@@ -84,6 +86,14 @@ export class RegressionSymptom implements Symptom {
     return `${changeText(medianLogRatio(observations))} in ${plural(measured(observations).length, "pair")}`;
   }
 
+  levels(observations: readonly Observation[]): string | null {
+    const pairs = measured(observations);
+    const unit = measureOf(this.#question.limit.figure)?.unit;
+    if (pairs.length === 0 || unit === undefined) return null;
+    const level = (side: "a" | "b"): string => formatMetric({ value: median(pairs.map((pair) => pair[side])), unit });
+    return `${level("a")} to ${level("b")}`;
+  }
+
   async explain(location: Location): Promise<Explanation> {
     const good = testedAs(location.good);
     const bad = testedAs(location.bad);
@@ -96,7 +106,7 @@ export class RegressionSymptom implements Symptom {
     const diagnosis = await diagnoseAfter(series, async (status) =>
       diagnose({ ...(await this.#duetOf(good, bad)), status }, this.#options),
     );
-    return { text: `${sizes}${advice} Below, A is its good side and B its bad side.`, diagnosis };
+    return { text: `${sizes}${advice} In the report's tables, A is its good side and B its bad side.`, diagnosis };
   }
 
   /** Removes the pair's failed runs, except the first of this build, which is enough to see what it does. */

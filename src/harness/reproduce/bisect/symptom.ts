@@ -35,6 +35,8 @@ export interface Symptom {
   countShown(observations: readonly Observation[]): number;
   /** A build's conclusive runs in a few words: "3 of 5 runs failed". */
   summarize(observations: readonly Observation[]): string;
+  /** The values behind a ratio of `summarize`: "2.40 ms to 303 ms". Null if the build was not measured. */
+  levels?(observations: readonly Observation[]): string | null;
   /** Says more about the change that was found, which may take further runs. */
   explain?(location: Location): Promise<Explanation>;
 }

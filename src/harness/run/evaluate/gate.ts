@@ -53,10 +53,13 @@ export function concludeThreshold(
 
 /** Converts one threshold's result into evidence for an outcome. */
 export function thresholdEvidence(result: ThresholdResult): Evidence {
+  const stored = `measured: ${measuredText(result)}`;
   return {
     ...about("threshold", result.text),
     ...classified(KINDS[result.verdict], "too-few-samples"),
-    summary: `Threshold ${result.verdict}: ${result.text}, measured: ${measuredText(result)}`,
+    summary: `Threshold ${result.verdict}: ${result.text}, ${stored}`,
+    ...(result.value === null &&
+      result.verdict === "inconclusive" && { rewording: { stored, shown: measuredText(result) } }),
   };
 }
 

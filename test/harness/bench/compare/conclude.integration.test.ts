@@ -12,7 +12,6 @@ import { comparisonDocument, saveComparison } from "../../../../src/harness/benc
 import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
 import { sectionsMarkdown } from "../../../../src/harness/report/document/markdown.ts";
 import { resultPage } from "../../../../src/harness/report/document/page.ts";
-import { metricWords } from "../../../../src/harness/report/text/metric-change.ts";
 import { HOSTILE } from "../../report/example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
 import { type ByMetric, CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf, WATCH_P50 } from "./simulated.ts";
@@ -69,12 +68,7 @@ test("a significant regression in any default metric fails, and leads the headli
   for (const [metric, ratio] of Object.entries(regressions)) {
     const { exitCode, headline, outcome } = conclude(findingsOf(pairsWith({ [metric]: ratio })));
     assert.deepEqual([exitCode, outcome.reasons.length], [1, 1], metric);
-    assert.ok(
-      headline.startsWith(
-        `Regression in ts against ts=<old>: ${metricWords(metric)} ${ratio > 1 ? "rose" : "fell"} from `,
-      ),
-      headline,
-    );
+    assert.ok(headline.startsWith(`Regression in ts against ts=<old>: ${metric} ${ratio > 1 ? "+" : "-"}`), headline);
   }
 });
 
@@ -231,4 +225,17 @@ test("Chromium renders the report without errors at a width of 400 pixels", { sk
     );
     await fitsItsWindow(opened);
   });
+});
+
+test("JSON keeps the released percentage of a large change, which no reader is shown", async () => {
+  const comparison = comparisonOf(findingsOf(pairsWith({ [P50]: 130 }, 3)));
+  const percentage = /\+\d{5}\.\d %/;
+  assert.match(comparison.headline, percentage);
+  assert.match(comparison.outcome.reasons[0]?.summary ?? "", percentage);
+  const text = terminalText(
+    comparisonDocument(comparison, (limit) => `bisect ${limit}`),
+    { verbose: true },
+  );
+  assert.doesNotMatch(text + (await comparisonPage(comparison)), percentage);
+  assert.match(text, /find the commit:\n +bisect request\.steady\.p50 \+20%$/m);
 });

@@ -1,4 +1,5 @@
 /** The liveness check on synthetic runs: which errors fail a run, which are excused, and which make it inconclusive. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkLiveness } from "../../../../src/harness/checks/liveness/liveness.ts";
@@ -15,6 +16,7 @@ import {
 } from "../../../../src/harness/model/history.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { shownSummary } from "../../../../src/harness/report/text/rewording.ts";
 import { failuresOf } from "../../../../src/harness/reproduce/trials/problems.ts";
 import { hasQuota } from "../../../../src/harness/run/observe/recovery.ts";
 import { checkOne } from "../check-one.ts";
@@ -131,8 +133,9 @@ test("a class that mostly fails while faults excuse nearly all of its requests g
 test("a run without load of its own does not blame its faults for the lack of checked requests", () => {
   const { events, liveness } = runOf({ events: fault(1, 5) });
   const [pass] = checkLiveness({ header: HEADER, operations: Operations.of([]), events }, liveness);
-  assert.match(pass.summary, /^faultline sent no measured load of its own; every member/);
-  assert.match(evidenceOf({ events: fault(0, 40) })[0].summary, /^No measured request fell outside faults/);
+  assert.match(pass.summary, /^No measured request fell outside faults/);
+  assert.match(shownSummary(pass), /^faultline sent no measured load of its own; every member/);
+  assert.match(shownSummary(evidenceOf({ events: fault(0, 40) })[0]), /^No measured request fell outside faults/);
 });
 
 test("a fault excuses requests in flight at its start, and those up to ten election timeouts after its end", () => {
