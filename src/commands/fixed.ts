@@ -7,7 +7,7 @@ import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { nextStepsOf } from "../harness/report/document/head.ts";
 import { type Fact, listedEvidence, type NextStep, type ResultDocument } from "../harness/report/document/result.ts";
 import { rateText } from "../harness/reproduce/shrink/shrink.ts";
-import { type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
+import { ERROR_PROBABILITY, type FixedResult, verifyFix } from "../harness/reproduce/trials/fixed.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { changedTest } from "../harness/reproduce/trials/same-test.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce } from "../harness/run/plan-file.ts";
@@ -86,6 +86,7 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
 export function fixedResult(result: FixedResult, command: string): ResultDocument {
   const { outcome, text, failure, hidden, report } = result;
   const bound = hidden === null ? "" : `, so its failure rate is below ${Math.ceil(hidden * 100)} % (95 % confidence)`;
+  const significance = `A build that fails as often as the old one passes this test with a probability of at most ${ERROR_PROBABILITY * 100} %.`;
   const facts: readonly Fact[] = [
     ["old build", rateText(result.old)],
     ["new build", result.new.runs === 0 ? "has no conclusive run" : `${rateText(result.new)}${bound}`],
@@ -93,9 +94,12 @@ export function fixedResult(result: FixedResult, command: string): ResultDocumen
   return {
     name: "fixed",
     outcome,
-    headline: result.kind === "fixed" ? `The new build fixes the failure: ${failure}` : capitalize(text),
+    headline: result.kind === "fixed" ? `The new build no longer shows the failure: ${failure}` : capitalize(text),
     // A missed threshold is no failure in these rates, so they would contradict the headline.
-    proof: outcome.status === "FAIL" && result.new.failed === 0 ? [] : [{ facts }],
+    proof:
+      outcome.status === "FAIL" && result.new.failed === 0
+        ? []
+        : [{ facts }, result.kind === "fixed" ? significance : null],
     next: stepsAfter(result),
     evidence: listedEvidence({ outcome }).filter(({ summary }) => summary !== text),
     command,
@@ -106,7 +110,13 @@ export function fixedResult(result: FixedResult, command: string): ResultDocumen
 }
 
 function stepsAfter({ kind, outcome }: FixedResult): readonly NextStep[] {
-  if (kind === "fixed") return [{ text: "Add the plan to your suite, so that the bug cannot return unnoticed." }];
+  if (kind === "fixed")
+    return [
+      {
+        text: "A rarer form of the bug may remain. To look for it, run the plan on the new build with `--repeat 100`.",
+      },
+      { text: "Add the plan to your suite, so that the bug cannot return unnoticed." },
+    ];
   if (kind === "broken") return [{ text: "Read the report of the failed run, correct the fix, and repeat this test." }];
   return outcome.reasons[0]?.cause === "bug-undetected"
     ? [{ text: "Check that `--old` has the bug, and use a plan that provokes it more often, such as a longer one." }]

@@ -7,6 +7,7 @@ import { comparedPlan } from "../harness/bench/compare/compared-plan.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase } from "../harness/bench/compare/load.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
+import { plural } from "../harness/model/format.ts";
 import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
 import { isDeclaredDisposable, isExternal, type Plan, type Runtime } from "../harness/model/plan.ts";
 import { fileKindsOf } from "../harness/plan/file-kind.ts";
@@ -193,7 +194,9 @@ function validatedText({ kind, name, plans, warnings: general = [] }: Validated)
     "",
     "Where p50 is listed, a threshold can name any percentile, such as p99.5.",
     "With several members, a threshold on requests can name one, or a site, as in put@n2.run.errors.",
-    // The metrics fill more than a screen, so the warnings come last.
+    // The metrics fill more than a screen, so the answer and the warnings come last.
+    "",
+    `The ${kind} ${name} is valid${warnings.length === 0 ? "" : `, with ${plural(warnings.length, "warning")}`}.`,
     ...warnings.flatMap((warning) => ["", `warning: ${warning}`]),
   ].join("\n");
 }

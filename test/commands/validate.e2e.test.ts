@@ -42,7 +42,10 @@ test("a plan is listed with its checks, thresholds and metrics, and a missing ta
   );
   assert.deepEqual([code, stderr], [0, ""]);
   assert.match(stdout, /^plan mine has no errors\n {2}checks +linearizable\n {2}thresholds +put\.steady\.p99 < 50ms\n/);
-  assert.match(stdout, /\nwarning: the target is missing: .*\n\nwarning: put\.steady\.p99 .* gets about 300: .*\n$/);
+  assert.match(
+    stdout,
+    /is valid, with 2 warnings\.\n\nwarning: the target is missing: .*\n\nwarning: put\.steady\.p99 .* gets about 300: .*\n$/,
+  );
   assert.match(stdout, /^ +put\.after-cut\.\{throughput,errors,p50,.*max,outage\}$/m);
 });
 

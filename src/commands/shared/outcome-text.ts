@@ -73,10 +73,11 @@ function footerLines({ terminal, command }: ResultDocument, { next, report }: He
     ...(command === undefined ? [] : [["repeat", command] as const]),
   ];
   const nameWidth = Math.max(NAME_WIDTH_MIN, ...places.map(([name]) => name.length + 2));
+  const isListed = (text: string): boolean => places.some(([, value]) => value === text);
   return [
     ...next.flatMap((step, i) => [
       ...hanging((i === 0 ? "next" : "").padEnd(nameWidth), step.text, width),
-      ...(step.command === undefined ? [] : [`${" ".repeat(nameWidth)}  ${step.command}`]),
+      ...(step.command === undefined || isListed(step.command) ? [] : [`${" ".repeat(nameWidth)}  ${step.command}`]),
     ]),
     ...places.map(([name, value]) => name.padEnd(nameWidth) + styled(value).text),
   ];

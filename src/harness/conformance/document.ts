@@ -64,7 +64,7 @@ export function conformanceDocument(result: ConformanceResult, command: string):
     command,
     json: { command, report: null, targets: result.targets },
     targets: written,
-    page: { about: "conformance with etcd", style: STYLE },
+    page: { about: "conformance test", style: STYLE },
     sections: [
       ...matrixSections(targets),
       { only, blocks: targets.map(card) },
@@ -78,7 +78,7 @@ export function conformanceDocument(result: ConformanceResult, command: string):
 function card(one: TargetConformance): Html {
   const verdict = ({ answer, summary, profile }: ProfileVerdict): Html =>
     html`<p><span class="badge ${ANSWER_CLASSES[answer]}">${answer}</span> ${summary}${
-      profile === one.profile ? html` <span class="tag">decides the outcome</span>` : null
+      profile === one.profile ? html` <span class="tag">its selected rows decide the outcome</span>` : null
     }</p>`;
   return html`<div class="tile store"><b>${one.target}</b><span>${one.description}: ${countsText(one)}</span>
 ${one.verdicts.map(verdict)}</div>`;

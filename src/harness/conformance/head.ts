@@ -40,13 +40,15 @@ function headOfPass({ outcome, targets }: ConformanceResult): ReturnType<typeof 
   const profiles = [...new Set(targets.map(({ profile }) => profile))].join(" or ");
   const known = outcome.notes.filter(({ kind }) => kind === "known").length;
   const apart = known === 0 ? "" : `, apart from ${known} known or declared`;
-  const isPartial = targets.some(({ profile, verdicts }) =>
-    verdicts.some((verdict) => verdict.profile === profile && verdict.untested.length > 0),
+  const untested = new Set(
+    targets.flatMap(({ profile, verdicts }) => verdicts.find((verdict) => verdict.profile === profile)?.untested ?? []),
   );
+  const isPartial = untested.size > 0;
+  const unknown = isPartial ? `, but ${plural(untested.size, "row was", "rows were")} not tested` : "";
   return {
-    headline: `All selected rows of the profile ${profiles} are supported${apart}`,
+    headline: `All selected rows of the profile ${profiles} are supported${apart}${unknown}`,
     proof: targets.map((one) => `${one.target}: ${countsText(one)}.`),
-    next: isPartial ? [{ text: "Run all rows before you call the store compatible: some were not selected." }] : [],
+    next: isPartial ? [{ text: "Run all rows before you call the store compatible." }] : [],
     evidence: [],
   };
 }

@@ -69,7 +69,8 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "fault-unverified": {
     meaning: "A fault was not injected or had no visible effect, so surviving it proves nothing.",
-    advice: "Make the fault longer, or move it away from other faults.",
+    advice:
+      "If the fault never began, make the load longer or check its trigger. Otherwise make the fault longer, or move it away from other faults.",
   },
   "harness-failed": {
     meaning: "faultline, its runtime or a plugin failed during the run, or the run was killed.",
@@ -110,11 +111,11 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "too-few-samples": {
     meaning: "A metric was not measured, or not precisely enough to compare it with its limit.",
     advice:
-      "Collect more samples, with a longer run, a higher rate or, for a series, more `--budget`. A lower percentile needs fewer.",
+      "Collect more samples, with a longer run, a higher rate or, for a series, more `--budget`. If the metric is a percentile, a lower one needs fewer.",
   },
   "too-few-runs": {
     meaning: "A series has too few conclusive runs for its conclusion.",
-    advice: "Raise the budget. If runs were inconclusive, deal with their causes first.",
+    advice: "Deal with the causes of any inconclusive runs. If there were none, raise the budget.",
   },
   "not-comparable": {
     meaning: "There is no baseline, or the results to combine come from different builds, plans, loads or hosts.",

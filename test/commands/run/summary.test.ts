@@ -1,8 +1,10 @@
 /** Tests the summary that `faultline run` prints. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stripVTControlCharacters } from "node:util";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { reworded } from "../../../src/harness/report/text/rewording.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { failedCheck, STALE_READ } from "../../harness/report/partitioned-run.ts";
 import { verdictOf } from "../../harness/reproduce/failures.ts";
@@ -39,7 +41,8 @@ test("every outcome fits 80 by 30, and the lines that scripts read stay whole", 
   const command = `faultline run steady${" --set members=5".repeat(5)}`;
   for (const verdict of [...Object.values(VERDICTS), many]) {
     const lines = screenOf({ ...runDocument(verdict), command }).split("\n");
-    assert.ok(lines.includes(`VERDICT ${verdict.outcome.status}  ${verdict.headline.replace(/^Inconclusive: /, "")}`));
+    const headline = reworded(verdict.headline, verdict.outcome.reasons).replace(/^Inconclusive: /, "");
+    assert.ok(lines.includes(`VERDICT ${verdict.outcome.status}  ${headline}`));
     assert.deepEqual(lines.slice(-2), ["report   reports/run-1/report.html", `repeat   ${command}`]);
   }
 });
@@ -83,4 +86,10 @@ test("an interval without requests has no rows", () => {
   const idle = stretches.map((one) => ({ ...one, classes: [], watchDelivery: { ...one.watchDelivery, count: 0 } }));
   const textOf = (shown: typeof stretches): string => verboseText({ ...samples, stretches: shown });
   assert.equal(textOf([...stretches, ...idle]), textOf(stretches));
+});
+
+test("the command that shrinks a failure has the run's plugins and consent", () => {
+  const command = "faultline run p.yaml --plugin 'my check.js' --seed 7 --trust";
+  const text = terminalText(runDocument(VERDICTS["a violation"], { ...readSamples(EXAMPLE), command }));
+  assert.match(text, / shrink reports\/run-1 --plugin 'my check\.js' --trust$/m);
 });

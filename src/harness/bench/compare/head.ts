@@ -1,10 +1,12 @@
 /** A comparison's headline, its proof, and what to do next. */
+
 import { shellWord } from "../../../base/shell-word.ts";
 import { formatDuration, formatRate, NO_VALUE, plural } from "../../model/format.ts";
 import { type NextStep, type ResultDocument, statusText, type Text } from "../../report/document/result.ts";
 import { metricWords } from "../../report/text/metric-change.ts";
 import type { Comparison, LimitResult } from "./comparison.ts";
 import { limitSubject } from "./conclude.ts";
+import { budgetMsFor } from "./schedule.ts";
 import {
   caveatNotes,
   changeSentence,
@@ -92,8 +94,7 @@ function limitRow(result: LimitResult): readonly Text[] {
 function stepsFor(result: LimitResult, { diagnosis }: Comparison, bisect?: BisectCommand): readonly NextStep[] {
   if (result.pairs === 0)
     return [{ text: "Raise `--duration` or the plan's rate, so that each run has enough samples of this metric." }];
-  if (result.decision === "inconclusive")
-    return [{ text: `Repeat it with a larger \`--budget\`: ${neededText(result)} would decide it.` }];
+  if (result.decision === "inconclusive") return [{ text: budgetAdvice(result) }];
   const advice = "If the change is intended, raise its `--limit`. Otherwise find the commit";
   const { text: limit } = result.limit;
   return [
@@ -104,6 +105,14 @@ function stepsFor(result: LimitResult, { diagnosis }: Comparison, bisect?: Bisec
         }
       : { text: `${advice}:`, command: bisect(limit) },
   ];
+}
+
+function budgetAdvice(result: LimitResult): string {
+  const needed = `Deciding it takes ${neededText(result)}`;
+  const budgetMs = budgetMsFor(result.pairs + (result.pairsNeeded ?? 1));
+  return budgetMs === null
+    ? `${needed}, which no budget allows. Use a quieter host, a longer \`--duration\` or another \`--limit\`.`
+    : `${needed}: repeat it with \`--budget ${Math.ceil(budgetMs / 60_000)}m\` or more.`;
 }
 
 /** The rate of the measured runs, and the delays that applied to them. */

@@ -25,3 +25,9 @@ export function plannedLooks(budgetMs: number, preloadMs = 0): readonly number[]
   const pairs = Math.floor((budgetMs - QUALIFICATION_MS - 2 * preloadMs) / expectedPairMs(preloadMs));
   return LOOKS.filter((look, i) => i === 0 || look <= pairs);
 }
+
+/** The least budget that allows this many pairs without a preload. Null if no comparison has as many. */
+export function budgetMsFor(pairs: number): number | null {
+  const look = LOOKS.find((one) => one >= pairs);
+  return look === undefined ? null : QUALIFICATION_MS + look * expectedPairMs(0);
+}

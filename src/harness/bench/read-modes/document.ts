@@ -39,6 +39,11 @@ const METHOD: readonly Fact[] = [
   ["CPU", "Summed over all members, at the highest throughput."],
 ];
 
+const UNCONFIRMED: Text = {
+  text: "The benchmark did not pass, so draw no conclusion from these measurements.",
+  style: "warning",
+};
+
 /** Writes read-modes.json and read-modes.html into `folder`, which holds the runs' folders. */
 export function saveReadModes(result: ReadModesResult, command: string, folder: string): Promise<ResultDocument> {
   const document = readModesDocument(result, command, folder);
@@ -59,8 +64,10 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
   const isAnswered = outcome.status === "PASS" && first !== undefined;
   const checked = `The consistency checks passed in ${plural(runs.length, "run")}`;
   // The head has the conclusions on the first target.
-  const summaryOf = (cluster: ClusterResult): Summary =>
-    isAnswered && cluster === first ? [] : [conclusionsOf(cluster).join(" "), busyHostWarning(cluster)];
+  const summaryOf = (cluster: ClusterResult): Summary => {
+    if (!isAnswered) return [UNCONFIRMED, busyHostWarning(cluster)];
+    return cluster === first ? [] : [conclusionsOf(cluster).join(" "), busyHostWarning(cluster)];
+  };
   const runTable: Block = {
     columns: [
       { title: "run", kind: "name" },

@@ -90,7 +90,7 @@ function regressionLead(open: OpenRegression, preventsPass: boolean): Lead {
     sentence: `${preventsPass ? "" : "The suite passed, but "}${runSubject(run)} ${doubt === "" ? "has" : "may have"} regressed: ${change}`,
     proof: html`<code>${standardName(series.metric)}</code> got worse on ${dayOf(first.suiteRun)}, ${onsetText(regression)}${doubt}.`,
     next: [
-      { text: `${adviceOn(regression)} This repeats the run:`, command: run.command },
+      { text: `${adviceOn(regression)} To repeat only the latest run:`, command: run.command },
       {
         text: "If the change is intended, add this to the suite's `accepted`:",
         command: acceptanceEntry(series, levelStartOf(regression)),

@@ -73,7 +73,7 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
 <main>
 ${warnings}
 <h2 id="runs">All runs</h2>
-<p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">18</b>noisy host</span></p>
+<p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">day</b>noisy host</span></p>
 <p class="hint">The latest suite run is on the right. Select a run to see its result, and a second one to compare them.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
 ${names.legend.length === 0 ? null : html`<details><summary>Targets</summary>${factTable(names.legend)}</details>`}

@@ -54,7 +54,7 @@ const WARNINGS_MAX = 3;
 
 const INTERRUPTED = "Run it again, and let it finish.";
 const ADVICE: Readonly<Partial<Record<EvidenceKind, string>>> = {
-  violation: "Read the counterexample, and repeat the failure to debug it.",
+  violation: "Read the counterexample in the report of the run, and repeat the failure to debug it.",
   crash: "Read the end of the crashed member's log, which is in the report of its run.",
   liveness: "Read the errors and the members' logs from that time, which are in the report of the run.",
   threshold: "Find out why the limit was missed, or change it if the measured value is acceptable.",

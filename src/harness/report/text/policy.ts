@@ -1,11 +1,14 @@
 /** Puts an outcome's doubts and waivers into sentences. Every output shows them. */
+
 import { addCoverage, coverageText } from "../../model/coverage.ts";
 import { DOUBTS, type DoubtCause } from "../../model/doubts.ts";
-import { formatCount } from "../../model/format.ts";
+import { clip, formatCount } from "../../model/format.ts";
 import type { Evidence, Outcome } from "../../model/outcome.ts";
 import { WAIVERS } from "../../policy/waivers.ts";
+import { redact } from "../../secrets/known.ts";
 
 const CAUSES_MAX = 2;
+const EXAMPLE_MAX_CHARACTERS = 140;
 
 /** For example "Waived: a failure that is listed as known (3 times)". Null if nothing was waived. */
 export function waivedText({ waived = [] }: Outcome): string | null {
@@ -18,9 +21,12 @@ export function waivedText({ waived = [] }: Outcome): string | null {
 
 /** A line each for the causes of an INCONCLUSIVE outcome, the waivers, and what faults have left to check, if any. */
 export function policyLines(outcome: Outcome, areDoubtsExplained = false): readonly string[] {
-  return [causesText(outcome, areDoubtsExplained), waivedText(outcome), availabilityText(outcome)].filter(
-    (line) => line !== null,
-  );
+  return [
+    causesText(outcome, areDoubtsExplained),
+    waivedText(outcome),
+    waivedFailureText(outcome),
+    availabilityText(outcome),
+  ].filter((line) => line !== null);
 }
 
 /** The evidence that gets a line of its own. `policyLines` sums up the rest. */
@@ -28,9 +34,22 @@ export function itemized(evidence: readonly Evidence[]): readonly Evidence[] {
   return evidence.filter(({ coverage }) => coverage === undefined);
 }
 
-function availabilityText({ notes }: Outcome): string | null {
+/** Names a known failure that was waived, so that the waiver cannot seem to cover the headline's. */
+function waivedFailureText({ notes }: Outcome): string | null {
+  const [first, ...others] = notes.filter(({ waived }) => waived?.by === "deviation" || waived?.by === "known-failure");
+  if (first === undefined) return null;
+  // A secret that was cut could no longer be redacted.
+  const summary = clip(redact(first.summary).replaceAll("\n", " "), EXAMPLE_MAX_CHARACTERS);
+  return `${others.length === 0 ? "The" : "The first"} known failure: ${summary}`;
+}
+
+/** Null beside a violation or a crash, which is a failure however much else was checked. */
+function availabilityText({ notes, reasons }: Outcome): string | null {
   const all = notes.flatMap(({ coverage }) => coverage ?? []);
-  return all.length === 0 ? null : coverageText(all.reduce(addCoverage));
+  if (all.length === 0 || reasons.some(({ kind }) => kind === "violation" || kind === "crash")) return null;
+  const total = all.reduce(addCoverage);
+  const isShort = total.runs === 1 && total.runsWithFailover + total.runsWithLoadAfterFaults === 0;
+  return coverageText(total) + (isShort ? "; that needs a long leader fault and a longer load" : "");
 }
 
 /**

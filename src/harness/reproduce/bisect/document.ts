@@ -62,16 +62,21 @@ export function bisectionDocument(bisection: Bisection, repeat: Repeat): ResultD
     good: targetText(bisection.lineage.divergedGood ?? session.good, bisection),
     bad: targetText(session.bad, bisection),
   };
-  const footer: Fact[] = answer.cause === "too-few-runs" ? [["resume", repeat({ ...ends, resume: [folder] })]] : [];
+  const resume = repeat({ ...ends, resume: [folder] });
+  const footer: Fact[] = answer.cause === "too-few-runs" ? [["resume", resume]] : [];
   const json = jsonOf(bisection, builds, headline);
   const sections = [buildsSection(builds, bisection), ...diagnosisSections(explanation?.diagnosis)];
   return {
     name: "bisect",
     outcome,
     headline: capitalize(headline),
-    proof: [{ facts: factsOf(bisection) }, explanation?.text ?? null],
+    proof: [
+      { facts: factsOf(bisection) },
+      explanation?.text ?? null,
+      outcome.status === "PASS" ? "PASS means that the search succeeded." : null,
+    ],
     explainsDoubts: true,
-    next: [stepAfter(bisection)],
+    next: [stepAfter(bisection, resume)],
     command: repeat({ ...ends, resume: [] }),
     json,
     evidence,
@@ -115,7 +120,7 @@ function headlineOf(bisection: Bisection): string {
   }
 }
 
-function stepAfter({ result, lineage, symptom, session }: Bisection): NextStep {
+function stepAfter({ result, lineage, symptom }: Bisection, resume: string): NextStep {
   switch (result.kind) {
     case "found": {
       if (lineage.isFix) return { text: `Upgrade to this ${lineage.unit}, or backport its fix.` };
@@ -125,7 +130,8 @@ function stepAfter({ result, lineage, symptom, session }: Bisection): NextStep {
     case "unfinished":
     case "ends-undecided":
       return {
-        text: `Repeat the command with \`--resume ${shellWord(session.folder)}\`, which keeps the runs so far.`,
+        text: "Resume the search, which keeps the runs so far.",
+        command: resume,
       };
     case "skipped":
       return { text: "Read the changes in this range, or use a plan that the skipped builds can run." };

@@ -35,7 +35,11 @@ export function shrinkDocument(
       [{ subject: SUBJECT, kind: "pass", summary: headline }, ...interruptEvidence(SUBJECT, interruptedBy)],
     ),
     headline,
-    proof: [{ facts }, stock === undefined ? null : stockText(stock)],
+    proof: [
+      { facts },
+      stock === undefined ? null : stockText(stock),
+      interruptedBy === null ? "PASS means that the search succeeded: the store still fails." : null,
+    ],
     warnings: [
       ...(stoppedBy === null ? [] : [`It may not be minimal: ${stoppedBy}. Shrink the new plan to continue.`]),
       ...(doubt === undefined ? [] : [`Inconclusive runs may have hidden the failure in smaller plans. ${doubt}`]),

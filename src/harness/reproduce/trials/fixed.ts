@@ -65,7 +65,7 @@ interface Conclusion {
 }
 
 /** The probability that each conclusion is wrong. */
-const ERROR_PROBABILITY = 0.01;
+export const ERROR_PROBABILITY = 0.01;
 const OLD_RUNS = 15;
 const SUBJECT = "fix";
 const NO_RUNS: Rate = { failed: 0, runs: 0 };

@@ -1,4 +1,5 @@
 /** What a bisection reports, for each way in which it can end. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -7,6 +8,7 @@ import type { Bisection } from "../../../../src/harness/reproduce/bisect/bisect.
 import { saveBisection } from "../../../../src/harness/reproduce/bisect/document.ts";
 import { FailureSymptom, observationOf } from "../../../../src/harness/reproduce/bisect/failure.ts";
 import { resumeRecord, saveRecord } from "../../../../src/harness/reproduce/bisect/record.ts";
+import { RegressionSymptom } from "../../../../src/harness/reproduce/bisect/regression.ts";
 import { trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
 import type { Revision } from "../../../../src/harness/targets/revision.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
@@ -91,4 +93,14 @@ test("a bad merge base leads to the search for the fix on the other branch", asy
   const { headline, command } = await saveBisection({ ...bisection, lineage }, ({ good }) => good);
   assert.match(headline, /^The merge base \(old: .*\) is bad; .* use --bad 'ts@git:\.#c0'$/);
   assert.equal(command, "ts@git:.#release");
+});
+
+test("a regression's builds have their values before their ratio", async (t) => {
+  const slow = { title: "new", observations: [{ kind: "measured", a: 2e6, b: 260e6 }] };
+  const found = { kind: "found", good: GOOD, bad: BAD, confidence: 1, candidates: [BAD], merges: [] };
+  const bisection = bisectionOf(temporaryDirectory(t), found, { c2: slow });
+  const limit = { figure: "put.steady.p50", text: "put.steady.p50 +20%", share: 0.2 };
+  const symptom = new RegressionSymptom(bisection.session, { limit }, []);
+  const { proof } = await saveBisection({ ...bisection, symptom }, () => "");
+  assert.match(JSON.stringify(proof), /#c2 \(2\.00 ms to 260 ms, 130 times in 1 pair\)/);
 });

@@ -86,7 +86,7 @@ function definitionText(thresholds: readonly string[]): string {
   return `The capacity is the highest request rate at which these thresholds hold: ${thresholds.join(", ")}.`;
 }
 
-const SUMMARY_COLUMNS = ["target", "capacity", "missed at", "likely bottleneck", "checks", "steps"];
+const SUMMARY_COLUMNS = ["target", "capacity", "missed at", "likely bottleneck", "consistency", "steps"];
 
 function summaryRow(search: Capacity): readonly string[] {
   const { missedAt, steps } = search;
