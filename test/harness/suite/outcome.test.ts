@@ -7,12 +7,20 @@ import { decideSuiteRun, storageEvidence } from "../../../src/harness/suite/outc
 import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
 import { doubt } from "../reproduce/failures.ts";
 
-const PASSED = { plan: "steady", target: "ts", outcome: "passed", exitCode: 0, headline: "Done", command: "again" };
+const PASSED = {
+  plan: "steady",
+  target: "ts",
+  outcome: "passed",
+  exitCode: 0,
+  headline: "Done",
+  command: "again",
+  figures: [],
+};
 const SKIPPED = { ...PASSED, outcome: "skipped", exitCode: 3 };
 const UNLUCKY = { ...SKIPPED, outcome: "inconclusive", isTolerable: true, evidence: [doubt("missing-data")] };
 
 function decide(...runs) {
-  return decideSuiteRun({ runs }, [], []);
+  return decideSuiteRun({ runs, night: "night", tookMs: 1, machine: { probes: [] } }, [], []);
 }
 
 test("only runs of the same plan on the same target make up for a search's inconclusive run", () => {
