@@ -13,6 +13,7 @@ import type { CheckResult, VerdictKind } from "../../../src/harness/model/verdic
 import { guardCheck } from "../../../src/harness/plugins/guard.ts";
 import { runs } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
+import { VALID, verdictOf as verdictWith } from "../reproduce/failures.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 import { type Anomaly, anomalyOf, CHECK_NAMES, checkOne, checkSome } from "./check-one.ts";
 import { simulate } from "./simulated.ts";
@@ -310,4 +311,16 @@ test("a doubt does not weaken a violation, and a run without checks can pass onl
   const hosted = { ...base, planned: [], checks: [], isUnobserved: true };
   equal(combine(hosted).exitCode, 3);
   equal(combine({ ...hosted, liveness: [{ subject: "liveness", kind: "pass", summary: "" }] }).exitCode, 0);
+});
+
+test("waiver default-check stops at a check that the plan lists, and at a violation", () => {
+  const statusOf = (result: object, isDefault: boolean): string =>
+    verdictWith({
+      checks: [VALID, { ...VALID, check: "hash", ...result }],
+      denied: [{ check: "hash", isDefault, reason: "the user lacks the role root" }],
+    }).outcome.status;
+  const unchecked = { verdict: "unknown", cause: "missing-data" };
+  equal(statusOf(unchecked, true), "PASS");
+  equal(statusOf(unchecked, false), "INCONCLUSIVE");
+  equal(statusOf({ verdict: "invalid" }, true), "FAIL");
 });

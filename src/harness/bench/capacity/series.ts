@@ -59,13 +59,16 @@ export async function searchAll(
     const step = stepOf(rate, plan, result);
     // The measurements of an interrupted step are incomplete, but a violation in it is real.
     if (result.verdict.interrupted && step.checks !== "FAIL") break;
-    // A step that the quota guard has cut short says nothing about its rate, and the next would have no room either.
-    const cutShort = checkReasons(result.verdict).find(({ cause }) => cause === "near-quota");
-    if (cutShort !== undefined && step.checks !== "FAIL") {
-      const summary = `${label}: ${cutShort.summary}`;
-      searched.failures.push({ subject: name, kind: "inconclusive", cause: "near-quota", summary });
-      continue;
+    const waived = result.verdict.outcome.notes.filter((note) => note.waived !== undefined);
+    for (const { source: _source, ...found } of [...checkReasons(result.verdict), ...waived]) {
+      const evidence = { ...found, subject: name, summary: `${label}: ${found.summary}` };
+      const details = [...(found.details ?? []), `repeat: ${result.samples.command}`];
+      if (isFailure(found.kind)) searched.failures.push({ ...evidence, details });
+      else if (found.cause === "near-quota") searched.failures.push(evidence);
+      else searched.remarks.push({ step: searched.steps.length, evidence });
     }
+    // A step that the quota guard has cut short says nothing about its rate, and the next would have no room either.
+    if (step.checks !== "FAIL" && searched.failures.some(({ cause }) => cause === "near-quota")) continue;
     overheadsMs.push(tookMs - step.durationMs);
     searched.steps.push(step);
     const { saturated = [], ...environment } = result.samples.environment;
@@ -73,13 +76,6 @@ export async function searchAll(
     const ofStep = saturated.filter(({ phase }) => phase === prepared.phase).map(saturationWarning);
     const warnings = environment.warnings.filter((warning) => !ofStep.includes(warning));
     searched.environment ??= { ...environment, warnings };
-    const waived = result.verdict.outcome.notes.filter((note) => note.waived !== undefined);
-    for (const { source: _source, ...found } of [...checkReasons(result.verdict), ...waived]) {
-      const evidence = { ...found, subject: name, summary: `${label}: ${found.summary}` };
-      const details = [...(found.details ?? []), `repeat: ${result.samples.command}`];
-      if (isFailure(found.kind)) searched.failures.push({ ...evidence, details });
-      else searched.remarks.push({ step: searched.steps.length - 1, evidence });
-    }
     context.progress.log(`${label}: ${stepText(step)}`);
   }
   return all;
