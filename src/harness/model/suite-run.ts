@@ -158,6 +158,8 @@ export interface SuiteEntry {
    * conclusive.
    */
   readonly isTolerable?: true;
+  /** Set for a path or checkout that ran, except by the releases that gave each of them a series of its own. */
+  readonly isReplaceable?: true;
 }
 
 /** An attempt that a retry has replaced. Its evidence is among that of its entry. */

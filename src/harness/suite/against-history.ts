@@ -28,11 +28,15 @@ import {
   planChangeText,
   REDEFINED,
   regressionSize,
+  UNCHECKED_SUBJECT,
+  unmeasuredText,
 } from "../report/text/regression.ts";
 import type { Attempt } from "./attempt.ts";
 
 /** Begins the subject of each note on a change of series. */
 const SERIES_OF = "series of";
+/** Finds the predecessor in the note on a continued series. */
+const REPLACED = / continues the series of (.+), which it replaced$/s;
 
 /**
  * Checks the metrics of the `current` suite run against `history`, which holds every suite run of the reports
@@ -95,8 +99,13 @@ export function continuationsIn(notes: readonly Evidence[]): readonly string[] {
     .map(({ summary }) => summary);
 }
 
+/** The targets that those sentences name as replaced. */
+export function replacedTargetsIn(notes: readonly Evidence[]): readonly string[] {
+  return continuationsIn(notes).flatMap((sentence) => REPLACED.exec(sentence)?.[1] ?? []);
+}
+
 /**
- * One warning for each new path or checkout that has taken the place of others. A continued series is only a remark,
+ * One warning for each path or checkout that has taken the place of others. A continued series is only a remark,
  * because a job that builds into a new folder has one every night.
  */
 function targetChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evidence[] {
@@ -148,12 +157,18 @@ function regressionEvidence(
   const size = `${change} (${levels})`;
   const doubt = doubtText(regression);
   const day = dateOf(first.suiteRun);
+  const unmeasured = unmeasuredText(run, series.metric);
+  const measured = unmeasured === null ? run : regression.latest.run;
+  const opening = unmeasured === null ? "Regression" : `${unmeasured}, so an earlier regression stays open`;
   const evidence: Evidence = {
     subject: `${series.metric} of ${runSubject(run)}`,
     kind: "regression",
-    summary: `Regression in ${series.metric} of ${runSubject(run)}: ${size} since ${day}, ${onsetText(regression)}${doubt}`,
+    summary: `${opening} in ${series.metric} of ${runSubject(measured)}: ${size} since ${day}, ${onsetText(regression)}${doubt}`,
     rewording: { stored: size, shown: `${levels} (${change})` },
-    details: [acceptanceText(series, levelStartOf(regression)), `repeat: ${run.command}`],
+    details: [
+      acceptanceText({ ...series, target: measured.target }, levelStartOf(regression)),
+      `repeat: ${measured.command}`,
+    ],
   };
   if (!gate.failsOnRegression) return waive("ungated-metric", evidence);
   return doubt === "" ? evidence : waive("changed-conditions", evidence);
@@ -197,5 +212,5 @@ function uncheckedWarning(unchecked: readonly { readonly series: MetricSeries }[
   const summary =
     `${unchecked.length} of ${all} metrics were not checked for regressions, such as ${first.series.metric} of ` +
     `${runSubject(first.series)}: not measured, or fewer than ${BASELINE_MIN} earlier values of this plan on this kind of host`;
-  return [{ subject: "regressions", kind: "warning", summary }];
+  return [{ subject: UNCHECKED_SUBJECT, kind: "warning", summary }];
 }

@@ -2,6 +2,7 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import { shellLine } from "../../base/shell-word.ts";
+import { isReplaceable } from "../metrics/trends/successions.ts";
 import { hashedBuildText } from "../model/build.ts";
 import { EXIT } from "../model/exit.ts";
 import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../model/outcome.ts";
@@ -158,6 +159,7 @@ function entryOf(
     target,
     part,
     ...fingerprintField(job),
+    ...(isReplaceable(target) ? { isReplaceable: true } : {}),
     version,
     ...(build === null ? {} : { build }),
     seed,

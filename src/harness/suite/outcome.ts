@@ -44,7 +44,17 @@ export function decideSuiteRun(
 /** The stored headline counts all `warnings`, and the displayed one those that are displayed. */
 export function suiteHeadline(runs: readonly SuiteEntry[], outcome: Outcome, warnings: number): string {
   const counts = countsText(runs, warnings);
-  return outcome.status === "PASS" ? counts : `${headlineOf(outcome, "").replace(/\.$/, "")}; ${counts}`;
+  return outcome.status === "PASS" ? counts : `${reasonsText(runs, outcome).replace(/\.$/, "")}; ${counts}`;
+}
+
+/** After a regression, "and 1 more" reads as another one. Entries are left to the counts that follow. */
+function reasonsText(runs: readonly SuiteEntry[], outcome: Outcome): string {
+  const { reasons } = outcome;
+  if (reasons[0]?.kind !== "regression") return headlineOf(outcome, "");
+  const entries = new Set(runs.map(runSubject));
+  const others = reasons.filter(({ kind, subject }) => kind !== "regression" && !entries.has(subject));
+  const text = headlineOf({ ...outcome, reasons: reasons.filter(({ kind }) => kind === "regression") }, "");
+  return others.length === 0 ? text : `${text}; ${plural(others.length, "other problem")}`;
 }
 
 /** The outcome of an entry whose runs took place, given their notable evidence. */

@@ -13,7 +13,7 @@ import { withCaveat } from "../report/text/indicative.ts";
 import { distinctWarnings } from "../report/text/series-warnings.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
 import { SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
-import { continuationsIn } from "./against-history.ts";
+import { continuationsIn, replacedTargetsIn } from "./against-history.ts";
 import { type DecidedSuiteRun, suiteHeadline } from "./outcome.ts";
 
 /** `reportsDir` is the directory that holds the suite history. */
@@ -26,7 +26,7 @@ export function suiteRunResult(suiteRun: DecidedSuiteRun, reportsDir: string): R
     outcome,
     headline: suiteHeadline(runs, outcome, distinctWarnings(outcome.notes).length),
     json: suiteRun,
-    targets: targetsOfSuiteRun(suiteRun),
+    targets: [...targetsOfSuiteRun(suiteRun), ...replacedTargetsIn(outcome.notes)],
     evidence: evidenceOf(outcome).filter(({ kind }) => kind !== "pass"),
     next: stepsAfter(suiteRun, reportsDir),
     terminal: {
@@ -41,10 +41,11 @@ export function suiteRunResult(suiteRun: DecidedSuiteRun, reportsDir: string): R
       {
         blocks: [
           builds === "" ? null : `Builds: ${builds}`,
-          ...continuationsIn(outcome.notes),
           noise === "" ? null : { text: `Noisy host: ${noise}`, style: "warning" },
         ],
       },
+      // With --verbose, these sentences are among the evidence.
+      { verbose: false, blocks: continuationsIn(outcome.notes) },
       { verbose: true, blocks: [{ columns, rows }] },
     ],
   };

@@ -27,6 +27,7 @@ test("a name keeps the kind, the revision, and as much of the path as tells the 
   assert.deepEqual(namesOf("etcd@git:/home/ci/etcd#fix/lease+instrumented"), [
     "etcd@git:…/etcd#fix/lease+instrumented",
   ]);
+  assert.deepEqual(namesOf("etcd=/home/ci/9/bin/etcd"), ["etcd=…/9/bin/etcd"]);
   assert.deepEqual(namesOf("/home/ci/stores/kine.yaml"), ["…/kine.yaml"]);
 });
 

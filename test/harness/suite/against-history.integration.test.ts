@@ -328,3 +328,32 @@ test("a new commit is held to the baseline of the one that it replaced, beside a
   assert.deepEqual([replaced?.target, replaced?.times], ["ts@git:.#tuesday", stayed?.times]);
   assert.match(replaced?.command ?? "", / 'ts@git:\.#aaaaaaa'/);
 });
+
+test("a regression in rotating folders outlasts a missing build and a repeat of a good one", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const suiteAt = (build: number | string): string => `${FAILING}targets: [etcd=/ci/builds/${build}/amd64/etcd]\n`;
+  const night = async (build: number, ms: number) => (await runEach(fake, suiteAt(build), [ms]))[0] as DecidedSuiteRun;
+  const dashboard = (): string => readFileSync(join(fake.reports, "index.html"), "utf8");
+  await night(0, 5);
+  assert.equal(dashboard().match(/checked for regressions/g)?.length, 1);
+  for (const [index, ms] of [...GOOD, 25, 25].entries()) await night(index % 3, ms);
+  assert.equal((await night(2, 25)).exitCode, 1);
+  assert.match(dashboard(), /(<td class=p>✓){9}<td class=f>✗<\/tr>/);
+
+  const missing = await fake.run(await suiteOf(suiteAt("missing")), () => ({
+    exitCode: 69,
+    version: null,
+    headline: "no such program",
+  }));
+  assert.equal(missing.exitCode, 1);
+  assert.match(missing.headline, /^steady on \S+missing\S+ was not measured \(no such program\), .*builds\/2\//);
+  assert.doesNotMatch(terminalText(suiteRunResult(missing, "")), /1 more|continues the series/);
+  assert.match(dashboard(), /was not measured, so an earlier regression stays open/);
+
+  const next = suiteRunResult(await night(8, 25), "");
+  for (const verbose of [false, true])
+    assert.deepEqual(terminalText(next, { verbose }).match(/\S+ continues the series of \S+/g), [
+      "etcd=…/8/amd64/etcd continues the series of etcd=…/2/amd64/etcd,",
+    ]);
+  assert.deepEqual(exitCodes([await night(1, 5), await night(9, 25)]), [0, 1]);
+});

@@ -44,6 +44,8 @@ export interface Regression {
   /** `last` is the last value before the regression, `first` the first regressed one. */
   readonly last: MetricPoint;
   readonly first: MetricPoint;
+  /** The series' latest value, which is from an earlier suite run if this one has none. */
+  readonly latest: MetricPoint;
   /** For a drift, the series' latest value; null for a step. */
   readonly driftedTo: MetricPoint | null;
   /** `before` is the baseline and `after` the current level, in the metric's unit. */
@@ -83,7 +85,7 @@ export interface SeriesStanding extends Standing {
   readonly isChecked: boolean;
   /** Null unless the plan was edited since the metric's last value. */
   readonly planChange: PlanChange | null;
-  /** Null unless the target is new, and others of its kind have gone. */
+  /** Null unless the target has taken the place of others of its kind. */
   readonly targetChange: TargetChange | null;
   /** Whether the measure's definition changed since the metric's last value. */
   readonly isRedefined: boolean;
@@ -215,8 +217,9 @@ function replay(
   const [at, step] = driftRuns === null ? [since, slower] : [since + Math.floor(driftRuns / 2), Math.sqrt(slower)];
   const host = hostChange(hosts(at - PROBED_RUNS, at), hosts(at, at + PROBED_RUNS), step);
   const [last, first] = points.slice(since - 1) as [MetricPoint, MetricPoint];
-  const driftedTo = driftRuns === null ? null : (points.at(-1) as MetricPoint);
-  return { baseline, regression: { last, first, driftedTo, before, after, host, inheritedAcross: null } };
+  const latest = points.at(-1) as MetricPoint;
+  const driftedTo = driftRuns === null ? null : latest;
+  return { baseline, regression: { last, first, latest, driftedTo, before, after, host, inheritedAcross: null } };
 }
 
 /** The result of a threshold that refers to the baseline, in the metric's unit. */

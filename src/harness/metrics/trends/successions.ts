@@ -1,9 +1,10 @@
 /**
  * Follows a series through targets that replace each other, as in a nightly job that builds into a new folder or names
  * a new commit. A new path or checkout continues the series of the one of its kind that has gone, if there is exactly
- * one of each. A target that has run before always continues its own series.
+ * one of each. A target that returns is still part of that series, unless it must stay apart from one that ran since.
  */
 import { type Acceptance, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+import { BASELINE_MIN } from "./baseline.ts";
 
 /** A path or a checkout, with its store and its suffixes. Bare `ts` and `etcd`, and releases, do not match. */
 const OWN_BUILD = /^(etcd|ts)(?:=|@git:).*?((?:\+failpoints|\+instrumented)*)$/s;
@@ -15,7 +16,7 @@ interface Tracked extends Pick<SuiteEntry, "plan" | "target"> {
   readonly suite: string;
 }
 
-/** What happened to the targets of one kind in the suite run that first had a new one. */
+/** What happened to the targets of one kind in a suite run that had another one than before. */
 export interface TargetChange {
   /** The targets that the plan no longer runs on. */
   readonly gone: readonly string[];
@@ -23,74 +24,70 @@ export interface TargetChange {
   readonly isContinued: boolean;
 }
 
-/** The suite runs in which a plan ran on one path or checkout. Times are those of `SuiteRun.startedAt`. */
-interface Span {
+/** One suite run of a series. */
+interface Turn {
   readonly target: string;
-  readonly firstAt: string;
-  lastAt: string;
+  readonly startedAt: string;
+  /** False if the build was missing or skipped. */
+  readonly hasRun: boolean;
   readonly change: TargetChange | null;
-  /** The span that this one continues, and when that had last run before it. */
-  readonly replaced: { readonly span: Span; readonly lastAt: string } | null;
-  /** The target at the end of the chain that replaced this one for good, or else this one. */
-  latest: string;
+}
+
+/** Oldest first. */
+type Series = Turn[];
+
+/** The paths and checkouts of one kind on which one plan ran in one suite run. */
+interface Lineup extends Pick<Tracked, "suite" | "plan"> {
+  readonly startedAt: string;
+  readonly entries: readonly SuiteEntry[];
 }
 
 export class Successions {
-  readonly #spans = new Map<string, Span>();
+  readonly #series = new Map<string, Series>();
 
   /** `suiteRuns` must be oldest first. */
   constructor(suiteRuns: readonly Listing[]) {
-    const previous = new Map<string, readonly Span[]>();
+    const groups = new Map<string, Lineup[]>();
     for (const suiteRun of suiteRuns) {
-      const { startedAt, shard } = suiteRun;
       // A shard may lack targets that have not gone, so only its merge counts, unless it is the run to evaluate.
-      if ((shard?.of ?? 1) > 1 && suiteRun !== suiteRuns.at(-1)) continue;
-      for (const [group, members] of groupsOf(suiteRun)) {
-        const added = members.filter((member) => !this.#spans.has(keyOf(member)));
-        const gone = (previous.get(group) ?? []).filter(
-          (span) => !members.some(({ target }) => target === span.target),
-        );
-        for (const member of added)
-          this.#spans.set(keyOf(member), newSpan(member.target, startedAt, gone, added.length));
-        const spans = members.map((member) => this.#spans.get(keyOf(member)) as Span);
-        for (const span of spans) span.lastAt = startedAt;
-        previous.set(group, spans);
+      if ((suiteRun.shard?.of ?? 1) > 1 && suiteRun !== suiteRuns.at(-1)) continue;
+      for (const [group, lineup] of lineupsOf(suiteRun)) {
+        const lineups = groups.get(group) ?? [];
+        groups.set(group, lineups);
+        lineups.push(lineup);
       }
     }
-    for (const { replaced, latest } of [...this.#spans.values()].reverse())
-      if (replaced !== null && replaced.span.lastAt === replaced.lastAt) replaced.span.latest = latest;
-  }
-
-  /** For each of `suiteRuns`, which must be oldest first, the target whose values belong to the series of `tracked`. */
-  targetsOver(suiteRuns: readonly Listing[], tracked: Tracked): readonly string[] {
-    const targets: string[] = [];
-    let span = this.#spans.get(keyOf(tracked));
-    for (const { startedAt } of suiteRuns.toReversed()) {
-      while (span?.replaced != null && startedAt < span.firstAt) span = span.replaced.span;
-      targets.push(span?.target ?? tracked.target);
+    for (const lineups of groups.values()) {
+      const { suite, plan } = lineups[0] as Lineup;
+      for (const [target, series] of seriesByTarget(lineups)) this.#series.set(keyOf({ suite, plan, target }), series);
     }
-    return targets.reverse();
   }
 
-  /** Null unless the target is new in `suiteRun`, and others of its kind have gone. */
+  /** For each of `suiteRuns`, the target whose values belong to the series of `tracked`. */
+  targetsOver(suiteRuns: readonly Listing[], tracked: Tracked): readonly string[] {
+    const targets = new Map(this.#series.get(keyOf(tracked))?.map(({ startedAt, target }) => [startedAt, target]));
+    return suiteRuns.map(({ startedAt }) => targets.get(startedAt) ?? tracked.target);
+  }
+
+  /** Null unless the target took the place of others of its kind in `suiteRun`. */
   changeAt({ startedAt }: Listing, tracked: Tracked): TargetChange | null {
-    const span = this.#spans.get(keyOf(tracked));
-    return span?.firstAt === startedAt ? span.change : null;
+    return this.#series.get(keyOf(tracked))?.findLast((turn) => turn.startedAt === startedAt)?.change ?? null;
   }
 
-  /** Whether an acceptance is for the target, or for one that it continues. Ignores its plan and metric. */
+  /** Whether an acceptance is for the target, or for another of its series. Ignores its plan and metric. */
   isAcceptedBy({ target, since }: Acceptance, tracked: Tracked): boolean {
     if (target === undefined || target === tracked.target) return true;
-    let replaced = this.#spans.get(keyOf(tracked))?.replaced ?? null;
-    while (replaced !== null && replaced.span.target !== target) replaced = replaced.span.replaced;
-    if (replaced === null) return false;
-    // A target that has returned goes on separately, and what is accepted for it from then on is its own.
-    return replaced.span.lastAt === replaced.lastAt || Date.parse(since) <= Date.parse(replaced.lastAt);
+    const series = this.#series.get(keyOf(tracked));
+    const last = series?.findLast((turn) => turn.target === target);
+    if (last === undefined) return false;
+    // What is accepted for a target after it has left the series is its own.
+    const hasLeft = this.#series.get(keyOf({ ...tracked, target })) !== series;
+    return !hasLeft || Date.parse(since) <= Date.parse(last.startedAt);
   }
 
-  /** The target under which an entry is shown: the latest of those that have replaced its own for good. */
+  /** The target under which an entry is shown: the latest of its series. */
   latestTarget(suite: string, { plan, target }: SuiteEntry): string {
-    return this.#spans.get(keyOf({ suite, plan, target }))?.latest ?? target;
+    return this.#series.get(keyOf({ suite, plan, target }))?.at(-1)?.target ?? target;
   }
 
   /** Like `runSubject`, with the entry's `latestTarget`. */
@@ -104,30 +101,93 @@ export function canReplace(a: string, b: string): boolean {
   return kindOf(a) !== null && kindOf(a) === kindOf(b);
 }
 
-function newSpan(target: string, startedAt: string, gone: readonly Span[], addedCount: number): Span {
-  const [span] = gone;
-  const isContinued = span !== undefined && gone.length === 1 && addedCount === 1;
-  return {
-    target,
-    firstAt: startedAt,
-    lastAt: startedAt,
-    change: gone.length === 0 ? null : { gone: gone.map((one) => one.target), isContinued },
-    replaced: isContinued ? { span, lastAt: span.lastAt } : null,
-    latest: target,
+/** Whether the target is a path or a checkout, which may share its series with others. */
+export function isReplaceable(target: string): boolean {
+  return kindOf(target) !== null;
+}
+
+/** The series in which each target last ran. `lineups` are those of one plan and kind, oldest first. */
+function seriesByTarget(lineups: readonly Lineup[]): ReadonlyMap<string, Series> {
+  const byTarget = new Map<string, Series>();
+  const areApart = separationOf(lineups);
+  let previous: readonly string[] = [];
+  for (const { startedAt, entries } of lineups) {
+    const targets = entries.map(({ target }) => target);
+    const added = entries.filter(({ target }) => !byTarget.has(target));
+    const known = entries.filter(({ target }) => byTarget.has(target));
+    const gone = previous
+      .filter((target) => !targets.includes(target))
+      .map((target) => byTarget.get(target) as Series)
+      .filter((series) => lastRunTarget(series) !== undefined);
+    const append = (series: Series, entry: SuiteEntry, change = continuationOf(series, entry)): void => {
+      series.push({ target: entry.target, startedAt, hasRun: hasRun(entry), change });
+      byTarget.set(entry.target, series);
+    };
+    // New targets go first, so that an old build that runs beside tonight's does not take the series from it.
+    for (const entry of added) {
+      if (gone.length === 0) append([], entry);
+      else if (gone.length === 1 && added.length === 1) append(gone[0] as Series, entry);
+      else append([], entry, { gone: gone.flatMap((series) => lastRunTarget(series) ?? []), isContinued: false });
+    }
+    for (const entry of known) {
+      const series = byTarget.get(entry.target) as Series;
+      const end = series.findLastIndex(({ target }) => target === entry.target) + 1;
+      const mustLeave = series.slice(end).some(({ target }) => areApart(target, entry.target));
+      append(mustLeave ? series.slice(0, end) : series, entry);
+    }
+    previous = targets;
+  }
+  return byTarget;
+}
+
+/**
+ * Tells whether two targets are tracked separately: they ran side by side, or had a series each under a release that
+ * kept all targets apart. There, one had a baseline or both recurred; one repeat of a nightly build is not enough.
+ */
+function separationOf(lineups: readonly Lineup[]): (a: string, b: string) => boolean {
+  const neighbours = new Map<string, Set<string>>();
+  const separateRuns = new Map<string, number>();
+  for (const { entries } of lineups)
+    for (const entry of entries) {
+      const { target } = entry;
+      const beside = neighbours.get(target) ?? new Set<string>();
+      neighbours.set(target, beside);
+      for (const other of entries) beside.add(other.target);
+      if (hasRun(entry) && !entry.isReplaceable) separateRuns.set(target, (separateRuns.get(target) ?? 0) + 1);
+    }
+  return (a, b) => {
+    if (neighbours.get(a)?.has(b)) return true;
+    const counts = [separateRuns.get(a) ?? 0, separateRuns.get(b) ?? 0];
+    const fewest = Math.min(...counts);
+    return fewest > 1 || (fewest > 0 && Math.max(...counts) >= BASELINE_MIN);
   };
 }
 
+function continuationOf(series: Series, entry: SuiteEntry): TargetChange | null {
+  const last = lastRunTarget(series);
+  return last === undefined || last === entry.target || !hasRun(entry) ? null : { gone: [last], isContinued: true };
+}
+
+function lastRunTarget(series: Series): string | undefined {
+  return series.findLast((turn) => turn.hasRun)?.target;
+}
+
+function hasRun({ version, outcome }: SuiteEntry): boolean {
+  return outcome !== "skipped" && (version !== null || outcome === "passed");
+}
+
 /** The distinct paths and checkouts of a suite run, by plan and kind. */
-function groupsOf({ suite, runs }: Listing): ReadonlyMap<string, readonly Tracked[]> {
-  const groups = new Map<string, readonly Tracked[]>();
-  for (const { plan, target } of runs) {
+function lineupsOf({ suite, startedAt, runs }: Listing): ReadonlyMap<string, Lineup> {
+  const lineups = new Map<string, Lineup>();
+  for (const entry of runs) {
+    const { plan, target } = entry;
     const kind = kindOf(target);
     if (kind === null) continue;
     const group = JSON.stringify([suite, plan, kind]);
-    const others = (groups.get(group) ?? []).filter((member) => member.target !== target);
-    groups.set(group, [...others, { suite, plan, target }]);
+    const others = lineups.get(group)?.entries.filter((other) => other.target !== target) ?? [];
+    lineups.set(group, { suite, plan, startedAt, entries: [...others, entry] });
   }
-  return groups;
+  return lineups;
 }
 
 /** A history has only a target's text, which is read here without the registry that ran it. */

@@ -6,7 +6,7 @@ import { type SuiteEntry, type SuiteMetric, type SuiteRun, testedBuild } from ".
 import { median } from "../../stats/median.ts";
 import type { ReportLinks } from "./links.ts";
 import type { DashboardData, RowData } from "./model.ts";
-import type { RunRow, SuiteTable } from "./table.ts";
+import { failureAgainstHistory, type RunRow, type SuiteTable } from "./table.ts";
 import { startTimeOf } from "./text.ts";
 
 /** Significant digits kept of a metric's value: one more than is displayed. */
@@ -49,7 +49,7 @@ function rowData(
     label,
     versions: all(testedBuild),
     plans: all((run) => versionOf(run).id),
-    headlines: all(({ headline }) => headline),
+    headlines: all((run, suiteRun) => failureAgainstHistory(run, suiteRun) ?? run.headline),
     commands: all(({ command }) => command),
     reports: all(({ report }) => (report !== null && links.has(report) ? report : null)),
     metrics: [...metrics.values()].map(({ metric: { name, unit, better }, values }) => ({

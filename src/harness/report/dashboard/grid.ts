@@ -2,7 +2,7 @@
 import { plural } from "../../model/format.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html, raw } from "../document/html.ts";
-import type { RunRow, SuiteTable } from "./table.ts";
+import { failureAgainstHistory, type RunRow, type SuiteTable } from "./table.ts";
 import { MONTHS, noiseOf, shortLabel } from "./text.ts";
 
 /** The cell for each outcome. A page has thousands, so they use short class names and omit the optional end tag. */
@@ -27,12 +27,17 @@ ${rows.map(
   ({ label, runs }) => html`<tr><th scope="row">${label}${predecessorsNote(runs)}</th>${raw(
     runs
       .toReversed()
-      .map((run) => (run === null ? "<td>" : CELLS[run.outcome]))
+      .map((run, column) => cellOf(run, columns[column] as SuiteRun))
       .join(""),
   )}</tr>
 `,
 )}</tbody></table></div>
 `;
+}
+
+function cellOf(run: SuiteEntry | null, suiteRun: SuiteRun): string {
+  if (run === null) return "<td>";
+  return CELLS[failureAgainstHistory(run, suiteRun) === null ? run.outcome : "failed"];
 }
 
 function predecessorsNote(runs: RunRow["runs"]): Html | null {

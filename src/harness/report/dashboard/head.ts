@@ -11,7 +11,7 @@ import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import { metricWords } from "../text/metric-change.ts";
-import { acceptanceEntry, doubtText, levelStartOf, levelText, onsetText } from "../text/regression.ts";
+import { acceptanceEntry, doubtText, levelStartOf, levelText, onsetText, unmeasuredText } from "../text/regression.ts";
 import { reworded } from "../text/rewording.ts";
 import { besideStatus } from "../text/status.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
@@ -86,8 +86,12 @@ function regressionLead(open: OpenRegression, preventsPass: boolean): Lead {
   const levels = `from ${levelText(regression, "before")} to ${levelText(regression, "after")}`;
   const change = `${metricWords(series.metric)} ${after > before ? "rose" : "fell"} ${levels} (${formatChange(after / before)})`;
   const doubt = doubtText(regression);
+  const finding =
+    unmeasuredText(run, series.metric) === null
+      ? `${doubt === "" ? "has" : "may have"} regressed`
+      : "was not measured, so an earlier regression stays open";
   return {
-    sentence: `${preventsPass ? "" : "The suite passed, but "}${runSubject(run)} ${doubt === "" ? "has" : "may have"} regressed: ${change}`,
+    sentence: `${preventsPass ? "" : "The suite passed, but "}${runSubject(run)} ${finding}: ${change}`,
     proof: html`<code>${standardName(series.metric)}</code> got worse on ${dayOf(first.suiteRun)}, ${onsetText(regression)}${doubt}.`,
     next: [
       { text: `${adviceOn(regression)} To repeat only the latest run:`, command: run.command },

@@ -3,6 +3,7 @@
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
+import { UNCHECKED_SUBJECT } from "../text/regression.ts";
 import { reworded } from "../text/rewording.ts";
 import { isActionable } from "../text/warnings.ts";
 import { leadOf, suiteHead } from "./head.ts";
@@ -52,7 +53,8 @@ ${notes.length === 0 ? null : html`<details><summary>Notes: ${notes.length}</sum
 /** The evidence that no other card shows: baseline thresholds, missing shards and warnings. */
 function findingsOf({ latest: { outcome, runs }, open }: SuiteStanding): readonly Evidence[] {
   const subjects = new Set(runs.filter((run) => run.outcome !== "skipped").map(runSubject));
-  const regressions = new Set(open.map(regressionSubject));
+  // The card of the regressions also says how many metrics were not checked.
+  const regressions = new Set([...open.map(regressionSubject), UNCHECKED_SUBJECT]);
   return (outcome === undefined ? [] : evidenceOf(outcome))
     .filter(({ subject }) => !regressions.has(subject))
     .filter(({ kind, subject }) => kind === "warning" || (statusOf(kind) !== "PASS" && !subjects.has(subject)));

@@ -1,8 +1,10 @@
 /** Describes an open regression, for a suite's outcome and for the trend dashboard. */
+
 import type { MetricPoint, MetricSeries, Regression, SeriesRun } from "../../metrics/trends/standing.ts";
 import { floorOf, hostKind } from "../../metrics/trends/trends.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
-import { testedBuild } from "../../model/suite-run.ts";
+import { standardName } from "../../model/metric.ts";
+import { runSubject, type SuiteEntry, testedBuild } from "../../model/suite-run.ts";
 
 export const REDEFINED = "the measure's definition changed with this version of faultline";
 
@@ -70,3 +72,13 @@ export function acceptanceEntry({ plan, target, metric }: MetricSeries, { starte
 function buildOf({ run, suiteRun }: MetricPoint): string {
   return testedBuild(run, suiteRun) ?? "an unknown build";
 }
+
+/** Says that `run` has no value of a regressed `metric`, and why if it did not pass. Null if it has one. */
+export function unmeasuredText(run: SuiteEntry, metric: string): string | null {
+  if (run.figures.some(({ name }) => standardName(name) === standardName(metric))) return null;
+  const why = run.outcome === "passed" ? "" : ` (${run.headline})`;
+  return `${runSubject(run)} was not measured${why}`;
+}
+
+/** The subject of the warning that metrics were not checked for regressions. */
+export const UNCHECKED_SUBJECT = "regressions";

@@ -10,6 +10,8 @@ import { redact } from "../../secrets/known.ts";
 const PARTS = /^([^/=:]*[=:])?([^#]*)(.*)$/s;
 /** A name that saves fewer characters, as for "etcd=./bin/etcd", is not worth a line that explains it. */
 const SAVED_MIN = 5;
+/** The names that would fit every build of etcd. */
+const GENERIC_NAME = /^etcd=…\/(?:bin\/)?etcd(?:\+|$)/;
 /** The fields that hold what users paste or programs read: commands, entries for a suite file, links and JSON. */
 const VERBATIM_FIELDS = ["command", "details", "footer", "link", "report", "markup", "json"];
 /** Where a command or an option to paste begins within a line of prose. */
@@ -66,7 +68,9 @@ function candidateNames(target: string): readonly string[] {
   if (target.includes("://") || redact(target) !== target) return [];
   const [, kind = "", path = "", revision = ""] = PARTS.exec(target) ?? [];
   const segments = path.split("/").filter((segment) => segment !== "");
-  return segments.map((_, i) => `${kind}…/${segments.slice(-i - 1).join("/")}${revision}`);
+  return segments
+    .map((_, i) => `${kind}…/${segments.slice(-i - 1).join("/")}${revision}`)
+    .filter((name) => !GENERIC_NAME.test(name));
 }
 
 /** The targets of a suite run, and the previous build of its comparisons, which only their commands record. */

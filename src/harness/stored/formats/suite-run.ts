@@ -43,6 +43,7 @@ const entry = z.object({
   build: BUILD.optional(),
   tookMs: number.optional(),
   evidence: z.array(EVIDENCE).optional(),
+  isReplaceable: z.literal(true).optional(),
   isTolerable: z.literal(true).optional(),
 });
 

@@ -11,7 +11,9 @@ function historyOf(...nights: readonly string[]): SuiteRun[] {
   return nights.map((targets, index) => ({
     suite: "s",
     startedAt: `2026-01-0${index + 1}T02:00:00.000Z`,
-    runs: targets.split(" ").map(on),
+    runs: targets
+      .split(" ")
+      .map((target) => ({ ...on(target), isReplaceable: true, version: target === "etcd=missing" ? null : "1" })),
   })) as unknown as SuiteRun[];
 }
 
@@ -53,7 +55,40 @@ test("another suite's targets and a lone shard replace nothing", () => {
   }
 });
 
-test("a target that returns keeps its own series, its own row, and its later acceptances", () => {
+test("a replaced path that returns is still part of the series", () => {
+  for (const builds of ["12341", "123415", "123435", "12312312"]) {
+    const nights = [...builds].map((build) => `etcd=${build}`);
+    const history = historyOf(...nights);
+    assert.equal(seriesOf(history), nights.join(" "));
+    assert.ok(new Successions(history).isAcceptedBy({ target: "etcd=3", since: "2026-01-04" }, on("etcd=1")));
+  }
+});
+
+test("paths that ran side by side stay apart when they take turns", () => {
+  assert.equal(seriesOf(historyOf("etcd=a etcd=b", "etcd=b", "etcd=a")), "etcd=a etcd=a");
+  assert.equal(seriesOf(historyOf("etcd=a", "etcd=b", "etcd=a", "etcd=b etcd=a")), "etcd=a etcd=a etcd=a");
+  assert.equal(seriesOf(historyOf("etcd=1", "etcd=2", "etcd=1 etcd=3")), "etcd=1 etcd=2 etcd=3");
+});
+
+test("the separate series of an earlier release stay apart, but its nightly builds form one", () => {
+  for (const [before, after, series] of [
+    ["abab", "aba", "aaaa"],
+    ["aaab", "a", "aaaa"],
+    ["12324", "15", "1232415"],
+    ["aaa", "12a3", "aaa12a3"],
+  ] as const) {
+    const history = historyOf(...[...before, ...after].map((build) => `etcd=${build}`)).map((suiteRun, index) =>
+      index < before.length ? { ...suiteRun, runs: suiteRun.runs.map(({ target }) => on(target)) } : suiteRun,
+    );
+    assert.equal(seriesOf(history as SuiteRun[]).replaceAll(/ ?etcd=/g, ""), series);
+  }
+});
+
+test("a missing build beside the nightly one does not end the series", () => {
+  assert.equal(seriesOf(historyOf("etcd=1", "etcd=1 etcd=missing", "etcd=2")), "etcd=1 etcd=1 etcd=2");
+});
+
+test("a target that returns beside its successor keeps its own series, its own row, and its later acceptances", () => {
   const history = historyOf("etcd=main", "etcd=trial", "etcd=trial etcd=main");
   const successions = new Successions(history);
   assert.equal(seriesOf(history), "etcd=main etcd=main");
