@@ -22,6 +22,8 @@ const IDENTITY_FIELD = /^(plan|target|suite|night|folder|report)$/;
 const IDENTITY_VALUE = /^((etcd|ts)=)?[\w./@+-]+$/;
 /** Matches the names whose values are replaced even if they are unknown. A log's `token=7` is a fencing token. */
 const CERTAIN_NAME = /^--|(^|\.)[A-Z][A-Z\d_]*$/;
+/** Matches a text that ends on a user's name. The name is public, even if the password begins with it. */
+const FINAL_USER_NAME = /\buser(name)?[ =][\w.@-]+$/;
 
 type Span = readonly [start: number, end: number];
 
@@ -144,12 +146,18 @@ function spansOf(secret: string, text: string): readonly Span[] {
     let end = start + head.length;
     while (end < text.length && text[end] === secret[end - start]) end++;
     const isWhole = end - start === secret.length;
-    const isCut = text[end] === "…" || text.startsWith("..", end) || (mayBeCut && end === text.length);
+    const isAtLimit = mayBeCut && end === text.length && !isInFinalUserName(text, start);
+    const isCut = text[end] === "…" || text.startsWith("..", end) || isAtLimit;
     if ((isWhole || isCut) && (isDistinct || isWholeWord(text, start, end))) spans.push([start, end]);
   }
   const tailStart = mayBeCut ? secret.indexOf(text.slice(0, DISTINCT_MIN_LENGTH)) : -1;
   if (tailStart > 0 && text.startsWith(secret.slice(tailStart))) spans.push([0, secret.length - tailStart]);
   return spans;
+}
+
+function isInFinalUserName(text: string, start: number): boolean {
+  const match = FINAL_USER_NAME.exec(text);
+  return match !== null && match.index < start;
 }
 
 /** A part of "app.test.js" or of "0.1234" is not a whole word. */

@@ -162,3 +162,11 @@ test("the password of curl's -u is replaced in every spelling, and other program
   ])
     assert.deepEqual([...secretsIn({ command })], []);
 });
+
+test("a user's name at the end of a long command is not taken for the beginning of the password", () => {
+  const redactor = redactorOf({ password: "teamadmin123" });
+  const command = `faultline run ${"long/".repeat(40)}plan.yaml --set keys.prefix=team/ --user`;
+  for (const name of ["team", "teamadmin", "our-team"]) assert.deepEqual(redactor.quotedIn(`${command} ${name}`), []);
+  assert.deepEqual(redactor.quotedIn(`${command} team:teamad`), ["teamad"]);
+  assert.deepEqual(redactor.quotedIn(`${command} teamadmin123`), ["teamadmin123"]);
+});
