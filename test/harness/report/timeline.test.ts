@@ -52,3 +52,12 @@ test("a member leads from its election, and not from the next reading", () => {
   const lanes = lanesOf([{ ...LEADS, atNs: 3 * S }], [0, 2, "follower"], [2, 10, "leader"]);
   assert.deepEqual(lanes, ["n1 3-10", "follower 0-3, leader 3-10"]);
 });
+
+test("a former leader is not drawn as the leader after its last reading as such", () => {
+  for (const read of [4, 7]) {
+    const [, lane] = lanesOf([LEADS], [0, 3, "leader"], [3, read, "follower"], [read, 10, "follower"]);
+    assert.equal(lane, `leader 0-3, follower ${read}-10`);
+  }
+  const [, lane] = lanesOf([LEADS], [0, 3, "leaderless"], [3, 7, "follower"], [7, 10, "follower"]);
+  assert.equal(lane, "knows no leader 0-3, follower 7-10");
+});

@@ -42,7 +42,7 @@ export function downtimesOf(
   return downtimes.filter(({ from, to }) => from < to);
 }
 
-/** A member that was silent for longer than this before its exit is not taken to have kept its role. */
+/** A member that was silent for longer than this before an exit or a change is not taken to have kept its role. */
 const UNREAD_MAX_NS = 3e9;
 
 interface Change {
@@ -50,7 +50,10 @@ interface Change {
   readonly to: MemberState | "unknown" | "elected" | "started";
 }
 
-/** A role lasts until the next reading, an election at one of `electedNs`, an exit, or a gap in the readings. */
+/**
+ * A role lasts until the next reading, an election at one of `electedNs`, an exit, or a gap in the readings. If no event
+ * dates a change between two readings, the role in between is unknown for a former leader, and after a long silence.
+ */
 export function stateSpans(
   samples: readonly MetricsSample[],
   downtimes: readonly Range[],
@@ -60,6 +63,12 @@ export function stateSpans(
   for (const { from, to } of downtimes) changes.push({ atNs: from, to: "down" }, { atNs: to, to: "started" });
   for (const [i, { startNs, endNs, role }] of samples.entries()) {
     if (!follows(samples, i)) changes.push({ atNs: startNs, to: role ?? "unknown" });
+    else if (samples[i - 1]?.role !== role) {
+      const datesNs = role === "leader" ? electedNs : downtimes.map(({ from }) => from);
+      const isDated = datesNs.some((atNs) => atNs >= startNs && atNs <= endNs);
+      const wouldMislead = samples[i - 1]?.role === "leader" || endNs - startNs > UNREAD_MAX_NS;
+      if (wouldMislead && !isDated) changes.push({ atNs: startNs, to: "unknown" });
+    }
     changes.push({ atNs: endNs, to: role ?? "unknown" });
     const exitsNext = ({ from }: Range): boolean => from >= endNs && from <= endNs + UNREAD_MAX_NS;
     if (!follows(samples, i + 1) && !downtimes.some(exitsNext)) changes.push({ atNs: endNs, to: "unknown" });
