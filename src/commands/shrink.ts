@@ -70,7 +70,7 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
   if (isExternal(plan.target))
     throw new CommandError("shrink starts a new cluster for each run: pass a --target that faultline can launch");
   return await withSeriesContext("stopping", async (context) => {
-    announce(context, [{ plan, registry }], options.budget);
+    announce(context, [], options.budget);
     const { interruption } = context;
     const { check: wanted, budget: budgetMs = Infinity, out } = options;
     const trials = new TrialRunner(new Series(context, { firstSeed: plan.seed, budgetMs, lanesMax: options.jobs }), {

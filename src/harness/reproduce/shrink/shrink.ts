@@ -11,7 +11,7 @@ import type { Series } from "../../run/series/series.ts";
 import type { Rate } from "../../stats/binomial.ts";
 import { cutAfter, repeated, stretched } from "./schedule.ts";
 import { type PlanBasics, withOnlyCheck } from "./simplifications.ts";
-import { type Sighting, STAGES, type Stage, type Step, single, without } from "./steps.ts";
+import { cutText, type Sighting, STAGES, type Stage, type Step, single, without } from "./steps.ts";
 import type { StockResult } from "./stock.ts";
 
 export interface ShrinkOptions extends PlanBasics {
@@ -169,7 +169,9 @@ class Shrinker {
     const moment = this.#options.seen?.moment;
     const cut = moment ? cutAfter(moment, original) : original;
     const attempts = [
-      ...(isDeepStrictEqual(cut, original) ? [] : [["cut just after the failure", cut, FIRST_RUNS.cut] as const]),
+      ...(!moment || isDeepStrictEqual(cut, original)
+        ? []
+        : [[cutText(moment, original), cut, FIRST_RUNS.cut] as const]),
       ["the whole plan", original, FIRST_RUNS.whole] as const,
       ...REPETITIONS.map(
         (times) => [`repeated ${times} times`, repeated(original, times), FIRST_RUNS.repeated] as const,

@@ -32,8 +32,12 @@ export interface PlanBasics {
   readonly workloads: readonly string[];
 }
 
-/** Returns the plan with one feature removed or reset. */
-type Simplify = (plan: Plan) => Plan;
+/** Removes or resets one feature of a plan or phase. */
+interface Simplification<Owner = Plan> {
+  /** The feature, as it reads after "without". */
+  readonly name: string;
+  apply(owner: Owner): Owner;
+}
 
 interface WithMix {
   readonly mix: Readonly<Record<string, number | undefined>>;
@@ -72,37 +76,38 @@ export function withOnlyCheck(plan: Plan, check: string | null): Plan {
  * The simplifications that apply to this plan. Related ones are adjacent, which delta debugging handles best. All can
  * be applied together, in this order.
  */
-export function simplificationsOf(plan: Plan, basics: PlanBasics): readonly Simplify[] {
+export function simplificationsOf(plan: Plan, basics: PlanBasics): readonly Simplification[] {
   const all = everySimplification(plan, basics);
   const simplest = simplified(plan, all);
   // Keep a simplification if it changes the plan either on its own or after all the others have been applied.
   return all.filter((each) => {
     const others = all.filter((other) => other !== each);
-    return !isDeepStrictEqual(each(plan), plan) || !isDeepStrictEqual(simplified(plan, others), simplest);
+    return !isDeepStrictEqual(each.apply(plan), plan) || !isDeepStrictEqual(simplified(plan, others), simplest);
   });
 }
 
-export function simplified(plan: Plan, simplifications: readonly Simplify[]): Plan {
-  return simplifications.reduce((from, simplify) => simplify(from), plan);
+export function simplified(plan: Plan, simplifications: readonly Simplification[]): Plan {
+  return simplifications.reduce((from, { apply }) => apply(from), plan);
 }
 
 /** Lists all simplifications. One whose feature the plan does not use leaves the plan unchanged. */
-function everySimplification(plan: Plan, { defaults, workloads }: PlanBasics): readonly Simplify[] {
+function everySimplification(plan: Plan, { defaults, workloads }: PlanBasics): readonly Simplification[] {
   return [
     ...Object.keys(plan).flatMap((key) => (KEPT_KEYS.includes(key) ? [] : resets(plan, key, defaults))),
     ...workloads.flatMap((name) => simplerMixes(plan, name)),
-    ...plan.faults.map(
-      (_, i): Simplify =>
-        (from) =>
-          withoutRepetition(from, i),
-    ),
-    (from) => ({ ...from, phases: from.phases.map(({ slices: _, untilSteadyMs: __, ...phase }) => phase) }),
+    ...plan.faults.map(({ name }, i) => ({
+      name: `the repetition of ${name}`,
+      apply: (from: Plan) => withoutRepetition(from, i),
+    })),
+    {
+      name: "slices and waits for a steady state",
+      apply: (from) => ({ ...from, phases: from.phases.map(({ slices: _, untilSteadyMs: __, ...phase }) => phase) }),
+    },
     ...plan.phases.flatMap((phase, i) =>
-      simplerPhases(phase).map(
-        (simplify): Simplify =>
-          (from) =>
-            withPhase(from, i, simplify(from.phases[i] as Phase)),
-      ),
+      simplerPhases(phase).map(({ name, apply }) => ({
+        name: `${name} in ${phase.name}`,
+        apply: (from: Plan) => withPhase(from, i, apply(from.phases[i] as Phase)),
+      })),
     ),
   ];
 }
@@ -113,14 +118,14 @@ function withoutRepetition(plan: Plan, index: number): Plan {
 }
 
 /** Resets a key of the plan to its default. The settings in a section are reset one by one. */
-function resets(plan: Plan, key: string, defaults: Plan): readonly Simplify[] {
-  if (!SECTIONS.includes(key)) return [(from) => withValue(from, key, defaults[key])];
+function resets(plan: Plan, key: string, defaults: Plan): readonly Simplification[] {
+  if (!SECTIONS.includes(key)) return [{ name: key, apply: (from) => withValue(from, key, defaults[key]) }];
   const sectionOf = (from: Plan) => (from[key] ?? {}) as Readonly<Record<string, unknown>>;
   // A plan without checks may follow a liveness failure, and a correct store's overload must not pass for that.
   const names = Object.keys(sectionOf(plan)).filter((name) => name !== "mayOverload" || plan.checks.length > 0);
-  return names.map((name) => (from) => ({
-    ...from,
-    [key]: withValue(sectionOf(from), name, sectionOf(defaults)[name]),
+  return names.map((name) => ({
+    name: `${key}.${name}`,
+    apply: (from) => ({ ...from, [key]: withValue(sectionOf(from), name, sectionOf(defaults)[name]) }),
   }));
 }
 
@@ -155,22 +160,28 @@ export function listsOf(plan: Plan): readonly List[] {
 }
 
 /** Removes a phase's choice of member, its rate ramp, or one of its operations. The last operation is never removed. */
-function simplerPhases({ mix }: Phase): readonly ((phase: Phase) => Phase)[] {
+function simplerPhases({ mix }: Phase): readonly Simplification<Phase>[] {
   return [
-    ({ ask: _, ...phase }) => phase,
-    (phase) => (phase.loop.kind === "open" ? { ...phase, loop: withoutRamp(phase.loop) } : phase),
-    ...putLast(mix).map((name) => (phase: Phase) => withoutWeight(phase, name)),
+    { name: "the choice of member", apply: ({ ask: _, ...phase }) => phase },
+    {
+      name: "the ramp",
+      apply: (phase) => (phase.loop.kind === "open" ? { ...phase, loop: withoutRamp(phase.loop) } : phase),
+    },
+    ...putLast(mix).map((name) => ({ name, apply: (phase: Phase) => withoutWeight(phase, name) })),
   ];
 }
 
 /** Removes one kind of step from the `mix` of a workload that has one. */
-function simplerMixes(plan: Plan, workload: string): readonly Simplify[] {
+function simplerMixes(plan: Plan, workload: string): readonly Simplification[] {
   const settingsIn = (from: Plan): WithMix | null => (from[workload] ?? null) as WithMix | null;
   const mix = settingsIn(plan)?.mix;
-  return putLast(typeof mix === "object" && mix !== null ? mix : {}).map((name) => (from) => {
-    const settings = settingsIn(from);
-    return settings === null ? from : { ...from, [workload]: withoutWeight(settings, name) };
-  });
+  return putLast(typeof mix === "object" && mix !== null ? mix : {}).map((name) => ({
+    name: `${name} in ${workload}`,
+    apply(from) {
+      const settings = settingsIn(from);
+      return settings === null ? from : { ...from, [workload]: withoutWeight(settings, name) };
+    },
+  }));
 }
 
 /** The names in a mix. Few failures occur without a put, so it is removed last. */

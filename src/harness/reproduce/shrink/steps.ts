@@ -2,6 +2,7 @@
  * The steps of shrinking, stage by stage. A step proposes a candidate, and its result determines the steps that follow
  * it. The steps of a stage do not depend on each other's results, so they can be tried side by side.
  */
+import { formatCount } from "../../model/format.ts";
 import type { Fault, Phase, Plan } from "../../model/plan.ts";
 import { cutAfter, type Moment, withFaults } from "./schedule.ts";
 import {
@@ -14,7 +15,7 @@ import {
   simplified,
 } from "./simplifications.ts";
 
-/** The most faults or phases that a step names. */
+/** The most faults, phases or settings that a step names. */
 const NAMES_MAX = 4;
 
 export interface Step {
@@ -50,7 +51,7 @@ export const STAGES: readonly Stage[] = [
   { name: "faults", isStructural: true, steps: (plan) => removals(plan.faults, (gone) => without(plan, gone), byName) },
   {
     name: "cut",
-    steps: (_, seen) => (seen?.moment ? [single("just after the failure", cutAfter.bind(null, seen.moment))] : []),
+    steps: (plan, seen) => (seen?.moment ? [single(cutText(seen.moment, plan), cutAfter.bind(null, seen.moment))] : []),
   },
   { name: "phases", isStructural: true, steps: (plan) => withoutPhases(plan) },
   { name: "members", isStructural: true, steps: (plan) => fewerMembers(plan, [1, 3]) },
@@ -68,11 +69,17 @@ export const STAGES: readonly Stage[] = [
   {
     name: "settings",
     isStructural: true,
-    steps: (plan, _, basics) =>
-      removals(simplificationsOf(plan, basics), (taken) => simplified(plan, taken), byPosition),
+    steps: (plan, _, basics) => removals(simplificationsOf(plan, basics), (taken) => simplified(plan, taken), byName),
   },
   amounts("sizes", undefined, 1),
 ];
+
+/** Describes the cut at `moment`, with the faults that it drops. */
+export function cutText(moment: Moment, plan: Plan): string {
+  const kept = cutAfter(moment, plan).faults.map(({ name }) => name);
+  const dropped = plan.faults.filter(({ name }) => !kept.includes(name));
+  return `ending just after the failure${dropped.length === 0 ? "" : `, without ${byName(dropped)}`}`;
+}
 
 /** A step that no other follows. */
 export function single(what: string, candidate: Step["candidate"]): Step {
@@ -125,7 +132,7 @@ function byName(part: readonly { readonly name: string }[]): string {
 }
 
 function byPosition({ length }: readonly unknown[], from: number, total: number): string {
-  return `${from + 1}${length === 1 ? "" : ` to ${from + length}`} of ${total}`;
+  return `${length === 1 ? `item ${from + 1}` : `items ${from + 1} to ${from + length}`} of ${total}`;
 }
 
 /** A hunt's plan repeats a few kinds many times, in turns, so that no half of its faults is without one of them. */
@@ -163,7 +170,7 @@ function shorter({ name, items, write }: List): readonly Step[] {
 function amounts(name: string, wanted: Amount["time"], guesses: number): Stage {
   const stepsOf = (amount: Amount, tooSmall: number, guess: number, enough: number, left: number): readonly Step[] => [
     {
-      what: `${amount.name}: ${guess}`,
+      what: `${amount.name} reduced to ${amount.time === undefined ? formatCount(guess) : `${guess / 1000} s`}`,
       isLastChance: false,
       candidate: (current) => amount.write(current, guess),
       next(isAccepted) {

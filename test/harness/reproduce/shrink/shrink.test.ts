@@ -249,3 +249,11 @@ test("the progress names the faults that the search tries to drop", async () => 
   assert.match(log, /kinds of fault .*: without partition, kill: accepted/);
   assert.match(log, /phases .*: without warm-up: accepted/);
 });
+
+test("the progress names settings and the faults that a cut drops, and gives times their unit", async () => {
+  const moment = { phase: "steady", afterMs: 15_200, faults: plan.faults.slice(0, 3).map(({ name }) => name) };
+  const log = (await shrunkOn(isHurt, { seen: { moment, pinned: plan } })).context.logged.join("\n");
+  assert.match(log, /just after the failure, without partition-leader, kill-leader: accepted/);
+  assert.match(log, /without flags\.election-timeout: rejected/);
+  assert.match(log, /duration of pause-leader reduced to 0\.5 s: rejected/);
+});
