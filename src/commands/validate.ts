@@ -11,6 +11,7 @@ import { plural } from "../harness/model/format.ts";
 import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
 import { isDeclaredDisposable, isExternal, type Plan, type Runtime } from "../harness/model/plan.ts";
 import { fileKindsOf } from "../harness/plan/file-kind.ts";
+import { scaleOf } from "../harness/plan/scale.ts";
 import { noSuchPlan } from "../harness/plan/shipped.ts";
 import { readPlanText } from "../harness/plan/text.ts";
 import { accessOf } from "../harness/run/launch/access.ts";
@@ -30,11 +31,14 @@ import { CommandError } from "./shared/exit.ts";
 import { argument, option } from "./shared/option.ts";
 import { imposedRuntime, jsonOption, runtimeOption, SET } from "./shared/options.ts";
 import { PLUGIN_OPTIONS, type PluginOptions, pluginsOf } from "./shared/plugin-options.ts";
+import { DURATION, RATE } from "./shared/scale-options.ts";
 
 interface Options extends PluginOptions {
   readonly target?: string;
   readonly runtime?: Runtime;
   readonly set?: readonly string[];
+  readonly rate?: number;
+  readonly duration?: string;
   readonly thresholds?: string;
 }
 
@@ -65,6 +69,8 @@ export const VALIDATE: Command = defineCommand({
     target: option("<target>", `the store to test (overrides the file): ${TARGET_FORMS}`),
     runtime: runtimeOption("means what it does for run or suite"),
     set: SET,
+    rate: RATE,
+    duration: DURATION,
     thresholds: option("<file>", "also validate the thresholds in this file against the available metrics"),
     json: jsonOption("print the result as JSON"),
     ...PLUGIN_OPTIONS,
@@ -88,8 +94,9 @@ export async function validate(argument: string, options: Options): Promise<Vali
       `${displayName(file)}: thresholds need their plan: faultline validate PLAN --thresholds FILE`,
     );
   const [kind] = fileKindsOf(value);
-  if (options.set !== undefined && (kind === "suite" || kind === "target file"))
-    throw new CommandError(`--set applies to a plan, and ${displayName(file)} is a ${kind}`);
+  const planOption = (["set", "rate", "duration"] as const).find((name) => options[name] !== undefined);
+  if (planOption !== undefined && (kind === "suite" || kind === "target file"))
+    throw new CommandError(`--${planOption} applies to a plan, and ${displayName(file)} is a ${kind}`);
   if (options.runtime !== undefined && kind === "target file")
     throw new CommandError("--runtime needs a plan: faultline validate PLAN --target FILE --runtime RUNTIME");
   if (kind === "target file") return { kind: "target", name: parseTargetFile(text, displayName(file)).name, plans: [] };
@@ -98,7 +105,7 @@ export async function validate(argument: string, options: Options): Promise<Vali
 
 async function validatePlan(file: string, text: string, options: Options): Promise<Validated> {
   const { target, runtime, set } = options;
-  const overrides = { target, runtime, set, seed: 0, thresholdFile: options.thresholds };
+  const overrides = { target, runtime, set, scale: scaleOf(options), seed: 0, thresholdFile: options.thresholds };
   const { plan, registry } = await loadPlanOrAdvise(file, { ...overrides, ...(await pluginsOf(options)), text });
   refuseImpossible({ plan, registry });
   // Validation sends no requests, so remote endpoints do not need the user's confirmation here.

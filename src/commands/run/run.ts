@@ -1,14 +1,12 @@
 /** `faultline run <plan>`: runs the plan once, repeatedly or with varied settings, and publishes the outcome. */
 
-import { InvalidArgumentError } from "commander";
 import { sum } from "../../base/sum.ts";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { chooseMetrics, type Measured, measure, summarize } from "../../harness/bench/vary/metrics.ts";
 import { scheduleOf, type Variant } from "../../harness/bench/vary/rounds.ts";
 import { varyRuns } from "../../harness/bench/vary/vary.ts";
 import { NEWEST_ETCD } from "../../harness/model/newest-etcd.ts";
-import { isExternal, loadDurationMs, RATE_MAX } from "../../harness/model/plan.ts";
-import { DURATION_MAX_MS } from "../../harness/plan/duration.ts";
+import { isExternal, loadDurationMs } from "../../harness/model/plan.ts";
 import { addVaried, loadGrid, settingsOfCell } from "../../harness/plan/grid.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
@@ -37,13 +35,13 @@ import {
   runtimeOption,
   SET,
   seedOption,
-  timeBetween,
   varyOption,
   WORKERS,
 } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { print } from "../shared/print.ts";
+import { DURATION, RATE } from "../shared/scale-options.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { readListenAddress, serveMetrics } from "./metrics-server.ts";
 import { repeatResult, runLines } from "./repeat.ts";
@@ -61,16 +59,8 @@ const OPTIONS = {
   }),
   ...section("Change the plan:", {
     set: SET,
-    rate: option(
-      "<n>",
-      "requests per second in the busiest open-loop phase; other phases scale in proportion",
-      readRate,
-    ),
-    duration: option(
-      "<time>",
-      "total duration of the open-loop phases, such as 90s or 10m; fault timing scales too",
-      checkDuration,
-    ),
+    rate: RATE,
+    duration: DURATION,
     members: membersOption("cluster size (overrides the plan)"),
     workers: WORKERS,
   }),
@@ -141,6 +131,8 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   const keep = options.keep === true;
   const server = options.metricsListen && (await serveMetrics(options.metricsListen));
   return await withSeriesContext("healing faults, stopping and saving partial results", async (context) => {
+    // A single run dates its lines from the start of its load, and a series from its own start.
+    if ((vary ?? times) === undefined) context.progress.setClock?.(null);
     announce(context, variants, options.budget ?? sum(plans.map(loadDurationMs)) * (times ?? 1));
     if (server !== undefined) context.progress.log(`serving metrics at ${server.url}`);
     const runOf = ({ cell, ...variant }: Runnable, seed: number, reportsDir = out, progress = context.progress) =>
@@ -216,16 +208,4 @@ async function variantsOf(options: Options): Promise<readonly Runnable[]> {
       throw new CommandError("--metrics-listen needs the load on this machine, not in a pod");
     return [{ ...loaded, access: accessOf(loaded, options), kubernetes: kubernetesOptionsOf(options, isInPods) }];
   });
-}
-
-function readRate(text: string): number {
-  const rate = Number(text);
-  if (text.trim() !== "" && rate > 0 && rate <= RATE_MAX) return rate;
-  throw new InvalidArgumentError(`expected requests per second, above 0 and at most ${RATE_MAX}.`);
-}
-
-/** Validates the duration but keeps it as text, as in a suite's entries. */
-function checkDuration(text: string): string {
-  timeBetween(1000, DURATION_MAX_MS, "expected 1s to 168h")(text);
-  return text;
 }

@@ -24,7 +24,7 @@ export function scaled(
   const open = plan.phases.filter(({ loop }) => loop.kind === "open");
   if (open.length === 0 && (ratePerSecond !== undefined || durationMs !== undefined)) return null;
   const busiest = peakRate(plan);
-  const totalMs = open.reduce((sum, phase) => sum + phase.durationMs, 0);
+  const totalMs = openDurationMs(plan);
   // Multiply before dividing, so that the requested value comes out exactly.
   const scaleRate = (rate: number): number => rate && (rate * (ratePerSecond ?? busiest)) / busiest;
   const scaleTime = (ms: number): number => Math.round((ms * (durationMs ?? totalMs)) / totalMs);
@@ -76,4 +76,9 @@ export function scaleOf({
 /** The highest rate of any open-loop phase, per second; 0 if there is none. */
 export function peakRate({ phases }: Plan): number {
   return Math.max(0, ...phases.flatMap(({ loop }) => (loop.kind === "open" ? [loop.ratePerSecond, loop.to ?? 0] : [])));
+}
+
+/** The total duration of the open-loop phases, which `--duration` sets. */
+export function openDurationMs({ phases }: Plan): number {
+  return phases.reduce((sum, { loop, durationMs }) => sum + (loop.kind === "open" ? durationMs : 0), 0);
 }

@@ -8,12 +8,14 @@ import { formatCount, formatRoughDuration, plural } from "../model/format.ts";
 import { HEALTHY, joinMetricName, type MetricName, splitMetricName, standardName, WHOLE_RUN } from "../model/metric.ts";
 import { type Plan, RATE_MAX, roleOf } from "../model/plan.ts";
 import type { Threshold } from "../model/threshold.ts";
-import { peakRate } from "../plan/scale.ts";
+import { openDurationMs, peakRate, scaled } from "../plan/scale.ts";
 import type { Registry } from "../registry.ts";
 import { kindOf, launchedSettings } from "./launch/extra-targets.ts";
 
 /** A remedy aims at this many times the samples that are needed, because the mix is random and some requests fail. */
 const SAMPLES_MARGIN = 1.3;
+/** A longer run is no practical remedy, and may need epochs. */
+const SUGGESTED_MAX_SECONDS = 3600;
 /** The measures that can stand in for a percentile, from the most demanding one down. */
 const FALLBACKS = ["p99", "p95", "p90", "p50", "max"];
 
@@ -43,19 +45,26 @@ function warningOf({ text, figure }: Threshold, plan: Plan, registry: Registry):
   const needed = samplesNeeded(metric.measure);
   if (Math.round(expected) >= needed) return null;
   const shortage = `it needs ${plural(needed, "sample")} and gets about ${formatCount(Math.round(expected))}`;
-  return `${text} is likely to be INCONCLUSIVE, because ${shortage}: ${samplesRemedy(metric, expected, plan)}`;
+  return `${text} is likely to be INCONCLUSIVE, because ${shortage}: ${samplesRemedy(metric, expected, plan, disruptions)}`;
 }
 
-function samplesRemedy(metric: MetricName, expected: number, plan: Plan): string {
+function samplesRemedy(metric: MetricName, expected: number, plan: Plan, disruptions: PlannedDisruptions): string {
   if (metric.what.startsWith("watch") && plan.clients.watchersPerMember === 0)
     return "add --set clients.watchersPerMember=1";
   if (expected === 0) return `send such requests in the interval ${metric.where}`;
   const factor = Math.ceil((samplesNeeded(metric.measure) * SAMPLES_MARGIN) / expected);
   const rate = Math.ceil(peakRate(plan) * factor);
   const measure = FALLBACKS.find((name) => samplesNeeded(name) * SAMPLES_MARGIN <= expected);
+  const seconds = Math.ceil((openDurationMs(plan) * factor) / 1000);
+  // A fault that repeats keeps its times, so not every interval grows with the plan.
+  const longer = scaled(plan, { durationMs: seconds * 1000 }) ?? plan;
+  const isLongEnough =
+    seconds <= SUGGESTED_MAX_SECONDS &&
+    expectedSamples(metric, expectedIntervals(metric.where, longer, disruptions) ?? [], longer) >=
+      samplesNeeded(metric.measure);
+  const options = [...(isLongEnough ? [`--duration ${seconds}s`] : []), ...(rate > RATE_MAX ? [] : [`--rate ${rate}`])];
   return [
-    `make the interval ${metric.where} ${formatCount(factor)} times as long`,
-    ...(rate > RATE_MAX ? [] : [`add --rate ${rate}`]),
+    options.length === 0 ? "give such requests more of the `mix`" : `run the plan with ${options.join(" or ")}`,
     ...(measure === undefined ? [] : [`use ${joinMetricName({ ...metric, measure })}`]),
   ].join(", or ");
 }

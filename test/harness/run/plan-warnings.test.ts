@@ -1,7 +1,11 @@
 /** What a plan's warnings foresee, where they stop, and that their remedies work. */
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { announce } from "../../../src/commands/shared/announce.ts";
+import { validate } from "../../../src/commands/validate.ts";
 import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
 import { loadPlanFile, loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import { planWarnings } from "../../../src/harness/run/plan-warnings.ts";
@@ -24,14 +28,21 @@ async function said(...set: string[]): Promise<string> {
   return planWarnings(plan, registry).join("\n");
 }
 
-test("a percentile with too few samples has three remedies, each of which ends the warning", async () => {
+test("a percentile with too few samples has three remedies, each of which ends the warning", async (t) => {
   assert.equal(
     await said(P99),
     "put.steady.p99 < 50ms is likely to be INCONCLUSIVE, because it needs 1,000 samples and gets about 45: " +
-      "make the interval steady 29 times as long, or add --rate 4350, or use put.steady.p50",
+      "run the plan with --duration 232s or --rate 4350, or use put.steady.p50",
   );
-  assert.equal(await said(P99, "phases.steady.duration=100s", "faults.0.at=87s"), "");
-  assert.equal(await said(P99, "phases.steady.open.ratePerSecond=4350"), "");
+  const folder = mkdtempSync(join(tmpdir(), "faultline-warnings-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "plan.yaml");
+  writeFileSync(file, PLAN);
+  const validated = async (options: object) => JSON.stringify(await validate(file, { set: [P99], ...options }));
+  assert.match(await validated({}), /INCONCLUSIVE/);
+  assert.doesNotMatch(await validated({ duration: "232s" }), /INCONCLUSIVE/);
+  assert.doesNotMatch(await validated({ rate: 4350 }), /INCONCLUSIVE/);
+  assert.doesNotMatch(await said(P99, "faults.0.every=4s"), /--duration/);
   assert.equal(await said("thresholds=put.steady.p50 < 50ms"), "");
 });
 
