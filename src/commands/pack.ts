@@ -27,6 +27,7 @@ export const PACK: Command = defineCommand({
     if (out === undefined) return { text: text.trimEnd() };
     try {
       writeFileSync(out, text);
+      console.error(printable(`wrote ${out}`));
       return EXIT.pass;
     } catch (error) {
       throw cannotWrite(out, error);

@@ -41,7 +41,9 @@ test("a pack parses as the same plan and contains each finding with its operatio
     }));
     writeFileSync(join(folder, "logs", "n2.log"), lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
     const out = join(folder, "packed.yaml");
-    assert.equal((await new Faultline(["pack", folder, "--out", out]).ended).code, 0);
+    const written = await new Faultline(["pack", folder, "--out", out]).ended;
+    assert.equal(written.code, 0);
+    assert.ok(written.stderr.includes(`wrote ${out}\n`), written.stderr);
     const text = readFileSync(out, "utf8");
     assert.deepEqual(
       parsePlan(text, out, () => assert.fail("the seed is kept"), BUILT_IN),

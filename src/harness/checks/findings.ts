@@ -189,7 +189,8 @@ export function withPrecedingFaults(result: CheckResult, events: readonly RunEve
 /**
  * A finding in plain sentences: the anomaly, the other steps of its proof, and how often, where and when it occurred.
  */
-export function findingLines({ text, count: times = 1, byMember = {}, after, counterexample }: Finding): string[] {
+export function findingLines(finding: Finding): string[] {
+  const { text, count: times = 1, byMember = {}, after, counterexample } = finding;
   const listed = (counts: Readonly<Record<string, number>>): string =>
     Object.entries(counts)
       .map(([name, number]) => `${name} (${formatCount(number)})`)
@@ -199,11 +200,24 @@ export function findingLines({ text, count: times = 1, byMember = {}, after, cou
   const circumstances = [
     ...(Object.keys(byMember).length === 0 ? [] : [`${plural(times, "time")}. Members: ${listed(byMember)}.`]),
     ...(after === undefined ? [] : [`${times > 1 ? "The first" : "It"} came ${precedingText(after)}.`]),
+    ...duringFault(finding),
   ];
   return [
     text,
     ...context.map((step) => `  Also: ${sentenceOf(step)}.`),
     ...(circumstances.length === 0 ? [] : [`  ${circumstances.join(" ")}`]),
+  ];
+}
+
+/** For anomalies that began without a fault and went on during some, names the fault with the most. */
+function duringFault({ count = 1, byFault = {}, after, atNs }: Finding): readonly string[] {
+  const [most] = Object.entries(byFault)
+    .filter(([name]) => name !== "none")
+    .sort((a, b) => b[1] - a[1]);
+  if (most === undefined || after !== undefined || atNs === null || !("none" in byFault)) return [];
+  return [
+    `The first came at ${formatTimestamp(atNs)}.`,
+    `Of the ${formatCount(count)}, ${formatCount(most[1])} came during ${most[0]}.`,
   ];
 }
 

@@ -141,12 +141,15 @@ async function fetchStatus(
     return await client.maintenance.status();
   } catch (error) {
     const { message } = error as Error;
-    const advice = classifyError(message) === "no-user" ? "; it has authentication enabled, so pass --user" : "";
-    if (advice === "" && isDenied(message))
+    if (classifyError(message) === "no-user")
+      throw new TargetError(
+        `${endpoint} refuses the request: ${message}; it has authentication enabled, so pass --user`,
+      );
+    if (isDenied(message))
       throw new TargetError(
         `${endpoint} denies this user the Status request, which faultline needs; early releases of etcd 3.6 require the role root for it`,
       );
-    throw new TargetError(`${endpoint} does not respond: ${message}${advice}`);
+    throw new TargetError(`${endpoint} does not respond: ${message}`);
   } finally {
     client.close();
   }

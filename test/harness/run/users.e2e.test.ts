@@ -88,7 +88,7 @@ test("a run authenticates to an external cluster with --user and never prints th
   assert.ok(!(stderr + stdout).includes("secret"));
   const anonymous = await place.run(...target).ended;
   assert.equal(anonymous.code, 69, anonymous.stderr);
-  assert.match(anonymous.stderr, /^http:\S+ does not respond: .*user name is empty/m);
+  assert.match(anonymous.stderr, /^http:\S+ refuses the request: .*user name is empty/m);
   const withoutPassword = await place.run(...target, "--user", "root").ended;
   assert.deepEqual([withoutPassword.code, withoutPassword.stdout], [64, ""]);
   assert.match(

@@ -19,10 +19,14 @@ interface TimedRun {
 
 /** The axis covers the load, and every fault, violation, crash and liveness failure after it. */
 export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
-  const incidents = incidentsOf(verdict, events).flatMap(({ id, number, title, finding, similar }) =>
+  const incidents = incidentsOf(verdict, events).flatMap(({ id, number, title, atNs: exampleNs, finding, similar }) =>
     [finding, ...similar]
       .flatMap(({ atNs, shownNs }) => [atNs ?? [], shownNs ?? []].flat())
-      .map((at): Mark => ({ at, kind: "alert", label: `${number}. ${clip(title, 60)}`, target: id })),
+      .map((at): Mark => {
+        // The incident shows the clearest occurrence, which need not be the first.
+        const suffix = at < (exampleNs ?? at) ? " (earlier case)" : "";
+        return { at, kind: "alert", label: `${number}. ${clip(title, 60)}${suffix}`, target: id };
+      }),
   );
   const alerts = [...incidents, ...livenessMarks(verdict)];
   const load = events.filter((event) => "phase" in event && event.phase !== FINAL_PHASE);

@@ -8,15 +8,21 @@ import { WAIVERS } from "../../policy/waivers.ts";
 import { redact } from "../../secrets/known.ts";
 
 const CAUSES_MAX = 2;
+const LEFT_OUT_MAX = 3;
+/** A run that ends for one of these causes skips its remaining load and its final reads. */
+const EARLY_ENDS: readonly DoubtCause[] = ["near-quota", "ended-early", "preload-failed"];
+const EFFECTS_OF_EARLY_END: readonly DoubtCause[] = ["missing-data", "nothing-to-check", "too-few-samples"];
 const EXAMPLE_MAX_CHARACTERS = 140;
 
 /** For example "Waived: a failure that is listed as known (3 times)". Null if nothing was waived. */
-export function waivedText({ waived = [] }: Outcome): string | null {
+export function waivedText({ waived = [], notes }: Outcome): string | null {
   // What faults explain is shown as a share.
   const counted = waived.filter(({ by }) => by !== "explained-by-fault");
   if (counted.length === 0) return null;
   const times = (count: number): string => (count === 1 ? "" : ` (${formatCount(count)} times)`);
-  return `Waived: ${counted.map(({ by, count }) => WAIVERS[by].shown + times(count)).join("; ")}`;
+  const phrases = counted.map(({ by, count }) => WAIVERS[by].shown + times(count));
+  const leftOut = notes.filter((note) => note.waived?.by === "default-check").map(({ summary }) => redact(summary));
+  return [`Waived: ${phrases.join("; ")}`, ...[...new Set(leftOut)].slice(0, LEFT_OUT_MAX)].join(". ");
 }
 
 /** A line each for the causes of an INCONCLUSIVE outcome, the waivers, and what faults have left to check, if any. */
@@ -54,11 +60,13 @@ function availabilityText({ notes, reasons }: Outcome): string | null {
 
 /**
  * The first causes of an INCONCLUSIVE outcome. Doubts beside a failure, an error or a signal usually follow from it, so
- * their causes would only distract.
+ * their causes would only distract. So would what an early end has left undone.
  */
 export function causesOf({ reasons }: Outcome): readonly DoubtCause[] {
   if (reasons.some(({ kind }) => kind !== "inconclusive")) return [];
-  return [...new Set(reasons.flatMap(({ cause }) => cause ?? []))].slice(0, CAUSES_MAX);
+  const causes = [...new Set(reasons.flatMap(({ cause }) => cause ?? []))];
+  const effects = causes.some((cause) => EARLY_ENDS.includes(cause)) ? EFFECTS_OF_EARLY_END : [];
+  return causes.filter((cause) => !effects.includes(cause)).slice(0, CAUSES_MAX);
 }
 
 function causesText(outcome: Outcome, isExplained: boolean): string | null {

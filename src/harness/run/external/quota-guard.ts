@@ -158,8 +158,13 @@ export class QuotaGuard {
   #end(reason?: string): void {
     if (this.#reason !== null) return;
     const inFlight = this.budget.sentBytes - this.budget.endedBytes;
-    const burst = inFlight < NOTABLE_IN_FLIGHT_BYTES ? "" : `, with up to ${formatBytes(inFlight)} in flight,`;
-    this.#reason = reason ?? `writes at this rate${burst} could soon fill the cluster: ${usageText(this.#fullest())}`;
+    const burst =
+      inFlight < NOTABLE_IN_FLIGHT_BYTES
+        ? ""
+        : `, with up to ${formatBytes(inFlight)} in flight and still to be stored,`;
+    this.#reason =
+      reason ??
+      `writes at this rate${burst} could soon fill the cluster: ${usageText(this.#fullest(), "last reported using")}`;
     this.#options.onFull(this.#reason);
   }
 }
@@ -203,9 +208,9 @@ function notesOn({ source, origin, quotaBytes }: Watched): readonly string[] {
   return notes;
 }
 
-function usageText({ endpoint, space: { sizeBytes }, quotaBytes, origin }: Watched): string {
-  const size = sizeBytes === undefined ? "an unknown part" : formatBytes(sizeBytes);
+function usageText({ endpoint, space: { sizeBytes }, quotaBytes, origin }: Watched, verb = "uses"): string {
+  const size = sizeBytes === undefined ? "uses an unknown part" : `${verb} ${formatBytes(sizeBytes)}`;
   const quota = `${origin === "reported" ? "its" : `the ${origin}`} quota of ${formatBytes(quotaBytes)}`;
   const advice = origin === "reported" ? "raise --quota-backend-bytes" : "state another with --quota";
-  return `${endpoint} uses ${size} of ${quota}; write less, ${advice}, or ${FREE_SPACE}`;
+  return `${endpoint} ${size} of ${quota}; write less, ${advice}, or ${FREE_SPACE}`;
 }

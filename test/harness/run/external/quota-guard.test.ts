@@ -33,7 +33,10 @@ test("a burst ends at the room of the fullest member, before any reading shows i
   const { guard, lines } = await started(t, [using(10), using(68)], { largestBytes: MB });
   while (guard.reason === null && guard.budget.writes < 100) guard.budget.send(MB);
   assert.equal(guard.budget.writes, 10);
-  assert.match(lines.join(), /up to 20.0 MB in flight, .* m1 uses 68.0 MB of its quota of 100 MB; .*etcdctl compact/);
+  assert.match(
+    lines.join(),
+    /up to 20.0 MB in flight and still to be stored, .* m1 last reported using 68.0 MB of its quota of 100 MB; .*etcdctl compact/,
+  );
 });
 
 test("a nearly full store, an alarm and a preload that cannot fit are refused", async (t) => {
@@ -72,7 +75,7 @@ test("an alarm that the last writes have raised is named with its remedy, even i
 test("an alarm or growth that other clients cause ends the load at the next reading", async (t) => {
   for (const [status, reason] of [
     [{ hasAlarm: true }, /NOSPACE/],
-    [{ sizeBytes: 99 * MB }, /m0 uses 99.0 MB/],
+    [{ sizeBytes: 99 * MB }, /m0 last reported using 99.0 MB/],
   ] as const) {
     const member = using(1);
     const { guard } = await started(t, [member]);
