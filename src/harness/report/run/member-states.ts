@@ -51,8 +51,9 @@ interface Change {
 }
 
 /**
- * A role lasts until the next reading, an election at one of `electedNs`, an exit, or a gap in the readings. If no event
- * dates a change between two readings, the role in between is unknown for a former leader, and after a long silence.
+ * A role lasts until the next reading, an election at one of `electedNs`, an exit, or a gap in the readings.
+ * If no event dates a change between two readings, the role in between is unknown for a former leader, and after a
+ * long silence.
  */
 export function stateSpans(
   samples: readonly MetricsSample[],
