@@ -92,6 +92,11 @@ export function isBackpressure(reason: string): boolean {
   return classifyError(reason) === "backpressure";
 }
 
+/** Whether the server reset the stream with INTERNAL_ERROR, as etcd-ts does above its memory budget. */
+export function isStreamReset(reason: string): boolean {
+  return reason.endsWith("the server reset the stream (code 2)");
+}
+
 /** Whether the store rejected the request because the client lacks a right, or has not logged in. */
 export function isDenied(reason: string): boolean {
   return /(etcdserver|auth): permission denied/.test(reason) || classifyError(reason) === "no-user";

@@ -14,6 +14,7 @@ export const SETTING_FLAGS = [
   "client-rate-limit",
   "election-timeout",
   "enable-v2",
+  "max-client-queue-bytes",
   "quota-backend-bytes",
 ] as const;
 type SettingFlag = (typeof SETTING_FLAGS)[number];
@@ -31,6 +32,8 @@ export interface EffectiveSettings {
   /** Auto-compaction is on, or a configuration file may have turned it on. */
   readonly mayAutoCompact: boolean;
   readonly hasRateLimit: boolean;
+  /** etcd-ts was given a budget for unread responses, and resets streams above it. */
+  readonly hasMemoryBudget: boolean;
   readonly servesV2: boolean;
 }
 
@@ -67,6 +70,7 @@ export function effectiveSettings(plan: ConfiguredPlan, laterFlags: PlanFlags = 
     quota: integerOf(textOf("quota-backend-bytes")),
     mayAutoCompact: hasRetention || roles.some(({ hasConfigFile }) => hasConfigFile),
     hasRateLimit: (integerOf(textOf("client-rate-limit")) ?? 0) > 0,
+    hasMemoryBudget: (integerOf(textOf("max-client-queue-bytes")) ?? 0) > 0,
     servesV2: GO_TRUE.test(textOf("enable-v2") ?? ""),
   };
 }

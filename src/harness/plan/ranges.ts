@@ -35,6 +35,8 @@ export interface FaultRanges<Settings = unknown> extends Ranges {
   usesUp?(settings: Settings): readonly MemberPool[];
   /** The members among which the fault has chosen before it acts on them. */
   readonly countsOn?: MemberPool;
+  /** What the fault needs for itself for an unknown time. A plan has at most one injection with each claim. */
+  claim?(settings: Settings): string;
   /** For a fault that acts at one lock site: the settings to add so that it tries these sites first. */
   sweep?(untried: readonly string[]): object;
   /** The fault is the only one of its plan. */

@@ -30,7 +30,7 @@ import {
   type TargetKind,
 } from "./target.ts";
 import { resolveUserPath } from "./user-path.ts";
-import { variedFlags } from "./variations.ts";
+import { ETCD_TS_FEATURES, variedFlags } from "./variations.ts";
 
 const VERSION_TIMEOUT_MS = 20_000;
 const MUTANT_PREFIX = "mutant:";
@@ -61,7 +61,7 @@ const ANY_PACKAGE = {
 const WITH_HOOKS = {
   ...ANY_PACKAGE,
   capabilities: [...ANY_PACKAGE.capabilities, "disk-hooks", "catch-up-entries", "failpoints", "clock", "peer-tls"],
-  variations: { flags: variedFlags(7, 0) },
+  variations: { flags: variedFlags(7, 0), features: ETCD_TS_FEATURES },
 } as const satisfies Partial<ServerBuild>;
 /** Go etcd's suffixes are accepted, and change nothing: the hooks are used whenever a plan needs them. */
 const HOOK_SUFFIXES = /(\+failpoints|\+instrumented){1,2}$/;

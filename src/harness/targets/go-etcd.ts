@@ -29,7 +29,7 @@ import {
   type TargetKind,
 } from "./target.ts";
 import { resolveUserPath } from "./user-path.ts";
-import { variedFlags } from "./variations.ts";
+import { goEtcdFeatures, variedFlags } from "./variations.ts";
 
 /**
  * Matches a release version. The pattern is strict, because a version becomes a folder name and a Go module version.
@@ -121,7 +121,11 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       ...(instrumented && { stock: { kind: "etcd", source } }),
       capabilities,
       knownIssues: knownIssuesOf(version),
-      variations: { ...(minor >= 5 && { assertions: { ETCD_VERIFY: "all" } }), flags: variedFlags(minor, patch) },
+      variations: {
+        ...(minor >= 5 && { assertions: { ETCD_VERIFY: "all" } }),
+        flags: variedFlags(minor, patch),
+        features: goEtcdFeatures(minor, patch),
+      },
       image: (context, builder) => findImage(target, context, builder),
       hasLocalImage: source.kind !== "version" || suffixOf(target) !== "",
     };

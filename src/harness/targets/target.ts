@@ -108,6 +108,8 @@ export interface ServerVariations {
    * heaviest. A random plan takes at most one of each group.
    */
   readonly flags: readonly (readonly PlanFlags[])[];
+  /** Like `flags`, for its optional features, which fewer plans get. Values of `feature-gates` are joined. */
+  readonly features?: readonly (readonly PlanFlags[])[];
 }
 
 /** What a member reports through the Status RPC. */

@@ -18,9 +18,50 @@ const BATCHES: readonly PlanFlags[] = [
   ...each("backend-batch-interval", ["1s", "5ms"]),
 ];
 
+function stableName(minor: number, name: string): string {
+  return minor >= 6 ? name : `experimental-${name}`;
+}
+
+/** Sets a feature, which had an experimental flag until 3.6 gave it a gate. */
+function feature(minor: number, gate: string, flag: string, isOn = true): PlanFlags {
+  return minor >= 6 ? { "feature-gates": `${gate}=${isOn}` } : { [`experimental-${flag}`]: isOn };
+}
+
+/** A check that is wrong takes a healthy cluster down, by its alarm or by refusing to start a member. */
+function corruptionChecks(minor: number, patch: number): ServerVariations["flags"] {
+  const afterCompaction = {
+    ...feature(minor, "CompactHashCheck", "compact-hash-check-enabled"),
+    [stableName(minor, "compact-hash-check-time")]: "300ms",
+  };
+  return [
+    [feature(minor, "InitialCorruptCheck", "initial-corrupt-check")],
+    each(stableName(minor, "corrupt-check-time"), ["200ms", "1s"]),
+    ...(minor >= 6 || (minor === 5 && patch >= 5) ? [[afterCompaction]] : []),
+  ];
+}
+
+/** The optional features of Go etcd 3.`minor`.`patch`. Lease checkpoints are left out: the first takes five minutes. */
+export function goEtcdFeatures(minor: number, patch: number): ServerVariations["flags"] {
+  const groups = [...corruptionChecks(minor, patch), each("pre-vote", [minor < 5])];
+  if (minor >= 5)
+    groups.push(
+      each("backend-bbolt-freelist-type", ["array"]),
+      each(stableName(minor, "bootstrap-defrag-threshold-megabytes"), [1]),
+      [feature(minor, "TxnModeWriteWithSharedBuffer", "txn-mode-write-with-shared-buffer", false)],
+    );
+  if (minor >= 7) groups.push(each("feature-gates", ["PriorityRequest=true", "FastLeaseKeepAlive=false"]));
+  return groups;
+}
+
+/** The memory budgets are small enough for a plan's own lists and watches to fill them. */
+export const ETCD_TS_FEATURES: ServerVariations["flags"] = [
+  ...corruptionChecks(7, 0),
+  each("max-client-queue-bytes", [2 ** 18, 2 ** 20, 2 ** 22]),
+];
+
 /** The groups of flags that etcd 3.`minor`.`patch` accepts. */
 export function variedFlags(minor: number, patch: number): ServerVariations["flags"] {
-  const stable = (name: string): string => (minor >= 6 ? name : `experimental-${name}`);
+  const stable = (name: string): string => stableName(minor, name);
   const since = (patches: Readonly<Record<number, number>>, group: readonly PlanFlags[]): ServerVariations["flags"] =>
     minor >= 6 || patch >= (patches[minor] ?? Infinity) ? [group] : [];
   return [

@@ -55,6 +55,7 @@ test("every setting has a variable, in Go's syntax", () => {
     ETCD_QUOTA_BACKEND_BYTES: "0x1000",
     ETCD_CLIENT_RATE_LIMIT: 5,
     ETCD_ENABLE_V2: 1,
+    ETCD_MAX_CLIENT_QUEUE_BYTES: 1024,
   };
   assert.deepEqual(effectiveSettings(planOf({ env, v2: {} })), {
     electionTimeoutMs: 3000,
@@ -62,6 +63,7 @@ test("every setting has a variable, in Go's syntax", () => {
     quota: 4096,
     mayAutoCompact: false,
     hasRateLimit: true,
+    hasMemoryBudget: true,
     servesV2: true,
   });
   assert.deepEqual(effectiveSettings({ env: { ETCD_QUOTA_BACKEND_BYTES: "", ETCD_CLIENT_RATE_LIMIT: 0 } }), DEFAULTS);

@@ -16,6 +16,7 @@ import {
   isBackpressure,
   isCompacted,
   isRefusal,
+  isStreamReset,
   isTimeout,
   isUnavailable,
 } from "../../model/etcd-errors.ts";
@@ -64,6 +65,8 @@ export interface ErrorContext {
   readonly deadlineNs: number;
   /** Whether the plan sets a quota, so that writes may be rejected for lack of space. */
   readonly hasQuota: boolean;
+  /** Whether the plan sets a memory budget, under which a reset stream is backpressure. */
+  readonly hasMemoryBudget?: boolean | undefined;
   /** Whether the plan accepts the errors of an overloaded store. */
   readonly mayOverload?: boolean | undefined;
   readonly stalls: Stalls;
@@ -194,7 +197,8 @@ function reclassified(batch: Batch, series: Series, context: ErrorContext): Resu
   return classified(result.reason, cause, batch, context.stalls);
 }
 
-function causeOf(reason: string, isLost: boolean, { hasQuota, mayOverload }: ErrorContext): Cause {
+function causeOf(reason: string, isLost: boolean, { hasQuota, hasMemoryBudget, mayOverload }: ErrorContext): Cause {
+  if (hasMemoryBudget === true && isStreamReset(reason)) return mayOverload === true ? "overload" : "backpressure";
   if (mayOverload === true && !isRefusal(reason)) return "overload";
   if (hasQuota && classifyError(reason) === "no-space") return "quota";
   if (isTimeout(reason)) return isLost ? "defect" : "delay";

@@ -50,6 +50,8 @@ export interface LivenessOptions extends Allowances {
   readonly deadlineMs: number;
   /** Whether the plan sets a quota that the store may have reached, so that it may reject writes. */
   readonly hasQuota: boolean;
+  /** Whether the plan sets a memory budget, under which a reset stream is backpressure. */
+  readonly hasMemoryBudget?: boolean | undefined;
   /** Whether the plan accepts the errors of an overloaded store. Default: false. */
   readonly mayOverload?: boolean | undefined;
   readonly starvation: readonly Starvation[];

@@ -20,7 +20,7 @@ export const BRIDGE: FaultKind<PartitionSettings> = {
   description: "Partitions the members into two halves that are connected only through one follower, the bridge.",
   settings,
   clusterNeeds: ["leader", "peers"],
-  ranges: { weight: 0.5, settings: drawCut },
+  ranges: { weight: 2.5, settings: drawCut },
   minMembers: () => 3,
   async inject(how, context) {
     const { cluster, prng, interrupted } = context;

@@ -16,7 +16,7 @@ export const CHANGE_USERS: FaultKind<RepeatSettings> = {
     "Repeatedly adds and deletes a user, through each member in turn, which forces all clients to authenticate again.",
   settings: repeatSettings,
   clusterNeeds: ["api", "etcd-profile"],
-  ranges: repeatRanges(0.5, 50, 2000),
+  ranges: repeatRanges(1.5, 50, 2000),
   minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);

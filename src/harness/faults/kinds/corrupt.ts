@@ -44,7 +44,7 @@ export const CORRUPT: FaultKind<Corrupt> = {
   settings,
   clusterNeeds: ["etcd-server"],
   ranges: {
-    weight: 0.5,
+    weight: 2,
     repeats: 1,
     // The member may stay down for good, which a second fault could not distinguish from a stuck cluster.
     isAlone: true,

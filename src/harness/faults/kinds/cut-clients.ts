@@ -29,6 +29,7 @@ export const CUT_CLIENTS: FaultKind<CutClients> = {
   description: "Partitions a member from its clients. Its peer links stay up.",
   settings,
   ranges: {
+    weight: 2,
     needsRunning: "at-start",
     durationMs: [20, 2000],
     settings: (draw) => ({ member: draw.pick(["leader", "follower"]), ...drawCut(draw) }),

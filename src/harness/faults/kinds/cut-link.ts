@@ -33,7 +33,7 @@ export const CUT_LINK: FaultKind<CutLink> = {
   clusterNeeds: ["peers"],
   ranges: {
     countsOn: "voters",
-    weight: 1.5,
+    weight: 2.5,
     settings: (draw) =>
       draw.members < 3 ? null : { between: `n1/n${draw.integer(2, draw.members)}`, ...drawCut(draw) },
   },

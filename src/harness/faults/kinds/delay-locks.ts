@@ -40,7 +40,7 @@ export const DELAY_LOCKS: FaultKind<Settings> = {
   description: "Makes goroutines sleep at random [lock sites](#clocks-and-lock-sites), which exposes races.",
   settings,
   ranges: {
-    weight: 12,
+    weight: 8,
     durationMs: "phase",
     settings: (draw) => ({ sleep: draw.duration(5, 80), percent: draw.integer(4, 20) }),
   },

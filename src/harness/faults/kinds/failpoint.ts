@@ -22,6 +22,7 @@ interface Settings {
   readonly point: PointName;
   readonly member?: MemberChoice | undefined;
   readonly sleep?: number | undefined;
+  readonly timeout?: number | undefined;
 }
 
 type Context = Omit<TriggerContext, "attempt">;
@@ -36,6 +37,9 @@ const settings: z.ZodType<Settings> = z
     sleep: duration
       .refine((ms) => Number.isInteger(ms) && ms <= SLEEP_MAX_MS, "must be whole milliseconds, at most 10s")
       .describe("Sleep for this long at the point. Default: panic.")
+      .optional(),
+    timeout: duration
+      .describe("Stop triggering the point after this long. Default: none, so a snapshot's points can take minutes.")
       .optional(),
   })
   .superRefine(({ point, member }, context) => {
@@ -53,10 +57,16 @@ export const FAILPOINT: FaultKind<Settings> = {
   ranges: {
     takesDown: true,
     needsRunning: "throughout",
-    weight: 8,
+    weight: 7,
     durationMs: [1000, 3000],
     repeats: 2,
-    settings: (draw) => ({ point: draw.pick(POINT_NAMES), ...draw.sometimes({ sleep: draw.duration(5, 2000) }, 0.3) }),
+    settings: (draw) => ({
+      point: draw.pick(POINT_NAMES),
+      ...draw.sometimes({ sleep: draw.duration(5, 2000) }, 0.3),
+      timeout: "10s",
+    }),
+    // Two roles may resolve to one member. Go etcd sends no second snapshot within the timeout, whatever the point.
+    claim: ({ point }) => `failpoint ${FAILPOINTS[point].trigger === "snapshot" ? "snapshot" : point}`,
   },
   compacts: ({ point }) => triggerOf(point as PointName).compacts === true,
   usesFailpoints: () => true,
@@ -69,7 +79,7 @@ export const FAILPOINT: FaultKind<Settings> = {
     [initial, ...others.values()].every(({ capabilities }) => capabilities.includes("failpoints"))
       ? null
       : `every build in the run must have failpoints, such as ts or etcd@${NEWEST_ETCD}+failpoints`,
-  async inject({ point, member: wanted = FAILPOINTS[point].role, sleep: sleepMs = null }, faultContext) {
+  async inject({ point, member: wanted = FAILPOINTS[point].role, sleep: sleepMs = null, timeout }, faultContext) {
     const { cluster, prng, undo } = faultContext;
     if (cluster.failpoints === undefined) throw new Error("the cluster was launched without failpoints");
     const initial = lastingMemberNames(cluster);
@@ -77,7 +87,8 @@ export const FAILPOINT: FaultKind<Settings> = {
     const member = await chooseMember(choice, faultContext, initial);
     const failpoint = cluster.failpoints.claim(member, { point, sleepMs });
     undo(async () => failpoint.release());
-    const context = { ...faultContext, member, failpoint, operator: new Operator(faultContext) };
+    const untilMs = performance.now() + (timeout ?? Infinity);
+    const context = { ...faultContext, member, failpoint, untilMs, operator: new Operator(faultContext) };
     const action = sleepMs === null ? "panics" : `sleeps for ${sleepMs} ms`;
     return {
       members: [member],
@@ -135,7 +146,7 @@ async function fire(
   ended: AbortSignal,
   hasFired: () => Promise<boolean>,
 ): Promise<string | null> {
-  const { member, failpoint, interrupted } = context;
+  const { member, failpoint, interrupted, untilMs } = context;
   const { pull, waitMs, attemptsMin = 1 } = triggerOf(point);
   const polling = { clock: nodeClock, intervalMs: POLL_INTERVAL_MS, timeoutMs: waitMs, signal: interrupted };
   let obstacle = "";
@@ -149,6 +160,7 @@ async function fire(
       obstacle = `: ${(error as Error).message}`;
     }
     if ((await pollUntil(hasFired, polling)) !== null) return null;
+    if (performance.now() >= untilMs) break;
   }
   return `${point} did not fire on ${member}${obstacle}`;
 }

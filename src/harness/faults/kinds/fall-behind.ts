@@ -46,6 +46,7 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
   settings,
   clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
+    weight: 2.5,
     takesDown: true,
     countsOn: "voters",
     repeats: 1,

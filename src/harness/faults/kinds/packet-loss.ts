@@ -52,6 +52,7 @@ export const PACKET_LOSS: FaultKind<PacketLoss> = {
   usesEmbeddedProxy: () => true,
   refuseRole: whyNoSuchLink,
   ranges: {
+    weight: 2,
     durationMs: [2000, 9000],
     settings: (draw) => ({ between: draw.pick(["members", "clients"]), percent: draw.integer(2, 30) }),
   },

@@ -66,7 +66,7 @@ export const PARTITION: FaultKind<Partition> = {
       withSettings(drawInstance(draw, hasProcess, "isolate"), { as: draw.pick(["drop", "drop", "reject"]) }),
   },
   ranges: {
-    weight: 4,
+    weight: 7,
     settings: (draw) => ({
       isolate: draw.pick(["leader", "leader", "follower", "follower", "minority", "majority"]),
       ...(draw.chance(0.25) ? { direction: draw.pick(["in", "out"]) } : drawCut(draw)),

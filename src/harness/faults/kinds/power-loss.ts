@@ -14,7 +14,7 @@ export const POWER_LOSS: FaultKind<TakeDownSettings> = {
   settings: takeDownSettings,
   ranges: {
     takesDown: true,
-    weight: 1.5,
+    weight: 2.5,
     durationMs: [10, 1000],
   },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),

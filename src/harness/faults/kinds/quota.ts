@@ -44,7 +44,7 @@ export const QUOTA: FaultKind<Quota> = {
   settings,
   clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
-    weight: 0.5,
+    weight: 4,
     repeats: 1,
     // The plan's own writes must fit into the quota.
     settings: (draw) => (bytesPerSecond(draw.plan) > 50_000 ? null : { megabytes: draw.integer(4, 8) }),

@@ -28,6 +28,7 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
   settings,
   clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
+    weight: 2.5,
     takesDown: true,
     countsOn: "voters",
     repeats: 1,

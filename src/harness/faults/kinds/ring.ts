@@ -14,7 +14,8 @@ export const RING: FaultKind<PartitionSettings> = {
   description: "Each member reaches only its neighbours in a ring, so that every member sees a different majority.",
   settings,
   clusterNeeds: ["peers"],
-  ranges: { settings: drawCut },
+  // Only one plan in ten has enough members.
+  ranges: { weight: 12, settings: drawCut },
   // In a ring of three, all members are neighbours and nothing would be cut.
   minMembers: () => 4,
   async inject(how, context) {

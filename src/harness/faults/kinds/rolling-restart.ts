@@ -12,7 +12,7 @@ export const ROLLING_RESTART: FaultKind<object> = {
   targetCommands: ["stop"],
   ranges: {
     takesDown: true,
-    weight: 0.3,
+    weight: 2,
     durationMs: [500, 5000],
     repeats: 1,
   },

@@ -13,7 +13,7 @@ export const SAVE_SNAPSHOTS: FaultKind<RepeatSettings> = {
   settings: repeatSettings,
   clusterNeeds: ["api", "etcd-profile"],
   targetCommands: [],
-  ranges: repeatRanges(0.5, 20, 2000),
+  ranges: repeatRanges(1.5, 20, 2000),
   minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);

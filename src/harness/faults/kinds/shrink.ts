@@ -24,7 +24,7 @@ export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
       .optional(),
   }),
   clusterNeeds: ["etcd-server", "etcd-profile"],
-  ranges: { takesDown: true, countsOn: "voters", weight: 0.3, repeats: 1 },
+  ranges: { takesDown: true, countsOn: "voters", weight: 2, repeats: 1 },
   minMembers: ({ to = 2 }) => to + 1,
   refuse: (_, builds) => whyNoMembershipChange(builds),
   async inject({ to: wanted }, context) {

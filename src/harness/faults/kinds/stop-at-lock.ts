@@ -61,7 +61,7 @@ export const KILL_AT_LOCK: FaultKind<Settings> = {
   description:
     "Kills a member with SIGKILL at a [lock site](#clocks-and-lock-sites), and restarts it when the fault ends.",
   ranges: {
-    weight: 10,
+    weight: 7,
     takesDown: true,
     needsRunning: "at-start",
     durationMs: [300, 3000],
@@ -77,7 +77,7 @@ export const PAUSE_AT_LOCK: FaultKind<Settings> = {
   name: "pause-at-lock",
   description: "Makes one goroutine sleep at a [lock site](#clocks-and-lock-sites) until the fault ends.",
   pauses: true,
-  ranges: { weight: 15, needsRunning: "at-start", durationMs: [1500, 5000], settings: drawSettings, sweep },
+  ranges: { weight: 10, needsRunning: "at-start", durationMs: [1500, 5000], settings: drawSettings, sweep },
   onStock: ({ member }) => ({ kind: PAUSE.name, member }),
   inject: (fault, context) => stopAtLock("goroutine", fault, context),
 };

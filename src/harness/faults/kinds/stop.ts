@@ -19,7 +19,7 @@ export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
   appRanges: { weight: 5, durationMs: ONCE, repeats: 2, settings: (draw) => drawInstance(draw) },
   ranges: {
     takesDown: true,
-    weight: 0.5,
+    weight: 2,
     durationMs: [10, 2000],
     repeats: 2,
   },

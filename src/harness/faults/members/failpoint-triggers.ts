@@ -26,6 +26,8 @@ export interface TriggerContext extends FaultContext {
   readonly operator: Operator;
   /** Counts the attempts, from 0. */
   readonly attempt: number;
+  /** When the fault's `timeout` passes, on the clock of `performance.now`. */
+  readonly untilMs: number;
 }
 
 export interface Trigger {
@@ -48,7 +50,7 @@ export const TRIGGERS: Readonly<Record<FailpointTrigger, Trigger>> = {
   compaction: COMPACTION,
   batches: { ...COMPACTION, flags: { [COMPACTION_BATCH_FLAG]: BATCH_REVISIONS } },
   defragmentation: {
-    pull: ({ operator, member }) => operator.at(member).maintenance.defragment({ timeoutMs: WORK_TIMEOUT_MS }),
+    pull: ({ operator, member, untilMs }) => operator.at(member).maintenance.defragment({ timeoutMs: workMs(untilMs) }),
     waitMs: 200,
   },
   snapshot: {
@@ -62,12 +64,16 @@ export const TRIGGERS: Readonly<Record<FailpointTrigger, Trigger>> = {
   replay: { pull: replayConfigChange, waitMs: 200, attemptsMin: 2 },
 };
 
-async function compact({ operator, member }: TriggerContext): Promise<void> {
+function workMs(untilMs: number): number {
+  return Math.max(1, Math.min(WORK_TIMEOUT_MS, Math.ceil(untilMs - performance.now())));
+}
+
+async function compact({ operator, member, untilMs }: TriggerContext): Promise<void> {
   const { kv, maintenance } = operator.at(member);
   const options = { timeoutMs: REQUEST_TIMEOUT_MS };
   const { header } = await maintenance.status(options);
   // A physical compaction responds after its last batch, and so after the last of its points.
-  await kv.compact({ revision: header?.revision ?? 0, physical: true }, { timeoutMs: WORK_TIMEOUT_MS });
+  await kv.compact({ revision: header?.revision ?? 0, physical: true }, { timeoutMs: workMs(untilMs) });
 }
 
 /** Cuts the running member off until its peers have compacted the entries that it lacks. */
@@ -84,7 +90,7 @@ async function cutOffUntilBehind(context: TriggerContext): Promise<void> {
     await cut.place();
     // Members compact their logs only up to what their backends have persisted, so later attempts write more.
     const entries = 4 * SNAPSHOT_COUNT * Math.min(attempt + 1, 3);
-    await appendEntries(operator, others, entries, { untilMs: performance.now() + WORK_TIMEOUT_MS }, context);
+    await appendEntries(operator, others, entries, { untilMs: performance.now() + workMs(context.untilMs) }, context);
   } finally {
     await cut.lift().finally(unlock);
   }

@@ -13,6 +13,7 @@ const FIRING_STEP_MS = 100;
 export interface Placement {
   readonly ranges: Pick<FaultRanges, "takesDown" | "needsRunning" | "countsOn">;
   readonly usesUp: readonly MemberPool[];
+  readonly claim?: string | undefined;
   /** The role of a target file that it acts on. Undefined for the store's members. */
   readonly role: unknown;
   /** Its setting `member`. Undefined if it has none. */
@@ -23,7 +24,8 @@ export interface Placement {
 
 /** Whether one of the injections prevents the other in a cluster of this size. Any other overlap is wanted. */
 export function areInConflict(a: Placement, b: Placement, members: number): boolean {
-  return a.role === b.role && (prevents(a, b, members) || prevents(b, a, members));
+  const haveSameClaim = a.claim !== undefined && a.claim === b.claim;
+  return a.role === b.role && (haveSameClaim || prevents(a, b, members) || prevents(b, a, members));
 }
 
 /** A trigger that a drawn fault will fire. */

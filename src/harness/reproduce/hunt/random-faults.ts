@@ -130,7 +130,8 @@ function placementOf(
 ): Placement {
   const { member } = settings as Written;
   const usesUp = ranges.usesUp?.(settings) ?? [];
-  return { ranges, usesUp, role: entry["role"], member, startMs: atMs, endMs: atMs + durationMs };
+  const claim = ranges.claim?.(settings);
+  return { ranges, usesUp, claim, role: entry["role"], member, startMs: atMs, endMs: atMs + durationMs };
 }
 
 class Schedule {

@@ -1,13 +1,17 @@
 /** Draws how the members of a random plan are started: their assertions, flags and peer TLS, and a second version. */
+
 import { isDeepStrictEqual } from "node:util";
 import { UPGRADE } from "../../faults/kinds/upgrade.ts";
 import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
+import type { PlanFlags } from "../../model/plan.ts";
 import type { Draw } from "../../plan/ranges.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import { FAULT_PHASE, type Ground, type Written } from "./ground.ts";
 
 /** The time for each restart of an upgrade. Go etcd takes up to 7 s to shut down while clients are watching. */
 const RESTART_MS = 8000;
+/** The share of plans that draw from each group of a build's variations. */
+const SHARES = { flags: 0.8, features: 0.2 } as const;
 
 /** A rolling upgrade that lasts for the whole phase of the faults. */
 export interface Upgrade extends NonNullable<Ground["other"]> {
@@ -31,10 +35,7 @@ export function upgradeOf(draw: Draw, { builds, other }: Ground): Upgrade | unde
 
 /** A setup that all of `builds` support, in plan-file syntax. */
 export function randomSetup(draw: Draw, builds: readonly ServerBuild[], seed: number): Written & { peerTls: boolean } {
-  const groups = (builds[0]?.variations?.flags ?? []).filter((group) =>
-    builds.every(({ variations }) => variations?.flags.some((each) => isDeepStrictEqual(each, group))),
-  );
-  const flags = Object.assign({}, ...groups.map((group) => (draw.chance(0.8) ? draw.scaledPick(group) : {})));
+  const flags = joined([...drawnFlags(draw, builds, "flags"), ...drawnFlags(draw, builds, "features")]);
   const variables = builds.flatMap(({ variations }) => [
     variations?.assertions,
     variations?.seedVariable === undefined ? {} : { [variations.seedVariable]: seed },
@@ -42,4 +43,16 @@ export function randomSetup(draw: Draw, builds: readonly ServerBuild[], seed: nu
   const env = Object.assign({}, ...variables);
   const hasTls = draw.members > 1 && builds.every(({ capabilities }) => capabilities.includes("peer-tls"));
   return { flags, ...(Object.keys(env).length > 0 && { env }), peerTls: hasTls && draw.chance(0.15) };
+}
+
+function drawnFlags(draw: Draw, builds: readonly ServerBuild[], part: keyof typeof SHARES): readonly PlanFlags[] {
+  const groups = (builds[0]?.variations?.[part] ?? []).filter((group) =>
+    builds.every(({ variations }) => variations?.[part]?.some((each) => isDeepStrictEqual(each, group))),
+  );
+  return groups.flatMap((group) => (draw.chance(SHARES[part]) ? [draw.scaledPick(group)] : []));
+}
+
+function joined(drawn: readonly PlanFlags[]): PlanFlags {
+  const gates = drawn.flatMap((flags) => flags["feature-gates"] ?? []);
+  return Object.assign({}, ...drawn, gates.length > 0 && { "feature-gates": gates.join(",") });
 }

@@ -73,6 +73,7 @@ function livenessOptionsOf(
     deadlineMs: plan.clients.deadlineMs,
     mayOverload: plan.clients.mayOverload,
     hasQuota: hasQuota(plan, registry),
+    hasMemoryBudget: launchedSettings(plan, registry).hasMemoryBudget,
     starvation,
     account,
   };

@@ -169,6 +169,17 @@ test("a threshold on errors sets the plan's own limit, for the requests that it 
   assert.equal(kindOf({ put, phase: { measured: false } }), "pass");
 });
 
+test("a reset stream is backpressure only under a memory budget, which excuses nothing else", () => {
+  const put = between(0, 20, "internal: the server reset the stream (code 2)");
+  const backpressure = between(0, 20, "resource exhausted: etcdserver: too many requests");
+  const hunted = { mayOverload: true, hasMemoryBudget: true };
+  assert.equal(kindOf({ put, ...hunted }), kindOf({ put: backpressure, ...hunted }));
+  assert.match(kindOf({ put, ...hunted }), /^pass/);
+  assert.equal(kindOf({ put, mayOverload: true }), "liveness");
+  assert.equal(kindOf({ put, hasMemoryBudget: true }), "liveness");
+  assert.equal(kindOf({ put: between(0, 20, INTERNAL), ...hunted }), "liveness");
+});
+
 test("an error is expected only where the plan provokes it", () => {
   const compacted = between(0, 30, "out of range: etcdserver: mvcc: required revision has been compacted");
   assert.equal(kindOf({ put: compacted, form: "look-back" }), "pass");

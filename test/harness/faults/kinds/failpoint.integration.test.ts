@@ -87,3 +87,9 @@ test("a point that no write reaches is unproven", { timeout }, async () => {
     assert.equal(error, `beforeSendWatchResponse did not fire on ${member}`);
   }
 });
+
+test("the timeout ends the attempts, even if the fault's duration has not", { timeout }, async () => {
+  const endless = new AbortController().signal;
+  const { member, error } = await inject({ point: "beforeSendWatchResponse", sleep: 20, timeout: 1 }, endless);
+  assert.equal(error, `beforeSendWatchResponse did not fire on ${member}`);
+});

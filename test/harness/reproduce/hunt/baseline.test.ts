@@ -32,7 +32,7 @@ const ELECTION = planWith("leads: { from: leading }");
 function drawnFaults(kinds: readonly string[], seen: SeenTraffic): readonly PlannedFault[] {
   const faults = BUILT_IN.faults.filter(({ name }) => [...kinds, "kill"].includes(name));
   const options = { base: ELECTION, registry: { ...BUILT_IN, faults }, traffic: new Map([["app", seen]]) };
-  return plansFor("ts", 10, options).flatMap((plan) => plan.faults.filter(({ fault }) => kinds.includes(fault.kind)));
+  return plansFor("ts", 25, options).flatMap((plan) => plan.faults.filter(({ fault }) => kinds.includes(fault.kind)));
 }
 
 test("traffic says who sent what, and is unknown without contact or if some of it was missed", () => {

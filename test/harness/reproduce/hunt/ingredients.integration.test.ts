@@ -128,3 +128,19 @@ for (const [target, bugs] of Object.entries(BUGS))
     });
     assert.deepEqual(rare, []);
   });
+
+test("instrumented plans draw faults and features evenly, and arm each failpoint once, with a timeout", () => {
+  const plans = plansFor("etcd@3.7.5+instrumented+failpoints", PLANS);
+  const percentWith = (has: (plan: Plan) => boolean): number => (100 * plans.filter(has).length) / PLANS;
+  const least = { "delay-locks": 40, partition: 7, quota: 1.2, "rolling-restart": 1.2, shrink: 1.2, stop: 1.2 };
+  for (const [kind, percent] of Object.entries(least))
+    assert.ok(percentWith((plan) => hasFault(plan, kind)) >= percent, kind);
+  assert.ok(percentWith((plan) => hasFault(plan, "delay-locks")) < 65);
+  assert.ok(percentWith(({ flags }) => flags?.["corrupt-check-time"] !== undefined) > 10);
+  assert.ok(percentWith(({ flags }) => /CorruptCheck=true,CompactHash/.test(`${flags?.["feature-gates"]}`)) > 0);
+  for (const plan of plans) {
+    const armed = faultsOf(plan, "failpoint").map(({ fault }) => fault);
+    assert.equal(new Set(armed.map(({ point }) => point)).size, armed.length, plan.name);
+    assert.ok(armed.every(({ timeout }) => timeout === 10_000));
+  }
+});
