@@ -9,7 +9,7 @@ import { Workspace } from "../../support/faultline.ts";
 const place = new Workspace(`
 name: refused
 seed: 7
-keys: { prefix: t/, count: 16, valueBytes: 32 }
+keys: { prefix: t/, count: 16, valueBytes: 4000 }
 clients: { connectionsPerMember: 1, deadline: 1s }
 phases:
   - { name: only, open: { ratePerSecond: 100 }, duration: 1s, mix: { put: 1 } }
@@ -17,20 +17,20 @@ checks: [linearizable]
 `);
 after(() => place.remove());
 
-test("a full store fails liveness, with the reason in the head of the terminal and of the report", async (t) => {
+test("a store that rejects puts fails liveness, with the reason in the head of the terminal and of the report", async (t) => {
   const [clientPort] = (await freePorts(t, 1)) as [number];
-  const server = new ServerProcess(t, { clientPort, flags: ["--quota-backend-bytes=1000"] });
+  const server = new ServerProcess(t, { clientPort, flags: ["--max-request-bytes=2000"] });
   server.start();
   await server.ready();
   const { code, stdout } = await place.run("--target", `endpoints=127.0.0.1:${clientPort}`, "--verbose").ended;
   assert.equal(code, 1, stdout);
   const [head = "", title = ""] = /^(VERDICT [^\n]*).*/ms.exec(stdout) ?? [];
-  assert.match(title, /^VERDICT FAIL {2}Liveness failure: 100 % of put requests failed .*database space exceeded$/);
+  assert.match(title, /^VERDICT FAIL {2}Liveness failure: 100 % of put requests failed .*request is too large$/);
   assert.match(
     head,
-    /^ {2}WARNING {2}None of \d+ requests succeeded in phase "only"; most frequent error: .*database space exceeded$/m,
+    /^ {2}WARNING {2}None of \d+ requests succeeded in phase "only"; most frequent error: .*request is too large$/m,
   );
   assert.match(stdout, /^ {2}INCONCLUSIVE {2}linearizable: No linearizable operation of the load succeeded/m);
   const page = readFileSync(join(place.runs()[0] as string, "report.html"), "utf8");
-  assert.ok(page.indexOf("database space exceeded") < page.indexOf('class="tiles"'));
+  assert.ok(page.indexOf("request is too large") < page.indexOf('class="tiles"'));
 });
