@@ -5,6 +5,7 @@
  * GOFAIL_HTTP is set, the server has failpoints (failpoints.ts), which GOFAIL_FAILPOINTS can arm at the start. If
  * FAULTLINE_CONTROL is set, it names the file through which the harness controls the clocks (controlled-clock.ts).
  */
+
 import { openSync, readFileSync, readSync, writeSync } from "node:fs";
 import { CLOCK, CONTROL_VARIABLE } from "../base/control-file.ts";
 import { namedPrng } from "../base/named-prng.ts";
@@ -19,6 +20,7 @@ import { delayedOf } from "./delayed.ts";
 import { withFailpoints } from "./failpoints.ts";
 import { type DiskFaults, faultyDisk } from "./faulty-disk.ts";
 import { serveFailpoints } from "./gofail-endpoint.ts";
+import { membershipMutantOf } from "./membership.ts";
 import { slower } from "./slower.ts";
 import { unavailableOf } from "./unavailable.ts";
 
@@ -44,6 +46,7 @@ function hooksOf(name: string): MutationHooks | string {
   if (name === "tiny-knobs") return withTinyKnobs(process.env["FAULTLINE_KNOBS"] ?? "1");
   return (
     unavailableOf(name, nodeClock) ??
+    membershipMutantOf(name) ??
     delayedOf(name, nodeClock) ??
     agingOf(name, nodeClock) ??
     mutantOf(name) ??

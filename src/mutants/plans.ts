@@ -47,6 +47,10 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "failing-puts": null,
   "hanging-puts": null,
   hang: null,
+  // The plan bugs/etcd-20874 fails this mutant for liveness, with exit code 1.
+  "hanging-promotion": null,
+  "remove-unknown": "bugs/etcd-15619",
+  "update-promotes": "bugs/etcd-21736",
   // The next three mutants are correct and available, only slow: `faultline compare` detects them.
   slower: null,
   "high-latency": null,

@@ -1,4 +1,5 @@
 /** The mutant catalogue is consistent, and a run against a real mutant cluster catches its bug. */
+
 import assert from "node:assert/strict";
 import { basename } from "node:path";
 import { after, test } from "node:test";
@@ -7,6 +8,7 @@ import { readVerdict } from "../../src/harness/stored/run-files.ts";
 import { AGING } from "../../src/mutants/aging.ts";
 import { MUTANTS } from "../../src/mutants/catalogue.ts";
 import { DELAYED } from "../../src/mutants/delayed.ts";
+import { MEMBERSHIP_MUTANTS } from "../../src/mutants/membership.ts";
 import { MUTANT_NAMES } from "../../src/mutants/names.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
 import { UNAVAILABLE } from "../../src/mutants/unavailable.ts";
@@ -19,6 +21,7 @@ test("MUTANT_NAMES lists exactly the mutants that exist", () => {
   const names = [
     ...MUTANTS.map(({ name }) => name),
     ...Object.keys(UNAVAILABLE),
+    ...Object.keys(MEMBERSHIP_MUTANTS),
     ...Object.keys(DELAYED),
     ...Object.keys(AGING),
     "slower",

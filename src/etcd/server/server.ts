@@ -1,4 +1,5 @@
 /** Starts one member (data directory, WAL, Raft member, listeners, in that order) and shuts it down gracefully. */
+
 import { hex } from "../../base/ids.ts";
 import { withMethods } from "../../base/with-methods.ts";
 import { nodeClock } from "../../env/node/clock.ts";
@@ -28,6 +29,7 @@ import { type Description, serveDescription } from "../peer/describe.ts";
 import { rejectGoEtcd } from "../peer/go-etcd-peer.ts";
 import { fetchHash, serveHashes } from "../peer/hashes.ts";
 import { PeerTransport, type PeerTransportOptions } from "../peer/transport.ts";
+import type { ClusterService } from "../service/cluster.ts";
 import { CorruptionCheck } from "../service/corruption-check.ts";
 import { KvService } from "../service/kv.ts";
 import type { MutationHooks } from "../service/mutation-hooks.ts";
@@ -129,6 +131,10 @@ export async function startServer(
     member,
     requests: hooks.requests === undefined ? requests : withMethods<KvService>(requests, hooks.requests(requests)),
     lessor: hooks.lessor?.(member) ?? member,
+    wrapMembership: (service: ClusterService) =>
+      hooks.membership === undefined
+        ? service
+        : withMethods<ClusterService>(service, hooks.membership(service, member)),
     transport,
     durations,
     traffic,

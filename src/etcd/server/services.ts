@@ -55,6 +55,8 @@ export interface ServiceBackends {
   readonly member: Member;
   /** The member as passed to the lease service. Mutants substitute a faulty one. */
   readonly lessor: Member;
+  /** Lets a mutant substitute a faulty Cluster service. */
+  readonly wrapMembership: (service: ClusterService) => ClusterService;
   readonly requests: KvService;
   readonly transport: PeerTransport;
   readonly durations: LatencyHistograms;
@@ -91,7 +93,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   metrics.addPeers(() => transport.counts);
   metrics.addClientQueues(options.memory);
   serveKv(clients, requests, callers);
-  const membership = membershipOf(config, member, transport);
+  const membership = served.wrapMembership(membershipOf(config, member, transport));
   serveCluster(clients, member, requests, membership);
   serveMaintenance(clients, member, requests, callers, { quotaBytes, clock: nodeClock });
   serveAuth(clients, auth, callers);

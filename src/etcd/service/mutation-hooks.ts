@@ -1,10 +1,12 @@
 /** The hooks through which a mutant (a deliberately broken server) alters the production server. */
+
 import type { Disk } from "../../env/disk.ts";
 import type { Backend } from "../backend/backend.ts";
 import type { BackendMutationPoints } from "../backend/mutation-points.ts";
 import type { Knobs } from "../knobs.ts";
 import type { Member } from "../member/member.ts";
 import type { MemberOptions } from "../member/options.ts";
+import type { ClusterService } from "./cluster.ts";
 import type { KvService } from "./kv.ts";
 
 /** Each hook wraps or replaces one component as the server is assembled. */
@@ -21,6 +23,8 @@ export interface MutationHooks {
   readonly requests?: (requests: ClientRequests) => ClientRequests;
   /** Wraps the member as seen by the lease service. */
   readonly lessor?: (member: Member) => Member;
+  /** Replaces methods of the Cluster service. Unused in the simulator. */
+  readonly membership?: (service: ClusterService, member: Member) => Partial<ClusterService>;
 }
 
 /** The client requests that a mutant can intercept. */

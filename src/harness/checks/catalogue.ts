@@ -1,10 +1,12 @@
 /** The list of built-in checks. */
+
 import { APP_EXITS } from "../apps/checks/exits.ts";
 import { APP_FAILOVER } from "../apps/checks/failover.ts";
 import { APP_FENCING } from "../apps/checks/fencing.ts";
 import { APP_EXCLUSION } from "../apps/checks/holders.ts";
 import { APP_VERIFY } from "../apps/checks/verify.ts";
 import { APP_VIEW } from "../apps/checks/view.ts";
+import { ADMIN_RESPONSES } from "./admin.ts";
 import { AUTH } from "./auth.ts";
 import { CONVERGED } from "./converged.ts";
 import { HASHES } from "./hashes.ts";
@@ -30,6 +32,7 @@ export const STORE_CHECKS: readonly CheckKind[] = [
   AUTH,
   V2_LINEARIZABLE,
   RECIPES,
+  ADMIN_RESPONSES,
 ];
 
 const APP_CHECKS: readonly CheckKind[] = [APP_EXCLUSION, APP_FAILOVER, APP_FENCING, APP_VIEW, APP_EXITS, APP_VERIFY];

@@ -2,7 +2,9 @@
  * How a run shows that the trigger of a known bug occurred. Many bugs share a symptom, so a bug is never named without
  * this evidence. Two have no entry: 13766 needs only a kill, and 19710 is a bug of the proxy.
  */
+
 import { LEASE_EXPIRY, LOCK_HANDOVER } from "../checks/liveness/waits.ts";
+import { adminFailureText } from "../model/admin.ts";
 import { formatTimestamp } from "../model/format.ts";
 import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { BugMatch } from "../model/known-bug.ts";
@@ -45,6 +47,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   15220: progressRequested,
   15247: leaderPaused,
   15271: snapshotDuringWatch,
+  15619: wrongAdminResponse,
   17529: compactionPassedWatch,
   17780: killedWhileCompactingDelete,
   18055: secondSnapshot,
@@ -57,6 +60,8 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   20418: readIndexRetried,
   20426: snapshotAfterRestart,
   20716: waitsCancelledAtOnce,
+  20874: promotionWithUsers,
+  21736: wrongAdminResponse,
   21966: memberRemoved,
   22376: rewriteCompacted,
   "auth-snapshot": snapshotWithUsers,
@@ -287,6 +292,23 @@ function waitsCancelledAtOnce({ stuck }: Onset, { requests, events }: RunFacts):
       );
   }
   return undefined;
+}
+
+/** The symptom names the request, which is all that the bug needs. */
+function wrongAdminResponse({ symptom }: Onset, { events }: RunFacts): TriggerEvidence | undefined {
+  const violation = events
+    .filter((event) => event.kind === "admin-violation")
+    .find(({ request }) => symptom.kind === "violation" && request === symptom.shape);
+  return violation && direct(`at ${formatTimestamp(violation.atNs)}, ${adminFailureText(violation)}`);
+}
+
+function promotionWithUsers({ stuck }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  const unserved = facts.events
+    .filter((event) => event.kind === "admin-unserved")
+    .find(({ method }) => method === stuck);
+  if (unserved?.method !== "MemberPromote" || (facts.plan.clients.users ?? 0) === 0) return undefined;
+  if (leadersOf(facts).findLast(({ atNs }) => atNs <= unserved.atNs)?.member === unserved.member) return undefined;
+  return direct(sentence(unserved, "was a follower that had to forward MemberPromote with authentication on"));
 }
 
 /** The removed member may crash before it has logged its removal, so its peers' logs count too. */

@@ -1,16 +1,19 @@
 /** The interface that every kind of fault implements, built in or from a plugin. */
 
 import type { Prng } from "../../base/prng.ts";
+import type { ClientOptions } from "../../client/client.ts";
 import type { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import type { Applications } from "../apps/cluster/applications.ts";
 import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
+import type { AdminFailure } from "../model/admin.ts";
 import type { Consequence } from "../model/consequence.ts";
 import type { FaultMetric, MembershipChange, RunEvent, Unverified } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Fault, PlannedFault, ProxyChoice } from "../model/plan.ts";
 import type { Topology } from "../model/topology.ts";
+import type { EffectiveSettings } from "../plan/effective-settings.ts";
 import type { FaultSpec } from "../plan/faults.ts";
 import type { FlagNumbers } from "./members/requirements.ts";
 import type { RoundTrips } from "./network/round-trips.ts";
@@ -72,6 +75,10 @@ export interface FaultContext {
   readonly toxiproxy: ToxiproxyClient;
   /** @internal The plan's choice of proxy. With faults, only "toxiproxy" is not the embedded one. */
   readonly proxy?: ProxyChoice | undefined;
+  /** @internal The settings that the members were launched with. */
+  readonly storeSettings?: EffectiveSettings | undefined;
+  /** @internal Counts the requests of a client of `member` in the account. Absent if the run keeps none. */
+  readonly accountFor?: ((member: string) => ClientOptions["wrapChannel"]) | undefined;
   /** A random number generator, seeded from the run's seed and the fault's name. */
   readonly prng: Prng;
   /**
@@ -95,6 +102,8 @@ export interface FaultContext {
   recordDivergence(members: MemberHashes, text: string): void;
   /** @internal Records a lasting change of the members, which clients and checks then follow. */
   recordMembership(change: MembershipChange): void;
+  /** @internal Records that an administrative request was not served, or got a wrong response. */
+  recordAdminFailure(failure: AdminFailure): void;
   /** @internal Makes a maintenance call, and records when it was under way: see `Consequence.errorsDuringCalls`. */
   maintain<Result>(call: () => Promise<Result>): Promise<Result>;
   /** Records the lock sites at which the fault has acted. */

@@ -17,6 +17,10 @@ import { UndoList } from "./undo.ts";
 export interface InjectionOptions
   extends Pick<FaultContext, "cluster" | "apps" | "topology" | "toxiproxy" | "putLarge"> {
   readonly proxy?: ProxyChoice | undefined;
+  /** @internal */
+  readonly storeSettings?: FaultContext["storeSettings"];
+  /** @internal */
+  readonly accountFor?: FaultContext["accountFor"];
   readonly nowNs: LoadProgressSource["nowNs"];
   /**
    * Returns the number of writes that the cluster has acknowledged. Absent if faultline does not generate the
@@ -168,6 +172,8 @@ export class Injection {
         toxiproxy,
         proxy,
         putLarge,
+        storeSettings: this.#options.storeSettings,
+        accountFor: this.#options.accountFor,
         interrupted: this.#interrupted,
         record: this.#options.recordCustom ?? (() => undefined),
         prng: namedPrng(seed, repetition === undefined ? name : `${name} ${repetition}`),
@@ -193,6 +199,7 @@ export class Injection {
         recordDivergence: (members, text) =>
           record({ atNs: nowNs(), kind: "observed", check: "hashes", members, text }),
         recordMembership: (change) => record({ atNs: nowNs(), ...change }),
+        recordAdminFailure: (failure) => record({ atNs: nowNs(), fault: name, ...failure }),
         recordSites: (sites) => record({ atNs: nowNs(), kind: "lock-sites", fault: name, sites }),
         recordRoundTrips: (when, membersNs) =>
           record({ atNs: nowNs(), kind: "round-trips", fault: name, when, membersNs }),

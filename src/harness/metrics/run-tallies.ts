@@ -4,6 +4,7 @@ import { shapeTotals } from "../history/account.ts";
 import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
 import type { AccountEntry, ShapeTotal } from "../model/account.ts";
+import { isOfLoad } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
 import { CANCELLED_REASON } from "../model/history.ts";
 import { OPERATIONS, type OperationClass } from "../model/operations.ts";
@@ -112,7 +113,7 @@ export class RunTallies {
 
   addEntries(entries: readonly AccountEntry[]): void {
     this.account = shapeTotals(entries, this.account);
-    for (const entry of entries) {
+    for (const entry of entries.filter(isOfLoad)) {
       this.recovery.addEntry(entry);
       if (entry.heldUpBy !== "store") continue;
       if (this.named.addDropped(entry))

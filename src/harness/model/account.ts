@@ -48,6 +48,14 @@ export const WATCH_STREAM = "watch-stream";
 export const MIX = "mix";
 export const WATCHERS = "watchers";
 
+/** The `workload` of the requests that faults send. No plugin's workload has a space in its name. */
+export const ADMIN_CLIENT = "admin client";
+
+/** Whether these requests count towards error rates and recovery. Those of faults have a rule of their own. */
+export function isOfLoad({ workload }: Pick<AccountEntry, "workload">): boolean {
+  return workload !== ADMIN_CLIENT;
+}
+
 /** A workload's name in the account, which keeps a plugin's `mix` or `watchers` apart from the run's own. */
 export function accountNameOf(workload: string): string {
   return workload === MIX || workload === WATCHERS ? `plugin ${workload}` : workload;

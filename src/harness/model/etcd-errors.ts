@@ -127,3 +127,15 @@ export function isRefusal(reason: string): boolean {
   const followsDelay = errorClass === "timeout" || errorClass === "backpressure" || LOST_CONTACT.includes(errorClass);
   return STATUS.test(reason) && !followsDelay;
 }
+
+/** The refusals of administrative requests that some release of etcd, or its proxy, sends as Unknown or Unavailable. */
+const ADMIN_REFUSALS: readonly RegExp[] = [
+  /\b(auth|membership|mvcc): /,
+  /etcdserver: .*(member|learner|downgrade|version|transferee|not leader|unhealthy cluster|not capable)/,
+  /not implemented/,
+];
+
+/** Whether this is a documented refusal of an administrative request, although its gRPC status may not say so. */
+export function isAdminRefusal(reason: string): boolean {
+  return ADMIN_REFUSALS.some((pattern) => pattern.test(reason));
+}

@@ -1,6 +1,7 @@
 /** The timeline of a run (events.jsonl): phases, faults, leader changes and member processes. */
 
 import type { LatencyAfterFaults, RecoveryFailure } from "./account.ts";
+import type { AdminFailure } from "./admin.ts";
 import type { Consequence } from "./consequence.ts";
 
 /** A signal that stops a run gracefully: faults are healed, members stopped and the results so far written. */
@@ -63,6 +64,7 @@ export type RunEvent = { readonly atNs: number } & (
    */
   | { readonly kind: "member-refused"; readonly member: string; readonly fault?: string; readonly reason?: string }
   | MembershipChange
+  | ({ readonly fault: string } & AdminFailure)
   | { readonly kind: "leader"; readonly member: string; readonly term: number }
   /** The member was the first to be seen in this term, and knew no leader of it. Absent in runs up to 4da1c54c. */
   | { readonly kind: "election"; readonly member: string; readonly term: number }

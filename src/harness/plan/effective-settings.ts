@@ -6,6 +6,7 @@ import type { RoleSettings } from "../model/roles.ts";
 /** etcd's defaults. */
 export const ELECTION_TIMEOUT_MS = 1000;
 const BATCH_INTERVAL_MS = 100;
+const LEARNERS_MAX = 1;
 
 /** The flags that `effectiveSettings` reads. None holds a secret, so a run may store their values. */
 export const SETTING_FLAGS = [
@@ -15,6 +16,8 @@ export const SETTING_FLAGS = [
   "election-timeout",
   "enable-v2",
   "max-client-queue-bytes",
+  "experimental-max-learners",
+  "max-learners",
   "quota-backend-bytes",
 ] as const;
 type SettingFlag = (typeof SETTING_FLAGS)[number];
@@ -35,6 +38,8 @@ export interface EffectiveSettings {
   /** etcd-ts was given a budget for unread responses, and resets streams above it. */
   readonly hasMemoryBudget: boolean;
   readonly servesV2: boolean;
+  /** Undefined for a target file that does not set it, because its store may have another default than etcd. */
+  readonly learnersMax: number | undefined;
 }
 
 /** The parts of a plan that configure its members. */
@@ -64,6 +69,8 @@ export function effectiveSettings(plan: ConfiguredPlan, laterFlags: PlanFlags = 
   };
   const electionTimeoutMs = integerOf(textOf("election-timeout")) ?? 0;
   const hasRetention = !NO_RETENTION.test(textOf("auto-compaction-retention") ?? "");
+  const hasOwnDefaults = plan.target !== undefined && isFileTarget(plan.target);
+  const learnersMax = integerOf(textOf("max-learners") ?? textOf("experimental-max-learners"));
   return {
     electionTimeoutMs: electionTimeoutMs > 0 ? electionTimeoutMs : ELECTION_TIMEOUT_MS,
     batchIntervalMs: parseDurationMs(textOf("backend-batch-interval") ?? "") || BATCH_INTERVAL_MS,
@@ -72,7 +79,13 @@ export function effectiveSettings(plan: ConfiguredPlan, laterFlags: PlanFlags = 
     hasRateLimit: (integerOf(textOf("client-rate-limit")) ?? 0) > 0,
     hasMemoryBudget: (integerOf(textOf("max-client-queue-bytes")) ?? 0) > 0,
     servesV2: GO_TRUE.test(textOf("enable-v2") ?? ""),
+    learnersMax: learnersMax ?? (hasOwnDefaults ? undefined : LEARNERS_MAX),
   };
+}
+
+/** The time after which etcd gives up on a request: 5 s for its disks and queues, and two elections. */
+export function requestTimeoutMsOf(settings?: Pick<EffectiveSettings, "electionTimeoutMs">): number {
+  return 5000 + 2 * (settings?.electionTimeoutMs ?? ELECTION_TIMEOUT_MS);
 }
 
 /** The variable from which etcd reads a flag: ETCD_DATA_DIR for "data-dir". */

@@ -3,6 +3,7 @@
 export const ANOMALY_CLASSES = [
   "changed cluster id",
   "changed member id",
+  "changed member",
   "deposed leader",
   "diverged members",
   "diverged view",
@@ -31,6 +32,7 @@ export const ANOMALY_CLASSES = [
   "malformed watch response",
   "missed event",
   "missing key",
+  "missing refusal",
   "non-atomic expiry",
   "non-atomic transaction",
   "non-monotonic read",

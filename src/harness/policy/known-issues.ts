@@ -15,6 +15,9 @@ export type KnownIssue =
   | "lock-without-lease"
   | "compacted-read-in-txn"
   | "compaction-loses-rewrite"
+  | "inverted-permission"
+  | "follower-cannot-promote"
+  | "update-promotes-learner"
   | "removed-member-panics"
   | "deposed-leader-revokes"
   | "lease-wall-clock"
@@ -153,6 +156,14 @@ export const BUGS: readonly Bug[] = [
     trigger: "snapshot-repeats-events",
   },
   {
+    id: "15619",
+    summary: "A role can be granted a permission on an inverted range.",
+    fixedIn: ["3.4.25", "3.5.8", "3.6.0-rc.0"],
+    symptoms: [{ check: "admin", rule: "Refused", shape: "RoleGrantPermission of an inverted range" }],
+    plans: ["etcd-15619"],
+    trigger: "inverted-permission",
+  },
+  {
     id: "17529",
     summary: "A slow watcher silently skips compacted events.",
     fixedIn: ["3.4.31", "3.5.13", "3.6.0-rc.0"],
@@ -258,6 +269,23 @@ export const BUGS: readonly Bug[] = [
     fixedIn: [],
     symptoms: [{ kind: "liveness", cause: "unavailable" }],
     plans: ["etcd-20716"],
+  },
+  {
+    id: "20874",
+    summary: "With authentication, MemberPromote times out through every follower.",
+    fixedIn: ["3.5.28", "3.6.6", "3.7.0-beta.0"],
+    symptoms: [{ kind: "liveness", cause: "unavailable" }],
+    plans: ["etcd-20874"],
+    trigger: "follower-cannot-promote",
+  },
+  {
+    id: "21736",
+    summary: "After a MemberUpdate, a learner is listed as a voter, although it has no vote.",
+    fixedIn: ["3.5.31", "3.6.12", "3.7.0-rc.0"],
+    symptoms: [{ check: "admin", rule: "Unchanged", shape: "MemberUpdate of a learner" }],
+    consequences: [{ kind: "liveness" }, { check: "converged" }],
+    plans: ["etcd-21736"],
+    trigger: "update-promotes-learner",
   },
   {
     id: "21966",

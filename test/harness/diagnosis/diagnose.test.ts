@@ -98,6 +98,11 @@ go.etcd.io/raft/v3.(*raft).Step(0x1)
 
 const NO_HANDOVER = [{ outage: { ...OUTAGE, stuck: "lock handover" } }, event(4, "fault-healed")];
 
+function wrongAdminResponse(version: string, rule: string, request: string): [string, Part[], Part[]] {
+  const finding = { check: "admin", rule, shape: request, text: request, atNs: 6e9, operations: [] };
+  return [version, [{ finding }], [event(6, "admin-violation", { rule, request })]];
+}
+
 function abandonedWaits(length: number, from: number, interval = 0): Part[] {
   const fields = { type: "lock", action: "campaign", outcome: { kind: "unknown" } };
   return Array.from({ length }, (_, i) => ({ record: step(from + i * interval, fields) }));
@@ -140,6 +145,7 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
     [found(6, "watch/duplicate event/Unique", step(1)), logLine(2, "applying snapshot", {}, "n2")],
     [SNAPSHOT],
   ],
+  15619: wrongAdminResponse("3.5.4", "Refused", "RoleGrantPermission of an inverted range"),
   17529: ["3.5.4", [found(6, "watch/missed event/Reliable", step(1, { revision: 8 }))], [COMPACTED]],
   17780: ["3.5.4", [LOST, ...restart(3)], [RESUMED]],
   18055: ["3.7.5", [crash(6, "failed to open snapshot backend"), RECEIVED], [RECEIVED]],
@@ -156,6 +162,15 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
   ],
   20426: ["3.7.5", [crash(6, "consistent_index isn't equal to snapshot index"), SNAPSHOT], restart(1, "n2")],
   20716: ["3.7.5", NO_HANDOVER, abandonedWaits(129, 3)],
+  20874: [
+    "3.6.4",
+    [
+      { outage: { ...OUTAGE, stuck: "MemberPromote" } },
+      event(6, "admin-unserved", { member: "n2", method: "MemberPromote" }),
+    ],
+    [{ plan: { clients: { users: 1 } } }],
+  ],
+  21736: wrongAdminResponse("3.6.4", "Unchanged", "MemberUpdate of a learner"),
   21966: ["3.7.5", [crash(6, "failed to find local ID in cluster")], [logLine(5, "removed member")]],
   22376: [
     "3.7.5",

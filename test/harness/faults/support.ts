@@ -156,6 +156,7 @@ export function begin(
     log: () => undefined,
     recordRefusal: (member) => refusals.push(member),
     recordDivergence: (_, text) => divergences.push(text),
+    recordAdminFailure: (failure) => assert.fail(JSON.stringify(failure)),
     recordMembership: () => undefined,
     recordSites: (reached) => sites.push(...reached),
     injectNested: async () => undefined,

@@ -54,6 +54,7 @@ test("every setting has a variable, in Go's syntax", () => {
     ETCD_BACKEND_BATCH_INTERVAL: "2s",
     ETCD_QUOTA_BACKEND_BYTES: "0x1000",
     ETCD_CLIENT_RATE_LIMIT: 5,
+    ETCD_MAX_LEARNERS: "2",
     ETCD_ENABLE_V2: 1,
     ETCD_MAX_CLIENT_QUEUE_BYTES: 1024,
   };
@@ -65,6 +66,7 @@ test("every setting has a variable, in Go's syntax", () => {
     hasRateLimit: true,
     hasMemoryBudget: true,
     servesV2: true,
+    learnersMax: 2,
   });
   assert.deepEqual(effectiveSettings({ env: { ETCD_QUOTA_BACKEND_BYTES: "", ETCD_CLIENT_RATE_LIMIT: 0 } }), DEFAULTS);
 });
@@ -95,7 +97,12 @@ test("a target file's settings are stored without its other arguments, and the p
 test("the settings of an inline script count, and its comments do not", (t) => {
   const script = `${RETENTION}=1 exec etcd {client} --election-timeout '2000' # --enable-v2`;
   const plan = storedPlan(t, [{ name: "store", command: ["sh", "-c", script] }]);
-  assert.deepEqual(effectiveSettings(plan), { ...DEFAULTS, electionTimeoutMs: 2000, mayAutoCompact: true });
+  assert.deepEqual(effectiveSettings(plan), {
+    ...DEFAULTS,
+    electionTimeoutMs: 2000,
+    mayAutoCompact: true,
+    learnersMax: undefined,
+  });
 });
 
 test("the store behind a proxy counts, and a database behind the store does not", (t) => {
@@ -107,7 +114,11 @@ test("the store behind a proxy counts, and a database behind the store does not"
 
 test("a configuration file disables the role's flags, and may turn on auto-compaction", (t) => {
   const own = role(["--config-file", "{data}/etcd.yaml", "--election-timeout=3000"]);
-  assert.deepEqual(effectiveSettings(storedPlan(t, [own])), { ...DEFAULTS, mayAutoCompact: true });
+  assert.deepEqual(effectiveSettings(storedPlan(t, [own])), {
+    ...DEFAULTS,
+    mayAutoCompact: true,
+    learnersMax: undefined,
+  });
 });
 
 test("a plan can state what a configuration file sets", (t) => {

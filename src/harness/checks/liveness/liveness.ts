@@ -6,7 +6,7 @@
 
 import type { Interval, Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
-import { type AccountEntry, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
+import { type AccountEntry, isOfLoad, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import { pastAndFinalMembers } from "../../model/membership.ts";
@@ -16,6 +16,7 @@ import type { Starvation } from "../../model/samples.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Epoch, WHOLE_HISTORY } from "../epochs/epoch.ts";
 import { MemberClocks } from "../member-clocks.ts";
+import { checkAdminRequests } from "./admin.ts";
 import type { Allowances } from "./allowances.ts";
 import { type Batch, countRequests, isClosed } from "./batches.ts";
 import { type Coverage, coverageEvidence, NO_COVERAGE, unprovenFailover, withGaps } from "./coverage.ts";
@@ -101,13 +102,15 @@ export function checkLiveness(
   const inProbe = checkRecovery("recovery-probed", run, disruptions, stalls);
   if (noSpaceErrors > 0 && !options.hasQuota)
     inProbe.push(failure([`${noSpace}, although the store is far below its quota`], null));
+  const admin = checkAdminRequests(events, stalls);
   const found = [
     ...checkRecovery("converged", run, disruptions, stalls),
     ...withProbe(checkRates(rates, stalls), inProbe),
     ...late.evidence,
+    ...admin.found,
     ...checkGenerator(state.drops, stalls),
   ];
-  const notes = [...plannedErrors(rates, late.whileOverloaded), ...refusedMembers(events)];
+  const notes = [...plannedErrors(rates, late.whileOverloaded), ...refusedMembers(events), ...admin.notes];
   if (noSpaceErrors > 0 && options.hasQuota)
     notes.push(...tolerated("planned-errors", [`${noSpace}, which the plan's quota allows`], noSpaceErrors));
   if (!wasCutShort(events)) notes.push(...coverageEvidence(coverage, disruptions));
@@ -136,7 +139,7 @@ export function checkLiveness(
 /** Adds a segment to the carried state. Also returns what the evidence needs besides that. */
 function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
   const { header, operations, events } = run;
-  const { account = [] } = options;
+  const account = (options.account ?? []).filter(isOfLoad);
   const carried = epoch.carried as LivenessState | undefined;
   const electionNs = options.electionTimeoutMs * 1e6;
   const recoveryNs = RECOVERY_ELECTIONS * electionNs;

@@ -2,68 +2,20 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import { sum } from "../../../base/sum.ts";
-import type { EtcdClient } from "../../../client/client.ts";
-import type { CallOptions } from "../../../client/retry.ts";
-import { AlarmAction, DowngradeAction } from "../../../proto/gen/etcdserverpb.ts";
 import { allMemberNames, memberOf } from "../../cluster/cluster.ts";
 import { type Consequence, MAINTENANCE } from "../../model/consequence.ts";
 import { duration } from "../../plan/duration.ts";
+import type { Draw } from "../../plan/ranges.ts";
+import { grantInvertedRange, invalidBeforeStart, invalidRequestsOf } from "../admin/invalid.ts";
+import { BRIEFLY } from "../admin/sender.ts";
+import { type AdminRequest, AdminSession } from "../admin/session.ts";
+import { ADD_ROLE, updateMember, VALID_GROUPS, VALID_REQUESTS } from "../admin/valid.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
-import { lockMembership } from "../members/membership-lock.ts";
-import { Operator } from "../members/operator.ts";
+import { changesOf, type NewLearner } from "../members/changes.ts";
+import { votersOf } from "../members/learners.ts";
 
-const TIMEOUT_MS = 1000;
-/** The temporary role may only read this key, which no workload writes, so its user's password protects nothing. */
-const KEY = new TextEncoder().encode("faultline/admin");
-const PASSWORD = "faultline";
-
-const GROUPS = ["status", "lists", "hashes", "defragment", "snapshot", "member-update", "downgrade", "auth"] as const;
-type Group = (typeof GROUPS)[number];
-type Send = (client: EtcdClient, options: CallOptions, context: FaultContext) => Promise<unknown>;
-
-/** Each group's requests are sent in turn. The temporary user and role are named after the fault. */
-const REQUESTS: Readonly<Record<Group, readonly Send[]>> = {
-  status: [({ maintenance }, options) => maintenance.status(options)],
-  lists: [
-    ({ cluster }, options) => cluster.memberList({}, options),
-    ({ cluster }, options) => cluster.memberList({ linearizable: true }, options),
-    ({ maintenance }, options) => maintenance.alarm({ action: AlarmAction.GET }, options),
-    ({ lease }, options) => lease.list(options),
-    ({ auth }, options) => auth.status(options),
-    ({ auth }, options) => auth.users(options),
-    ({ auth }, options) => auth.roles(options),
-  ],
-  hashes: [
-    ({ maintenance }, options) => maintenance.hash(options),
-    ({ maintenance }, options) => maintenance.hashKv({}, options),
-  ],
-  defragment: [({ maintenance }, options) => maintenance.defragment(options)],
-  snapshot: [abandonSnapshot],
-  "member-update": [updateMember],
-  downgrade: [
-    async ({ maintenance }, options) => {
-      const [major, minor] = (await maintenance.status(options)).version.split(".").map(Number);
-      const version = `${major}.${(minor ?? 1) - 1}`;
-      await maintenance.downgrade({ action: DowngradeAction.VALIDATE, version }, options);
-    },
-  ],
-  auth: [
-    ({ auth }, options, { name }) => auth.addRole(name, options),
-    ({ auth }, options, { name }) => auth.grantPermission({ name, perm: { key: KEY } }, options),
-    ({ auth }, options, { name }) => auth.addUser({ name, password: PASSWORD }, options),
-    ({ auth }, options, { name }) => auth.grantRole(name, name, options),
-    ({ auth }, options, { name }) => auth.user(name, options),
-    ({ auth }, options, { name }) => auth.role(name, options),
-    ({ auth }, options, { name }) => auth.changePassword(name, PASSWORD, options),
-    ({ auth }, options, { name }) => auth.revokePermission({ role: name, key: KEY }, options),
-    ({ auth }, options, { name }) => auth.revokeRole(name, name, options),
-    ({ auth }, options, { name }) => auth.deleteRole(name, options),
-    ({ auth }, options, { name }) => auth.deleteUser(name, options),
-    // This asks for the mode that the cluster is in, because the load's clients cannot follow a change.
-    ({ auth }, options, { cluster }) => (cluster.logins ? auth.enable(options) : auth.disable(options)),
-  ],
-};
+const GROUPS = [...VALID_GROUPS, "invalid"] as const;
+type Group = (typeof VALID_GROUPS)[number] | "invalid";
 
 /** The groups that a member serves quickly, so that they do not pile up at any rate. */
 const CHEAP: readonly Group[] = ["status", "lists"];
@@ -80,11 +32,16 @@ const settings: z.ZodType<Admin> = z
       .array(z.enum(GROUPS))
       .min(1)
       .max(GROUPS.length)
-      .default([...GROUPS])
-      .meta({ examples: [CHEAP], description: "The groups of requests to send." }),
+      .default([...VALID_GROUPS])
+      .meta({
+        examples: [CHEAP],
+        description: "The groups of requests to send. `invalid` are those that the store must refuse.",
+      }),
     every: duration.prefault("100ms").describe("Interval between the requests to each member."),
     abandonAfter: duration
-      .describe("Cancel each request, or let it time out, after up to this long. Default: a timeout of 1s.")
+      .describe(
+        "Cancel each valid request, or let it time out, after up to this long. Default: etcd's request timeout.",
+      )
       .optional(),
   })
   .transform(({ requests, every, abandonAfter }) => ({
@@ -93,7 +50,7 @@ const settings: z.ZodType<Admin> = z
     ...(abandonAfter === undefined ? {} : { abandonAfterMs: abandonAfter }),
   }));
 
-/** The responses are not checked: these requests expose crashes, and damage that the load then sees. */
+/** Besides their own verdict, these requests expose crashes, and damage that the load then sees. */
 export const ADMIN: FaultKind<Admin> = {
   name: "admin",
   description:
@@ -103,32 +60,35 @@ export const ADMIN: FaultKind<Admin> = {
   ranges: {
     weight: 5,
     durationMs: "phase",
-    settings(draw) {
-      const isMonitor = draw.chance(0.6);
-      return {
-        requests: isMonitor ? CHEAP : draw.some(GROUPS, 4),
-        every: isMonitor ? draw.duration(1, 20) : draw.duration(100, 1000),
-        ...draw.sometimes({ abandonAfter: draw.duration(1, 200) }, 0.3),
-      };
-    },
+    settings: drawSettings,
   },
   async inject(admin, context) {
-    const operator = new Operator(context);
-    const members = allMemberNames(context.cluster);
-    if (admin.requests.includes("auth")) context.undo(() => removeUser(operator, context));
+    const session = new AdminSession(context, admin.abandonAfterMs);
+    if (admin.requests.includes("auth")) context.undo(() => removeUser(session));
     return {
       members: context.cluster.members.map(({ name }) => name),
       description: `each member gets an admin request every ${admin.everyMs} ms: ${admin.requests.join(", ")}`,
       consequence: consequenceOf(admin, context),
-      async sustain(ended) {
-        const counts = await Promise.all(members.map((member) => keepSending(member, admin, operator, context, ended)));
-        const value = sum(counts);
-        context.metric({ name: "admin requests", value, unit: "count" });
-        if (value === 0) throw new Error("no admin request succeeded");
-      },
+      sustain: (ended) => sustain(admin, session, ended),
     };
   },
 };
+
+function drawSettings(draw: Draw): Readonly<Record<string, unknown>> {
+  const isAllowed = (group: Group): boolean => group !== "member-update" || !draw.avoids("update-promotes-learner");
+  const avoidsPromotions = (draw.plan.clients.users ?? 0) > 0 && draw.avoids("follower-cannot-promote");
+  if (draw.chance(0.4) && !avoidsPromotions) {
+    const requests: Group[] = ["member-update", "invalid"];
+    if (draw.chance(0.3) && !draw.avoids("inverted-permission")) requests.unshift("auth");
+    return { requests: requests.filter(isAllowed), every: draw.duration(20, 200) };
+  }
+  const isMonitor = draw.chance(0.6);
+  return {
+    requests: isMonitor ? CHEAP : draw.some(VALID_GROUPS.filter(isAllowed), 4),
+    every: isMonitor ? draw.duration(1, 20) : draw.duration(100, 1000),
+    ...draw.sometimes({ abandonAfter: draw.duration(1, 200) }, 0.3),
+  };
+}
 
 function consequenceOf({ requests }: Admin, { cluster }: FaultContext): Consequence | undefined {
   // After a change of users or roles, etcd rejects the requests that were authorized before it.
@@ -136,62 +96,75 @@ function consequenceOf({ requests }: Admin, { cluster }: FaultContext): Conseque
   return requests.every((group) => CHEAP.includes(group)) ? {} : MAINTENANCE;
 }
 
-function asMaintenance(send: Send): Send {
-  return (client, options, context) => context.maintain(() => send(client, options, context));
+async function sustain(admin: Admin, session: AdminSession, ended: AbortSignal): Promise<void> {
+  const { cluster } = session.context;
+  const { beforeLearnerStarts } = changesOf(cluster);
+  let aboutLearner = Promise.resolve();
+  const onLearner = (learner: NewLearner): Promise<void> => {
+    aboutLearner = sendAboutLearner(learner, admin, session);
+    return aboutLearner;
+  };
+  beforeLearnerStarts.add(onLearner);
+  await Promise.all(allMemberNames(cluster).map((member) => keepSending(member, admin, session, ended)));
+  beforeLearnerStarts.delete(onLearner);
+  await aboutLearner;
+  session.report();
 }
 
-/** Resolves with the number of requests that succeeded or were abandoned on purpose. */
 async function keepSending(
   member: string,
-  { requests, everyMs, abandonAfterMs }: Admin,
-  operator: Operator,
-  context: FaultContext,
+  { requests, everyMs }: Admin,
+  session: AdminSession,
   ended: AbortSignal,
-): Promise<number> {
-  const prng = context.prng.fork();
-  const all = requests.flatMap((group) =>
-    CHEAP.includes(group) ? REQUESTS[group] : REQUESTS[group].map(asMaintenance),
-  );
-  let count = 0;
-  for (let turn = 0; !ended.aborted; turn++) {
-    const timeoutMs = abandonAfterMs === undefined ? TIMEOUT_MS : 1 + prng.below(abandonAfterMs);
-    const signal = AbortSignal.timeout(timeoutMs);
-    const options = prng.below(2) === 0 ? { signal } : { timeoutMs };
-    const startMs = performance.now();
-    if ((memberOf(context.cluster, member)?.pid ?? null) !== null)
-      await (all[turn % all.length] as Send)(operator.at(member), options, context).then(
-        () => count++,
-        () => (count += Number(abandonAfterMs !== undefined && performance.now() - startMs >= timeoutMs - 1)),
-      );
+): Promise<void> {
+  const all = requests.flatMap((group) => requestsOf(group, requests, session.context));
+  // What the check covers must not depend on the machine's speed, so the first round outlasts the fault if necessary.
+  const turnsMin = requests.includes("invalid") ? all.length : 0;
+  for (let turn = 0; !ended.aborted || turn < turnsMin; turn++) {
+    if (ended.aborted && (session.context.interrupted.aborted || !(await session.servesWrite(member)))) return;
+    await sendIfRunning(all[turn % all.length] as AdminRequest, session, member);
     await delay(everyMs, undefined, { signal: ended }).catch(() => undefined);
   }
-  return count;
 }
 
-/** Cancels the stream at its first chunk. A stream has no timeout, and ends with the fault's clients at the latest. */
-async function abandonSnapshot({ maintenance }: EtcdClient): Promise<void> {
-  const enough = new Error("the first chunk has arrived");
-  const late = delay(TIMEOUT_MS, undefined, { ref: false }).then(() => Promise.reject(new Error("no chunk arrived")));
-  await Promise.race([maintenance.snapshot(() => Promise.reject(enough)), late]).catch((error: unknown) => {
-    if (error !== enough) throw error;
-  });
-}
-
-/** Proposes a configuration change that changes nothing. Raft drops a second one, so it waits for other faults'. */
-async function updateMember({ cluster }: EtcdClient, options: CallOptions, context: FaultContext): Promise<void> {
-  const unlock = await lockMembership(context.cluster);
-  try {
-    const { id, peerUrls } = context.prng.pick((await cluster.memberList({}, options)).members);
-    await cluster.memberUpdate(id, peerUrls, options);
-  } finally {
-    unlock();
+function requestsOf(group: Group, groups: readonly Group[], { cluster, prng }: FaultContext): readonly AdminRequest[] {
+  if (group === "invalid") {
+    // The order varies, so that each of them can meet the steps of another fault.
+    const invalid = invalidRequestsOf(cluster);
+    const first = prng.below(invalid.length);
+    return [...invalid.slice(first), ...invalid.slice(0, first)];
   }
+  const requests = VALID_REQUESTS[group].flatMap((request) =>
+    request === ADD_ROLE && groups.includes("invalid") ? [request, grantInvertedRange] : request,
+  );
+  return CHEAP.includes(group) ? requests : requests.map(asMaintenance);
+}
+
+function asMaintenance(request: AdminRequest): AdminRequest {
+  return (session, member) => session.context.maintain(() => request(session, member));
+}
+
+/** A learner may be promoted within milliseconds of its start, so the regular requests would rarely meet one. */
+async function sendAboutLearner(learner: NewLearner, { requests }: Admin, session: AdminSession): Promise<void> {
+  const all = [
+    ...(requests.includes("invalid") ? invalidBeforeStart(learner) : []),
+    ...(requests.includes("member-update") ? [asMaintenance(updateMember)] : []),
+  ];
+  for (const request of all)
+    await Promise.all(votersOf(session.context.cluster).map(({ name }) => sendIfRunning(request, session, name)));
+}
+
+/** Never rejects: the account has each error, and the session has recorded those that fail the run. */
+async function sendIfRunning(request: AdminRequest, session: AdminSession, member: string): Promise<void> {
+  const { cluster, interrupted } = session.context;
+  const isRunning = (memberOf(cluster, member)?.pid ?? null) !== null;
+  if (isRunning && !interrupted.aborted) await request(session, member).catch(() => undefined);
 }
 
 /** Errors are ignored: the two may not exist, and do no harm if another fault keeps them from being deleted. */
-async function removeUser(operator: Operator, { cluster, name }: FaultContext): Promise<void> {
+async function removeUser({ operator, context: { cluster, name } }: AdminSession): Promise<void> {
   const running = cluster.members.find(({ pid }) => pid !== null);
   if (running === undefined) return;
-  const [{ auth }, options] = [operator.at(running.name), { timeoutMs: TIMEOUT_MS }];
-  await Promise.allSettled([auth.deleteUser(name, options), auth.deleteRole(name, options)]);
+  const { auth } = operator.at(running.name);
+  await Promise.allSettled([auth.deleteUser(name, BRIEFLY), auth.deleteRole(name, BRIEFLY)]);
 }

@@ -1,5 +1,6 @@
 /** The fault `change-users`: keeps changing the auth store under load. */
 
+import { AdminSender } from "../admin/sender.ts";
 import type { FaultKind } from "../fault.ts";
 import { Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
 
@@ -20,13 +21,13 @@ export const CHANGE_USERS: FaultKind<RepeatSettings> = {
   minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);
+    const sender = new AdminSender(context, operator);
     let added = 0;
     const description = `a user is added and deleted every ${everyMs} ms`;
     return operator.repeating("change", everyMs, description, async (member) => {
-      const { auth } = operator.at(member);
       const name = `${context.name}-${added++}`;
-      await auth.addUser({ name, password: PASSWORD });
-      await auth.deleteUser(name);
+      await sender.send(member, "UserAdd", ({ auth }, options) => auth.addUser({ name, password: PASSWORD }, options));
+      await sender.send(member, "UserDelete", ({ auth }, options) => auth.deleteUser(name, options));
     });
   },
 };

@@ -8,7 +8,7 @@ import { peerLinks } from "../network/links.ts";
 import { appendEntries } from "./behind.ts";
 import { keepDown, waitUntilStarted } from "./down.ts";
 import type { FailpointTrigger } from "./failpoints.ts";
-import { lockMembership } from "./membership-lock.ts";
+import { lockConfiguration, lockMembership } from "./membership-lock.ts";
 import type { Operator } from "./operator.ts";
 import type { FlagNumbers } from "./requirements.ts";
 
@@ -114,11 +114,13 @@ async function replayConfigChange(context: TriggerContext): Promise<void> {
   const options = { timeoutMs: REQUEST_TIMEOUT_MS };
   const client = operator.at(member).cluster;
   const unlock = await lockMembership(cluster);
+  const unlockConfiguration = await lockConfiguration(cluster);
   try {
     const own = (await client.memberList({}, options)).members.find(({ name }) => name === member);
     if (own === undefined) throw new Error(`${member} is not in the member list`);
     await client.memberUpdate(own.id, own.peerUrls, options);
   } finally {
+    unlockConfiguration();
     unlock();
   }
 }

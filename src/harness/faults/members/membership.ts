@@ -1,14 +1,15 @@
 /** Adds, promotes and removes members through etcd's Cluster API, for the time of a fault or for good. */
 
 import { assert } from "../../../base/assert.ts";
-import type { EtcdClient } from "../../../client/client.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { Member } from "../../../proto/gen/etcdserverpb.ts";
 import { isMember, mayHaveQuorum, memberOf, type Reconfiguration, type SpareMember } from "../../cluster/cluster.ts";
 import { classifyError } from "../../model/etcd-errors.ts";
+import { type AdminCall, AdminSender } from "../admin/sender.ts";
 import { type FaultContext, UnverifiedError } from "../fault.ts";
 import type { Release } from "../holds.ts";
+import { changesOf } from "./changes.ts";
 import { keepDown } from "./down.ts";
 import { setLearner } from "./learners.ts";
 import { lockMembership } from "./membership-lock.ts";
@@ -47,14 +48,14 @@ interface Joiner {
  */
 export class Membership {
   readonly #context: FaultContext;
-  readonly #operator: Operator;
+  readonly #sender: AdminSender;
   readonly #removed = new Map<string, Joiner>();
   readonly #added = new Map<string, Joiner>();
   #unlock: (() => void) | null = null;
 
   constructor(context: FaultContext) {
     this.#context = context;
-    this.#operator = new Operator(context);
+    this.#sender = new AdminSender(context, new Operator(context));
     context.undo(() => this.#restore().finally(() => this.releaseLock()));
   }
 
@@ -72,7 +73,7 @@ export class Membership {
     const joiner: Joiner = { peerUrls, oldId: id, newId: null, start: await keepDown(cluster, [member]) };
     this.#removed.set(member, joiner);
     await cluster.terminate(member);
-    await this.#retry(member, "removed", (client) => remove(client, id));
+    await this.#retry(member, "removed", (through) => this.#removeId(through, id));
     joiner.oldId = null;
   }
 
@@ -130,7 +131,7 @@ export class Membership {
     undo(async () => this.#reconfiguration.setLeaving(member, false));
     this.#reconfiguration.setLeaving(member, true);
     if (stopFirst) await cluster.terminate(member);
-    await this.#retry(member, "removed", (client) => remove(client, id));
+    await this.#retry(member, "removed", (through) => this.#removeId(through, id));
     this.#added.delete(member);
     recordMembership({ kind: "member-removed", member });
     await this.#reconfiguration.retire(member);
@@ -146,7 +147,7 @@ export class Membership {
     const expected = textOf(this.#context.cluster.members.map(({ name }) => ({ name, isLearner: name === learner })));
     await this.#retry("the new membership", `confirmed by ${member}`, async () => {
       if (memberOf(this.#context.cluster, member)?.hasCrashed === true) return;
-      const listed = textOf(await membersOf(this.#operator.at(member)));
+      const listed = textOf(await this.#membersAt(member));
       if (listed !== expected) throw new Error(`it lists ${listed} instead of ${expected}`);
     });
   }
@@ -159,10 +160,10 @@ export class Membership {
     const { cluster } = this.#context;
     for (const [member, joiner] of [...this.#added].reverse()) {
       cluster.expectRemoval(member);
-      await this.#retry(member, "removed", async (client) => {
+      await this.#retry(member, "removed", async (through) => {
         // The MemberAdd may have succeeded although its response was lost.
-        const id = joiner.newId ?? (await membersOf(client)).find((each) => hasPeerUrls(joiner, each))?.id;
-        if (id !== undefined) await remove(client, id);
+        const id = joiner.newId ?? (await this.#membersAt(through)).find((each) => hasPeerUrls(joiner, each))?.id;
+        if (id !== undefined) await this.#removeId(through, id);
       });
       const release = await keepDown(cluster, [member]);
       await cluster.removeSpare(member);
@@ -179,8 +180,8 @@ export class Membership {
   }
 
   #find(member: string): Promise<Member> {
-    return this.#retry(member, "found", async (client) => {
-      const found = (await membersOf(client)).find(({ name }) => name === member);
+    return this.#retry(member, "found", async (through) => {
+      const found = (await this.#membersAt(through)).find(({ name }) => name === member);
       if (found === undefined) throw new Error("it is not in the member list");
       return found;
     });
@@ -206,22 +207,27 @@ export class Membership {
     if (joiner.newId === null) await this.#add(member, joiner, asLearner);
     await joiner.start();
     if (joiner.newId === null) return;
-    await this.#retry(member, "promoted", async (client) => {
-      const found = (await membersOf(client)).find(({ id }) => id === joiner.newId);
+    await this.#retry(member, "promoted", async (through) => {
+      const found = (await this.#membersAt(through)).find(({ id }) => id === joiner.newId);
       if (found === undefined) throw new Error("the responding member does not list it yet");
-      if (found.isLearner) await client.cluster.memberPromote(found.id);
+      if (!found.isLearner) return;
+      changesOf(this.#context.cluster).promoted.add(found.id);
+      await this.#change(through, "MemberPromote", ({ cluster }, options) => cluster.memberPromote(found.id, options));
     });
     setLearner(this.#context.cluster, member, false);
   }
 
   async #add(member: string, joiner: Joiner, isLearner: boolean): Promise<void> {
     const { peerUrls } = joiner;
-    const members = await this.#retry(member, "added", async (client) => {
-      const members = await membersOf(client);
+    const members = await this.#retry(member, "added", async (through) => {
+      const members = await this.#membersAt(through);
       const found = members.find((each) => hasPeerUrls(joiner, each));
       if (found === undefined)
         try {
-          return (await client.cluster.memberAdd({ peerUrls, isLearner })).members;
+          const added = await this.#change(through, "MemberAdd", ({ cluster }, options) =>
+            cluster.memberAdd({ peerUrls, isLearner }, options),
+          );
+          return added.members;
         } catch (error) {
           const voters = members.filter((each) => !each.isLearner);
           if (voters.length === 1 && !isLearner) await this.#startEarly(member, joiner, members);
@@ -239,7 +245,32 @@ export class Membership {
     const joins = members.flatMap((each) => each.peerUrls);
     if (!joiner.isStartedEarly) await this.#context.cluster.prepareToJoin(member, joins);
     joiner.newId = members.find((each) => hasPeerUrls(joiner, each))?.id ?? null;
-    if (joiner.newId !== null) this.#context.cluster.nameOfId?.set(joiner.newId, member);
+    if (joiner.newId === null) return;
+    this.#context.cluster.nameOfId?.set(joiner.newId, member);
+    if (!isLearner) return;
+    const { beforeLearnerStarts } = changesOf(this.#context.cluster);
+    for (const listener of [...beforeLearnerStarts]) await listener({ name: member, id: joiner.newId });
+  }
+
+  async #membersAt(through: string): Promise<readonly Member[]> {
+    const list = await this.#sender.send(through, "MemberList", ({ cluster }, options) =>
+      cluster.memberList({}, options),
+    );
+    return list.members;
+  }
+
+  /** Removes a member. "Not found" counts as success: an earlier attempt may have succeeded without a response. */
+  async #removeId(through: string, id: bigint): Promise<void> {
+    changesOf(this.#context.cluster).removed.add(id);
+    try {
+      await this.#change(through, "MemberRemove", ({ cluster }, options) => cluster.memberRemove(id, options));
+    } catch (error) {
+      if (classifyError((error as Error).message) !== "member-not-found") throw error;
+    }
+  }
+
+  #change<Response>(through: string, method: string, call: AdminCall<Response>): Promise<Response> {
+    return this.#sender.exclusively(() => this.#sender.send(through, method, call));
   }
 
   /**
@@ -257,9 +288,10 @@ export class Membership {
    * Retries `step` against the other running members in turn until it succeeds. `done` is the verb for the error, such
    * as "removed".
    */
-  async #retry<T>(member: string, done: string, step: (client: EtcdClient) => Promise<T>): Promise<T> {
+  async #retry<T>(member: string, done: string, step: (through: string) => Promise<T>): Promise<T> {
     const { cluster, interrupted } = this.#context;
-    let turn = 0;
+    // A change succeeds only once, so each member must have its chance to be asked first.
+    let turn = this.#context.prng.below(2 ** 16);
     let reason = "";
     const attempt = async (): Promise<{ readonly result: T } | null> => {
       const candidates = cluster.members.filter(
@@ -268,7 +300,7 @@ export class Membership {
       try {
         const { name } = candidates[turn++ % candidates.length] ?? {};
         if (name === undefined) throw new Error("no member is running");
-        return { result: await step(this.#operator.at(name)) };
+        return { result: await step(name) };
       } catch (error) {
         reason = error instanceof Error ? error.message : String(error);
         if (mayHaveQuorum(cluster.members) && !interrupted.aborted) return null;
@@ -280,17 +312,6 @@ export class Membership {
     const text = `${member} could not be ${done} within ${CHANGE_TIMEOUT_MS / 1000} s: ${reason}`;
     throw new UnverifiedError("membership-timeout", text);
   }
-}
-
-async function membersOf({ cluster }: EtcdClient): Promise<readonly Member[]> {
-  return (await cluster.memberList()).members;
-}
-
-/** Removes a member. "Not found" counts as success: an earlier attempt may have succeeded without a response. */
-async function remove({ cluster }: EtcdClient, id: bigint): Promise<void> {
-  await cluster.memberRemove(id).catch((error: Error) => {
-    if (classifyError(error.message) !== "member-not-found") throw error;
-  });
 }
 
 function hasPeerUrls({ peerUrls }: Joiner, member: Member): boolean {

@@ -46,6 +46,7 @@ export class Operator {
     const known = this.#clients.get(member);
     if (known !== undefined) return known;
     const client = clientOf([directClientEndpoint], {
+      wrapChannel: this.#context.accountFor?.(member),
       tls: cluster.tls,
       prng: prng.fork(),
       pinned: true,

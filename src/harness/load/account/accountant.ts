@@ -13,7 +13,7 @@ import { WatchStreams } from "./watch-streams.ts";
 
 const ABANDONED_REASON = "the client stopped waiting";
 
-interface AccountantOptions {
+export interface AccountantOptions {
   readonly account: Account;
   readonly writeBudget?: WriteBudget | undefined;
   readonly workload: string;
@@ -24,6 +24,8 @@ interface AccountantOptions {
   readonly deadlineMs: number;
   /** Whether faultline does not know what the workload expects, so that any rejection may be intended. */
   readonly mayProvokeErrors?: boolean;
+  /** Whether an error with this message is expected too. */
+  readonly expects?: (message: string) => boolean;
 }
 
 /** A request that has been sent. */
@@ -70,7 +72,7 @@ export class Accountant {
 
   /** Ends a request with its response (`error` is null), or with an error. `timeoutMs` is that of its call. */
   ended(request: OpenRequest, error: GrpcError | null, timeoutMs: number = Number.POSITIVE_INFINITY): void {
-    const { deadlineMs, mayProvokeErrors = false } = this.#options;
+    const { deadlineMs, mayProvokeErrors = false, expects } = this.#options;
     if (error === null) {
       this.record(request, "ok");
       return;
@@ -78,7 +80,10 @@ export class Accountant {
     const isImpatient =
       error.code === StatusCode.DEADLINE_EXCEEDED && (timeoutMs < deadlineMs / 2 || mayBeSilent(request.shape));
     const isExpected =
-      isImpatient || isExpectedError(request.path, request.message, error) || (mayProvokeErrors && isRejection(error));
+      isImpatient ||
+      expects?.(error.message) ||
+      isExpectedError(request.path, request.message, error) ||
+      (mayProvokeErrors && isRejection(error));
     this.record(request, isExpected ? "expected" : outcomeOf(error), reasonOf(error));
     if (!isExpected && isStoreFailure(reasonOf(error))) this.#keepIfRead(request);
   }

@@ -127,7 +127,7 @@ export function account({ account: totals = [] }: Samples): Html | null {
       ...ACCOUNT_OUTCOMES.map((outcome) => formatCount(one.outcomes[outcome])),
     ]),
   );
-  return html`<h3>Other requests</h3><p class="soft after">The requests of workloads and watchers, and the dropped operations of the mix, over the whole run with its faults.</p>
+  return html`<h3>Other requests</h3><p class="soft after">The requests of workloads, watchers and faults, and the dropped operations of the mix, over the whole run with its faults.</p>
 ${table}`;
 }
 

@@ -1,4 +1,5 @@
 /** Describes run events for the report's timeline and the terminal. */
+import { adminFailureText } from "../../model/admin.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatCounts, formatDuration, formatFaultMetric, plural } from "../../model/format.ts";
 import { faultMetricLabel } from "./fault-metric-labels.ts";
@@ -81,6 +82,9 @@ function faultEventText(event: Extract<RunEvent, { fault: string } | { kind: "ca
       return `fault ${event.fault}: ${event.description}`;
     case "fault-unproven":
       return `fault ${event.fault} could not be verified: ${event.reason}`;
+    case "admin-unserved":
+    case "admin-violation":
+      return `fault ${event.fault}: ${adminFailureText(event)}`;
     case "calls-started":
       return `fault ${event.fault} begins maintenance calls`;
     case "calls-ended":

@@ -17,6 +17,7 @@ import type { InjectionOptions } from "../../faults/injection.ts";
 import { watchLeaders } from "../../faults/members/leaders.ts";
 import { watchSnapshots } from "../../faults/members/snapshots.ts";
 import { GeneratorPriority, hostScheduler } from "../../host/priority.ts";
+import { accountedAsAdmin } from "../../load/account/admin.ts";
 import { LoadDriver } from "../../load/driver.ts";
 import type { LoadMember } from "../../load/kind.ts";
 import type { PhaseRun } from "../../load/phase-runner.ts";
@@ -29,12 +30,14 @@ import { deniedChecks, type RunEvent } from "../../model/events.ts";
 import { formatCount, formatDuration, formatRate } from "../../model/format.ts";
 import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
+import { requestTimeoutMsOf } from "../../plan/effective-settings.ts";
 import { Availability } from "../../policy/availability.ts";
 import type { Registry } from "../../registry.ts";
 import type { Precautions } from "../external/precautions.ts";
 import { epochsOf } from "../history-size.ts";
 import type { Progress } from "../hooks.ts";
 import type { Journal } from "../journal.ts";
+import { launchedSettings } from "../launch/extra-targets.ts";
 import { runAudits } from "./audits.ts";
 import { watchCatchUp } from "./catch-up.ts";
 import type { DegradationContext } from "./degradation.ts";
@@ -134,6 +137,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
   };
   let driver: LoadDriver | null = null;
   const controller = controllerOf(context, {
+    ...adminOptionsOf(context, () => driver),
     nowNs,
     record,
     acknowledgedWrites: () => driver?.recorder.acknowledgedWrites ?? 0,
@@ -367,7 +371,7 @@ function loadMember({
  */
 function controllerOf(
   { plan, registry, apps, cluster: { launched } }: LoadContext,
-  load: Pick<InjectionOptions, "nowNs" | "record" | "acknowledgedWrites" | "isLoadIdle" | "putLarge" | "recordCustom">,
+  load: Omit<InjectionOptions, "kinds" | "cluster" | "toxiproxy" | "seed">,
 ): FaultController | null {
   if (launched === null) return null;
   const toxiproxy = new ToxiproxyClient(launched.proxyUrl);
@@ -382,6 +386,22 @@ function controllerOf(
     topology,
     ...load,
   });
+}
+
+/** What the faults need to give their administrative requests a verdict, and to count them in the load's account. */
+function adminOptionsOf(
+  { plan, registry, journal }: LoadContext,
+  driverOf: () => LoadDriver | null,
+): Pick<InjectionOptions, "storeSettings" | "accountFor"> {
+  const storeSettings = launchedSettings(plan, registry);
+  const timing = { clock: nodeClock, nowNs: () => journal.nowNs(), deadlineMs: requestTimeoutMsOf(storeSettings) };
+  return {
+    storeSettings,
+    accountFor(member) {
+      const account = driverOf()?.recorder.account;
+      return account && accountedAsAdmin(member, { ...timing, account });
+    },
+  };
 }
 
 /** Whether other clients may be writing to the store during the run. */

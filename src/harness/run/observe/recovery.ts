@@ -11,7 +11,7 @@ import type { LoadDriver } from "../../load/driver.ts";
 import { Keys } from "../../load/keys.ts";
 import { lacksSpace } from "../../load/outcomes.ts";
 import type { ProbeResult, ProbeSettings } from "../../load/recovery/probe.ts";
-import { MIX, type RecoveryFailure, type ShapeTotal, WATCH_STREAM, WATCHERS } from "../../model/account.ts";
+import { isOfLoad, MIX, type RecoveryFailure, type ShapeTotal, WATCH_STREAM, WATCHERS } from "../../model/account.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
 import { mayReachQuota, quotaBytesOf } from "../../model/quota.ts";
@@ -138,7 +138,7 @@ async function probe(
   members: readonly string[],
   endedNs: number,
 ): Promise<ProbeResult | null> {
-  const totals = driver.recorder.account.totalsBefore(endedNs);
+  const totals = driver.recorder.account.totalsBefore(endedNs).filter(isOfLoad);
   const { ok, failed, unknown } = driver.progress();
   const hadErrors = failed + unknown > 0 || totals.some(({ outcomes }) => outcomes.failed + outcomes.unknown > 0);
   const isDoubted = hadErrors || journal.events.some(({ kind }) => kind === "fault-injected");

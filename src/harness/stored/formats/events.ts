@@ -3,6 +3,7 @@
 import { z } from "zod";
 import type { AppRecord } from "../../apps/model/checks.ts";
 import { END_CAUSES, TRAFFIC_KINDS } from "../../apps/model/traffic.ts";
+import { ADMIN_RULES } from "../../model/admin.ts";
 import { EXPLAINABLE_ERRORS, EXPLAINABLE_EXITS } from "../../model/consequence.ts";
 import type { FaultMetric } from "../../model/events.ts";
 import { STOP_CAUSES } from "../../model/events.ts";
@@ -57,6 +58,14 @@ export const EVENT: Format<StoredEvent> = format(
       kind: z.literal("fault-measured"),
       figures: z.array(z.object({ name: text, value: anyValue as z.ZodType<number>, unit, warning: text.optional() })),
     }),
+    ofFault.extend({
+      kind: z.literal("admin-unserved"),
+      member: text,
+      method: text,
+      waitedNs: z.number(),
+      reason: text,
+    }),
+    ofFault.extend({ kind: z.literal("admin-violation"), member: text, rule: z.enum(ADMIN_RULES), request: text }),
     ofFault.extend({ kind: z.literal("lock-sites"), sites: texts }),
     ofFault.extend({ kind: z.literal("round-trips"), when: WINDOW, membersNs: z.record(text, number.nullable()) }),
     event.extend({ kind: z.literal("interrupted"), signal: z.enum(["SIGHUP", "SIGINT", "SIGTERM"]) }),

@@ -1,0 +1,187 @@
+/**
+ * Sends administrative requests, and finds out whether one that fails is the store's fault. The load cannot tell
+ * whether a member serves writes meanwhile, because it may have none or may have ended, so the sender makes its own.
+ */
+import { getOrAdd } from "../../../base/get-or-add.ts";
+import type { EtcdClient } from "../../../client/client.ts";
+import type { CallOptions } from "../../../client/retry.ts";
+import type { Clock } from "../../../env/clock.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { GrpcError, StatusCode } from "../../../grpc/status.ts";
+import type { LaunchedCluster } from "../../cluster/cluster.ts";
+import { ADMIN_ATTEMPTS, STORE_SCANS } from "../../model/admin.ts";
+import { classifyError, isAdminRefusal, isTimeout } from "../../model/etcd-errors.ts";
+import { requestTimeoutMsOf } from "../../plan/effective-settings.ts";
+import type { FaultContext } from "../fault.ts";
+import { lockConfiguration } from "../members/membership-lock.ts";
+import type { Operator } from "../members/operator.ts";
+
+/** No workload writes this key. Deleting it goes through Raft, but creates no revision. */
+export const UNUSED_KEY = "faultline/admin";
+/** The timeout of the requests that get no verdict, such as the sender's own writes. */
+export const BRIEFLY: { readonly timeoutMs: number } = { timeoutMs: 1000 };
+const WRITE_INTERVAL_MS = 250;
+/** A larger store may need more than the request timeout for one of `STORE_SCANS`. */
+const SCANNED_BYTES_MAX = 32 * 2 ** 20;
+const REASON_MAX_CHARACTERS = 200;
+const CONFIGURATION_CHANGES: readonly string[] = ["MemberAdd", "MemberPromote", "MemberRemove", "MemberUpdate"];
+
+/** The methods that have failed each cluster's run already. Proving that again would only hold up the faults. */
+const UNSERVED = new WeakMap<LaunchedCluster, Set<string>>();
+
+export type AdminCall<Response> = (client: EtcdClient, options: CallOptions) => Promise<Response>;
+type SenderContext = Pick<FaultContext, "cluster" | "interrupted" | "storeSettings" | "recordAdminFailure">;
+
+interface SenderOptions {
+  /** Cancel a request as soon as it can prove nothing, instead of waiting for its timeout. */
+  readonly isImpatient?: boolean;
+  readonly clock?: Clock;
+}
+
+/** `isSuspect`: no correct store fails like this while it serves writes, unless it has lost a proposal. */
+type Attempt<Response> = { readonly response: Response } | { readonly error: unknown; readonly isSuspect: boolean };
+
+export class AdminSender {
+  readonly #context: SenderContext;
+  readonly #operator: Pick<Operator, "at">;
+  readonly #isImpatient: boolean;
+  readonly #clock: Clock;
+  readonly #timeoutMs: number;
+  /** The highest Raft term in any response; 0 before the first. */
+  #term = 0;
+
+  constructor(context: SenderContext, operator: Pick<Operator, "at">, options: SenderOptions = {}) {
+    this.#context = context;
+    this.#operator = operator;
+    this.#isImpatient = options.isImpatient ?? false;
+    this.#clock = options.clock ?? nodeClock;
+    this.#timeoutMs = requestTimeoutMsOf(context.storeSettings);
+  }
+
+  /**
+   * Makes a call of the gRPC `method` through `member`. If it times out or gets an undocumented error while the member
+   * serves writes, it is repeated, and the last of `ADMIN_ATTEMPTS` failures fails the run. Rejects with its error.
+   */
+  async send<Response>(member: string, method: string, call: AdminCall<Response>): Promise<Response> {
+    const { cluster, recordAdminFailure } = this.#context;
+    const unserved = getOrAdd(UNSERVED, cluster, () => new Set<string>());
+    if (unserved.has(method)) return await call(this.#operator.at(member), this.#isImpatient ? BRIEFLY : {});
+    const startMs = this.#clock.monotonicMs();
+    const isServing = this.#servingSinceNow(member);
+    for (let attempts = 1; ; attempts++) {
+      const attempt = await this.#attempt(member, call, isServing);
+      if ("response" in attempt) return attempt.response;
+      const { error, isSuspect } = attempt;
+      if (!isSuspect) throw error;
+      // An error may come at once, and its cause may need a moment to pass.
+      await new Promise<void>((resolve) => this.#clock.after(WRITE_INTERVAL_MS, resolve));
+      if (!(await isServing()) || !(await this.#mustServe(member, method)) || unserved.has(method)) throw error;
+      if (attempts < ADMIN_ATTEMPTS) continue;
+      unserved.add(method);
+      const waitedNs = Math.round((this.#clock.monotonicMs() - startMs) * 1e6);
+      const reason = (error as GrpcError).message.replaceAll(/\s+/g, " ").slice(0, REASON_MAX_CHARACTERS);
+      recordAdminFailure({ kind: "admin-unserved", member, method, waitedNs, reason });
+      throw error;
+    }
+  }
+
+  /**
+   * Runs `change` while no other fault proposes a configuration change. Raft silently drops one until the leader has
+   * applied the previous one, which a follower may have acknowledged already.
+   */
+  async exclusively<Result>(change: () => Promise<Result>): Promise<Result> {
+    const unlock = await lockConfiguration(this.#context.cluster);
+    try {
+      await this.#leaderServesWrite();
+      return await change();
+    } finally {
+      unlock();
+    }
+  }
+
+  /** Whether the member serves a write promptly. If so, it has applied all that was acknowledged before this call. */
+  async servesWrite(member: string): Promise<boolean> {
+    const key = (this.#context.cluster.keyPrefix ?? "") + UNUSED_KEY;
+    try {
+      this.#noteTerm(await this.#operator.at(member).kv.deleteRange({ key }, BRIEFLY));
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  async #leaderServesWrite(): Promise<boolean> {
+    const leader = await this.#context.cluster.leader();
+    return leader !== null && (await this.servesWrite(leader.member));
+  }
+
+  /** Returns a probe that sends a write, and tells whether all so far succeeded, in one term and without a long gap. */
+  #servingSinceNow(member: string): () => Promise<boolean> {
+    let term = this.#term;
+    let servedMs = this.#clock.monotonicMs();
+    let isServing = true;
+    return async () => {
+      const isServed = !this.#context.interrupted.aborted && (await this.servesWrite(member));
+      // After a freeze of the host, a request times out although no write has failed.
+      const hadGap = this.#clock.monotonicMs() - servedMs > this.#timeoutMs / 2;
+      servedMs = this.#clock.monotonicMs();
+      term ||= this.#term;
+      isServing &&= isServed && !hadGap && term === this.#term;
+      return isServing;
+    };
+  }
+
+  async #attempt<Response>(
+    member: string,
+    call: AdminCall<Response>,
+    isServing: () => Promise<boolean>,
+  ): Promise<Attempt<Response>> {
+    const startMs = this.#clock.monotonicMs();
+    const cancel = new AbortController();
+    let isPending = true;
+    const probe = async (): Promise<void> => {
+      const isServed = await isServing();
+      if (!isPending) return;
+      if (isServed) timer = this.#clock.after(WRITE_INTERVAL_MS, probe);
+      else if (this.#isImpatient) cancel.abort();
+    };
+    let timer = this.#clock.after(WRITE_INTERVAL_MS, probe);
+    try {
+      const response = await call(this.#operator.at(member), { timeoutMs: this.#timeoutMs, signal: cancel.signal });
+      this.#noteTerm(response);
+      return { response };
+    } catch (error) {
+      // A member whose clock runs fast gives up early.
+      const hadItsTime = this.#clock.monotonicMs() - startMs >= 0.9 * this.#timeoutMs;
+      const hasReached = error instanceof GrpcError && error.reached;
+      return { error, isSuspect: hasReached && (hasTimedOut(error) ? hadItsTime : isUndocumented(error)) };
+    } finally {
+      isPending = false;
+      timer.cancel();
+    }
+  }
+
+  /** Whether a member that serves writes has all that it needs for this method. */
+  async #mustServe(member: string, method: string): Promise<boolean> {
+    if (CONFIGURATION_CHANGES.includes(method)) return await this.#leaderServesWrite();
+    if (!STORE_SCANS.includes(method)) return true;
+    const { maintenance } = this.#operator.at(member);
+    const status = await maintenance.status(BRIEFLY).catch(() => null);
+    return status !== null && status.dbSize <= SCANNED_BYTES_MAX;
+  }
+
+  #noteTerm(response: unknown): void {
+    const { header } = (response ?? {}) as { readonly header?: { readonly raftTerm: number | bigint } | null };
+    this.#term = Math.max(this.#term, Number(header?.raftTerm ?? 0));
+  }
+}
+
+function hasTimedOut({ code, message }: GrpcError): boolean {
+  return code === StatusCode.DEADLINE_EXCEEDED || isTimeout(message);
+}
+
+/** Every other status is a refusal, or says that the cluster cannot serve at the moment. */
+function isUndocumented({ code, message }: GrpcError): boolean {
+  if (code === StatusCode.INTERNAL) return true;
+  return code === StatusCode.UNKNOWN && classifyError(message) === "other" && !isAdminRefusal(message);
+}

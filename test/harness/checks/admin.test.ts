@@ -1,0 +1,62 @@
+/** The verdict on administrative requests, from the events and the account of a run. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ADMIN_CLIENT } from "../../../src/harness/model/account.ts";
+import type { RunEvent } from "../../../src/harness/model/events.ts";
+import { checkOne } from "./check-one.ts";
+import { evidenceOf, fault, INTERNAL, kindOf, S, starved } from "./liveness/scenario.ts";
+
+const OF_ADMIN = { atNs: 30 * S, fault: "admin", member: "n2" };
+
+function unserved(method: string): RunEvent {
+  return { ...OF_ADMIN, kind: "admin-unserved", method, waitedNs: 21 * S, reason: "deadline exceeded" };
+}
+
+test("an unserved request fails liveness even during a fault or a stall, since its member served writes", () => {
+  const [found] = evidenceOf({ events: [unserved("MemberPromote"), ...fault(1, 35)], starvation: starved(1, 35) });
+  assert.deepEqual([found?.kind, found?.stuck], ["liveness", "MemberPromote"]);
+  assert.match(found?.summary ?? "", /MemberPromote failed 3 times in a row in 21\.0 s through n2/);
+});
+
+test("a scan of the store is excused only by a fault or a stall at the same time", () => {
+  const scan = unserved("Defragment");
+  assert.equal(kindOf({ events: [scan, ...fault(1, 5)], starvation: starved(1, 5) }), "liveness");
+  assert.equal(kindOf({ events: [scan, ...fault(1, 35)] }), "pass,warning");
+  assert.equal(kindOf({ events: [scan], starvation: starved(1, 35) }), "inconclusive");
+});
+
+test("the errors of faults' requests do not count towards the load's error rates", () => {
+  const entry = {
+    shape: "Auth/UserAdd",
+    member: "n1",
+    outcome: "unknown",
+    reason: INTERNAL,
+    count: 500,
+    startNs: S,
+    endNs: 2 * S,
+  } as const;
+  assert.equal(kindOf({ account: [{ ...entry, workload: "admin" }] }), "liveness");
+  assert.equal(kindOf({ account: [{ ...entry, workload: ADMIN_CLIENT }] }), "pass");
+});
+
+test("the check admin has one finding for each request, and says what it did not exercise", () => {
+  const figures = ["admin requests", "invalid requests"].map((name) => ({ name, value: 5, unit: "count" }) as const);
+  const measured: RunEvent = { ...OF_ADMIN, kind: "fault-measured", figures };
+  const accepted = ["n2", "n1"].map(
+    (member): RunEvent => ({
+      ...OF_ADMIN,
+      member,
+      kind: "admin-violation",
+      rule: "Refused",
+      request: "RoleAdd without a name",
+    }),
+  );
+  assert.equal(checkOne("admin", {}).verdict, "unknown");
+  const passed = checkOne("admin", { events: [measured] });
+  assert.deepEqual([passed.verdict, passed.notExercised], ["valid", ["Unchanged"]]);
+  const failed = checkOne("admin", { events: [...accepted, measured] });
+  assert.deepEqual(
+    [failed.verdict, failed.rules, failed.findings.map(({ text }) => text)],
+    ["invalid", ["Refused"], ["Refused: n1, n2 accepted RoleAdd without a name, which it must refuse"]],
+  );
+});
