@@ -3,7 +3,7 @@ import { CORRECT_MEMBER } from "../etcd/member/mutation-points.ts";
 import type { MemberOptions } from "../etcd/member/options.ts";
 import type { InternalRaftRequest } from "../proto/gen/etcdserverpb.ts";
 
-type CommandMutation = (command: InternalRaftRequest) => InternalRaftRequest;
+export type CommandMutation = (command: InternalRaftRequest) => InternalRaftRequest;
 
 /** One command in this many is affected, so that the store looks healthy at first. */
 const EVERY = 40;

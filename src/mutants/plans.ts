@@ -36,6 +36,12 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "ignore-compares": "clients",
   "lease-hasty": "clients",
   drift: "clients",
+  "keep-users": "users",
+  "drift-roles": "users",
+  "drift-leases": "api",
+  // These two need the fault `quota`, and a restart after a member has left for good.
+  "drift-alarms": null,
+  "revive-members": null,
   "watch-loss": "clients",
   "watch-twice": "clients",
   "watch-puts-only": "clients",

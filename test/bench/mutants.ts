@@ -23,7 +23,8 @@ import { BUILT_IN } from "../../src/harness/registry.ts";
 import { TrialRunner } from "../../src/harness/reproduce/trials/runner.ts";
 import { loadPlanFile } from "../../src/harness/run/plan-file.ts";
 import { Series } from "../../src/harness/run/series/series.ts";
-import { MUTANTS, SIMULATED } from "../../src/mutants/catalogue.ts";
+import { SIMULATED } from "../../src/mutants/catalogue.ts";
+import { MUTANT_NAMES } from "../../src/mutants/names.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
 
 const MAIN = fileURLToPath(new URL("../../src/main.js", import.meta.url));
@@ -121,10 +122,10 @@ async function runAll(): Promise<number> {
   };
 
   try {
-    const selected = MUTANTS.filter(({ name }) => PLANS[name] !== null && isSelected(name, [SMOKE_RUN]));
+    const selected = MUTANT_NAMES.filter((name) => PLANS[name] !== null && isSelected(name, [SMOKE_RUN]));
     const plans = new Set(Object.values(PLANS).filter((plan) => plan !== null));
     if (isSelected(HEALTHY, [])) for (const plan of plans) await series(HEALTHY, { kind: "ts" }, plan, 0);
-    for (const { name } of selected)
+    for (const name of selected)
       await series(name, { kind: "mutant", name }, PLANS[name] as string, Math.ceil(runsMax * FOUND_SHARE));
   } finally {
     interrupt.close();

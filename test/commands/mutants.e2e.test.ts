@@ -9,6 +9,7 @@ import { AGING } from "../../src/mutants/aging.ts";
 import { MUTANTS } from "../../src/mutants/catalogue.ts";
 import { DELAYED } from "../../src/mutants/delayed.ts";
 import { MEMBERSHIP_MUTANTS } from "../../src/mutants/membership.ts";
+import { METADATA_MUTANTS } from "../../src/mutants/metadata.ts";
 import { MUTANT_NAMES } from "../../src/mutants/names.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
 import { UNAVAILABLE } from "../../src/mutants/unavailable.ts";
@@ -22,6 +23,7 @@ test("MUTANT_NAMES lists exactly the mutants that exist", () => {
     ...MUTANTS.map(({ name }) => name),
     ...Object.keys(UNAVAILABLE),
     ...Object.keys(MEMBERSHIP_MUTANTS),
+    ...METADATA_MUTANTS.keys(),
     ...Object.keys(DELAYED),
     ...Object.keys(AGING),
     "slower",

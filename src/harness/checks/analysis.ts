@@ -52,6 +52,8 @@ interface Presentation {
   /** Why the check cannot pass, and findings from outside the model. */
   readonly doubt?: string | null;
   readonly findings?: readonly Finding[];
+  /** What was left out besides what the model could not check. */
+  readonly unchecked?: readonly string[];
 }
 
 /** A history with the best log that the search found for it. */
@@ -154,7 +156,7 @@ export class Analysis {
       summary,
     );
     const notExercised = features.filter((feature) => this.uses(kind.name, feature) === 0);
-    const unchecked = this.#unchecked(kind.name);
+    const unchecked = [...this.#unchecked(kind.name), ...(presentation.unchecked ?? [])];
     return {
       ...result,
       judged: checked,

@@ -13,16 +13,18 @@ import { Findings, NO_QUORUM } from "./findings.ts";
 import { simpleCalls } from "./index/calls.ts";
 import { IndexedHistory } from "./index/history.ts";
 import type { ModelCheckKind } from "./kind.ts";
+import { checkMetadata } from "./metadata.ts";
 
 /**
  * After the faults have healed, every member must reach the same revision (in a shared store: at least that of the last
- * acknowledged write), and the final reads must return each key as the log leaves it. Inconclusive if a member was
- * down, the run did not wait for convergence, or a written key had no final read.
+ * acknowledged write), and the final reads must return each key as the log leaves it. The members' metadata must
+ * agree too. Inconclusive if a member was down, the run did not wait for convergence, or a final read is missing.
  */
 export const CONVERGED: ModelCheckKind = {
   name: "converged",
   label: "Convergence",
-  description: "After the faults every member reaches the same revision, and no acknowledged write is lost.",
+  description:
+    "After the faults every member reaches the same revision, and no acknowledged write is lost. Launched members also agree on membership, alarms, leases, users and roles.",
   whenEmpty: "No write was acknowledged",
   whyNotApplicable: (plan) => (plan.keys.preload === true ? null : lacksWrites(plan)),
   needsEvents: true,
@@ -44,18 +46,21 @@ export const CONVERGED: ModelCheckKind = {
     const remaining = finalMembers(header.members, events);
     const exempt = exemptMembers(events, remaining);
     const members = remaining.filter((member) => !exempt.includes(member));
-    const findings: Finding[] = [];
+    const metadata = checkMetadata(run, epoch);
+    const findings = [...metadata.findings];
     const doubt = !epoch.isLast
       ? "the checked epochs do not include the end of the run"
       : checkMembers(events, members, exempt, history.isExclusive ? null : last, findings);
     const who =
       exempt.length === 0 ? "all members" : `all members except ${exempt.join(", ")}, which refused to start,`;
+    const agreed = metadata.compared.length === 0 ? "" : `; they agree on ${metadata.compared.join(", ")}`;
     const result = analysis.result(CONVERGED, {
       scope: plural(checked, "acknowledged write"),
-      success: `none lost, and ${who} reached ${history.isExclusive ? "the same revision" : `rev ${last}`}`,
+      success: `none lost, and ${who} reached ${history.isExclusive ? "the same revision" : `rev ${last}`}${agreed}`,
       checked,
-      doubt: doubt ?? (unread > 0 ? `${plural(unread, "written key")} had no final read` : null),
+      doubt: doubt ?? (unread > 0 ? `${plural(unread, "written key")} had no final read` : metadata.doubt),
       findings,
+      unchecked: metadata.unchecked,
     });
     if (members.length > 0 || result.verdict === "invalid") return result;
     return new Findings().result(CONVERGED, checked, "valid", NO_QUORUM);

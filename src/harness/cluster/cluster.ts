@@ -11,6 +11,7 @@ import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { MemberFailpoints } from "./failpoints.ts";
 import type { MemberInstruments } from "./instruments.ts";
 import type { HttpResponse } from "./member-http.ts";
+import type { MetadataLedger } from "./metadata/ledger.ts";
 import type { Scrape } from "./scrape.ts";
 
 /** The cluster could not be started. The message includes the end of the failed process's log. */
@@ -194,6 +195,8 @@ export interface LaunchedCluster extends Cluster {
   readonly reconfiguration?: Reconfiguration;
   /** @internal The members' names by ID, as far as they are known. A fault that adds a member enters it here. */
   readonly nameOfId?: Map<bigint, string>;
+  /** @internal The harness's changes of members, alarms, users and roles. Absent in a disposable cluster. */
+  readonly ledger?: MetadataLedger;
   /** The processes of each role as a cluster of their own, by the role's name. This cluster is one of them. */
   readonly roles?: ReadonlyMap<string, LaunchedCluster>;
   /** What precedes n1, n2 and so on in the members' names, such as "database-". Default: nothing. */

@@ -1,9 +1,11 @@
 /** Enables authentication on a newly launched cluster. */
+
 import type { Prng } from "../../base/prng.ts";
 import { PermissionType } from "../../proto/gen/authpb.ts";
 import { clientOf } from "./client.ts";
 import { type Cluster, LaunchError } from "./cluster.ts";
 import { clientUser, type Logins, PASSWORD, ROOT } from "./credentials.ts";
+import type { MetadataLedger } from "./metadata/ledger.ts";
 
 /** The role of the load's users. */
 const CLIENTS = "clients";
@@ -14,12 +16,12 @@ const ALL_KEYS = new Uint8Array(1);
  * authentication. Rejects with `LaunchError`.
  */
 export async function enableAuth(
-  { members }: Pick<Cluster, "members">,
+  { members, ledger }: Pick<Cluster, "members"> & { readonly ledger?: MetadataLedger },
   { clients }: Logins,
   prng: Prng,
 ): Promise<void> {
   const endpoints = members.map(({ directClientEndpoint }) => directClientEndpoint);
-  const client = clientOf(endpoints, { prng: prng.fork() });
+  const client = clientOf(endpoints, { prng: prng.fork(), interceptors: ledger ? [ledger.interceptor] : [] });
   const { auth } = client;
   try {
     await auth.addRole(CLIENTS);

@@ -18,6 +18,7 @@ import { enableAuth } from "./enable-auth.ts";
 import { type Host, throwIfExited } from "./host.ts";
 import { Member } from "./member.ts";
 import { MemberHttp } from "./member-http.ts";
+import { MetadataLedger } from "./metadata/ledger.ts";
 import type { ClusterOptions } from "./options.ts";
 import { memberDataDir, memberLogFile } from "./paths.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
@@ -54,6 +55,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   readonly failpoints: LaunchedCluster["failpoints"];
   readonly instruments: LaunchedCluster["instruments"];
   spares: readonly SpareMember[];
+  readonly ledger: MetadataLedger = new MetadataLedger();
   readonly #role: LaunchRole;
   readonly #options: ClusterOptions;
   readonly #owner: ClusterOwner<H>;

@@ -3,6 +3,7 @@
 import type { LatencyAfterFaults, RecoveryFailure } from "./account.ts";
 import type { AdminFailure } from "./admin.ts";
 import type { Consequence } from "./consequence.ts";
+import type { MetadataComparison, MetadataSection } from "./metadata.ts";
 
 /** A signal that stops a run gracefully: faults are healed, members stopped and the results so far written. */
 export type StopSignal = "SIGHUP" | "SIGINT" | "SIGTERM";
@@ -135,6 +136,12 @@ export type RunEvent = { readonly atNs: number } & (
       /** A description of the observation, for display. */
       readonly text: string;
     }
+  /** The members' metadata was compared, in an audit or, if `isFinal`, after the load. Absent up to 0.3.0. */
+  | ({
+      readonly kind: "metadata-compared";
+      readonly isFinal: boolean;
+      readonly sections: readonly MetadataSection[];
+    } & MetadataComparison)
   /**
    * Whether every watcher delivered the latest known change to the run's keys before the timeout. Follows `converged`.
    */
@@ -201,6 +208,7 @@ export function isSliceEvent({ kind }: RunEvent): boolean {
 
 /** Whether only the checks and the metrics need the event. There are too many of those to list for a reader. */
 export function isBookkeeping(event: RunEvent): boolean {
+  if (event.kind === "metadata-compared") return event.mismatches.length === 0;
   return isSliceEvent(event) || ["calls-started", "calls-ended", "caught-up"].includes(event.kind);
 }
 

@@ -23,6 +23,7 @@ async function audit(
   hashesOf: (attempt: number) => MemberHashes,
   faultUntilMs = 0,
   consequence = undefined,
+  compareMetadata = async (_: (member: string) => boolean) => false,
 ): Promise<string> {
   const { clock } = new Bench(5);
   const ended = new AbortController();
@@ -37,6 +38,7 @@ async function audit(
       everyMs: 10_000,
       cluster: { revisions: async () => ({ n1: 9, n2: 8, n3: null }), hashes: async () => hashesOf(attempts++) },
       readBack: { round: async (mustServe) => void (mustServe("n1") && note(mustServe("n2") ? "read" : "read n1")) },
+      compareMetadata,
       availability,
       record: ({ kind }) => note(kind),
       recordCustom: (_, data) => note(data.isComplete ? "equal" : "incomplete"),
@@ -59,6 +61,21 @@ test("audits recur, and wait until no fault is active", async () => {
   equal(await audit(() => EQUAL), "10 read, 10 equal, 20 read, 20 equal");
   equal(await audit(() => EQUAL, 17_000), "17 read, 17 equal");
   equal(await audit(() => EQUAL, 99_000), "");
+});
+
+test("each audit compares the metadata, until that has diverged", async () => {
+  const comparisons = async (hasDiverged: boolean, faultUntilMs: number): Promise<number> => {
+    let count = 0;
+    const compare = async (): Promise<boolean> => {
+      count++;
+      return hasDiverged;
+    };
+    await audit(() => EQUAL, faultUntilMs, undefined, compare);
+    return count;
+  };
+  equal(await comparisons(false, 0), 2);
+  equal(await comparisons(true, 0), 1);
+  equal(await comparisons(false, 99_000), 0);
 });
 
 test("a nemesis postpones no audit, and the quorum is read back while a member stays away", async () => {

@@ -50,6 +50,7 @@ export class Operator {
       tls: cluster.tls,
       prng: prng.fork(),
       pinned: true,
+      interceptors: cluster.ledger ? [cluster.ledger.interceptor] : [],
       user: cluster.logins?.operator,
     });
     this.#clients.set(member, client);

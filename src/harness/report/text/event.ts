@@ -1,7 +1,9 @@
 /** Describes run events for the report's timeline and the terminal. */
 import { adminFailureText } from "../../model/admin.ts";
+
 import type { RunEvent } from "../../model/events.ts";
 import { formatCounts, formatDuration, formatFaultMetric, plural } from "../../model/format.ts";
+import { mismatchText } from "../../model/metadata.ts";
 import { faultMetricLabel } from "./fault-metric-labels.ts";
 
 const NAMED_SITES_MAX = 4;
@@ -61,6 +63,8 @@ export function eventText(event: RunEvent): string {
     }
     case "leases-revoked":
       return `expired leases revoked, from the members' counters: ${formatCounts(event.counts)}`;
+    case "metadata-compared":
+      return event.mismatches.map(mismatchText)[0] ?? "no mismatch in the members' metadata";
     case "observed":
       return event.text;
     case "check-denied":

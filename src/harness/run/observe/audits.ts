@@ -1,6 +1,6 @@
 /**
- * Compares the members' hashes and reads the keys back at regular times of a long run. At its end, the load and the
- * compactions would long have erased what a member lost or corrupted hours before.
+ * Compares the members' hashes and metadata, and reads the keys back, at regular times of a long run. At its end, the
+ * load and the compactions would long have erased what a member lost or corrupted hours before.
  */
 
 import type { Clock } from "../../../env/clock.ts";
@@ -28,6 +28,8 @@ interface AuditOptions {
   readonly cluster: HashedMembers | null;
   /** Null if the plan does not check reads. */
   readonly readBack: Pick<ReadBack, "round"> | null;
+  /** Compares the metadata of the members that must serve, and resolves with whether they have diverged. */
+  readonly compareMetadata: (mustServe: (member: string) => boolean) => Promise<boolean>;
   readonly availability: Pick<Availability, "isUndisturbed" | "mustServe">;
   readonly record: (event: RunEvent) => void;
   readonly recordCustom: RecordCustom;
@@ -45,6 +47,7 @@ export async function runAudits(options: AuditOptions, ended: AbortSignal): Prom
   const mayAudit = (): boolean => !pauses.over && availability.isUndisturbed;
   const mustServe = (member: string): boolean => !pauses.over && availability.mustServe(member);
   let hasDiverged = false;
+  let hasMetadataDiverged = false;
   while (!pauses.over) {
     await pauses.wait(everyMs);
     for (let polls = 1; !pauses.over && !availability.isUndisturbed; polls++) {
@@ -55,6 +58,7 @@ export async function runAudits(options: AuditOptions, ended: AbortSignal): Prom
     await readBack?.round(mustServe);
     // Members that have diverged mostly stay so, and one event proves it.
     if (cluster !== null && !hasDiverged) hasDiverged = await auditHashes(cluster, options, pauses, mayAudit);
+    if (mayAudit() && !hasMetadataDiverged) hasMetadataDiverged = await options.compareMetadata(mustServe);
   }
 }
 

@@ -42,6 +42,7 @@ import { runAudits } from "./audits.ts";
 import { watchCatchUp } from "./catch-up.ts";
 import type { DegradationContext } from "./degradation.ts";
 import { HostMeter, type HostReadings } from "./host-meter.ts";
+import { compareMetadata } from "./metadata.ts";
 import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
 import { awaitStreams, recoveryMsOf, verifyRecovery } from "./recovery.ts";
 import { ServerMeter, type ServerReadings } from "./server-meter.ts";
@@ -228,26 +229,26 @@ async function preload(context: LoadContext, driver: LoadDriver, live: LiveMeter
 }
 
 /** Audits the cluster from now on if the run is checked in epochs. Returns the function that ends that. */
-function startAudits(
-  { plan, registry, cluster, journal, signal }: LoadContext,
-  driver: LoadDriver,
-  availability: Availability,
-): () => Promise<void> {
+function startAudits(context: LoadContext, driver: LoadDriver, availability: Availability): () => Promise<void> {
+  const { plan, registry, cluster, journal } = context;
   const epochs = epochsOf(plan, registry);
   if (epochs === null) return async () => {};
   const { record, nowNs } = journal;
   const ended = new AbortController();
+  const signal = AbortSignal.any([context.signal, ended.signal]);
   const options = {
     everyMs: EPOCHS_PER_AUDIT * epochs.everyMs,
     cluster: plan.checks.includes("hashes") ? cluster : null,
     readBack: plan.checks.includes("linearizable") ? driver.newReadBack() : null,
+    compareMetadata: (mustServe: (member: string) => boolean) =>
+      compareMetadata({ ...context, signal, recorder: driver.recorder, isFinal: false }, mustServe),
     availability,
     record,
     recordCustom: driver.recordCustom,
     clock: nodeClock,
     nowNs,
   };
-  const audits = runAudits(options, AbortSignal.any([signal, ended.signal])).catch((error: Error) =>
+  const audits = runAudits(options, signal).catch((error: Error) =>
     record({ atNs: nowNs(), kind: "harness-broke", reason: `an audit failed: ${error.message}` }),
   );
   return async () => {
@@ -323,6 +324,8 @@ async function afterLoad(
   const settled = signal.aborted ? null : await settle(settling, driver, sharesStore(plan));
   if (settled !== null) runs.push(settled.finalReads);
   const members = settled?.recovered ?? [];
+  const isResponsive = (member: string): boolean => settled?.responsive.includes(member) === true;
+  await compareMetadata({ ...context, recorder: driver.recorder, isFinal: true }, isResponsive);
   const areStreamsServed = await awaitStreams(context, driver, members);
   // The requests of the cleanup are not part of the load.
   const endedNs = journal.nowNs();

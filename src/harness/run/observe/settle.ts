@@ -61,6 +61,8 @@ interface Settled {
   readonly finalReads: PhaseRun;
   /** The members that must serve, if each has served a read and a write. Otherwise none, as probing adds nothing. */
   readonly recovered: readonly string[];
+  /** The members that have failed no such probe. None without a quorum. */
+  readonly responsive: readonly string[];
 }
 
 /**
@@ -98,7 +100,8 @@ export async function settle(context: Settling, driver: LoadDriver, shared: bool
   const finalReads = await driver.finalReads(FINAL_READS_IDLE_MS, areNeeded ? serving() : []);
   const expected = expectedMembers(context);
   const hasQuorum = hasQuorumWithout(cluster.members.length - expected.length, cluster.members.length);
-  return { finalReads, recovered: hasQuorum && Object.keys(unserved).length === 0 ? expected : [] };
+  const responsive = hasQuorum ? expected.filter((name) => unserved[name] === undefined) : [];
+  return { finalReads, responsive, recovered: hasQuorum && Object.keys(unserved).length === 0 ? expected : [] };
 }
 
 /** The members that must serve: those that have not crashed and are not exempt. */

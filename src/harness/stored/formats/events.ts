@@ -7,6 +7,7 @@ import { ADMIN_RULES } from "../../model/admin.ts";
 import { EXPLAINABLE_ERRORS, EXPLAINABLE_EXITS } from "../../model/consequence.ts";
 import type { FaultMetric } from "../../model/events.ts";
 import { STOP_CAUSES } from "../../model/events.ts";
+import { METADATA_SECTIONS } from "../../model/metadata.ts";
 import type { StoredEvent } from "../upgrade/causes.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
 import { WINDOW } from "./shared.ts";
@@ -23,6 +24,8 @@ const progressing = z.literal(true).optional();
 const errors = z.array(z.enum(EXPLAINABLE_ERRORS));
 const exits = z.array(z.enum(EXPLAINABLE_EXITS));
 const consequence = z.object({ members: texts, clients: texts, errors, errorsDuringCalls: errors, exits }).partial();
+const ofSection = z.object({ section: z.enum(METADATA_SECTIONS) });
+const expected = z.object({ values: texts, grantedNs: number.optional() });
 
 export const EVENT: Format<StoredEvent> = format(
   z.discriminatedUnion("kind", [
@@ -86,6 +89,16 @@ export const EVENT: Format<StoredEvent> = format(
       startNs: z.number(),
       keys: z.number(),
       failure: text.optional(),
+    }),
+    event.extend({
+      kind: z.literal("metadata-compared"),
+      isFinal: z.boolean(),
+      sections: z.array(ofSection.shape.section),
+      mismatches: z.array(
+        ofSection.extend({ entry: text, values: z.record(text, text), expected: expected.optional() }),
+      ),
+      skipped: z.array(ofSection.extend({ reason: text })),
+      unread: z.array(ofSection.extend({ member: text, reason: text })),
     }),
     event.extend({ kind: z.literal("watchers-waited"), caughtUp: z.boolean(), progressing }),
     event.extend({ kind: z.literal("leases-revoked"), counts: z.record(text, number) }),

@@ -1,0 +1,72 @@
+/** The part of the check `converged` that evaluates the comparisons of the members' metadata. */
+
+import { groupBy } from "../../base/group-by.ts";
+import type { RunHistory } from "../history/run-history.ts";
+import { isDivergence, type MetadataMismatch, type MetadataSection, mismatchText } from "../model/metadata.ts";
+import type { Finding } from "../model/verdict.ts";
+import type { AnomalyClass } from "../policy/anomaly-classes.ts";
+import { type Epoch, settlesIn } from "./epochs/epoch.ts";
+import { MemberClocks } from "./member-clocks.ts";
+
+type Classes = Readonly<Record<"diverged" | "wrong", AnomalyClass>>;
+
+const AUTH_CLASSES: Classes = { diverged: "diverged auth store", wrong: "wrong auth store" };
+const CLASSES: Readonly<Record<MetadataSection, Classes>> = {
+  membership: { diverged: "diverged member list", wrong: "wrong member list" },
+  alarms: { diverged: "diverged alarm list", wrong: "wrong alarm list" },
+  leases: { diverged: "diverged lease list", wrong: "wrong lease list" },
+  users: AUTH_CLASSES,
+  roles: AUTH_CLASSES,
+  "auth status": AUTH_CLASSES,
+};
+
+interface MetadataResult {
+  readonly findings: readonly Finding[];
+  /** The sections that the final comparison covered. */
+  readonly compared: readonly MetadataSection[];
+  /** Why the check cannot pass, or null. */
+  readonly doubt: string | null;
+  /** A sentence for each reason that sections were skipped. */
+  readonly unchecked: readonly string[];
+}
+
+/** The runs of releases up to 0.3.0, and those on external clusters, have no comparison and need none. */
+export function checkMetadata(run: RunHistory, epoch: Epoch): MetadataResult {
+  const comparisons = run.events.filter((event) => event.kind === "metadata-compared");
+  const findings = comparisons
+    .filter(({ atNs }) => settlesIn(epoch, atNs))
+    .flatMap(({ mismatches, atNs }) =>
+      mismatches
+        .filter((mismatch) => !mayHaveExpired(mismatch, run, atNs))
+        .map((mismatch) => findingOf(mismatch, atNs)),
+    );
+  // A fault may begin during an audit, so only the final comparison must be complete.
+  const { sections = [], unread = [], skipped = [] } = comparisons.findLast(({ isFinal }) => isFinal) ?? {};
+  const [missing] = unread;
+  return {
+    findings,
+    compared: sections.filter((name) => !skipped.some(({ section }) => section === name)),
+    doubt: missing === undefined ? null : `${missing.member} did not report its ${missing.section} (${missing.reason})`,
+    unchecked: [...groupBy(skipped, ({ reason }) => reason)].map(
+      ([reason, own]) =>
+        `The comparison of members skipped ${own.map(({ section }) => section).join(", ")}: ${reason}.`,
+    ),
+  };
+}
+
+/** Whether a lease that no member lists may have expired by a clock whose rate a fault had changed. */
+function mayHaveExpired(mismatch: MetadataMismatch, run: RunHistory, atNs: number): boolean {
+  const grantedNs = mismatch.expected?.grantedNs;
+  return grantedNs !== undefined && !isDivergence(mismatch) && new MemberClocks(run).driftNs(grantedNs, atNs) > 0;
+}
+
+function classOf(mismatch: MetadataMismatch): AnomalyClass {
+  const { diverged, wrong } = CLASSES[mismatch.section];
+  if (isDivergence(mismatch)) return diverged;
+  return mismatch.expected?.grantedNs === undefined ? wrong : "premature expiry";
+}
+
+function findingOf(mismatch: MetadataMismatch, atNs: number): Finding {
+  const name = classOf(mismatch);
+  return { text: `${name}: ${mismatchText(mismatch)}`, operations: [], atNs, class: name };
+}

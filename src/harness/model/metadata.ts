@@ -1,0 +1,54 @@
+/**
+ * A cluster's metadata: the state that members replicate besides keys. Each section is a flat set of named entries,
+ * such as "user alice" and "role admin of user alice", so that one comparison serves them all.
+ */
+
+export const METADATA_SECTIONS = ["membership", "alarms", "leases", "users", "roles", "auth status"] as const;
+export type MetadataSection = (typeof METADATA_SECTIONS)[number];
+
+/** The value of an entry that has no other. */
+export const PRESENT = "present";
+/** The value of an entry that a member does not list. */
+export const ABSENT = "absent";
+
+/** What the acknowledged requests leave of an entry. */
+export interface Expected {
+  /** There are several after concurrent requests, or after one of unknown outcome. */
+  readonly values: readonly string[];
+  /** For a lease that must still be alive: the start of its grant. Its TTL was counted on the clients' clock. */
+  readonly grantedNs?: number;
+}
+
+/** An entry that was wrong in the same way in every reading. */
+export interface MetadataMismatch {
+  readonly section: MetadataSection;
+  readonly entry: string;
+  /** Its value on each member that listed the section. */
+  readonly values: Readonly<Record<string, string>>;
+  /** Absent if the run's requests do not determine the entry. */
+  readonly expected?: Expected;
+}
+
+export interface MetadataComparison {
+  /** The first few of each section. */
+  readonly mismatches: readonly MetadataMismatch[];
+  /** The sections that the target does not offer. */
+  readonly skipped: readonly { readonly section: MetadataSection; readonly reason: string }[];
+  /** The sections that a member should have listed, but did not. */
+  readonly unread: readonly { readonly section: MetadataSection; readonly member: string; readonly reason: string }[];
+}
+
+/** Whether the members differ from each other, and not only from what was acknowledged. */
+export function isDivergence({ values }: Pick<MetadataMismatch, "values">): boolean {
+  return new Set(Object.values(values)).size > 1;
+}
+
+/** For example: "user alice: present on n1, n2; absent on n3; the acknowledged requests imply present". */
+export function mismatchText({ entry, values, expected }: MetadataMismatch): string {
+  const parts = [...new Set(Object.values(values))].map((value) => {
+    const members = Object.keys(values).filter((member) => values[member] === value);
+    return `${value} on ${members.join(", ")}`;
+  });
+  if (expected !== undefined) parts.push(`the acknowledged requests imply ${expected.values.join(" or ")}`);
+  return `${entry}: ${parts.join("; ")}`;
+}

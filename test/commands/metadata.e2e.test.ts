@@ -1,0 +1,29 @@
+/** A run compares the users and roles of real members, and `check` finds the same in its files. */
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { readVerdict } from "../../src/harness/stored/run-files.ts";
+import { check } from "../../src/index.ts";
+import { Workspace } from "../support/faultline.ts";
+
+const place = new Workspace(`
+name: metadata
+clients: { users: 1 }
+phases: [{ name: load, open: { ratePerSecond: 50 }, duration: 500ms, mix: { put: 1 } }]
+faults: [{ change-users: {}, phase: load }]
+checks: [converged]
+`);
+after(() => place.remove());
+
+for (const [mutant, finding] of [
+  ["keep-users", /^wrong auth store: user "change-users-0": present on n1, n2, n3; .* imply absent$/],
+  ["drift-roles", /^diverged auth store: permission of role "clients" /],
+] as const)
+  test(`mutant:${mutant} fails the check converged`, async () => {
+    const { code, stdout, stderr } = await place.run("--target", `mutant:${mutant}`).ended;
+    assert.equal(code, 2, stderr + stdout);
+    const folder = place.runs().at(-1) as string;
+    const [{ findings }] = readVerdict(folder).checks;
+    assert.equal(findings.length, 1);
+    assert.match(findings[0].text, finding);
+    assert.deepEqual((await check(folder)).checks[0].findings, findings);
+  });
