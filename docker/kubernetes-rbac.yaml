@@ -4,6 +4,7 @@
 #
 # Each run creates a namespace, so the role must be bound for the whole cluster. RBAC cannot match names by a pattern;
 # the admission policy at the end (Kubernetes 1.30 or newer) confines the account to the namespaces of runs.
+# It cannot restrict reads, and a pod with a high priority class can still preempt those of other namespaces.
 #
 # This file grants nothing. kubectl goes on after an object that it cannot apply, so the binding has its own file.
 apiVersion: v1

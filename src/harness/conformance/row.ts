@@ -6,7 +6,7 @@ import type { NO_QUORUM, OutageKind, Probe } from "./probe.ts";
 export interface RowTraits {
   /**
    * kube-apiserver depends on the row. With "optional" it falls back if the row is unsupported, and is only harmed if
-   * the row is wrong.
+   * the row is wrong. These marks follow pkg/storage/etcd3 of k8s.io/apiserver v0.38.0.
    */
   readonly kubernetes?: "required" | "optional";
   /** The row reaches beyond the run's own keys and leases, or needs default limits or an otherwise idle cluster. */

@@ -1,4 +1,7 @@
-/** The situations that every check of an application needs: that it used the store, and did so in time for a fault. */
+/**
+ * The situations that every check of an application needs: that it used the store, and did so in time for a fault.
+ * A program that ignores its endpoints would otherwise survive every fault, and pass.
+ */
 
 import type { RunEvent } from "../../model/events.ts";
 import { formatTimestamp } from "../../model/format.ts";

@@ -152,7 +152,10 @@ function unlockedBefore(first: ClaimedHold, second: ClaimedHold): boolean {
   return removed?.by === "owner" && removed.earliestNs <= second.startNs && second.claim !== undefined;
 }
 
-/** Late output can account for any one short overlap, so even many of them prove nothing. They only prevent a pass. */
+/**
+ * Late output can account for any one short overlap, so even many of them prove nothing. But a lock with short holds
+ * that excludes no instance looks the same, so overlaps that fill most of the time of most holds prevent a pass.
+ */
 function sharingDoubts(lock: Lock, overlaps: readonly Overlap[]): readonly string[] {
   const parts = overlaps.flatMap(({ former, next, ...span }) => [former, next].map((hold) => ({ ...span, hold })));
   const filled = [...groupBy(parts, ({ hold }) => hold)].filter(
