@@ -1,4 +1,7 @@
 # etcd issue 20418: a leader that learns late of its successor serves stale linearizable reads.
+#
+# A member retries a slow ReadIndex request with the same id. The duplicate acknowledgement then also confirms newer
+# reads, even though it was sent before the leadership changed. That needs no pause or partition.
 name: etcd-20418
 description: The leader's inbound traffic is delayed by 2 s during a leadership transfer; it must not serve stale reads.
 target: etcd

@@ -47,7 +47,10 @@ export function applyRetries(attempts: readonly Attempt[]): JobRuns {
   return { ended, superseded };
 }
 
-/** Whether nothing but a stall and missed thresholds keeps the run from passing. */
+/**
+ * Whether nothing but a stall and missed thresholds keeps the run from passing. With any other problem, a retry could
+ * hide a bug that does not occur every time.
+ */
 function isOnlyStalled(attempt: Attempt): boolean {
   if (NEVER_RETRIED.includes(attempt.part) || !hasStalled(attempt)) return false;
   return lastingEvidence(attempt).every(
