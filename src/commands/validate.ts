@@ -208,7 +208,7 @@ function validatedText({ kind, name, plans, warnings: general = [] }: Validated)
   ].join("\n");
 }
 
-/** Groups metric names into one line per WHAT.WHERE prefix, such as "put.steady.{throughput,errors,p50}". */
+/** Groups metric names into one line per SUBJECT.INTERVAL prefix, such as "put.steady.{throughput,errors,p50}". */
 function metricLines(names: readonly string[]): readonly string[] {
   const measures = new Map<string, string[]>();
   for (const { what, where, measure } of names.flatMap((name) => splitMetricName(name) ?? []))

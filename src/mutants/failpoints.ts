@@ -1,6 +1,6 @@
 /**
  * Failpoints for etcd-ts, under the names of their counterparts in Go etcd. They wrap the server's components, so the
- * production entry point has none of this code. docs/reference/faults.md says where each lies.
+ * production entry point has none of this code.
  */
 import { withMethods } from "../base/with-methods.ts";
 import type { Backend, Change } from "../etcd/backend/backend.ts";

@@ -79,3 +79,7 @@ export function markdownTable(head: readonly string[], rows: readonly (readonly 
   const lines = [head, ...rows].map((cells) => `| ${cells.join(" | ")} |`);
   return [lines[0], `|${"---|".repeat(head.length)}`, ...lines.slice(1)].join("\n");
 }
+
+export function codeList(words: readonly string[]): string {
+  return words.map((word) => `\`${word}\``).join(", ");
+}

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { pages } from "./reference.ts";
 
-test("the generated reference of faults, checks and workloads is current (to update it: npm run generate:docs)", () => {
+test("the generated reference is current (to update it: npm run generate:docs)", () => {
   for (const { file, text, wanted } of pages()) assert.equal(text, wanted, file);
 });
 

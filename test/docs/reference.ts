@@ -1,34 +1,39 @@
 /**
- * Generates the reference of faults, workloads and checks from the plan's schema, the lists of fault kinds from their
- * declarations, and the tables of measures and of the verdict policy. They sit between markers in docs/, and
- * `npm run generate:docs` rewrites them.
+ * Generates the parts of the manual whose facts the code has: commands, keys, faults, metrics, checks, causes and
+ * waivers. They sit between markers in docs/, and `npm run generate:docs` rewrites them.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
 import type { FaultKind } from "../../src/harness/faults/fault.ts";
 import { NEMESIS } from "../../src/harness/faults/kinds/nemesis.ts";
+import { FAILPOINTS, type FailpointTrigger } from "../../src/harness/faults/members/failpoints.ts";
 import { MEASURES, type Measure } from "../../src/harness/metrics/measures.ts";
+import { samplesNeeded } from "../../src/harness/metrics/percentiles.ts";
 import { DOUBTS } from "../../src/harness/model/doubts.ts";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
 import { ETCD_DEVIATIONS } from "../../src/harness/policy/known-issues.ts";
 import { WAIVERS, type Waiver } from "../../src/harness/policy/waivers.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
-import { markdownTable } from "./markdown.ts";
-
-interface Schema {
-  readonly type?: string;
-  readonly title?: string;
-  readonly description?: string;
-  readonly default?: unknown;
-  readonly deprecated?: boolean;
-  readonly enum?: readonly string[];
-  readonly anyOf?: readonly Schema[];
-  readonly items?: Schema;
-  readonly properties?: Readonly<Record<string, Schema>>;
-  readonly required?: readonly string[];
-}
+import { LISTS, suiteJsonSchema } from "../../src/harness/suite/schema.ts";
+import { targetJsonSchema } from "../../src/harness/targets/file/schema.ts";
+import { commandSections, sharedOptionSections } from "./command-reference.ts";
+import { entryTable, keysOf, keyTable, kindSections, type Schema, under } from "./key-reference.ts";
+import { codeList, markdownTable } from "./markdown.ts";
 
 const plan = planJsonSchema(BUILT_IN) as Schema;
+const suite = suiteJsonSchema() as Schema;
+const target = targetJsonSchema() as Schema;
+
+const SAMPLED_MEASURES = ["mean", "p50", "p95", "p99", "p99.9"];
+
+const FAILPOINT_TRIGGERS: Readonly<Record<FailpointTrigger, string>> = {
+  load: "The plan's writes",
+  compaction: "A compaction",
+  batches: "A compaction in small batches",
+  defragmentation: "A defragmentation",
+  snapshot: "Partitioning a follower until it needs a snapshot",
+  replay: "A restart",
+};
 
 const WAIVER_SCOPES: Readonly<Record<Waiver["scope"], string>> = {
   run: "Within one run",
@@ -52,24 +57,31 @@ const FAULT_GROUPS: readonly (readonly [title: string, belongs: FaultFilter])[] 
 
 /** The generators of each page, by the names in their markers. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
-  "docs/guide/verdicts.md": {
+  "docs/reference/commands.md": {
+    commands: commandSections,
+    "shared-options": sharedOptionSections,
+  },
+  "docs/reference/causes.md": {
     causes: () =>
       markdownTable(
         ["cause", "meaning", "what to do"],
         Object.entries(DOUBTS).map(([cause, { meaning, advice }]) => [`\`${cause}\``, meaning, advice]),
       ),
-  },
-  "docs/reference/waivers.md": {
     waivers: waiverSections,
   },
   "docs/reference/metrics.md": {
+    samples: () =>
+      markdownTable(
+        ["measure", "samples needed"],
+        SAMPLED_MEASURES.map((name) => [`\`${name}\``, samplesNeeded(name).toLocaleString("en-US")]),
+      ),
     measures: () =>
       markdownTable(
-        ["measure", "subjects", "meaning", "aggregation", "better", "example limit"],
+        ["measure", "subjects", "meaning", "better", "example limit"],
         Object.entries(MEASURES).map(measureRow),
       ),
   },
-  "docs/reference/library.md": {
+  "docs/guide/extending.md": {
     "launch-faults": () => faultList(affectsLaunch),
   },
   "docs/reference/faults.md": {
@@ -78,10 +90,56 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
         ["faults that", "kinds"],
         FAULT_GROUPS.map(([title, belongs]) => [title, faultList(belongs)]),
       ),
-    faults: () => sections(BUILT_IN.faults, plan.properties?.["faults"]?.items),
+    scheduling: () => keyTable(under(plan, "faults"), without(BUILT_IN.faults)),
+    faults: () => kindSections(BUILT_IN.faults, under(plan, "faults")),
+    failpoints: () => markdownTable(["provoked by", "points"], Object.entries(FAILPOINT_TRIGGERS).map(failpointRow)),
   },
   "docs/reference/plans.md": {
-    load: () => sections(BUILT_IN.workloads, plan),
+    plan: () =>
+      keyTable(plan, {
+        ...without(BUILT_IN.workloads),
+        topology: "#topology",
+        keys: "#keys-and-values",
+        clients: "#clients",
+        apps: "#applications",
+        phases: "#phases",
+        faults: "faults.md",
+        checks: "checks.md",
+        thresholds: "../guide/ci.md#thresholds",
+        target: "../guide/targets.md",
+      }),
+    phases: () => keyTable(under(plan, "phases"), { mix: "#operation-classes" }),
+    keys: () => keyTable(under(plan, "keys")),
+    clients: () => keyTable(under(plan, "clients")),
+    topology: () => keyTable(under(plan, "topology")),
+    load: () => kindSections(BUILT_IN.workloads, plan),
+    apps: () => keyTable(under(plan, "apps"), { leads: "#locks-and-leaderships", view: "#views" }),
+    leads: () => keyTable(under(plan, "apps", "leads")),
+    view: () => keyTable(under(plan, "apps", "view")),
+  },
+  "docs/reference/suite-files.md": {
+    suite: () =>
+      keyTable(suite, {
+        ...Object.fromEntries(LISTS.map((list) => [list, "#entries"])),
+        known: "#known-failures",
+        accepted: "#accepted-regressions",
+        keep: "#retention",
+      }),
+    entries: () => entryTable(suite, LISTS),
+    known: () => keyTable(under(suite, "known")),
+    accepted: () => keyTable(under(suite, "accepted")),
+    keep: () => keyTable(under(suite, "keep")),
+  },
+  "docs/reference/target-files.md": {
+    target: () =>
+      keyTable(target, {
+        roles: "#roles",
+        commands: "#running-clusters",
+        profile: "#profiles",
+        deviations: "#deviations",
+      }),
+    roles: () => keyTable(under(target, "roles")),
+    commands: () => keyTable(under(target, "commands")),
   },
   "docs/reference/checks.md": {
     deviations: () =>
@@ -131,15 +189,24 @@ function affectsLaunch({
 }
 
 function takesApp({ name }: FaultKind): boolean {
-  const settings = nonNull(plan.properties?.["faults"]?.items?.properties?.[name]);
-  return settings.properties?.["app"] !== undefined;
+  return keysOf(under(plan, "faults", name)).some((key) => key.name === "app");
+}
+
+/** Leaves kinds out of a table of keys, because each has a section. */
+function without(kinds: readonly { readonly name: string }[]): Record<string, null> {
+  return Object.fromEntries(kinds.map(({ name }) => [name, null]));
+}
+
+function failpointRow([trigger, work]: [string, string]): string[] {
+  const points = Object.entries(FAILPOINTS).filter(([, facts]) => facts.trigger === trigger);
+  return [work, codeList(points.map(([name]) => name))];
 }
 
 function waiverSections(): string {
   return Object.entries(WAIVER_SCOPES)
     .map(([scope, title]) => {
       const waivers = Object.entries(WAIVERS).filter(([, waiver]) => waiver.scope === scope);
-      return [`## ${title}`, ...waivers.map(waiverSection)].join("\n\n");
+      return [`### ${title}`, ...waivers.map(waiverSection)].join("\n\n");
     })
     .join("\n\n");
 }
@@ -172,10 +239,7 @@ const RESTRICTIONS = {
   run: " Only for `run`.",
 } as const;
 
-function measureRow([name, { subjects, byPlace, definition, only, aggregation, better, unit }]: [
-  string,
-  Measure,
-]): string[] {
+function measureRow([name, { subjects, byPlace, definition, only, better, unit }]: [string, Measure]): string[] {
   const names = subjects.map((subject) =>
     subject === "class" || subject === "application" ? `each ${subject}` : `\`${subject}\``,
   );
@@ -183,7 +247,6 @@ function measureRow([name, { subjects, byPlace, definition, only, aggregation, b
     name === "percentile" ? "`p50`, `p99.9` or any other percentile" : `\`${name}\``,
     `${names.join(", ")}${byPlace ? "; `@`" : ""}`,
     `${definition}${only === undefined ? "" : RESTRICTIONS[only]}`,
-    aggregation,
     better,
     `\`${OWN_LIMITS[name] ?? EXAMPLE_LIMITS[unit]}\``,
   ];
@@ -192,66 +255,10 @@ function measureRow([name, { subjects, byPlace, definition, only, aggregation, b
 function waiverSection([name, { shown, covers, becomes, needs, limit }]: [string, Waiver]): string {
   const result = ["pass", "known", "warning"].includes(becomes) ? becomes : `INCONCLUSIVE (\`${becomes}\`)`;
   return [
-    `### ${name}`,
-    "",
-    `- **Shown as:** ${shown}`,
-    `- **Condition:** ${needs}`,
-    `- **Covers:** ${covers.map((covered) => `\`${covered}\``).join(", ")}`,
-    `- **Result:** ${result}`,
-    `- **Limit:** ${limit}`,
-  ].join("\n");
-}
-
-/** A section for each kind. A setting that an earlier kind has too is a link to that kind. */
-function sections(kinds: readonly { readonly name: string; readonly description: string }[], parent?: Schema): string {
-  const firstKindWith = new Map<string, string>();
-  return kinds
-    .map(({ name, description }) => {
-      const { properties = {}, required = [] } = nonNull(parent?.properties?.[name]);
-      const lines = Object.entries(properties)
-        .filter(([, schema]) => schema.deprecated !== true)
-        .map(([setting, schema]) => {
-          const form = [valuesOf(schema), defaultOf(schema, required.includes(setting))].filter(Boolean).join("; ");
-          const line = `- \`${setting}\` (${form}): ${nonNull(schema).description ?? schema.description ?? ""}`;
-          const first = firstKindWith.get(line);
-          if (first !== undefined) return `- \`${setting}\`: as for [${first}](#${first}).`;
-          firstKindWith.set(line, name);
-          return line;
-        });
-      return `### ${name}\n\n${description}\n\n${lines.join("\n") || `It has no settings: \`${name}: {}\`.`}`;
-    })
-    .join("\n\n");
-}
-
-/** The schema without the null alternative of an optional setting. */
-function nonNull(schema: Schema | undefined): Schema {
-  return schema?.anyOf?.find(({ type }) => type !== "null") ?? schema ?? {};
-}
-
-function valuesOf(schema: Schema): string {
-  const { type, title, items } = nonNull(schema);
-  const words = wordsOf(schema);
-  if (title !== undefined) return title;
-  if (items !== undefined && words.length === 0) return `a list of ${valuesOf(items)}`;
-  if (words.length > 0)
-    return words
-      .map((word) => `\`${word}\``)
-      .join(", ")
-      .replace(/`n1`, .*, (`n\d`)/, "`n1` to $1");
-  if (type === "boolean" && schema.anyOf?.some((other) => other.type === "integer")) return "boolean or integer";
-  return type === "string" ? "duration" : type === "object" ? "map" : (type ?? "");
-}
-
-/** The enum values of a setting, without aliases. */
-function wordsOf({ enum: words = [], anyOf = [], deprecated }: Schema): readonly string[] {
-  return deprecated === true ? [] : [...words, ...anyOf.flatMap(wordsOf)];
-}
-
-function defaultOf({ default: value }: Schema, isRequired: boolean): string {
-  if (isRequired) return "required";
-  if (Array.isArray(value)) return `default: \`[${value.join(", ")}]\``;
-  if (typeof value === "object" && value !== null) return "";
-  return value === undefined || value === null ? "" : `default: \`${value}\``;
+    `#### ${name}`,
+    `"${shown}". Covers ${codeList(covers)}. Result: ${result}.`,
+    `${needs} **Limit:** ${limit}`,
+  ].join("\n\n");
 }
 
 if (process.argv[1] === import.meta.filename) for (const { file, wanted } of pages()) writeFileSync(file, wanted);

@@ -1,4 +1,4 @@
-/** Turns a run's samples into a flat list of metrics named WHAT.WHERE.MEASURE. */
+/** Turns a run's samples into a flat list of metrics named SUBJECT.INTERVAL.MEASURE. */
 import { assert } from "../../base/assert.ts";
 import { aliasName, joinMetricName, type Metric } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";

@@ -89,7 +89,7 @@ export function unknownMetricText(name: string, known: KnownMetrics): string {
 /** A hint for an unknown metric name. Never suggests another percentile, which would be a different threshold. */
 function hintFor(name: string, known: KnownMetrics): string {
   const parts = splitMetricName(standardName(name));
-  if (parts === null) return "; a name is WHAT.WHERE.MEASURE, such as put.steady.p99";
+  if (parts === null) return "; a name is SUBJECT.INTERVAL.MEASURE, such as put.steady.p99";
   const { place, measure } = parts;
   const places = new Set([...known.keys()].flatMap((metric) => splitMetricName(metric)?.place ?? []));
   if (place !== undefined && !places.has(place))

@@ -3,10 +3,10 @@
 /** One number of a run, under a stable name: thresholds, comparisons and trends refer to it. */
 export interface Metric {
   /**
-   * WHAT.WHERE.MEASURE, such as `put.steady.p99`. WHAT is an operation class, `request` (all classes), `watch` (from a
-   * put's start to its event), `watch-lag` (from its acknowledgement), `member` or `cluster`. WHERE is a phase until
-   * its first fault, a fault, `after-` a fault (`NamedIntervalSummary.name`), `healthy` or `run`. Requests to one
-   * member or site have its name after WHAT, as in `put@n3.steady.p99`.
+   * SUBJECT.INTERVAL.MEASURE, such as `put.steady.p99`. The subject is an operation class, `request` (all classes),
+   * `watch` (from a put's start to its event), `watch-lag` (from its acknowledgement), `member` or `cluster`. The
+   * interval is a phase until its first fault, a fault, `after-` a fault (`NamedIntervalSummary.name`), `healthy` or
+   * `run`. Requests to one member or site have its name after the subject, as in `put@n3.steady.p99`.
    */
   readonly name: string;
   readonly value: number;

@@ -178,7 +178,7 @@ const keysSchema = z.strictObject({
     .describe("How operations pick their key. `hot` sends 80 % of the operations to 20 % of the keys."),
   valueBytes: valueSizes
     .default(DEFAULT_KEYS.valueBytes)
-    .describe("The size of each value, or a map from sizes to relative weights."),
+    .describe("The size of each value, from 16 bytes to 1 MiB, or sizes with weights: `{ 100: 90, 10000: 10 }`."),
   perRange: count(KEYS_MAX)
     .describe("Number of keys that a `range` reads. Default: 1,000, or all keys if there are fewer.")
     .optional(),
@@ -203,7 +203,9 @@ const cancelSchema = z
   .transform(({ percent, within }) => ({ percent, withinMs: within }));
 
 const clientFields = z.strictObject({
-  connectionsPerMember: count(CONNECTIONS_MAX).default(1).describe("Connections to each member. They never fail over."),
+  connectionsPerMember: count(CONNECTIONS_MAX)
+    .default(1)
+    .describe("Connections to each member. They never fail over, so a partitioned member keeps receiving requests."),
   deadline: duration.prefault("2s").describe("The request timeout. A write that times out has an unknown outcome."),
   watchersPerMember: count(WATCHERS_MAX, 0)
     .default(1)
@@ -218,7 +220,7 @@ const clientFields = z.strictObject({
     .union([z.enum(WATCH_STARTS), count(REVISIONS_AHEAD_MAX)])
     .default("next")
     .describe(
-      "Where each watch starts: after the last revision received (`next`), at the oldest uncompacted revision (`oldest`), or this many revisions in the future.",
+      "Where each watch starts: after the last revision received (`next`), at the oldest uncompacted revision (`oldest`), or this many revisions in the future. With `oldest`, watch latencies include replayed events.",
     ),
   watchedKeys: count(KEYS_MAX)
     .nullable()
@@ -289,7 +291,7 @@ const planSchema = (kinds: PlanKinds) =>
       .enum(["auto", "toxiproxy", "embedded"])
       .default("auto")
       .describe("Shopify's Toxiproxy or the embedded one. `auto` prefers Shopify's for containers only."),
-    members: count(MEMBERS_MAX).default(3).describe("Cluster size. The members are named n1, n2 and so on."),
+    members: count(MEMBERS_MAX).default(3).describe("Number of members, which are named n1, n2 and so on."),
     topology: topologySchema
       .describe("Places members and clients in sites with round-trip times between them.")
       .optional(),
@@ -299,11 +301,18 @@ const planSchema = (kinds: PlanKinds) =>
         "Limits for each member's container. Requires the runtime `docker` or `kubernetes`. Default: no limits.",
       ),
     logLevel: z.enum(["info", "debug"]).default("info").describe("The members' log level."),
-    flags: flagsSchema.default({}).describe("Extra etcd flags for every member, such as `snapshot-count: 100`."),
+    flags: flagsSchema
+      .default({})
+      .describe(
+        "Extra etcd flags for every member, such as `snapshot-count: 100`. faultline sets names, directories, addresses, bootstrap and logging itself.",
+      ),
     env: envSchema
       .describe("Environment variables for every member, such as `ETCD_VERIFY: all`. Most need `--trust`.")
       .optional(),
-    peerTls: z.boolean().describe("Members use TLS between each other, with self-signed certificates.").optional(),
+    peerTls: z
+      .boolean()
+      .describe("Members use TLS between each other, with self-signed certificates. Processes only. Default: false.")
+      .optional(),
     plugins: pluginPaths
       .describe("Plugin files, relative to the plan. They run only with `--trust`, or if `--plugin` names them too.")
       .optional(),

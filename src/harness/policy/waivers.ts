@@ -123,7 +123,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["liveness"],
     becomes: "pass",
     needs:
-      "A recorded fault [explains](liveness.md#what-a-fault-explains) the request's error or the absence of its member. Outputs show this waiver as the share of the requests that were checked.",
+      "A recorded fault [explains](checks.md#what-a-fault-explains) the request's error or the absence of its member. Outputs show this waiver as the share of the requests that were checked.",
     limit: `A connected quorum must serve ${WAIVER_LIMITS.recovery.elections} election timeouts after the last change, even if the fault lasts. While a member is away, it has at least ${WAIVER_LIMITS.recovery.whileAway.seconds} s plus ${WAIVER_LIMITS.recovery.whileAway.elections} election timeouts.`,
   },
   "planned-errors": {

@@ -120,15 +120,21 @@ const entry = z
       .string()
       .min(1)
       .max(60)
-      .describe("A unique name, needed if a plan is listed twice. Default: the value of `plan`.")
+      .describe(
+        "Names the entry in outputs and in `known`. Needed if a plan is listed twice. Default: `PLAN`, or `compare PLAN`.",
+      )
       .optional(),
-    rate: z.number().positive().describe("Same as `faultline run --rate`.").optional(),
+    rate: z
+      .number()
+      .positive()
+      .describe("Requests per second in the busiest open-loop phase, as with `run --rate`.")
+      .optional(),
     duration: z
       .string()
       .refine((text) => parseDurationMs(text) !== null, { error: ({ input }) => durationError(String(input)) })
-      .describe("Same as `faultline run --duration`.")
+      .describe("The total duration of the open-loop phases, as with `run --duration`.")
       .optional(),
-    members: z.int().positive().describe("Same as `faultline run --members`.").optional(),
+    members: z.int().positive().describe("Overrides the plan's cluster size.").optional(),
     set: z
       .record(z.string(), z.unknown())
       .describe("Same as `--set`: a map from paths to values, such as `flags.election-timeout: 500`.")
@@ -138,7 +144,7 @@ const entry = z
       .boolean()
       .describe("Runs after the other entries, and is skipped with a warning if it does not fit. Default: false.")
       .optional(),
-    thresholds,
+    thresholds: thresholds.describe("Thresholds for this plan, in addition to the suite's."),
     metrics: metrics.describe("Metrics of this plan that the history tracks, in addition to the suite's."),
     figures: aliasOf("metrics", metrics),
   })
@@ -152,15 +158,25 @@ const compared = z.strictObject({
   budget: z
     .string()
     .refine((text) => budgetError(text) === null, { error: ({ input }) => budgetError(String(input)) })
-    .describe("Same as `faultline compare --budget`.")
+    .describe("The time for the comparison on each target, from 8m to 24h.")
     .default("15m"),
-  limits: z.array(z.string().max(200)).max(THRESHOLDS_MAX).describe("Same as `faultline compare --limit`.").default([]),
-  keepFaults: z.boolean().describe("Same as `faultline compare --keep-faults`.").optional(),
+  limits: z
+    .array(z.string().max(200))
+    .max(THRESHOLDS_MAX)
+    .describe("How much worse the target may be, as a list such as `[put.steady.p99 +10%]`.")
+    .default([]),
+  keepFaults: z
+    .boolean()
+    .describe("Measures under the plan's delays that cover its measured phase. Default: false.")
+    .optional(),
 });
 
 const hunted = z
   .strictObject({
-    plan: z.string().describe("Same as `faultline hunt --plan`. Default: none.").default(""),
+    plan: z
+      .string()
+      .describe("A plan whose cluster, workloads and applications the hunt keeps. Default: none.")
+      .default(""),
     name: z
       .string()
       .min(1)
@@ -173,9 +189,12 @@ const hunted = z
     budget: z
       .string()
       .refine((text) => (duration.safeParse(text).data ?? 0) >= HUNT_MIN_MS, "must be a duration from 10s to 168h")
-      .describe("Same as `faultline hunt --budget`, on each target.")
+      .describe("The time for the hunt on each target, including shrinking.")
       .default("15m"),
-    includeKnownBugs: z.boolean().describe("Same as `faultline hunt --include-known-bugs`.").optional(),
+    includeKnownBugs: z
+      .boolean()
+      .describe("Triggers the target's known bugs often, and fails for them. Default: false.")
+      .optional(),
   })
   .refine(({ plan, set = {} }) => plan !== "" || Object.keys(set).length === 0, {
     path: ["set"],
@@ -198,11 +217,15 @@ function listOf<Entry extends z.ZodType<EntrySettings>>(one: Entry): z.ZodType<r
 
 const known = z.strictObject({
   target: target.describe("A target of the suite, or `etcd@*` for every build of Go etcd."),
-  plan: z.string(),
-  check: z.string().describe("The check that reports the violation.").nullable().default(null),
+  plan: z.string().describe("The name of the suite's entry that fails."),
+  check: z
+    .string()
+    .describe("The check that reports the violation. For a hunt, `liveness` matches a stuck cluster.")
+    .nullable()
+    .default(null),
   rule: z
     .union([z.string().transform((rule) => [rule]), z.array(z.string()).max(RULES_MAX)])
-    .describe("The violated rules of the check `watch`: Ordered, Reliable, ...")
+    .describe("The violated rules of the check `watch`, `lease` or `lock`, such as `[Ordered, Unique]`.")
     .default([]),
   class: z
     .union([z.string().transform((name) => [name]), z.array(z.string()).min(1).max(RULES_MAX)])
@@ -215,7 +238,12 @@ const known = z.strictObject({
     .describe("A substring of the crash signature. Use either this or `check`.")
     .nullable()
     .default(null),
-  issue: z.union([z.string(), z.number()]).transform(String).nullable().default(null),
+  issue: z
+    .union([z.string(), z.number()])
+    .describe("A URL or the number of an etcd issue, which is shown with the failure.")
+    .transform(String)
+    .nullable()
+    .default(null),
 });
 
 const accepted = z.strictObject({
@@ -227,9 +255,9 @@ const accepted = z.strictObject({
       error: ({ input }) => `"${input}" is not a time; expected, for example, 2026-12-18 or 2026-12-18T02:00:00Z`,
     })
     .describe("Suite runs from this date (UTC) or time on form the new baseline."),
-  plan: z.string().describe("Default: every plan.").optional(),
-  target: target.describe("Default: every target.").optional(),
-  metric: z.string().describe("Default: every metric.").optional(),
+  plan: z.string().describe("The entry that regressed. Default: every plan.").optional(),
+  target: target.describe("The target, spelled as the suite runs it. Default: every target.").optional(),
+  metric: z.string().describe("The metric that regressed. Default: every metric.").optional(),
   reason: z.string().max(500).describe("A note for readers of the suite file.").optional(),
 });
 
@@ -242,8 +270,12 @@ function isDateOrTime(text: string): boolean {
 }
 
 const mustFail = z.strictObject({
-  plan: z.string().min(1).default("promises"),
-  target: target.default("mutant:read-locally"),
+  plan: z
+    .string()
+    .min(1)
+    .describe("The plan that must detect the bug. `promises` is the older name of `safety`.")
+    .default("promises"),
+  target: target.describe("The server with the bug.").default("mutant:read-locally"),
 });
 
 const folderCount = z.int().min(1).max(FOLDERS_MAX).optional();
@@ -269,11 +301,16 @@ const keep = z
 
 const suiteSchema = z
   .strictObject({
-    name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "must be at most 40 lower-case letters, digits and dashes"),
-    description: z.string().max(500).default(""),
+    name: z
+      .string()
+      .regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "must be at most 40 lower-case letters, digits and dashes")
+      .describe("Names the suite in outputs and in the history."),
+    description: z.string().max(500).describe("One sentence on what the suite is for.").default(""),
     budget: duration.describe("The time limit for the whole suite run, including its self-checks."),
-    targets: targets.default(["ts"]),
-    against: target.describe("The previous build, for `upgrades` and `compare`. --against overrides it.").optional(),
+    targets: targets
+      .describe("The stores on which each entry runs. `--target` overrides them, and those of the entries.")
+      .default(["ts"]),
+    against: target.describe("The previous build, for `upgrades` and `compare`. `--against` overrides it.").optional(),
     reference: target
       .refine(
         (text) => /^(ts|etcd)[=@]/.test(text),
@@ -283,7 +320,7 @@ const suiteSchema = z
       .optional(),
     mustFail: mustFail
       .nullable()
-      .describe("A self-check on a server with a deliberate bug, which must be detected. null disables it.")
+      .describe("A self-check on a server with a deliberate bug, which must be detected. `null` disables it.")
       .default(mustFail.parse({})),
     upgrades: listOf(entry).describe("Plans with the fault `upgrade`, from the previous build to each target."),
     plans: listOf(entry).describe(
@@ -292,7 +329,9 @@ const suiteSchema = z
     compare: listOf(compared).describe("Performance comparisons of each target with the previous build."),
     hunts: listOf(hunted).describe("Hunts with random plans. Each finding fails the suite until `known` names it."),
     search: listOf(entry).describe("Plans that are repeated with new seeds until the budget is spent."),
-    thresholds,
+    thresholds: thresholds.describe(
+      "Thresholds for each entry of `upgrades`, `plans` and `search` that has the metric.",
+    ),
     metrics: metrics.describe("Metrics that the history tracks for every plan that has them; at most 30 in total."),
     figures: aliasOf("metrics", metrics),
     known: z.array(known).max(KNOWN_MAX).describe("Violations and crashes that do not fail the suite.").default([]),

@@ -1,7 +1,12 @@
 /**
  * Models when Linux retransmits lost TCP segments: by RACK, by a tail loss probe (both RFC 8985), or after the
  * retransmission timeout (RFC 6298). New data also waits for the congestion window, but retransmissions do not.
- * Acknowledgements are never delayed or lost.
+ * Acknowledgements are never delayed or lost. That matters little between members, where a later one replaces a lost
+ * one, and Linux acknowledges a small message on a one-way stream as soon as it is read.
+ *
+ * The model is milder than real drops. At 2 % loss and a round trip of 40 ms, under the plan `regions`, the p99 of Go
+ * etcd's linearizable reads is 263 ms, against about 350 ms with real drops under CUBIC and 195 ms without loss. No
+ * other loss or delay has been compared.
  */
 import { Queue } from "../../base/queue.ts";
 import { CongestionWindow } from "./congestion-window.ts";

@@ -195,7 +195,7 @@ test("each interval is one row, and each operation is in exactly one", () => {
   );
 });
 
-test("every metric has a unique WHAT.WHERE.MEASURE name", () => {
+test("every metric has a unique SUBJECT.INTERVAL.MEASURE name", () => {
   const { stretches = [], ...rest } = samplesOf(
     input(FAULT),
     puts((atNs) => atNs >= 7 * SECOND && atNs < 8 * SECOND),

@@ -22,7 +22,7 @@ export interface InstanceSettings {
 export const optionalApp: z.ZodOptional<z.ZodString> = roleName.optional().meta({
   "x-random": false,
   title: "a name",
-  description: "Affect this application's instance: `holder`, `random` or a name.",
+  description: "The name of an application. The fault then affects one of its instances: `holder`, `random` or a name.",
 });
 
 export const instanceSettings: z.ZodType<InstanceSettings> = z.strictObject({

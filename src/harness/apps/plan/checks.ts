@@ -29,7 +29,7 @@ function provides(line: LinePattern | undefined, field: string): boolean {
 const leads = z
   .strictObject({
     from: pattern.describe(
-      "The line that begins a hold: a regular expression, or a map from fields of a JSON line to such.",
+      "The line that begins a hold: a regular expression, or a map from fields of a JSON line to regular expressions.",
     ),
     until: pattern.describe("The line that ends a hold. An exit always does.").optional(),
     token: text.describe("The named group or JSON field of `from` that has the fencing token, an integer.").optional(),
@@ -46,7 +46,9 @@ const leads = z
         "How long a lock that is not idle may have no holder while no fault is active. Default: its TTL plus 30s.",
       )
       .optional(),
-    outputDelay: durationOrZero.prefault("500ms").describe("How long after the event its line may arrive."),
+    outputDelay: durationOrZero
+      .prefault("500ms")
+      .describe("How long after the event its line may arrive. It is added to every time limit of a lock."),
   })
   .refine(({ from, token }) => token === undefined || provides(from, token), {
     path: ["token"],
@@ -73,7 +75,10 @@ const writes = z
       .describe("The key to put, with the prefix. `{n}` is the number of the write."),
     value: z.string().max(TEXT_MAX_LENGTH).default("{n}").describe("The value, which may have `{n}` too."),
     every: duration.prefault("200ms").describe("The pause between two writes."),
-    deletes: z.boolean().default(false).describe("Whether some of the keys are deleted again."),
+    deletes: z
+      .boolean()
+      .default(false)
+      .describe("Deletes some of the keys again, which finds a cache that merges a reload into its old keys."),
   })
   .transform(({ every, ...rest }) => ({ ...rest, everyMs: every }));
 

@@ -29,7 +29,7 @@ type Context = Omit<TriggerContext, "attempt">;
 
 const settings: z.ZodType<Settings> = z
   .strictObject({
-    point: z.enum(POINT_NAMES).describe("The failpoint, by its name in Go etcd."),
+    point: z.enum(POINT_NAMES).describe("The [failpoint](#failpoints), by its name in Go etcd."),
     member: oneMember
       .describe("The affected member, by role or name. Default: the role that reaches the point, or a random member.")
       .meta({ examples: ["leader", "follower"] })

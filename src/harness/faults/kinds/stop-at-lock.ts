@@ -29,7 +29,11 @@ interface Settings {
 
 const settings: z.ZodType<Settings> = z.strictObject({
   member: oneMember,
-  site: lockSite.describe("Default: a random site, preferably one that the member has rarely visited.").optional(),
+  site: lockSite
+    .describe(
+      "The site at which the fault acts. Default: a random one, preferably one that the member has rarely visited.",
+    )
+    .optional(),
   prefer: lockSites
     .describe("Without `site`: the sites to wait for before a random one will do.")
     .optional()

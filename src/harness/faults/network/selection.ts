@@ -32,7 +32,8 @@ export const SELECTION_FIELDS: {
 } = {
   between: z.union([linkName(ALL_LINKS), z.enum(ALL_LINKS)]).meta({
     examples: ALL_LINKS,
-    description: "All peer links, all client links, or one link between sites or members, such as `east/west`.",
+    description:
+      "All peer links (`members`), all client links (`clients`), or one link between sites or members, such as `east/west`.",
   }),
   member: wordMemberOrSite(MEMBER_ROLES)
     .nullable()

@@ -67,9 +67,15 @@ const role = z.strictObject({
     .optional(),
   prepare: commandLine.describe("A command that runs once for each process, before its first start.").optional(),
   command: commandLine.describe("The program and its arguments. It must stay in the foreground. No shell is involved."),
-  environment: variables.describe("Variables for the role's commands, in addition to faultline's own."),
+  environment: variables.describe(
+    "Variables for the role's commands. They also inherit faultline's own, except `ETCD_*`.",
+  ),
   path: searchPath,
-  user: userName.describe("The user that runs the role's commands if faultline runs as root.").optional(),
+  user: userName
+    .describe(
+      "The user that runs the role's commands if faultline runs as root. It needs `setpriv`, and access to the `--out` folder.",
+    )
+    .optional(),
   image: argument
     .min(1)
     .describe("The container image for containers and pods, which has the role's programs.")
