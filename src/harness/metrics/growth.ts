@@ -72,7 +72,10 @@ export function growthOf(
   return [...ofMembers, ...fit({ measure: "memory-growth", member: null }, ofHarness, [phase])];
 }
 
-/** The parts of the phase between a member's joining, its restarts, and its last sample. */
+/**
+ * The parts of the phase between a member's joining, its restarts, and its last sample. They are fitted separately,
+ * because a restart frees what has leaked.
+ */
 function livesOf({ process, restartsNs = [] }: MemberSamples, phase: Span): readonly Span[] {
   const fromNs = Math.max(phase.startNs, process[0]?.startNs ?? -Infinity);
   const untilNs = Math.min(phase.endNs, process.at(-1)?.endNs ?? Infinity);
@@ -116,7 +119,10 @@ function riseIn(readings: readonly Reading[], life: Span): MemoryRise | null {
   return { warmBytes: median(values.slice(0, count)), endBytes: median(values.slice(-count)) };
 }
 
-/** The readings of a life after its warm-up; null if they are too few. */
+/**
+ * The readings of a life after its warm-up; null if they are too few. A long run merges its samples, so a life must
+ * then last about 3 % of the run, or 8 % for latency.
+ */
 function warmReadings(readings: readonly Reading[], life: Span, warmUpMaxNs = Infinity): readonly Reading[] | null {
   const lifeNs = lengthOf([life]);
   if (lifeNs < LIFE_MIN_NS) return null;

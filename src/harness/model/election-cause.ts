@@ -30,7 +30,7 @@ export function newLeaderAfterNs(fault: string, events: readonly RunEvent[]): nu
     const suspects = injections.filter(
       (one) => one.atNs < atNs && one.healedNs > Math.max(old.atNs, atNs - AFTERMATH_NS),
     );
-    // A fault that only delays messages gets the credit if none that stops the leader can.
+    // The likeliest cause is a fault that hit the old leader, then one that does more than delay, then the latest.
     const rank = ({ members, onlyDelays }: (typeof suspects)[number]): number =>
       (members.includes(old.member) ? 2 : 0) + (onlyDelays ? 0 : 1);
     const [cause] = suspects.sort((a, b) => rank(b) - rank(a) || b.atNs - a.atNs);

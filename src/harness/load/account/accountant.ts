@@ -77,6 +77,7 @@ export class Accountant {
       this.record(request, "ok");
       return;
     }
+    // A timeout of under half the plan's deadline is the workload's own choice, and says nothing about the store.
     const isImpatient =
       error.code === StatusCode.DEADLINE_EXCEEDED && (timeoutMs < deadlineMs / 2 || mayBeSilent(request.shape));
     const isExpected =

@@ -121,7 +121,8 @@ function workIn(phase: ObservedPhase, stacks: readonly WeightedStack[]): ServerW
 
 /**
  * Divides each member's measured CPU time among its samples. Their number alone would mislead: profiles have gaps, and
- * V8 samples by the wall clock, also while the process waits for a core.
+ * V8 samples by the wall clock, also while the process waits for a core. It samples only the event loop, so the time of
+ * etcd-ts's other threads is spread over the loop's functions.
  */
 function weightedStacks(phase: ObservedPhase): readonly WeightedStack[] {
   const requests = requestsIn(phase);
