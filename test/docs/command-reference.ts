@@ -60,7 +60,7 @@ function asMarkdown(help: string): string {
     .replace(TARGET_FORMS, "any [target](../guide/targets.md)")
     .replace(/"([^"]+)"/g, "`$1`")
     .replace(/(?<= )'([^']+)'/g, "`$1`")
-    .replace(/(?<=^| )--(runtime kubernetes|[a-z-]+)/g, "`$&`")
+    .replace(/`[^`]*`|(?<=^| )--(runtime kubernetes|[a-z-]+)/g, (text) => (text.startsWith("`") ? text : `\`${text}\``))
     .replaceAll("|", "\\|");
 }
 

@@ -15,7 +15,7 @@ const MAX_AGE_MAX_MS = 8760 * 3_600_000;
 export const MERGE: Command = defineCommand({
   name: "merge",
   options: {
-    folders: argument("<reports...>", "folders that `faultline suite --shard i/n` wrote, one for each shard"),
+    folders: argument("<reports...>", "folders that `suite --shard i/n` wrote, one for each shard"),
     out: outOption("directory for the merged folder and the history"),
     // The default is well under a day, so that yesterday's result cannot stand in for a shard that failed to report.
     maxAge: option(

@@ -134,7 +134,7 @@ const commonKeys = z.strictObject({
   until: z
     .enum(FAULT_CONDITIONS)
     .describe(
-      `Heal as soon as this happens, which it must within \`duration\`. For \`${NEEDS_SNAPSHOT}\`, the other members append entries until they have compacted those that the affected ones lack, however long that takes. \`${LEASE_EXPIRED}\` also outlasts \`duration\`: it waits until the lease of an application's instance has ended, a successor has had time to appear, and the time to step down has passed.`,
+      `Heal as soon as this happens, which it must within \`duration\`. For \`${NEEDS_SNAPSHOT}\`, the other members append entries until they have compacted those that the affected ones lack, even beyond \`duration\`. \`${LEASE_EXPIRED}\` also outlasts \`duration\`: it waits until the lease of an application's instance has ended, a successor has had time to appear, and the time to step down has passed.`,
     )
     .optional(),
 });
