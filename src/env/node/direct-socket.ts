@@ -1,6 +1,8 @@
 /**
  * A plain TCP or Unix socket that bypasses Node's stream machinery while nothing is queued. For a small message, that
  * machinery costs more than the system call: an ArrayBuffer per read, a request object per write, and a tick for each.
+ *
+ * The bypass needs the undocumented `_handle` of a socket. Without it, the socket takes the ordinary path.
  */
 import { writeSync } from "node:fs";
 import net from "node:net";

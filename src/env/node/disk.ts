@@ -147,6 +147,9 @@ export interface DirectoryLock {
  *
  * Acquiring means hard-linking lock.N+1, which only one process can do. The highest file is never removed, only
  * superseded, so a process with an outdated view either finds its number taken or sees a higher one afterwards.
+ *
+ * Node has no `flock`, and a PID means nothing in another PID namespace, so the lock does not keep out a server there.
+ * Treating such a lock as held would keep a killed member's container from restarting.
  */
 export async function lockDirectory(path: string): Promise<DirectoryLock> {
   await makeDurably(path);

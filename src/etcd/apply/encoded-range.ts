@@ -1,6 +1,9 @@
 /**
  * The fast path for ranges in key order: the response is assembled from the stored bytes, without decoding them. It
  * serves all ranges except single keys, sorted or filtered ranges, and ranges inside transactions.
+ *
+ * Ranges are read on the event loop. Only it can read the key index and the socket, so reader threads could take over
+ * at most half of the work.
  */
 import { BlockMemory } from "../../base/block-memory.ts";
 import type { Pieces } from "../../base/codec.ts";

@@ -1,6 +1,11 @@
 /**
  * Work that is too long for one event loop turn is a generator, which yields whenever its `SliceMeter` is full. Its
  * driver resets the meter and resumes it in a later turn. Work that fits into one slice never yields.
+ *
+ * Slices are measured by count and bytes, not by time, so that they are the same in the simulator.
+ *
+ * A large entry is applied directly to the index. Readers need no copy of the state, because they read at the last
+ * committed revision. Only the leases' key sets, which have no revisions, keep a list of the entry's changes.
  */
 import type { SliceLimits } from "../model.ts";
 

@@ -8,6 +8,10 @@
  * detected, reads and commits fail.
  *
  * The file is opened once, by the one process that holds the data directory's lock.
+ *
+ * A member with a damaged store exits instead of raising the CORRUPT alarm, which would stop writes on the intact
+ * members too. The backend reports damage before it throws, and commits nothing afterwards, so damage never becomes a
+ * request's result.
  */
 import { rename, rm, stat } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";

@@ -4,6 +4,9 @@
  *   format version u32 | transaction u64 | log base checksum u32 | per bucket: records u64, digest u32 | CRC-32C
  *
  * A digest is a sum over records, so a commit can update it from its own changes alone.
+ *
+ * A checksum stored with each record could not reveal a missing or stale record, and would require a long migration and
+ * two snapshot formats during a rolling upgrade.
  */
 import { crc32c } from "../../base/crc32c.ts";
 import { BUCKETS, type Bucket } from "./backend.ts";

@@ -6,6 +6,9 @@
  *
  * The records of an entry that takes several turns are set aside until it ends. Earlier entries are committed without
  * them meanwhile, and they are dropped if the buffer is closed first.
+ *
+ * Committing such an entry in parts would need a marker in the store, and an earlier release that ignored it after a
+ * crash would apply the entry twice.
  */
 import { assert } from "../../base/assert.ts";
 import type { LogIndex } from "../../base/ids.ts";

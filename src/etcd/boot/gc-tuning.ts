@@ -1,4 +1,10 @@
-/** Tunes V8's garbage collector for short pauses. */
+/**
+ * Tunes V8's garbage collector for short pauses.
+ *
+ * V8's compilers keep their default thresholds, because a server is warm for most of its life. Among the followers of
+ * one cluster on Node 24, `--invocation-count-for-turbofan=30000` saves 16 % of the CPU in the first seconds, but costs
+ * 13 % more after a minute. A value of 1,000 saves 4 % then, but needs up to 40 MiB more. `--no-maglev` saves nothing.
+ */
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 

@@ -1,8 +1,14 @@
 /**
- * Decides how the members of a cluster follow the pods of a StatefulSet (docs/internals/decisions.md, "StatefulSets").
+ * Decides how the members of a cluster follow the pods of a StatefulSet.
  *
  * A pod without data picks a random member id and keeps it on its volume. An id therefore never outlives its log: a pod
  * that has lost its volume is a different member, whatever the other members remember or fail to remember.
+ *
+ * The cluster id follows from the initial members' ids, so equal manifests in two namespaces give different clusters.
+ *
+ * A pod that gets no response from the others never concludes that there is no cluster, since it may be partitioned.
+ * Only pod 0 creates one, after every pod has responded that it is new, and only with at least three pods. A second
+ * cluster can therefore arise only if at least three volumes are lost.
  */
 import { type ClusterId, hex, type MemberId } from "../../base/ids.ts";
 import type { ClusterMember } from "../model.ts";

@@ -7,6 +7,10 @@
  *   load       at startup: reads the state from the buffer; later entries are replayed
  *   hold       a snapshot is about to replace the state: applying is suspended, and an unfinished entry is given up
  *   install    replaces the state with the snapshot, then applies the entries that queued up
+ *
+ * Between an entry's slices, Raft continues, and serializable reads, hashes and snapshots see the state before the
+ * entry. Linearizable reads wait for it unless the cluster has one member, because another may have acknowledged it
+ * already.
  */
 import { assert } from "../../base/assert.ts";
 import { CodecError } from "../../base/codec.ts";

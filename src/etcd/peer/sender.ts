@@ -7,6 +7,8 @@
  * Raft retransmits. A ping is sent every one or two heartbeat intervals, and a peer that receives bytes but no ping
  * sends a receipt unprompted. So no data for a whole election timeout means that the link is down, not merely slow,
  * whatever TCP reports.
+ *
+ * Over TLS, the link must carry one record (16 KB) per election timeout.
  */
 import { hex, type MemberId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";

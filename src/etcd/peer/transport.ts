@@ -1,4 +1,9 @@
-/** Implements `ClusterTransport` over gRPC: one `PeerSender` per peer, and the server that receives peers' messages. */
+/**
+ * Implements `ClusterTransport` over gRPC: one `PeerSender` per peer, and the server that receives peers' messages.
+ *
+ * As in etcd, a member accepts messages from any peer that presents its cluster ID, and learns that peer's address from
+ * the connection. Otherwise a member that was down while another joined could not catch up from the new one.
+ */
 import { assert } from "../../base/assert.ts";
 import { CodecError, type Method } from "../../base/codec.ts";
 import { hex, type MemberId } from "../../base/ids.ts";

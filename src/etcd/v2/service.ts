@@ -5,6 +5,8 @@
  * An older release exits on a v2 entry, so none is proposed unless every member is known to apply it: the member is
  * connected and says so, or an earlier v2 entry recorded that it did and it has not said otherwise since. The record
  * keeps writes available while a member is down.
+ *
+ * If an older release skipped a v2 entry instead of exiting, it would have a wrong tree after its upgrade.
  */
 import { assert } from "../../base/assert.ts";
 import { hex, type MemberId, type Term } from "../../base/ids.ts";

@@ -1,6 +1,9 @@
 /**
  * Decides whether the faultline process that owns a folder, a cgroup or a container is gone. A process ID proves that
  * only where it was issued: another container or host may share the folder, the Docker engine and the host name.
+ *
+ * Cleanup does not assume that a run has ended just because it began in another boot of a host with the same name.
+ * Machines that were cloned from one image share their host name and machine ID, and may share a volume.
  */
 import { spawnSync } from "node:child_process";
 import { createHash, randomUUID } from "node:crypto";

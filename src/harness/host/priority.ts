@@ -1,6 +1,9 @@
 /**
  * Gives the load generator real-time priority during open loops on an otherwise idle host. At equal priority, a request
  * that is due waits until a member's time slice ends, which is most of the scheduling delay on a host with few cores.
+ *
+ * Lowering the members' priority instead would starve them beside any other program. `nice` would not do, because
+ * Linux's autogroups confine it to a session, and each member has its own.
  */
 import { availableParallelism, getPriority } from "node:os";
 import { isMainThread } from "node:worker_threads";

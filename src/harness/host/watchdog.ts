@@ -2,6 +2,9 @@
  * Ends what this process has started if it dies without doing so, as after SIGKILL. The watchdog is a shell that blocks
  * on a pipe from this process, which the kernel closes however the process ends. It starts Node (watchdog-main.ts) only
  * if something is left then, so a normal run pays for one sleeping shell.
+ *
+ * Linux's parent-death signal would miss grandchildren and containers, and macOS has none. A frozen member cannot watch
+ * its parent itself.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Socket } from "node:net";

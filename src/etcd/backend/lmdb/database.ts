@@ -1,4 +1,9 @@
-/** Adapts the `lmdb` package: open options, key and value encoders, and types that the package does not declare. */
+/**
+ * Adapts the `lmdb` package: open options, key and value encoders, and types that the package does not declare.
+ *
+ * Finding the memory map takes three undocumented functions of the package, which tree-cursor.integration.test.ts
+ * guards in an upgrade.
+ */
 import * as lmdb from "lmdb";
 import { copyOf } from "../../../base/shared-bytes.ts";
 import { BackendError } from "../backend.ts";

@@ -4,6 +4,9 @@
  *
  * A location names a leaf page. LMDB never changes a page of a committed tree: a commit replaces it, and a later one
  * reuses it. Comparing the trees before and after each commit therefore tells exactly which locations are outdated.
+ *
+ * Locations take 16 bytes per key. A cache of values would need the values' size, and would not help a list that
+ * exceeds it.
  */
 import { LOCATION_WORDS } from "../backend.ts";
 import { Prefetch } from "./prefetch.ts";

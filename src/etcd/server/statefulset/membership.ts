@@ -1,4 +1,9 @@
-/** Carries out the decisions of cluster/pods.ts on a running member: admitting pods, promotion, and removal. */
+/**
+ * Carries out the decisions of cluster/pods.ts on a running member: admitting pods, promotion, and removal.
+ *
+ * The members manage their own membership, without an operator or a sidecar. Requests to join use the peer port, so
+ * they need no etcd user, and peer TLS protects them like any other membership change that a peer forwards.
+ */
 import { hex, type MemberId, NO_MEMBER } from "../../../base/ids.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";

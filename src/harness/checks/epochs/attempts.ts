@@ -1,4 +1,22 @@
-/** Compares a window with the model in up to three attempts, of which only the later ones need the archived writes. */
+/**
+ * Compares a window with the model in up to three attempts, of which only the later ones need the archived writes.
+ *
+ * A settled state does not tell which writes led to it: if one of two unseen puts raised a version, the other is still
+ * available, and the search only guessed which. A write that the released log contains is therefore archived, as spent,
+ * with what the responses showed of it. An epoch makes up to three attempts:
+ *
+ * 1. It uses only the recent writes that are not spent. A log that explains the window continues the released log, and
+ *    uses no write twice, which proves the PASS. Almost every epoch ends here, so its cost does not grow with the
+ *    archive.
+ * 2. Otherwise it adds the archived writes, and each spent one whose place another write could have taken. No log of
+ *    the whole history has more writes left, so an anomaly that is proven now proves the FAIL.
+ * 3. If the second attempt needed a spent write, that write trades places with an unused one that had started in time
+ *    and differs only in a value that no response showed. The epoch then tries again without the spent writes. If that
+ *    fails, the answer depends on released records, and the verdict is INCONCLUSIVE.
+ *
+ * If the history lacks some writers, as it does with locks, a value that no request of the window wrote may be theirs,
+ * or a released write that was applied again. That too is INCONCLUSIVE.
+ */
 import { type AnalysisOptions, type Comparison, compareWithModel } from "../analysis.ts";
 import type { Past, PastLease } from "../index/past.ts";
 import { MODEL_CHECKS } from "../replay/anomaly.ts";

@@ -1,4 +1,13 @@
-/** Chooses where an epoch cuts the log and how much of it the past has, and tells which requests that releases. */
+/**
+ * Chooses where an epoch cuts the log and how much of it the past has, and tells which requests that releases.
+ *
+ * The floor is the oldest revision that a correct store can still be asked about. It stays below each of these:
+ *
+ * - The newest acknowledged compaction that every member had applied ten seconds earlier, since a lagging member serves
+ *   watches and serializable reads from its own state.
+ * - The first change that an open watch has yet to deliver.
+ * - Every revision that a kept record reads.
+ */
 import type { Comparison } from "../analysis.ts";
 import { APART_NS } from "../replay/compaction-pace.ts";
 import { failureOf, stateErrorOf } from "../replay/errors.ts";

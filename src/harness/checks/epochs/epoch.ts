@@ -1,4 +1,10 @@
-/** How a check outside the reference model sees an epoch. A whole history is one last epoch with nothing carried. */
+/**
+ * How a check outside the reference model sees an epoch. A whole history is one last epoch with nothing carried.
+ *
+ * What excuses a response may be recorded after it: a concurrent revocation, a new term, or a stall of the host. A
+ * response about a lease, a lock or an id, and any error, is therefore checked only once it is settled, a minute plus
+ * the request deadline later, and in exactly one epoch.
+ */
 
 /** @internal */
 export interface EpochTimes {

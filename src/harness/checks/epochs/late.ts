@@ -1,4 +1,10 @@
-/** Detects records that reach a segment after an earlier epoch has decided what they could have contradicted. */
+/**
+ * Detects records that reach a segment after an earlier epoch has decided what they could have contradicted.
+ *
+ * A response that is recorded after the horizon's margin is compared with the log like any other. If it was the first
+ * to show its revision, a released read may have been stale against it, so the verdict is INCONCLUSIVE. The verdict is
+ * also INCONCLUSIVE if a response about a lease, a lock or an id comes over a minute late.
+ */
 import type { CheckResult } from "../../model/verdict.ts";
 import type { Replay } from "../replay/replay.ts";
 import { lacksRevision, type Segment } from "./window.ts";

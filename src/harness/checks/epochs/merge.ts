@@ -1,4 +1,9 @@
-/** Merges the results of a run's epochs into one of bounded size. */
+/**
+ * Merges the results of a run's epochs into one of bounded size.
+ *
+ * A violation stays, and so does a doubt that may hide one. Missing evidence is decided by the last epoch, from the
+ * counts of the whole run.
+ */
 import { groupBy } from "../../../base/group-by.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { Checked, CheckResult, Finding, StalenessSummary } from "../../model/verdict.ts";

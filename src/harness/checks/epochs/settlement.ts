@@ -1,4 +1,11 @@
-/** Finds the settled revisions of a window: those at which every log that explains it leaves the same state. */
+/**
+ * Finds the settled revisions of a window: those at which every log that explains it leaves the same state.
+ *
+ * The search's choice is no evidence for that, so `Settlement` argues from the responses, key by key. A key is in doubt
+ * from each gap at which a candidate, however old, may have changed it unseen: no watch covered the key, and the gap is
+ * not pinned to a write that cannot involve it. The doubt ends where a response shows the key's whole state. There is
+ * none between two such responses whose versions leave no room for another write.
+ */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { KeyRange } from "../../model/calls.ts";
 import type { WatchSelection } from "../../model/history.ts";

@@ -1,5 +1,8 @@
 /**
  * Decides which records an epoch can check, and which it defers because a later segment may be needed to explain them.
+ *
+ * A response above the horizon is deferred. So is an error that depends on the store's state, until a later request
+ * bounds the revisions that it can have seen.
  */
 import { Operations } from "../../history/operations.ts";
 import { type ObjectRecord, recordLists } from "../../history/record-lists.ts";

@@ -1,4 +1,11 @@
-/** Spreads the operation mix over worker threads, and merges their operations into the run's history. */
+/**
+ * Spreads the operation mix over worker threads, and merges their operations into the run's history.
+ *
+ * Load workers are threads, not processes, because threads share the monotonic clock and memory. One atomic counter
+ * gives each operation its id, and so its unique value and its place in the history. A worker writes each request into
+ * a ring buffer before sending it, so neither a crashed worker nor a killed run leaves a write's effect without the
+ * write.
+ */
 import { Worker } from "node:worker_threads";
 import type { Prng } from "../../../base/prng.ts";
 import type { Clock, Timer } from "../../../env/clock.ts";

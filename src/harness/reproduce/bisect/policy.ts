@@ -1,6 +1,9 @@
 /**
  * Which build of a line to run next, and when to stop. Both follow from the runs so far alone, so a bisection can
  * resume from its record. Builds are ordered from the good end to the bad one, also if that is backwards in time.
+ *
+ * The policy keeps a probability for each commit instead of settling one commit at a time. Proving a build good takes
+ * many clean runs, and only the one next to the change needs that proof.
  */
 import { sum } from "../../../base/sum.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";

@@ -1,4 +1,9 @@
-/** One instance as the child of its pod's agent. The whole pod runs as the role's user, who owns the data already. */
+/**
+ * One instance as the child of its pod's agent. The whole pod runs as the role's user, who owns the data already.
+ *
+ * The pod lives for the whole run, because deleting pods would make an eviction look like a fault. The user's side
+ * creates every pod, so none needs credentials.
+ */
 import { LaunchError } from "../../../cluster/cluster.ts";
 import type { Slot } from "../../../cluster/host.ts";
 import type { Command, Supervisor } from "../../../cluster/supervisor.ts";
