@@ -6,8 +6,8 @@ import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
 import { pageFiles } from "./markdown.ts";
 
 test("every line of the docs that has a release of Go etcd as a target names the newest", () => {
-  // Results name the release that was measured.
-  const pages = pageFiles().filter((file) => !file.startsWith("docs/results/"));
+  // Results name the release that was measured. The page of commands is the help, whose released defaults stay.
+  const pages = pageFiles().filter((file) => !file.startsWith("docs/results/") && !file.endsWith("/commands.md"));
   const outdated = pages.flatMap((file) =>
     readFileSync(file, "utf8")
       .split("\n")
