@@ -170,7 +170,7 @@ export class LoggedInChannel implements Calls {
             done(error, response);
             return;
           }
-          this.#login.forget(token);
+          if (renewalsLeft === 1 || !staysValid(token, error.message)) this.#login.forget(token);
           attempt(renewalsLeft - 1);
         });
       }
@@ -246,6 +246,14 @@ export class LoggedInChannel implements Calls {
       });
     });
   }
+}
+
+/**
+ * Unlike a JWT, a simple token has no auth revision, so a change of users rejects only the requests in flight. A new
+ * login would hold up all calls that share the token, for seconds if it goes to a partitioned member.
+ */
+function staysValid(token: Token, reason: string): boolean {
+  return reason.endsWith(" is old") && /^[A-Za-z]+\.\d+$/.test(token ?? "");
 }
 
 /** The error for a call whose login failed. `reached` is false: only the login went out, so a retry is safe. */

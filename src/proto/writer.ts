@@ -127,9 +127,11 @@ export class Writer {
     this.int64(tag, value);
   }
 
+  /** Takes a safe integer, or 2^63, which is the number nearest to the highest int64 and stands for it. */
   int64(tag: number, value: number): void {
     this.#reserve(16);
     if (value >>> 0 === value) this.#varint32(value);
+    else if (value === 2 ** 63) this.#varint64(0xffff_ffff, 0x7fff_ffff);
     else {
       assert(Number.isSafeInteger(value), "a 64-bit number field takes a safe integer", { tag, value });
       this.#varint64(value >>> 0, Math.floor(value / TWO_32) >>> 0);

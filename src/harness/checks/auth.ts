@@ -1,4 +1,4 @@
-/** Checks that authorized users are never rejected and that unauthenticated clients always are. */
+/** Checks that authorized users are never rejected and that all others always are. */
 
 import { Operations } from "../history/operations.ts";
 import { ETCD_MESSAGES } from "../model/etcd-errors.ts";
@@ -9,9 +9,17 @@ import { exemptMembers } from "../policy/exempt.ts";
 import { WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
+import { checkAttempts, NO_ATTEMPTS, type PermissionsState } from "./permissions/attempts.ts";
+
+interface Carried {
+  readonly served: number;
+  readonly violations: number;
+  /** Absent in the epochs of earlier releases. */
+  readonly permissions?: PermissionsState;
+}
 
 /**
- * etcd's authorization and authentication errors. Every user of a plan is authorized, so these are always violations.
+ * etcd's authorization and authentication errors. The users of the operation mix are authorized for every key.
  */
 const AUTH_ERRORS = [ETCD_MESSAGES.permissionDenied, ETCD_MESSAGES.authFailed] as const;
 /** The results of the unauthenticated read, as an `observed` event stores them for each member. */
@@ -27,7 +35,7 @@ export const AUTH: CheckKind = {
   name: "auth",
   label: "Authentication",
   description:
-    "Authorized requests are never rejected, and after the faults no member serves an unauthenticated client.",
+    "Authorized requests are never rejected, and after the faults no member serves an unauthenticated client. With `api.permissions`, a request is denied exactly if its caller lacks a right that it needs.",
   whenEmpty: "No authenticated request succeeded",
   whyNotApplicable: ({ clients: { users = 0 } }) => (users > 0 ? null : "requires users (clients.users)"),
   // The requests of applications are not recorded.
@@ -42,9 +50,9 @@ export const AUTH: CheckKind = {
     const texts = responses.map(([name, response]) => `${name} ${response ?? "no response"}`);
     return { members: Object.fromEntries(responses), text: `unauthenticated read: ${texts.join("; ")}` };
   },
-  check({ operations, events }, { epoch = WHOLE_HISTORY }) {
-    const earlier = (epoch.carried ?? { served: 0, violations: 0 }) as Record<"served" | "violations", number>;
-    const findings = new Findings();
+  check({ operations, events, custom = [] }, { epoch = WHOLE_HISTORY }) {
+    const earlier = (epoch.carried ?? { served: 0, violations: 0 }) as Carried;
+    const findings = new Findings(events);
     const all = Operations.of(operations);
     const final = all.texts.phases.code(FINAL_PHASE);
     let { served } = earlier;
@@ -64,8 +72,9 @@ export const AUTH: CheckKind = {
     for (const { members, atNs } of epoch.isLast ? observations : [])
       for (const [name, response] of Object.entries(members))
         if (response === SERVED) findings.add(`${name} served an unauthenticated client`, [], atNs);
+    const permissions = checkAttempts(custom, earlier.permissions ?? NO_ATTEMPTS, epoch.settledNs, findings);
     const violations = earlier.violations + findings.total;
-    epoch.carry({ served, violations });
+    epoch.carry({ served, violations, permissions });
     const last = observations.at(-1);
     // Only the `observed` event shows that auth was enabled. The history alone does not record that.
     if (last === undefined)
@@ -75,10 +84,14 @@ export const AUTH: CheckKind = {
       exempt.includes(name) ? [] : [response],
     );
     const refused = `${plural(required.filter((response) => response === REFUSED).length, "member")} rejected an unauthenticated client`;
+    const isProbed = permissions.rights.length > 0;
+    const denied = isProbed ? `${plural(permissions.denied, "forbidden request")} denied; ` : "";
     const summary =
       violations > 0
         ? `${plural(violations, "access control violation")}.`
-        : `${plural(served, "authorized request")} served; ${refused}.`;
-    return findings.result(AUTH, served, required.includes(null) ? "missing-data" : "valid", summary);
+        : `${plural(served + permissions.served, "authorized request")} served; ${denied}${refused}.`;
+    const lacksData = required.includes(null) || (isProbed && (permissions.served === 0 || permissions.denied === 0));
+    const checked = served + permissions.served + permissions.denied;
+    return findings.result(AUTH, checked, lacksData ? "missing-data" : "valid", summary);
   },
 };

@@ -53,7 +53,7 @@ export function stepOf(record: StepRecord, key?: string): CounterexampleStep {
     ...step,
     actor: record.type === "list" ? "the lister" : `client ${record.client}`,
     outcome,
-    request: short(callText(call)),
+    request: short(callText(record.type === "call" ? record.request : call)),
     response: result === null ? (error as string) : short(resultText(call, result, key)),
     revision: result?.revision ?? null,
     entries: entriesOf(call, result, key),
@@ -128,11 +128,13 @@ function responseOf(action: string, ok: Extract<(LeaseRecord | LockRecord)["outc
   return action === "leader" ? "none" : `revision ${ok.revision}`;
 }
 
-function rangeText({ key, rangeEnd }: KeyRange): string {
-  return !rangeEnd || rangeEnd === `${key}\0` ? key : rangeEnd === "\0" ? `from ${key} on` : `${key} to ${rangeEnd}`;
+export function rangeText({ key, rangeEnd }: KeyRange): string {
+  if (!rangeEnd || rangeEnd === `${key}\0`) return key;
+  if (rangeEnd === "\0") return `from ${key} on`;
+  return rangeEnd.endsWith("\0") ? `${key} through ${rangeEnd.slice(0, -1)}` : `${key} to ${rangeEnd}`;
 }
 
-function callText(call: Call): string {
+export function callText(call: Call): string {
   if (call.kind === "txn") {
     const conditions = call.compare.map(
       (one) => `${one.target}(${rangeText(one)}) ${one.result} ${one.operand === "" ? '""' : one.operand}`,

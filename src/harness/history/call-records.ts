@@ -74,17 +74,17 @@ function readRange(fields: Fields): RangeCall {
   return {
     kind: "range",
     ...readKeyRange(fields),
-    ...optional(fields, "limit", nonNegative),
-    ...optional(fields, "revision", nonNegative),
+    ...optional(fields, "limit", integer),
+    ...optional(fields, "revision", integer),
     ...optional(fields, "sortOrder", (_, name) => oneOf(fields, name, ["ascend", "descend"])),
     ...optional(fields, "sortTarget", (_, name) => oneOf(fields, name, ["key", "version", "create", "mod", "value"])),
     ...optional(fields, "serializable", boolean),
     ...optional(fields, "keysOnly", boolean),
     ...optional(fields, "countOnly", boolean),
-    ...optional(fields, "minModRevision", nonNegative),
-    ...optional(fields, "maxModRevision", nonNegative),
-    ...optional(fields, "minCreateRevision", nonNegative),
-    ...optional(fields, "maxCreateRevision", nonNegative),
+    ...optional(fields, "minModRevision", integer),
+    ...optional(fields, "maxModRevision", integer),
+    ...optional(fields, "minCreateRevision", integer),
+    ...optional(fields, "maxCreateRevision", integer),
   };
 }
 

@@ -28,6 +28,7 @@ import type {
   TxnCall,
   TxnCompare,
 } from "../model/calls.ts";
+import { INT64_MAX } from "../model/calls.ts";
 import { withLeaseOf } from "./kv.ts";
 import { foreignText } from "./values.ts";
 
@@ -48,13 +49,29 @@ export function leaseId(lease: string | undefined): bigint {
   return lease ? BigInt.asIntN(64, BigInt(`0x${lease}`)) : 0n;
 }
 
+/** The number to encode for one of the history. The codec sends 2^63 as the highest int64. */
+export function wireNumber(number = 0): number {
+  return number === INT64_MAX ? 2 ** 63 : number;
+}
+
 export function bytesOfRange({ key, rangeEnd = "" }: KeyRange): { key: Uint8Array; rangeEnd: Uint8Array } {
   return { key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) };
 }
 
 export function rangeRequest(call: RangeCall): RangeRequest {
   const [sortOrder, sortTarget] = [SORT_ORDERS[call.sortOrder ?? "none"], SORT_TARGETS[call.sortTarget ?? "key"]];
-  return RangeRequest.create({ ...call, ...bytesOfRange(call), sortOrder, sortTarget });
+  return RangeRequest.create({
+    ...call,
+    ...bytesOfRange(call),
+    sortOrder,
+    sortTarget,
+    limit: wireNumber(call.limit),
+    revision: wireNumber(call.revision),
+    minModRevision: wireNumber(call.minModRevision),
+    maxModRevision: wireNumber(call.maxModRevision),
+    minCreateRevision: wireNumber(call.minCreateRevision),
+    maxCreateRevision: wireNumber(call.maxCreateRevision),
+  });
 }
 
 export function putRequest(call: PutCall): PutRequest {
@@ -90,11 +107,9 @@ function compareOf(comparison: TxnCompare): Compare {
 function comparedOf({ target, operand }: TxnCompare): Compared {
   if (target === "value") return { value: operand };
   if (target === "lease") return { lease: leaseId(operand) };
-  return target === "version"
-    ? { version: operand as number }
-    : target === "mod"
-      ? { modRevision: operand as number }
-      : { createRevision: operand as number };
+  const number = wireNumber(operand as number);
+  if (target === "version") return { version: number };
+  return target === "mod" ? { modRevision: number } : { createRevision: number };
 }
 
 export function rangeResult({ header, kvs, count, more }: RangeResponse): CallResult {

@@ -9,6 +9,9 @@ export interface KeyRange {
   readonly rangeEnd?: string;
 }
 
+/** In a request, stands for 2^63 - 1, which a JSON number cannot hold. */
+export const INT64_MAX: number = Number.MAX_SAFE_INTEGER;
+
 type SortTarget = "key" | "version" | "create" | "mod" | "value";
 
 export interface RangeCall extends KeyRange {

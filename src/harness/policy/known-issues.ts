@@ -21,6 +21,7 @@ export type KnownIssue =
   | "removed-member-panics"
   | "deposed-leader-revokes"
   | "lease-wall-clock"
+  | "permission-holes"
   /** The database has no checksums, so corrupted data is served. */
   | "no-checksums";
 

@@ -1,5 +1,5 @@
 /** Translates the history's compact records into general KV requests, and inspects such requests. */
-import type { Call, CallResult, KeyRange, TxnCall, TxnCompare } from "../../model/calls.ts";
+import type { Call, CallResult, KeyRange, RangeCall, TxnCall, TxnCompare } from "../../model/calls.ts";
 import type { CallRecord, ListRecord, OperationRecord } from "../../model/history.ts";
 
 /** A range, put or delete. */
@@ -51,7 +51,24 @@ export function isSerializable(call: Call): boolean {
 export function callOfRecord(record: OperationRecord | CallRecord | ListRecord): Exchange {
   if (record.type === "operation") return callOfOperation(record);
   if (record.type === "list") return callOfList(record);
-  return { call: record.request, result: record.outcome.kind === "ok" ? record.outcome.response : null };
+  return {
+    call: withoutNegatives(record.request),
+    result: record.outcome.kind === "ok" ? record.outcome.response : null,
+  };
+}
+
+/** etcd takes a negative limit for none, and a negative revision for the current one, just as it does 0. */
+function withoutNegatives(call: Call): Call {
+  if (!hasNegative(call)) return call;
+  if (call.kind === "txn")
+    return { ...call, success: call.success.map(withoutNegatives), failure: call.failure.map(withoutNegatives) };
+  const range = call as RangeCall;
+  return { ...range, limit: Math.max(0, range.limit ?? 0), revision: Math.max(0, range.revision ?? 0) };
+}
+
+function hasNegative(call: Call): boolean {
+  if (call.kind === "txn") return call.success.some(hasNegative) || call.failure.some(hasNegative);
+  return call.kind === "range" && Math.min(call.limit ?? 0, call.revision ?? 0) < 0;
 }
 
 function callOfList({ request, outcome }: ListRecord): Exchange {

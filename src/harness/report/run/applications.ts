@@ -8,6 +8,7 @@ import { type AppRecord, type AppRecordOf, recordsOfKind } from "../../apps/mode
 import type { EndCause } from "../../apps/model/traffic.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { clip, formatCount, formatTimestamp, plural } from "../../model/format.ts";
+import { PERMISSIONS_ENTRY } from "../../model/permissions.ts";
 import type { Plan } from "../../model/plan.ts";
 import { RECIPES_ENTRY } from "../../model/recipes.ts";
 import { V2_OPERATION } from "../../model/v2-register.ts";
@@ -154,7 +155,7 @@ export async function readEntryLanes(
   try {
     const { records } = await openHistory(historyOf(folder), undefined, (line) => line.includes('"custom"'));
     for await (const record of records) {
-      if (record.type !== "custom" || record.name === V2_OPERATION || record.name === RECIPES_ENTRY) continue;
+      if (record.type !== "custom" || [V2_OPERATION, RECIPES_ENTRY, PERMISSIONS_ENTRY].includes(record.name)) continue;
       const name = lanes.has(record.name) || lanes.size < ENTRY_LANES_MAX ? record.name : "other entries";
       const marks = lanes.get(name) ?? new Marks(durationNs, ENTRY);
       lanes.set(name, marks);

@@ -59,6 +59,8 @@ const KEPT_KEYS = [
 const SECTIONS = ["keys", "clients", "resources", "flags", "env"];
 /** The settings that say how large a workload is. */
 const WORKLOAD_SIZES = ["count", "clients", "ratePerSecond", "keys"];
+/** The settings that turn on a part of a workload, and are absent by default. */
+const WORKLOAD_OPTIONS = ["permissions", "edgeValues"];
 /** The time that is left after the last fault for a failure to show. */
 const AFTERWARDS_MS = 1000;
 const PHASE_MIN_MS = 1000;
@@ -94,6 +96,7 @@ export function simplified(plan: Plan, simplifications: readonly Simplification[
 function everySimplification(plan: Plan, { defaults, workloads }: PlanBasics): readonly Simplification[] {
   return [
     ...Object.keys(plan).flatMap((key) => (KEPT_KEYS.includes(key) ? [] : resets(plan, key, defaults))),
+    ...workloads.flatMap((name) => fewerOptions(plan, name)),
     ...workloads.flatMap((name) => simplerMixes(plan, name)),
     ...plan.faults.map(({ name }, i) => ({
       name: `the repetition of ${name}`,
@@ -169,6 +172,17 @@ function simplerPhases({ mix }: Phase): readonly Simplification<Phase>[] {
     },
     ...putLast(mix).map((name) => ({ name, apply: (phase: Phase) => withoutWeight(phase, name) })),
   ];
+}
+
+function fewerOptions(plan: Plan, workload: string): readonly Simplification[] {
+  const settingsIn = (from: Plan): object | null => (from[workload] ?? null) as object | null;
+  return WORKLOAD_OPTIONS.filter((name) => Object.hasOwn(settingsIn(plan) ?? {}, name)).map((name) => ({
+    name: `${workload}.${name}`,
+    apply(from) {
+      const settings = settingsIn(from);
+      return settings === null ? from : { ...from, [workload]: withValue(settings, name, undefined) };
+    },
+  }));
 }
 
 /** Removes one kind of step from the `mix` of a workload that has one. */

@@ -1,18 +1,20 @@
-/** One client of the `api` workload: sends KV and lease requests to one member, and records each of them. */
+/** One client of the `api` workload: sends requests to one member, and records those for KV and leases. */
 import type { Method } from "../../../../base/codec.ts";
 import { GrpcError, StatusCode } from "../../../../grpc/status.ts";
 import {
   LeaseGrantRequest,
   LeaseKeepAliveRequest,
-  type LeaseKeepAliveResponse,
   LeaseRevokeRequest,
   LeaseTimeToLiveRequest,
   type ResponseHeader,
+  WatchCreateRequest,
+  WatchRequest,
 } from "../../../../proto/gen/etcdserverpb.ts";
-import { KV, Lease } from "../../../../proto/gen/rpc.ts";
-import type { Call, CallResult } from "../../../model/calls.ts";
-import type { CallRecord, LeaseRecord } from "../../../model/history.ts";
+import { KV, Lease, Watch } from "../../../../proto/gen/rpc.ts";
+import type { Call, CallResult, KeyRange } from "../../../model/calls.ts";
+import { CANCELED_PREFIX, type CallRecord, type LeaseRecord } from "../../../model/history.ts";
 import {
+  bytesOfRange,
   deleteRequest,
   deleteResult,
   leaseId,
@@ -23,19 +25,24 @@ import {
   textOf,
   txnRequest,
   txnResult,
+  wireNumber,
 } from "../../call-messages.ts";
 import type { OutcomeCounts } from "../../calls.ts";
 import type { LoadMember, WorkloadContext } from "../../kind.ts";
-import { type Connection, Link } from "../../link.ts";
+import { type Connection, Link, type LinkOptions } from "../../link.ts";
 import { outcomeOf, reasonOf } from "../../outcomes.ts";
 
 export type ApiContext = Pick<
   WorkloadContext,
-  "network" | "clock" | "prng" | "login" | "recorder" | "nowNs" | "deadlineMs" | "accountant" | "canceller"
->;
+  "network" | "clock" | "prng" | "login" | "recorder" | "nowNs" | "deadlineMs"
+> &
+  Pick<LinkOptions, "accountant" | "canceller">;
 
 type Unsuccessful = Exclude<CallRecord["outcome"], { kind: "ok" }>;
 type Outcome<Response> = { readonly kind: "ok"; readonly response: Response; readonly revision: number } | Unsuccessful;
+type Sent<Response> = { readonly kind: "ok"; readonly response: Response } | Unsuccessful;
+/** How a request ended, whatever its response was. */
+export type Ending = { readonly kind: "ok" } | Unsuccessful;
 type Done<Response> = (error: GrpcError | null, response: Response | null) => void;
 type Headed = { readonly header: ResponseHeader | null };
 
@@ -83,7 +90,9 @@ export class ApiClient {
   keepAlive(lease: string): Promise<LeaseRecord["outcome"]> {
     const request = LeaseKeepAliveRequest.create({ id: leaseId(lease) });
     return this.#ttl(lease, "keepalive", () =>
-      this.#send(Lease.LeaseKeepAlive, request, (connection, done) => this.#keepAliveOnce(connection, request, done)),
+      this.#send(Lease.LeaseKeepAlive, request, (connection, done) =>
+        this.#streamOnce(connection, Lease.LeaseKeepAlive, request, done),
+      ),
     );
   }
 
@@ -107,6 +116,33 @@ export class ApiClient {
     const outcome = sent.kind === "ok" ? { kind: sent.kind, ttlSeconds: 0, revision: sent.revision } : sent;
     record({ type: "lease", lease, action: "revoke", member: this.member, startNs, endNs: nowNs(), outcome });
     return outcome;
+  }
+
+  /** Sends a request that the history does not record. */
+  unary<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    timeoutMs: number = this.#context.deadlineMs,
+  ): Promise<Sent<Response>> {
+    return this.#unrecorded((connection, done) => connection.unary(method, request, { timeoutMs }, done));
+  }
+
+  /** Like `unary`, for a stream. It is cancelled after its first response, but not before `held` has resolved. */
+  firstResponse<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    held?: Promise<void>,
+  ): Promise<Sent<Response>> {
+    return this.#unrecorded((connection, done) => this.#streamOnce(connection, method, request, done, held));
+  }
+
+  /** Creates a watch that the history does not record. It ends as the stream of `firstResponse` does. */
+  async tryWatch(watch: KeyRange & { readonly startRevision?: number }, held?: Promise<void>): Promise<Ending> {
+    const value = WatchCreateRequest.create({ ...bytesOfRange(watch), startRevision: wireNumber(watch.startRevision) });
+    const request = WatchRequest.create({ requestUnion: { kind: "createRequest", value } });
+    const sent = await this.firstResponse(Watch.Watch, request, held);
+    if (sent.kind !== "ok" || !sent.response.canceled) return sent;
+    return { kind: "failed", reason: CANCELED_PREFIX + sent.response.cancelReason };
   }
 
   close(): void {
@@ -146,16 +182,35 @@ export class ApiClient {
     return outcome;
   }
 
-  /** Sends one keepalive on a stream of its own. */
-  #keepAliveOnce(connection: Connection, request: LeaseKeepAliveRequest, done: Done<LeaseKeepAliveResponse>): void {
-    let received: LeaseKeepAliveResponse | null = null;
+  #unrecorded<Response>(start: (connection: Connection, done: Done<Response>) => void): Promise<Sent<Response>> {
+    const { connection } = this;
+    return new Promise((resolve) => {
+      if (connection === null) return resolve(NOT_CONNECTED);
+      start(connection, (error, response) => {
+        if (error === null) resolve({ kind: "ok", response: response as Response });
+        else resolve({ kind: outcomeOf(error), reason: reasonOf(error) });
+      });
+    });
+  }
+
+  /** Sends one request on a stream of its own. */
+  #streamOnce<Request, Response>(
+    connection: Connection,
+    method: Method<Request, Response>,
+    request: Request,
+    done: Done<Response>,
+    held?: Promise<void>,
+  ): void {
+    let received: Response | null = null;
     const stream = connection.stream(
-      Lease.LeaseKeepAlive,
+      method,
       { timeoutMs: this.#context.deadlineMs },
       {
         message: (response) => {
-          received ??= response;
-          stream.cancel();
+          if (received !== null) return;
+          received = response;
+          if (held === undefined) stream.cancel();
+          else void held.then(() => stream.cancel());
         },
         closed: (error) => {
           if (received !== null) done(null, received);
@@ -164,6 +219,7 @@ export class ApiClient {
       },
     );
     stream.send(request);
+    if (!method.requestStream) stream.end();
   }
 
   #unary<Request, Response extends Headed>(

@@ -1,6 +1,15 @@
 /** Generates the random requests of the `api` workload. */
 import type { Prng } from "../../../../base/prng.ts";
-import type { Call, DeleteCall, KeyRange, PutCall, RangeCall, TxnCall, TxnCompare } from "../../../model/calls.ts";
+import {
+  type Call,
+  type DeleteCall,
+  INT64_MAX,
+  type KeyRange,
+  type PutCall,
+  type RangeCall,
+  type TxnCall,
+  type TxnCompare,
+} from "../../../model/calls.ts";
 import { type ApiMix, hasStep, STEP_KINDS, type StepKind } from "./plan.ts";
 import type { ApiSpace } from "./space.ts";
 import type { WatchSpec } from "./watch-stream.ts";
@@ -19,6 +28,10 @@ const DELETED_KEYS_MAX = 4;
 const RECENT_REVISIONS = 30;
 const WATCHED_REVISIONS = 200;
 const FAR_FUTURE_REVISIONS = 1_000_000_000;
+/** With `edgeValues`, the probability that a number or a range is one. */
+const EDGE_SHARE = 0.15;
+const EDGE_NUMBERS = [0, -1, INT64_MAX];
+const FILTERS = ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"] as const;
 
 /** The keys, by index, that one branch of an outermost transaction may put and delete. */
 type Claims = Map<number, "put" | "delete">;
@@ -32,9 +45,11 @@ export class Generator {
   readonly #mix: ApiMix;
   readonly #space: ApiSpace;
   readonly #prng: Prng;
+  readonly #hasEdgeValues: boolean;
   readonly #totalWeight: number;
 
-  constructor(mix: ApiMix, space: ApiSpace, prng: Prng) {
+  constructor(mix: ApiMix, space: ApiSpace, prng: Prng, hasEdgeValues = false) {
+    this.#hasEdgeValues = hasEdgeValues;
     this.#mix = mix;
     this.#space = space;
     this.#prng = prng;
@@ -68,7 +83,7 @@ export class Generator {
       case "nested-txn":
         return this.#txn(2 + this.#prng.below(DEPTH_MAX - 1), null);
       default:
-        return this.#uses("txn") ? this.#readOnlyTxn(kind) : this.#read(kind);
+        return this.#uses("txn") ? this.#readOnlyTxn(kind) : this.#read(kind, EDGE_NUMBERS);
     }
   }
 
@@ -115,22 +130,22 @@ export class Generator {
     while (end < limit && claims.get(end) !== "put") claims.set(end++, "delete");
     return {
       kind: "delete",
-      ...(isRange ? this.#space.span(first, end) : { key: keys[first] as string }),
+      ...(isRange ? this.#orEmpty(this.#space.span(first, end)) : { key: keys[first] as string }),
       ...(this.#uses("prev-kv", step) ? { prevKv: true } : {}),
     };
   }
 
   /** A range outside any write: it may be serializable or historical. */
-  #read(step: StepKind): RangeCall {
+  #read(step: StepKind, edgeRevisions: readonly number[]): RangeCall {
     return {
       ...this.#range(step),
-      ...(this.#uses("historical", step) ? { revision: this.#pastRevision() } : {}),
+      ...(this.#uses("historical", step) ? { revision: this.#orEdge(this.#pastRevision(), edgeRevisions) } : {}),
       ...(this.#uses("serializable", step) ? { serializable: true } : {}),
     };
   }
 
   #range(step?: StepKind): RangeCall {
-    if (!this.#uses("query", step)) return { kind: "range", ...this.#readRange() };
+    if (!this.#uses("query", step)) return { kind: "range", ...this.#orEmpty(this.#readRange()) };
     const prng = this.#prng;
     const sortTarget = prng.pick([undefined, "key", "version", "create", "mod", "value"] as const);
     const sortOrder = prng.pick([undefined, "ascend", "descend"] as const);
@@ -140,7 +155,7 @@ export class Generator {
       this.#chance(0.15) ? { [name]: Math.max(1, this.#near(this.#space.seen(this.#key())?.[field] ?? 1)) } : {};
     return {
       kind: "range",
-      ...(this.#chance(0.3) ? this.#space.whole : this.#span()),
+      ...this.#orEmpty(this.#chance(0.3) ? this.#space.whole : this.#span()),
       ...(mayLimit && this.#chance(0.5) ? { limit: 1 + prng.below(5) } : {}),
       ...(sortOrder === undefined ? {} : { sortOrder }),
       ...(sortTarget === undefined ? {} : { sortTarget }),
@@ -150,6 +165,8 @@ export class Generator {
       ...filter("maxModRevision", "modRevision"),
       ...filter("minCreateRevision", "createRevision"),
       ...filter("maxCreateRevision", "createRevision"),
+      ...(this.#isEdge() ? { limit: prng.pick(EDGE_NUMBERS) } : {}),
+      ...(this.#isEdge() ? { [prng.pick(FILTERS)]: prng.pick(EDGE_NUMBERS) } : {}),
     };
   }
 
@@ -165,7 +182,8 @@ export class Generator {
   }
 
   #readOnlyTxn(step: StepKind): TxnCall {
-    const branch = (): Call[] => this.#repeat(1, 2, () => this.#read(step));
+    // Only outside a transaction does etcd take revision -1 for the current one. Inside, it may report a compaction.
+    const branch = (): Call[] => this.#repeat(1, 2, () => this.#read(step, [0, INT64_MAX]));
     return { kind: "txn", compare: this.#comparisons(), success: branch(), failure: branch() };
   }
 
@@ -196,13 +214,13 @@ export class Generator {
 
   /** Compares with what was last seen or with a neighbouring number, so that both outcomes are frequent. */
   #comparison(): TxnCompare {
-    const range = this.#chance(0.25) ? this.#span() : { key: this.#key() };
+    const range = this.#chance(0.25) ? this.#orEmpty(this.#span()) : { key: this.#key() };
     const common = { ...range, result: this.#prng.pick(["=", "!=", "<", ">"] as const) };
     const target = this.#prng.pick(["version", "create", "mod", "value", "lease"] as const);
     const kv = this.#space.seen(this.#chance(0.7) ? range.key : this.#key());
     if (target === "value" || target === "lease") return { ...common, target, operand: kv?.[target] ?? "" };
     const seen = target === "version" ? kv?.version : target === "mod" ? kv?.modRevision : kv?.createRevision;
-    return { ...common, target, operand: Math.max(0, this.#near(seen ?? 0)) };
+    return { ...common, target, operand: this.#orEdge(Math.max(0, this.#near(seen ?? 0)), EDGE_NUMBERS) };
   }
 
   /** Undefined before the first grant. */
@@ -221,6 +239,20 @@ export class Generator {
   #span(): KeyRange {
     const [one, other] = [this.#index(), this.#index()];
     return this.#space.span(Math.min(one, other), Math.max(one, other) + 1);
+  }
+
+  /** Sometimes ends the range at its start, or before it. */
+  #orEmpty(range: KeyRange): KeyRange {
+    if (!this.#isEdge()) return range;
+    return { key: range.key, rangeEnd: this.#prng.pick([range.key, this.#space.whole.key]) };
+  }
+
+  #orEdge(number: number, edges: readonly number[]): number {
+    return this.#isEdge() ? this.#prng.pick(edges) : number;
+  }
+
+  #isEdge(): boolean {
+    return this.#hasEdgeValues && this.#chance(EDGE_SHARE);
   }
 
   #key(): string {

@@ -1,17 +1,21 @@
 /** The workload `api`: settings, validation, and the checks that apply to it. */
 
 import { z } from "zod";
+import { isExternal, type Plan } from "../../../model/plan.ts";
 import { hasOperation } from "../../../plan/checks.ts";
 import { duration } from "../../../plan/duration.ts";
+import type { ValidationError } from "../../../plan/text.ts";
 import type { WorkloadKind } from "../../kind.ts";
 import type { StepKind } from "./plan.ts";
-import { type ApiPlan, createsKeys, DEFAULT_MIX, hasStep, STEP_KINDS } from "./plan.ts";
+import { type ApiPlan, createsKeys, DEFAULT_MIX, hasStep, PROBES_PER_SECOND, STEP_KINDS } from "./plan.ts";
 import { ApiWorkload } from "./workload.ts";
 
 const CLIENTS_MAX = 100;
 const RATE_MAX = 10_000;
 /** What the recorder counts for an average call of the default mix. */
 const CALL_BYTES = 1600;
+/** The size of an average history entry of `permissions`. */
+const ATTEMPT_BYTES = 350;
 /** Every response is recorded in full, so the key space is small. */
 const KEYS_MAX = 100;
 /** Bounds how long a lease that could not be revoked stays in an external cluster. */
@@ -45,6 +49,18 @@ const settings: z.ZodType<ApiPlan> = z
       .boolean()
       .default(true)
       .describe("Whether each member has a watch of all the workload's keys, which reveals writes of unknown outcome."),
+    permissions: z
+      .enum(["fixed", "changing"])
+      .optional()
+      .describe(
+        "Adds a user with rights on part of the keys, and a client without a login; the check `auth` predicts each denial. With `changing`, rights are granted and withdrawn meanwhile. Needs `clients.users`.",
+      ),
+    edgeValues: z
+      .boolean()
+      .optional()
+      .describe(
+        "Whether requests also have 0, -1 and the maximum as limits, revisions, operands and TTLs, negative lease ids, and empty or inverted ranges. Not for external clusters.",
+      ),
   })
   .transform(({ leaseTtl, ...rest }) => ({ ...rest, leaseTtlMs: leaseTtl }));
 
@@ -53,7 +69,11 @@ export const API: WorkloadKind<ApiPlan> = {
   description:
     "Clients that send random requests from the whole KV, lease and watch API to a few keys of their own, and record every field of every response.",
   settings,
-  recordsPerSecond: ({ ratePerSecond }) => ({ callBytes: ratePerSecond * CALL_BYTES }),
+  recordsPerSecond({ ratePerSecond, permissions }) {
+    if (permissions === undefined) return { callBytes: ratePerSecond * CALL_BYTES };
+    const callBytes = (ratePerSecond + PROBES_PER_SECOND) * CALL_BYTES;
+    return { callBytes, customBytes: PROBES_PER_SECOND * ATTEMPT_BYTES };
+  },
   ranges: {
     weight: 1.5,
     settings(draw) {
@@ -61,6 +81,9 @@ export const API: WorkloadKind<ApiPlan> = {
         (kind === "watch-progress" && draw.avoids("progress-overtakes-events")) ||
         (kind === "watch-past" && draw.avoids("watch-start-revision"));
       const kinds = STEP_KINDS.filter((kind) => kind === "put" || (!isAvoided(kind) && draw.chance(0.5)));
+      // Few plans have users, and a known hole hides no other failure, so even an affected release gets many.
+      const permissionsShare = draw.avoids("permission-holes") ? 0.7 : 0.9;
+      const permissions = draw.pick(["fixed", "changing", "changing"]);
       return {
         clients: draw.scaled(1, 20),
         ratePerSecond: draw.scaled(5, 600),
@@ -68,15 +91,14 @@ export const API: WorkloadKind<ApiPlan> = {
         mix: Object.fromEntries(kinds.map((kind) => [kind, DEFAULT_MIX[kind] * draw.integer(1, 4)])),
         leaseTtl: draw.leaseTtl(),
         watchAll: draw.chance(0.8),
+        ...draw.sometimes({ permissions }, draw.plan.clients.users ? permissionsShare : 0),
+        ...draw.sometimes({ edgeValues: true }, 0.4),
       };
     },
   },
   requires: ["etcd-api"],
   recordsAllWrites: true,
-  validate: (_, plan) =>
-    hasOperation(plan, "rewrite")
-      ? [{ path: ["api"], message: "cannot be combined with `rewrite`, whose open-ended delete may remove its keys" }]
-      : [],
+  validate,
   exercises: ({ mix, watchAll }) => [
     "linearizable",
     "lists",
@@ -86,3 +108,20 @@ export const API: WorkloadKind<ApiPlan> = {
   ],
   open: (plan, context) => ApiWorkload.open(plan, context),
 };
+
+function validate({ permissions, edgeValues }: ApiPlan, plan: Plan): readonly ValidationError[] {
+  const errors: ValidationError[] = [];
+  if (hasOperation(plan, "rewrite"))
+    errors.push({
+      path: ["api"],
+      message: "cannot be combined with `rewrite`, whose open-ended delete may remove its keys",
+    });
+  if (permissions !== undefined && !plan.clients.users)
+    errors.push({ path: ["api", "permissions"], message: "needs authentication: set clients.users to 1 or more" });
+  if (edgeValues === true && isExternal(plan.target))
+    errors.push({
+      path: ["api", "edgeValues"],
+      message: "needs a cluster that faultline launches, since such requests can damage a store",
+    });
+  return errors;
+}

@@ -5,6 +5,7 @@ import type { LeaseRecord } from "../../../model/history.ts";
 import type { Pauses } from "../../pause.ts";
 import { leaseName } from "../../values.ts";
 import type { ApiClient } from "./client.ts";
+import type { ApiPlan } from "./plan.ts";
 import type { ApiSpace } from "./space.ts";
 
 /** What happens to a lease after its grant. At any time, one lease has each fate. */
@@ -13,6 +14,8 @@ type Fate = (typeof FATES)[number];
 
 /** The TTL of a lease that is left to expire: etcd's minimum with its default election timeout. */
 const ABANDONED_TTL_SECONDS = 2;
+/** In seconds. etcd raises a TTL to its minimum, and grants none above this maximum. */
+const EDGE_TTLS = { abandoned: [0, -1], revoked: [9_000_000_000] };
 const KEEPALIVES_PER_TTL = 6;
 /** A `revoked` lease lives for at most this long. */
 const REVOKE_WITHIN_MS = 1000;
@@ -27,6 +30,7 @@ export class ApiLeases {
   readonly #clients: readonly ApiClient[];
   readonly #space: ApiSpace;
   readonly #ttlMs: number;
+  readonly #hasEdgeValues: boolean;
   readonly #prng: Prng;
   readonly #ids: Prng;
   /** The lease of each fate, from its grant until it is known to be gone. It carries over to the next phase. */
@@ -34,10 +38,11 @@ export class ApiLeases {
   /** Held leases whose grant may still take effect. One is never renewed: it could be missing first and alive later. */
   readonly #uncertain = new Set<string>();
 
-  constructor(clients: readonly ApiClient[], space: ApiSpace, ttlMs: number, prng: Prng) {
+  constructor(clients: readonly ApiClient[], space: ApiSpace, plan: ApiPlan, prng: Prng) {
     this.#clients = clients;
     this.#space = space;
-    this.#ttlMs = ttlMs;
+    this.#ttlMs = plan.leaseTtlMs;
+    this.#hasEdgeValues = plan.edgeValues === true;
     this.#prng = prng;
     // On an external cluster the key prefix is random, so runs with the same seed never revoke each other's leases.
     const salt = [...space.whole.key].reduce((hash, text) => (Math.imul(hash, 31) + text.charCodeAt(0)) >>> 0, 0);
@@ -76,8 +81,10 @@ export class ApiLeases {
 
   /** Resolves with null if the lease was certainly not granted. */
   async #grant(fate: Fate): Promise<string | null> {
-    const lease = leaseName((BigInt(this.#ids.uint32() >>> 1) << 32n) | BigInt(this.#ids.uint32()) | 1n);
-    const ttl = fate === "abandoned" ? ABANDONED_TTL_SECONDS : this.#ttlMs / 1000;
+    const isEdge = this.#hasEdgeValues && this.#prng.below(2) === 0;
+    const lease = randomLease(this.#ids, isEdge ? -1n : 1n);
+    const usualTtl = fate === "abandoned" ? ABANDONED_TTL_SECONDS : this.#ttlMs / 1000;
+    const ttl = isEdge && fate !== "kept" ? this.#prng.pick(EDGE_TTLS[fate]) : usualTtl;
     const { kind } = await this.#client().grant(lease, ttl);
     if (kind === "failed") return null;
     if (kind === "unknown") this.#uncertain.add(lease);
@@ -111,6 +118,11 @@ export class ApiLeases {
   }
 }
 
-function isRevoked(outcome: LeaseRecord["outcome"]): boolean {
+/** A lease id that is never 0. */
+export function randomLease(ids: Prng, sign = 1n): string {
+  return leaseName(sign * ((BigInt(ids.uint32() >>> 1) << 32n) | BigInt(ids.uint32()) | 1n));
+}
+
+export function isRevoked(outcome: LeaseRecord["outcome"]): boolean {
   return outcome.kind === "ok" || isLeaseNotFound(outcome.reason);
 }

@@ -34,7 +34,13 @@ export interface ApiPlan {
   readonly mix: ApiMix;
   readonly leaseTtlMs: number;
   readonly watchAll: boolean;
+  /** These two are absent unless a plan sets them, so that other plans keep their fingerprints. */
+  readonly permissions?: "fixed" | "changing" | undefined;
+  readonly edgeValues?: boolean | undefined;
 }
+
+/** The steps of `permissions` through all members together, which come on top of `ratePerSecond`. */
+export const PROBES_PER_SECOND = 60;
 
 /** Whether the mix has any of these kinds. */
 export function hasStep(mix: ApiMix, ...kinds: readonly StepKind[]): boolean {

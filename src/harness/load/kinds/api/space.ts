@@ -91,6 +91,6 @@ export class ApiSpace {
 }
 
 /** The keys under a prefix that ends in a slash. */
-function spanOf(prefix: string): KeySpan {
+export function spanOf(prefix: string): KeySpan {
   return { key: prefix, rangeEnd: `${prefix.slice(0, -1)}0` };
 }

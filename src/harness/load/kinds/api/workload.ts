@@ -8,8 +8,10 @@ import { formatCount } from "../../../model/format.ts";
 import { LoadError, type LoadMember, type Workload, type WorkloadContext } from "../../kind.ts";
 import { Pauses } from "../../pause.ts";
 import { ApiClient } from "./client.ts";
+import { EdgeWatches } from "./edge-watches.ts";
 import { Generator } from "./generator.ts";
 import { ApiLeases } from "./leases.ts";
+import { ApiPermissions } from "./permissions/permissions.ts";
 import { type ApiPlan, hasStep } from "./plan.ts";
 import { append, type Send, transfer } from "./programs.ts";
 import { ApiSpace } from "./space.ts";
@@ -32,6 +34,8 @@ export class ApiWorkload implements Workload {
   readonly #prngs: readonly Prng[];
   readonly #leases: ApiLeases;
   readonly #watches: ApiWatches;
+  readonly #permissions: ApiPermissions | null;
+  readonly #edgeWatches: EdgeWatches | null;
   /** The keys that the last final read returned. */
   #finalState: readonly RecordedKeyValue[] = [];
 
@@ -57,8 +61,16 @@ export class ApiWorkload implements Workload {
     this.#clients = Array.from({ length: plan.clients }, (_, client) => new ApiClient(memberOf(client), context));
     this.#observers = members.map((member) => new ApiClient(member, { ...context, deadlineMs }));
     this.#prngs = this.#clients.map(() => prng.fork());
-    this.#leases = new ApiLeases(this.#clients, this.#space, plan.leaseTtlMs, prng.fork());
+    this.#leases = new ApiLeases(this.#clients, this.#space, plan, prng.fork());
     this.#watches = new ApiWatches(this.#space, context);
+    this.#permissions = plan.permissions === undefined ? null : new ApiPermissions(plan, this.#space, context);
+    const hasEdgeWatches = plan.edgeValues === true && hasStep(plan.mix, "watch", "watch-past");
+    this.#edgeWatches = hasEdgeWatches ? new EdgeWatches(this.#space, context) : null;
+  }
+
+  get #allClients(): readonly ApiClient[] {
+    const optional = [this.#permissions, this.#edgeWatches].flatMap((part) => part?.clients ?? []);
+    return [...this.#clients, ...this.#observers, ...optional];
   }
 
   async during(_phase: number, ended: AbortSignal): Promise<void> {
@@ -67,6 +79,8 @@ export class ApiWorkload implements Workload {
     await Promise.all([
       ...this.#clients.map((client, i) => this.#run(client, this.#prngs[i] as Prng, pauses)),
       ...(hasStep(this.#plan.mix, "lease") ? [this.#leases.run(pauses)] : []),
+      this.#permissions?.run(pauses),
+      this.#edgeWatches?.run(pauses),
     ]);
   }
 
@@ -74,6 +88,7 @@ export class ApiWorkload implements Workload {
   async finish(): Promise<void> {
     if (!this.#context.signal.aborted) {
       await this.#retry(() => this.#leases.revokeAll(this.#observers));
+      await this.#retry(async () => this.#permissions?.revokeAll(this.#observers) ?? true);
       await Promise.all(this.#observers.map((observer) => this.#finalReads(observer)));
     }
     const sum = (outcome: "ok" | "failed" | "unknown"): string =>
@@ -96,7 +111,7 @@ export class ApiWorkload implements Workload {
 
   close(): void {
     this.#watches.close("the run ended");
-    for (const client of [...this.#clients, ...this.#observers]) client.close();
+    for (const client of this.#allClients) client.close();
   }
 
   async #start(): Promise<void> {
@@ -104,7 +119,7 @@ export class ApiWorkload implements Workload {
     const observer = this.#observers[0] as ApiClient;
     let reason = "not every client could connect";
     const response = await this.#retry(async () => {
-      if ([...this.#clients, ...this.#observers].some(({ connection }) => connection === null)) return null;
+      if (this.#allClients.some(({ connection }) => connection === null)) return null;
       const outcome = await observer.call({ kind: "range", ...whole, countOnly: true });
       if (outcome.kind !== "ok") reason = outcome.reason;
       return outcome.kind === "ok" && outcome.response.kind === "range" ? outcome.response : null;
@@ -114,14 +129,15 @@ export class ApiWorkload implements Workload {
       throw new LoadError(`${response.count} keys already exist under ${whole.key}, which must be empty`);
     this.#space.firstRevision = response.revision;
     this.#space.newestRevision = response.revision;
+    await this.#permissions?.start();
     if (this.#plan.watchAll) this.#watches.watchAll(this.#observers);
   }
 
   /** A client takes one step at a time, on a Poisson schedule. It skips the steps that come due while it is busy. */
   async #run(client: ApiClient, prng: Prng, pauses: Pauses): Promise<void> {
-    const { clients, ratePerSecond, mix } = this.#plan;
+    const { clients, ratePerSecond, mix, edgeValues } = this.#plan;
     const { clock } = this.#context;
-    const generator = new Generator(mix, this.#space, prng);
+    const generator = new Generator(mix, this.#space, prng, edgeValues);
     const send = this.#sender(client);
     for (let dueMs = clock.monotonicMs(); ; ) {
       const nowMs = clock.monotonicMs();

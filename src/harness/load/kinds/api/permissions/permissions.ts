@@ -1,0 +1,50 @@
+/** The part of the `api` workload that `api.permissions` turns on. */
+import type { WorkloadContext } from "../../../kind.ts";
+import type { Pauses } from "../../../pause.ts";
+import type { ApiClient } from "../client.ts";
+import { type ApiPlan, PROBES_PER_SECOND } from "../plan.ts";
+import type { ApiSpace } from "../space.ts";
+import { GuardedKeys } from "./keys.ts";
+import { Prober } from "./prober.ts";
+import { RestrictedUser } from "./user.ts";
+
+export class ApiPermissions {
+  /** The creator must close them. */
+  readonly clients: readonly ApiClient[];
+  readonly #isChanging: boolean;
+  readonly #user: RestrictedUser;
+  readonly #probers: readonly Prober[];
+
+  constructor({ permissions }: ApiPlan, space: ApiSpace, context: WorkloadContext) {
+    const keys = new GuardedKeys(space.whole.key);
+    const user = new RestrictedUser(keys, context);
+    this.#isChanging = permissions === "changing";
+    this.#user = user;
+    this.#probers = context.members.map((_, number) => new Prober({ number, user, keys, space, context }));
+    this.clients = [...user.clients, ...this.#probers.flatMap(({ clients }) => Object.values(clients))];
+  }
+
+  /** Call it once `clients` are connected. Rejects with `LoadError`. */
+  async start(): Promise<void> {
+    await this.#user.create();
+    await Promise.all(this.#probers.map((prober) => prober.logIn()));
+  }
+
+  /** Runs until `pauses` is over, and resolves when the last request has ended. */
+  async run(pauses: Pauses): Promise<void> {
+    const intervalMs = (1000 * this.#probers.length) / PROBES_PER_SECOND;
+    const probing = this.#probers.map(async (prober) => {
+      while (!pauses.over) await Promise.all([prober.step(), pauses.wait(intervalMs)]);
+    });
+    await Promise.all([...probing, ...(this.#isChanging ? [this.#user.keepChanging(pauses)] : [])]);
+  }
+
+  /** Tries to revoke each remaining lease through one of `clients`, and returns whether none is left. */
+  async revokeAll(clients: readonly ApiClient[]): Promise<boolean> {
+    for (const client of clients) {
+      const revoked = await Promise.all(this.#probers.map((prober) => prober.revokeLease(client)));
+      if (!revoked.includes(false)) return true;
+    }
+    return false;
+  }
+}

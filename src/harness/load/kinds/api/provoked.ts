@@ -1,0 +1,40 @@
+/** Accounts for the requests that the `api` workload sends in order to see them refused. */
+import { isStaleToken } from "../../../../client/login.ts";
+import { classifyError, type ErrorClass, isDenied } from "../../../model/etcd-errors.ts";
+import type { LoadMember, WorkloadContext } from "../../kind.ts";
+import { ApiClient, type Ending } from "./client.ts";
+
+const STATE_ERRORS: readonly ErrorClass[] = ["key-not-found", "lease-not-found", "compacted"];
+const REFUSALS = /^unimplemented:|watcher range is empty|role name not found/;
+
+/** A client whose requests are never cancelled, and are accounted for only by `accounted`. */
+export function provokingClient(
+  member: LoadMember,
+  context: WorkloadContext,
+  login: WorkloadContext["login"],
+): ApiClient {
+  return new ApiClient(member, { ...context, login, accountant: undefined, canceller: undefined });
+}
+
+/**
+ * Sends one request through a `provokingClient`. It has a shape of its own, so that quick refusals do not dilute the
+ * error rate of ordinary requests, and the recovery probe does not repeat it.
+ */
+export async function accounted(
+  { accountant, nowNs }: WorkloadContext,
+  { member }: ApiClient,
+  shape: "permission-probe" | "change-of-rights" | "edge-watch",
+  send: () => Promise<Ending>,
+): Promise<Ending> {
+  const request = { member, shape, startNs: nowNs() };
+  const ending = await send();
+  if (ending.kind === "ok") accountant.record(request, "ok");
+  else accountant.record(request, isExpected(ending.reason) ? "expected" : ending.kind, ending.reason);
+  return ending;
+}
+
+function isExpected(reason: string): boolean {
+  return (
+    isDenied(reason) || isStaleToken(reason) || REFUSALS.test(reason) || STATE_ERRORS.includes(classifyError(reason))
+  );
+}
