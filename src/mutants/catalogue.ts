@@ -10,6 +10,7 @@ import type { MemberOptions } from "../etcd/member/options.ts";
 import { type MemberStorage, storageWith } from "../etcd/member/storage.ts";
 import { CORRECT_RAFT, type RaftMutationPoints } from "../etcd/raft/mutation-points.ts";
 import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
+import { appliesDenied, keepsRights, limitsNegative, narrowsRights, trustsNested } from "./access.ts";
 import {
   deleteTwo,
   ignoreCompares,
@@ -41,6 +42,14 @@ export interface Mutant extends MutationHooks {
   /** The bug, as a phrase that completes "a server that ...". */
   readonly description: string;
 }
+
+const OF_ACCESS: readonly Mutant[] = [
+  { name: "auth-nested", description: "does not authorize a transaction that contains another", ...trustsNested },
+  { name: "auth-denied-put", description: "applies the puts that it denies", ...appliesDenied },
+  { name: "auth-kept-rights", description: "leaves a user the rights of a revoked or deleted role", ...keepsRights },
+  { name: "auth-narrow", description: "grants only the first key of a range", ...narrowsRights },
+  { name: "negative-limit", description: "takes a limit of -1 for 1", ...limitsNegative },
+];
 
 export const MUTANTS: readonly Mutant[] = [
   {
@@ -153,6 +162,7 @@ export const MUTANTS: readonly Mutant[] = [
     description: "stores different values on one member than on the others",
     member: (options) => withCommandMutation(options, onOneMember(options, storeZeros)),
   },
+  ...OF_ACCESS,
   watchMutant("watch-loss", "drops the watch events of some revisions", () => dropSome),
   watchMutant("watch-twice", "delivers some watch events twice", () => duplicateSome),
   watchMutant("watch-puts-only", "drops all DELETE watch events", () => dropDeletes),
@@ -166,8 +176,10 @@ export const MUTANTS: readonly Mutant[] = [
   },
 ];
 
-/** The mutants that the simulator can run. It has no LMDB file, so backend mutants are excluded. */
-export const SIMULATED: readonly Mutant[] = MUTANTS.filter(({ backend }) => backend === undefined);
+/** The mutants that the simulator can run. It has no LMDB file, no restricted user and no edge values. */
+export const SIMULATED: readonly Mutant[] = MUTANTS.filter(
+  (mutant) => mutant.backend === undefined && !OF_ACCESS.includes(mutant),
+);
 
 export function mutantOf(name: string): Mutant | null {
   return MUTANTS.find((mutant) => mutant.name === name) ?? null;

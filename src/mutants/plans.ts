@@ -42,6 +42,11 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   // These two need the fault `quota`, and a restart after a member has left for good.
   "drift-alarms": null,
   "revive-members": null,
+  "auth-nested": "permissions",
+  "auth-denied-put": "permissions",
+  "auth-kept-rights": "permissions",
+  "auth-narrow": "permissions",
+  "negative-limit": "permissions",
   "watch-loss": "clients",
   "watch-twice": "clients",
   "watch-puts-only": "clients",

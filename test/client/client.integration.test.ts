@@ -24,7 +24,7 @@ import {
   StatusResponse,
   TxnResponse,
 } from "../../src/proto/gen/etcdserverpb.ts";
-import { Cluster, KV, Maintenance } from "../../src/proto/gen/rpc.ts";
+import { Auth, Cluster, KV, Maintenance } from "../../src/proto/gen/rpc.ts";
 import { clientOf, startMember } from "./member.ts";
 
 test("endpoints are parsed with and without scheme and port", () => {
@@ -172,6 +172,34 @@ test("a failed read is retried on another member, a failed write is not", async 
     assert.equal(calls, 4);
   } finally {
     await Promise.all([bad.close(), good.close()]);
+  }
+});
+
+test("an old auth revision causes a new login with a JWT, but with a simple token only if it persists", async () => {
+  const state = { token: "", rejections: 0, logins: 0 };
+  const member = await startMember((server) => {
+    server.unary(Auth.Authenticate, () => {
+      state.logins++;
+      return { header: null, token: state.token };
+    });
+    server.unary(KV.Put, () => {
+      if (state.rejections-- > 0)
+        throw new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: revision of auth store is old");
+      return PutResponse.create();
+    });
+  });
+  const loginsAfter = async (token: string, rejections: number): Promise<number> => {
+    Object.assign(state, { token, rejections, logins: 0 });
+    const client = clientOf([member.endpoint], { user: { username: "user", password: "password" } });
+    await client.kv.put({}).finally(() => client.close());
+    return state.logins;
+  };
+  try {
+    assert.equal(await loginsAfter("header.claims.signature", 1), 2);
+    assert.equal(await loginsAfter("letters.12", 2), 1);
+    assert.equal(await loginsAfter("letters.12", 3), 2);
+  } finally {
+    await member.close();
   }
 });
 

@@ -8,6 +8,7 @@ import { adminFailureText } from "../model/admin.ts";
 import { formatTimestamp } from "../model/format.ts";
 import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { BugMatch } from "../model/known-bug.ts";
+import { matches } from "../policy/match.ts";
 import { familyOf, followsDefragment } from "./causes.ts";
 import type { RunFacts } from "./facts.ts";
 import type { Onset } from "./onsets.ts";
@@ -41,6 +42,7 @@ const CONTROL_RESPONSES_MAX = 128;
 export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   11456: leaseEndedInQueue,
   12292: wallClockJumped,
+  13676: negativeLeaseReloaded,
   14370: acknowledgedAtKill,
   14571: permissionsReloaded,
   14685: killedAfterDefragment,
@@ -59,11 +61,17 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   20271: defragmentDuringSnapshot,
   20418: readIndexRetried,
   20426: snapshotAfterRestart,
+  20693: watchedFromNegative,
   20716: waitsCancelledAtOnce,
   20874: promotionWithUsers,
   21736: wrongAdminResponse,
   21966: memberRemoved,
   22376: rewriteCompacted,
+  "15815": forbiddenRequestSent,
+  "CVE-2026-33343": forbiddenRequestSent,
+  "CVE-2026-33413": forbiddenRequestSent,
+  "CVE-2026-44283": forbiddenRequestSent,
+  "GHSA-xg4h-6gfc-h4m8": forbiddenRequestSent,
   "auth-snapshot": snapshotWithUsers,
   "lost-snapshot": powerLossUndidSnapshot,
   "prev-kv": newWatchLackedPrevKv,
@@ -122,7 +130,9 @@ function acknowledgedAtKill(onset: Onset, facts: RunFacts): TriggerEvidence | un
 }
 
 function permissionsReloaded({ atNs }: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {
-  const isRefused = all.some(({ symptom }) => symptom.kind === "violation" && symptom.check === "auth");
+  const isRefused = all.some(({ symptom }) =>
+    [null, "wrong denial"].some((name) => matches(symptom, { check: "auth", class: name })),
+  );
   const [snapshot] = logged(facts, "snapshot-applying", { untilNs: atNs });
   if (!isRefused || snapshot === undefined) return undefined;
   return { strength: "sufficient", text: sentence(snapshot, "loaded its users from a snapshot") };
@@ -373,4 +383,40 @@ function powerLossUndidSnapshot({ atNs }: Onset, facts: RunFacts): TriggerEviden
 function newWatchLackedPrevKv({ wrong }: Onset, { requests }: RunFacts): TriggerEvidence | undefined {
   if (wrong === undefined || !requests.earlyWithoutPrevKvNs.has(wrong.endNs)) return undefined;
   return direct(`the event of ${wrong.actor} had no prev_kv, and neither had any before it on that watch`);
+}
+
+interface ApiSettings {
+  readonly permissions?: string;
+  readonly edgeValues?: boolean;
+  readonly mix?: Readonly<Record<string, number>>;
+}
+
+function apiOf({ plan }: RunFacts): ApiSettings {
+  return plan["api"] ?? {};
+}
+
+/** Each hole has a class of its own, so the request of the counterexample is the trigger. */
+function forbiddenRequestSent({ wrong }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  if (wrong === undefined || apiOf(facts).permissions === undefined) return undefined;
+  return direct(sentence({ member: wrong.member, atNs: wrong.endNs }, `accepted such a request from ${wrong.actor}`));
+}
+
+/** Such watches are sent throughout the load, but a member refuses them from its first compaction on. */
+function watchedFromNegative(
+  { member, against }: Onset,
+  facts: RunFacts,
+  all: readonly Onset[],
+): TriggerEvidence | undefined {
+  const { edgeValues, mix = {} } = apiOf(facts);
+  if (edgeValues !== true || !(mix["watch"] || mix["watch-past"]) || hasWrongState(all)) return undefined;
+  if (logged(facts, "compacted", { member, untilNs: against?.startNs ?? Infinity }).length > 0) return undefined;
+  return circumstantial(`the plan watches from revision -1, and ${member} had not compacted before the missed event`);
+}
+
+function negativeLeaseReloaded({ atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  const { edgeValues, mix = {} } = apiOf(facts);
+  const restarts = restartsUntil(facts, atNs).map(({ member, endNs }) => ({ member, atNs: endNs }));
+  const reload = [...logged(facts, "snapshot-applying", { untilNs: atNs }), ...restarts].at(-1);
+  if (edgeValues !== true || !mix["lease"] || reload === undefined) return undefined;
+  return circumstantial(sentence(reload, "loaded its leases, in a plan that grants negative ids"));
 }

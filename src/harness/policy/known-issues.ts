@@ -22,6 +22,7 @@ export type KnownIssue =
   | "deposed-leader-revokes"
   | "lease-wall-clock"
   | "permission-holes"
+  | "negative-numbers"
   /** The database has no checksums, so corrupted data is served. */
   | "no-checksums";
 
@@ -32,7 +33,7 @@ interface ListedSymptom extends FailurePattern {
 }
 
 interface Bug {
-  /** The number in etcd-io/etcd, or a name if we found no report. */
+  /** The number in etcd-io/etcd, the id of a security advisory, or a name if we found no report. */
   readonly id: string;
   readonly summary: string;
   /** The first affected release of each minor version that got the bug, in order. Absent if that is not known. */
@@ -86,6 +87,14 @@ export const BUGS: readonly Bug[] = [
     trigger: "lease-wall-clock",
   },
   {
+    id: "13676",
+    summary: "A member that starts does not load the leases with negative ids, and then diverges.",
+    fixedIn: ["3.4.20", "3.5.3", "3.6.0-rc.0"],
+    symptoms: [{ check: "lease" }, ...WRONG_STATE],
+    consequences: AFTER_WRONG_STATE,
+    plans: ["etcd-13676"],
+  },
+  {
     id: "13766",
     summary: "After a crash under load, a member skips an acknowledged write or applies it twice.",
     since: ["3.5.0-alpha.0"],
@@ -107,7 +116,7 @@ export const BUGS: readonly Bug[] = [
     summary: "A member that starts from a snapshot rejects authorized users, and does not apply their writes.",
     since: ["3.4.20", "3.5.5"],
     fixedIn: ["3.4.22", "3.5.6"],
-    symptoms: [{ check: "auth" }, ...WRONG_STATE],
+    symptoms: [...classesOf("auth", null, "wrong denial"), ...WRONG_STATE],
     consequences: AFTER_WRONG_STATE,
     plans: ["etcd-14571"],
   },
@@ -265,6 +274,14 @@ export const BUGS: readonly Bug[] = [
     plans: ["etcd-20426"],
   },
   {
+    id: "20693",
+    summary: "A watch from revision -1 makes the other watches that are catching up skip their events.",
+    fixedIn: ["3.4.38", "3.5.24", "3.6.6", "3.7.0-beta.0"],
+    symptoms: classesOf("watch", "missed event", "stalled watch"),
+    plans: ["etcd-20693"],
+    trigger: "negative-numbers",
+  },
+  {
     id: "20716",
     summary: "After many waiting Campaign or Lock calls were cancelled at once, a member serves no waiter any more.",
     fixedIn: [],
@@ -304,6 +321,46 @@ export const BUGS: readonly Bug[] = [
     consequences: AFTER_WRONG_STATE,
     plans: ["etcd-22376", "etcd-22376-members"],
     trigger: "compaction-loses-rewrite",
+  },
+  {
+    id: "15815",
+    summary: "A time-to-live request lists a lease's keys to a user who may not read them.",
+    fixedIn: ["3.4.26", "3.5.9", "3.6.0-rc.0"],
+    symptoms: classesOf("auth", "leaked lease keys"),
+    plans: ["etcd-permissions"],
+    trigger: "permission-holes",
+  },
+  {
+    id: "CVE-2026-33343",
+    summary: "The operations of a nested transaction are not authorized.",
+    fixedIn: ["3.4.42", "3.5.28", "3.6.9", "3.7.0-beta.0"],
+    symptoms: classesOf("auth", "forbidden nested operation"),
+    plans: ["etcd-permissions"],
+    trigger: "permission-holes",
+  },
+  {
+    id: "CVE-2026-33413",
+    summary: "Compactions, most lease requests, and lists of members and alarms are not authorized.",
+    fixedIn: ["3.4.42", "3.5.28", "3.6.9", "3.7.0-beta.0"],
+    symptoms: classesOf("auth", "unguarded call"),
+    plans: ["etcd-permissions"],
+    trigger: "permission-holes",
+  },
+  {
+    id: "CVE-2026-44283",
+    summary: "The prev_kv and the lease of a put in a transaction are not authorized.",
+    fixedIn: ["3.4.44", "3.5.30", "3.6.11", "3.7.0-beta.0"],
+    symptoms: classesOf("auth", "forbidden put option"),
+    plans: ["etcd-permissions"],
+    trigger: "permission-holes",
+  },
+  {
+    id: "GHSA-xg4h-6gfc-h4m8",
+    summary: "A user who may read one key can watch all keys from that one on.",
+    fixedIn: ["3.5.33", "3.6.14", "3.7.1"],
+    symptoms: classesOf("auth", "forbidden open-ended watch"),
+    plans: ["etcd-permissions"],
+    trigger: "permission-holes",
   },
   {
     id: "auth-snapshot",

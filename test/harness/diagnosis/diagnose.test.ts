@@ -21,6 +21,7 @@ const DEFRAGMENT = logLine(1.9, "starting defragment");
 const COMPACTED = logLine(2, "compact tree index", { revision: 9 });
 const RESUMED = logLine(4, "resume scheduled compaction", { "scheduled-compact-revision": 9 });
 const REJECTED = put(2, "look-back", { kind: "failed", reason: "required revision has been compacted" });
+const PROBED = { plan: { api: { permissions: "fixed" } } };
 const RECEIVED = logLine(2, "received and saved database snapshot");
 
 test("a divergence is one cause, whichever request notices it first and whatever follows", () => {
@@ -132,6 +133,7 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
     [event(1, "fault-injected", { fault: "f", members: [] })],
   ],
   14370: ["3.5.4", [LOST, ...restart(3)], [{ plan: { members: 1 } }]],
+  13676: ["3.5.0", [DIVERGED, ...restart(3)], [{ plan: { api: { edgeValues: true, mix: { lease: 1 } } } }]],
   14571: ["3.5.5", [found(5, "auth"), DIVERGED], [SNAPSHOT]],
   14685: ["3.5.4", [LOST, ...restart(3)], [DEFRAGMENT]],
   15220: [
@@ -177,6 +179,12 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
     [crash(6, "range failed to find revision pair"), put(1, "rewrite", { kind: "ok", response: { revision: 9 } })],
     [COMPACTED],
   ],
+  20693: ["3.6.4", [MISSED_AT_START], [{ plan: { api: { edgeValues: true, mix: { watch: 1 } } } }]],
+  "15815": ["3.5.5", [found(5, "auth/leaked lease keys"), SNAPSHOT], [PROBED]],
+  "CVE-2026-33343": ["3.5.5", [found(5, "auth/forbidden nested operation"), SNAPSHOT], [PROBED]],
+  "CVE-2026-33413": ["3.5.5", [found(5, "auth/unguarded call"), SNAPSHOT], [PROBED]],
+  "CVE-2026-44283": ["3.5.5", [found(5, "auth/forbidden put option"), SNAPSHOT], [PROBED]],
+  "GHSA-xg4h-6gfc-h4m8": ["3.5.5", [found(5, "auth/forbidden open-ended watch"), SNAPSHOT], [PROBED]],
   "auth-snapshot": [
     "3.7.5",
     [crash(6, "nil pointer dereference in bbolt.(*Tx).Bucket"), SNAPSHOT],

@@ -10,7 +10,7 @@ test("every plan of an etcd bug is in the catalogue, and runs a release that it 
   // The stale v2 reads of 741 are by design, and the endless TTL is a deviation.
   const others = ["etcd-741.yaml", "etcd-endless-ttl.yaml"];
   const files = readdirSync("workloads/bugs").filter((file) => file.startsWith("etcd-") && !others.includes(file));
-  assert.deepEqual(BUGS.flatMap(({ plans }) => plans.map((plan) => `${plan}.yaml`)).sort(), files.sort());
+  assert.deepEqual([...new Set(BUGS.flatMap(({ plans }) => plans.map((plan) => `${plan}.yaml`)))].sort(), files.sort());
   for (const bug of BUGS)
     for (const plan of bug.plans) {
       const text = readFileSync(`workloads/bugs/${plan}.yaml`, "utf8");

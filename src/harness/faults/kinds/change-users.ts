@@ -8,13 +8,13 @@ import { Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../
 const PASSWORD = "faultline";
 
 /**
- * Each change raises the auth revision, which every request carries, and so forces all clients to authenticate again.
+ * Each change raises the auth revision, which every request carries, and so has the requests in flight rejected.
  * Members that disagree on the auth revision apply different requests (etcd-io/etcd 11651).
  */
 export const CHANGE_USERS: FaultKind<RepeatSettings> = {
   name: "change-users",
   description:
-    "Repeatedly adds and deletes a user, through each member in turn, which forces all clients to authenticate again.",
+    "Repeatedly adds and deletes a user, through each member in turn, which invalidates every JWT and the requests in flight.",
   settings: repeatSettings,
   clusterNeeds: ["api", "etcd-profile"],
   ranges: repeatRanges(1.5, 50, 2000),

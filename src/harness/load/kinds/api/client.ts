@@ -127,20 +127,20 @@ export class ApiClient {
     return this.#unrecorded((connection, done) => connection.unary(method, request, { timeoutMs }, done));
   }
 
-  /** Like `unary`, for a stream. It is cancelled after its first response, but not before `held` has resolved. */
+  /** Like `unary`, for a stream. It is cancelled after its first response, and after `hold` if given. */
   firstResponse<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    held?: Promise<void>,
+    hold?: () => Promise<void>,
   ): Promise<Sent<Response>> {
-    return this.#unrecorded((connection, done) => this.#streamOnce(connection, method, request, done, held));
+    return this.#unrecorded((connection, done) => this.#streamOnce(connection, method, request, done, hold));
   }
 
   /** Creates a watch that the history does not record. It ends as the stream of `firstResponse` does. */
-  async tryWatch(watch: KeyRange & { readonly startRevision?: number }, held?: Promise<void>): Promise<Ending> {
+  async tryWatch(watch: KeyRange & { readonly startRevision?: number }, hold?: () => Promise<void>): Promise<Ending> {
     const value = WatchCreateRequest.create({ ...bytesOfRange(watch), startRevision: wireNumber(watch.startRevision) });
     const request = WatchRequest.create({ requestUnion: { kind: "createRequest", value } });
-    const sent = await this.firstResponse(Watch.Watch, request, held);
+    const sent = await this.firstResponse(Watch.Watch, request, hold);
     if (sent.kind !== "ok" || !sent.response.canceled) return sent;
     return { kind: "failed", reason: CANCELED_PREFIX + sent.response.cancelReason };
   }
@@ -199,7 +199,7 @@ export class ApiClient {
     method: Method<Request, Response>,
     request: Request,
     done: Done<Response>,
-    held?: Promise<void>,
+    hold?: () => Promise<void>,
   ): void {
     let received: Response | null = null;
     const stream = connection.stream(
@@ -209,8 +209,8 @@ export class ApiClient {
         message: (response) => {
           if (received !== null) return;
           received = response;
-          if (held === undefined) stream.cancel();
-          else void held.then(() => stream.cancel());
+          if (hold === undefined) stream.cancel();
+          else void hold().then(() => stream.cancel());
         },
         closed: (error) => {
           if (received !== null) done(null, received);

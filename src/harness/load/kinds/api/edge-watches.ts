@@ -9,6 +9,7 @@ import type { ApiSpace } from "./space.ts";
 
 /** Longer than the 100 ms after which etcd serves all watches that are behind, together. */
 const HOLD_MS = 150;
+const PAUSE_MS = 50;
 
 /**
  * etcd's releases differ in which of these they refuse, so either response is accepted. A store that mishandles one
@@ -28,8 +29,8 @@ export class EdgeWatches {
     this.#prng = context.prng.fork();
   }
 
-  /** Keeps one watch open at a time, until `pauses` is over. */
-  async run(pauses: Pauses): Promise<void> {
+  /** Keeps one watch open at a time, until `pauses` is over. `accompany` adds a checked one on the same member. */
+  async run(pauses: Pauses, accompany: (member: number, prng: Prng) => void): Promise<void> {
     const { key, rangeEnd } = this.#space.whole;
     const watches = [
       { key, rangeEnd: key },
@@ -37,11 +38,13 @@ export class EdgeWatches {
       { key, rangeEnd, startRevision: -1 },
       { key, rangeEnd, startRevision: INT64_MAX },
     ];
+    const hold = (): Promise<void> => pauses.wait(HOLD_MS);
     while (!pauses.over) {
-      const client = this.#prng.pick(this.clients);
-      const held = pauses.wait(HOLD_MS);
-      await accounted(this.#context, client, "edge-watch", () => client.tryWatch(this.#prng.pick(watches), held));
-      await held;
+      const member = this.#prng.below(this.clients.length);
+      const client = this.clients[member] as ApiClient;
+      accompany(member, this.#prng);
+      await accounted(this.#context, client, "edge-watch", () => client.tryWatch(this.#prng.pick(watches), hold));
+      await pauses.wait(PAUSE_MS);
     }
   }
 }

@@ -92,7 +92,7 @@ export const API: WorkloadKind<ApiPlan> = {
         leaseTtl: draw.leaseTtl(),
         watchAll: draw.chance(0.8),
         ...draw.sometimes({ permissions }, draw.plan.clients.users ? permissionsShare : 0),
-        ...draw.sometimes({ edgeValues: true }, 0.4),
+        ...draw.sometimes({ edgeValues: true }, draw.avoids("negative-numbers") ? 0.2 : 0.5),
       };
     },
   },

@@ -80,7 +80,7 @@ export class ApiWorkload implements Workload {
       ...this.#clients.map((client, i) => this.#run(client, this.#prngs[i] as Prng, pauses)),
       ...(hasStep(this.#plan.mix, "lease") ? [this.#leases.run(pauses)] : []),
       this.#permissions?.run(pauses),
-      this.#edgeWatches?.run(pauses),
+      this.#edgeWatches?.run(pauses, (member, prng) => this.#addWatch(member, prng)),
     ]);
   }
 
@@ -151,6 +151,12 @@ export class ApiWorkload implements Workload {
       else if (step === "watch-progress") await this.#watches.awaitProgress(client, pauses);
       else await send(generator.call(step));
     }
+  }
+
+  #addWatch(member: number, prng: Prng): void {
+    const { mix } = this.#plan;
+    const spec = new Generator(mix, this.#space, prng).watch(hasStep(mix, "watch-past") ? "watch-past" : "watch");
+    this.#watches.add(this.#observers[member] as ApiClient, spec, prng);
   }
 
   #sender(client: ApiClient): Send {

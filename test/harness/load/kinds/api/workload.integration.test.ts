@@ -8,6 +8,10 @@ import { nodeStreams } from "../../../../../src/env/node/streams.ts";
 import type { LimitOptions } from "../../../../../src/harness/history/limits.ts";
 import { Recorder } from "../../../../../src/harness/history/recorder.ts";
 import { readRecord } from "../../../../../src/harness/history/records.ts";
+import { Findings } from "../../../../../src/harness/checks/findings.ts";
+import { checkAttempts, NO_ATTEMPTS } from "../../../../../src/harness/checks/permissions/attempts.ts";
+import { makeLogins } from "../../../../../src/harness/cluster/credentials.ts";
+import { enableAuth } from "../../../../../src/harness/cluster/enable-auth.ts";
 import { Keys } from "../../../../../src/harness/load/keys.ts";
 import { API } from "../../../../../src/harness/load/kinds/api/kind.ts";
 import { type DriverContext, Workloads } from "../../../../../src/harness/load/workloads.ts";
@@ -15,6 +19,7 @@ import type { RunEvent } from "../../../../../src/harness/model/events.ts";
 import { eventually, freePorts, ServerProcess } from "../../../../support/etcd-server.ts";
 import { Cleanups } from "../../../../support/owner.ts";
 
+const nowNs = (): number => Math.round(nodeClock.monotonicMs() * 1e6);
 const cleanups = new Cleanups();
 let port = 0;
 before(async () => {
@@ -25,7 +30,7 @@ before(async () => {
 });
 after(() => cleanups.run());
 
-async function open(t: TestContext, prefix: string, options?: LimitOptions) {
+async function open(t: TestContext, prefix: string, options?: LimitOptions, settings: object = {}, given: Partial<DriverContext> = {}) {
   const names = { members: ["n1"], clients: [0], watchers: [], phases: [], keyText: String };
   const recorder = new Recorder(names, options);
   const [notes, interrupt, workloads] = [[] as string[], new AbortController(), new Workloads()];
@@ -34,15 +39,21 @@ async function open(t: TestContext, prefix: string, options?: LimitOptions) {
     members: [{ name: "n1", address: { host: "127.0.0.1", port } }],
     network: nodeStreams,
     clock: nodeClock,
-    nowNs: () => Math.round(nodeClock.monotonicMs() * 1e6),
+    nowNs,
     prng: new Prng(1),
     deadlineMs: 60_000,
     signal: interrupt.signal,
     keys: new Keys({ prefix, count: 1 }),
     recorder,
     onEvent: (event: RunEvent) => notes.push(event.kind === "note" ? event.text : event.kind),
+    record: (name, data, startNs = nowNs()) => void recorder.custom(name, data, startNs, nowNs()),
+    ...given,
   };
-  await workloads.open({ api: API.settings.parse({ ratePerSecond: 2000 }) }, [API], () => context as DriverContext);
+  await workloads.open(
+    { api: API.settings.parse({ ratePerSecond: 2000, ...settings }) },
+    [API],
+    () => context as DriverContext,
+  );
   return { recorder, workloads, notes, interrupt };
 }
 
@@ -101,4 +112,40 @@ test("time-to-live requests record the lease's keys, in a form that the file kee
   await running;
   assert.match(JSON.stringify(listed()), /"time-to-live".*"keys":\["~api\/keys\//);
   assert.deepEqual(readRecord(JSON.parse(JSON.stringify(listed()))), listed());
+});
+
+test("edge values reach the store, and the file keeps them", async (t) => {
+  const { recorder, workloads, interrupt } = await open(t, "edges/", undefined, { edgeValues: true });
+  const running = workloads.during(0, new AbortController().signal);
+  const edges = [
+    /"limit":-1/,
+    /"limit":9007199254740991/,
+    /"revision":-1/,
+    /"operand":-1/,
+    /"key":("[^"]+"),"rangeEnd":\1/,
+  ];
+  const served = () => recorder.lists().calls.filter(({ outcome }) => outcome.kind === "ok");
+  const hasAll = (text: string) => edges.every((edge) => edge.test(text));
+  await eventually(() => hasAll(JSON.stringify(served().map(({ request }) => request))), "every edge value");
+  interrupt.abort();
+  await running;
+  for (const record of served()) assert.deepEqual(readRecord(JSON.parse(JSON.stringify(record))), record);
+});
+
+// This test comes last, because it turns authentication on.
+test("etcd-ts serves and denies what the model predicts, while a permission is granted and withdrawn", async (t) => {
+  const logins = makeLogins(1);
+  await enableAuth({ members: [{ directClientEndpoint: `http://127.0.0.1:${port}` }] } as never, logins, new Prng(1));
+  const users = { login: logins.clients[0], operator: logins.operator };
+  const settings = { ratePerSecond: 1, permissions: "changing" };
+  const { recorder, workloads, interrupt } = await open(t, "rights/", undefined, settings, users);
+  const running = workloads.during(0, new AbortController().signal);
+  const findings = new Findings();
+  await eventually(() => {
+    const { rights, served, denied } = checkAttempts(recorder.lists().custom, NO_ATTEMPTS, 0, findings);
+    return findings.total > 0 || (rights.length > 5 && served > 10 && denied > 30);
+  }, "attempts and a withdrawal");
+  interrupt.abort();
+  await running;
+  assert.deepEqual(findings.earliest(), []);
 });
