@@ -5,13 +5,13 @@ import { after, before, type TestContext, test } from "node:test";
 import { Prng } from "../../../../../src/base/prng.ts";
 import { nodeClock } from "../../../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../../../src/env/node/streams.ts";
-import type { LimitOptions } from "../../../../../src/harness/history/limits.ts";
-import { Recorder } from "../../../../../src/harness/history/recorder.ts";
-import { readRecord } from "../../../../../src/harness/history/records.ts";
 import { Findings } from "../../../../../src/harness/checks/findings.ts";
 import { checkAttempts, NO_ATTEMPTS } from "../../../../../src/harness/checks/permissions/attempts.ts";
 import { makeLogins } from "../../../../../src/harness/cluster/credentials.ts";
 import { enableAuth } from "../../../../../src/harness/cluster/enable-auth.ts";
+import type { LimitOptions } from "../../../../../src/harness/history/limits.ts";
+import { Recorder } from "../../../../../src/harness/history/recorder.ts";
+import { readRecord } from "../../../../../src/harness/history/records.ts";
 import { Keys } from "../../../../../src/harness/load/keys.ts";
 import { API } from "../../../../../src/harness/load/kinds/api/kind.ts";
 import { type DriverContext, Workloads } from "../../../../../src/harness/load/workloads.ts";
@@ -30,7 +30,13 @@ before(async () => {
 });
 after(() => cleanups.run());
 
-async function open(t: TestContext, prefix: string, options?: LimitOptions, settings: object = {}, given: Partial<DriverContext> = {}) {
+async function open(
+  t: TestContext,
+  prefix: string,
+  options?: LimitOptions,
+  settings: object = {},
+  given: Partial<DriverContext> = {},
+) {
   const names = { members: ["n1"], clients: [0], watchers: [], phases: [], keyText: String };
   const recorder = new Recorder(names, options);
   const [notes, interrupt, workloads] = [[] as string[], new AbortController(), new Workloads()];

@@ -50,6 +50,11 @@ export class GuardedKeys {
     return { access: prng.pick(ACCESSES), ...this.#span(2 + prng.below(4), KEYS + prng.below(2)) };
   }
 
+  /** Contains every `randomGrant`. */
+  get widestGrant(): Grant {
+    return { access: "readwrite", ...this.#span(2, KEYS + 1) };
+  }
+
   /** A key to attach to a lease, with random rights. Only the prober with this number writes it. */
   randomLeasedKey(prober: number, prng: Prng): string {
     return `${this.#prefix}leased/${prng.pick([...ACCESSES, "none"])}/${prober}`;

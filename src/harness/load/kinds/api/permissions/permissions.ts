@@ -39,6 +39,11 @@ export class ApiPermissions {
     await Promise.all([...probing, ...(this.#isChanging ? [this.#user.keepChanging(pauses)] : [])]);
   }
 
+  /** Call it when the cluster has been restored from a backup. */
+  restart(): void {
+    this.#user.restored();
+  }
+
   /** Tries to revoke each remaining lease through one of `clients`, and returns whether none is left. */
   async revokeAll(clients: readonly ApiClient[]): Promise<boolean> {
     for (const client of clients) {

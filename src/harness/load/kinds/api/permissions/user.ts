@@ -28,7 +28,7 @@ const SETUP_TIMEOUT_MS = 20_000;
  * request of unknown outcome can bring the permission back.
  */
 export class RestrictedUser {
-  readonly name: string;
+  readonly name = "restricted";
   /** Root's clients, one per member. The creator must close them. */
   readonly clients: readonly ApiClient[];
   readonly #context: WorkloadContext;
@@ -37,13 +37,12 @@ export class RestrictedUser {
   #roles = 0;
   /** The temporary role that may exist. It carries over to the next phase. */
   #temporary: string | null = null;
+  #mayHaveOldRole = false;
 
   constructor(keys: GuardedKeys, context: WorkloadContext) {
     this.#context = context;
     this.#keys = keys;
     this.#prng = context.prng.fork();
-    // A cluster that was restored from a backup still has the user of the workload before it.
-    this.name = `restricted-${Math.floor(context.nowNs() / 1e6)}`;
     this.clients = context.members.map((member) => provokingClient(member, context, context.operator));
   }
 
@@ -70,6 +69,12 @@ export class RestrictedUser {
       else await this.#deleteRole(this.#temporary);
       await pauses.wait(HOLD_MS);
     }
+  }
+
+  /** A backup may have any temporary permission, so from now on only what none of them affects is predicted. */
+  restored(): void {
+    this.#mayHaveOldRole = this.#roles > this.#keys.roles.length;
+    this.#record([]);
   }
 
   /** Gives up at the first error, and leaves the rest to the deletion of the role. */
@@ -120,8 +125,9 @@ export class RestrictedUser {
     return `${this.name}-role-${this.#roles++}`;
   }
 
-  #record(held: readonly Grant[], changing?: Grant): void {
-    const grants = [...this.#keys.roles.flat(), ...held];
+  #record(held: readonly Grant[], pending?: Grant): void {
+    const changing = this.#mayHaveOldRole ? this.#keys.widestGrant : pending;
+    const grants = [...this.#keys.roles.flat(), ...(this.#mayHaveOldRole ? [] : held)];
     const entry: RightsEntry = { kind: "rights", grants, ...(changing && { changing }) };
     this.#context.record(PERMISSIONS_ENTRY, entry);
   }
