@@ -165,6 +165,8 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
     const { kind } = planned.fault;
     if (kindOf(kind, extended.registry)?.addsMembers !== undefined)
       throw new PlanError(`inject: ${kind} changes the members for good, but this cluster's endpoints are fixed`);
+    if (kindOf(kind, extended.registry)?.restoresFrom !== undefined)
+      throw new PlanError(`inject: ${kind} must be the only fault on members, so it needs a plan; use run()`);
     if (!isDeepStrictEqual(launchNeedsOf(extended), launchNeedsOf(launched)))
       throw new PlanError(`inject: ${kind} affects how members are started; list it in launchCluster's prepareFor`);
     refuseImpossible({ ...extended, found: held.session.cluster.builds, withoutLoad: true });

@@ -22,6 +22,7 @@ import { type DiskFaults, faultyDisk } from "./faulty-disk.ts";
 import { serveFailpoints } from "./gofail-endpoint.ts";
 import { membershipMutantOf } from "./membership.ts";
 import { METADATA_MUTANTS } from "./metadata.ts";
+import { restoreMutantOf } from "./restores.ts";
 import { slower } from "./slower.ts";
 import { unavailableOf } from "./unavailable.ts";
 
@@ -50,6 +51,7 @@ function hooksOf(name: string): MutationHooks | string {
     membershipMutantOf(name) ??
     delayedOf(name, nodeClock) ??
     agingOf(name, nodeClock) ??
+    restoreMutantOf(name) ??
     mutantOf(name) ??
     METADATA_MUTANTS.get(name) ??
     `unknown mutant "${name}"`

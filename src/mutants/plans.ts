@@ -54,6 +54,10 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "watch-old-value": "clients",
   "watch-order": "clients",
   "defragment-brittle": "operators",
+  "restore-short": "restore",
+  "restore-gap": "restore",
+  // It needs `bump: true`, which etcd 3.4.23 lacks, and the plan `restore` therefore does not set.
+  "restore-unbumped": null,
   // The next three mutants violate no safety guarantee: any plan with puts fails them for liveness, with exit code 1.
   "failing-puts": null,
   "hanging-puts": null,

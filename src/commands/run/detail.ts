@@ -10,6 +10,7 @@ import type { Fact, ResultSection, TextBlock } from "../../harness/report/docume
 import { classIn, intervalDetails } from "../../harness/report/run/intervals.ts";
 import { classesOf, errorRate } from "../../harness/report/run/periods.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
+import { restoreCostText } from "../../harness/report/text/event.ts";
 import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { storeTexts } from "../../harness/report/text/store.ts";
@@ -22,6 +23,7 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
     ...named("worst", worstPlaceTexts(samples)),
     ...recoveryFacts(samples),
     ...electionFacts(samples),
+    ...restoreFacts(samples),
     ...failoverFacts(samples),
     ...named("stale", stalenessTexts(verdict)),
     ...named("note", [...environmentRemarks(samples).notes, indicativeText(samples)]),
@@ -107,6 +109,10 @@ function recoveryFacts({ recoveryNs }: Samples): readonly Fact[] {
   return [
     ["recovery", `${formatDuration(recoveryNs)} from the last heal until every member served every request shape`],
   ];
+}
+
+export function restoreFacts({ restore }: Samples): readonly Fact[] {
+  return restore === undefined ? [] : [["restore", restoreCostText(restore)]];
 }
 
 export function failoverFacts({ failovers = [] }: Samples): readonly Fact[] {

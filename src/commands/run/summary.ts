@@ -14,7 +14,7 @@ import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparis
 import { legendFor, MARK } from "../../harness/report/text/indicative.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { remarksText, thresholdSentence } from "../../harness/report/text/threshold.ts";
-import { droppedFacts, electionFacts, failoverFacts, named, outageFacts } from "./detail.ts";
+import { droppedFacts, electionFacts, failoverFacts, named, outageFacts, restoreFacts } from "./detail.ts";
 
 const THRESHOLDS_MAX = 3;
 const FAULT_NAMES_MAX = 2;
@@ -26,6 +26,7 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
   const facts = [
     ...capacityFacts(samples),
     ...(faults.length > 0 ? faults : electionFacts(samples)),
+    ...restoreFacts(samples),
     ...outageFacts(samples),
     // That a faulted member had errors and an outage is no news.
     ...named("worst", worstPlaceTexts(samples, faults.length > 0 ? ["p50"] : undefined)),

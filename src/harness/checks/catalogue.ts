@@ -16,6 +16,7 @@ import { LINEARIZABLE } from "./linearizable.ts";
 import { LISTS } from "./lists.ts";
 import { LOCK } from "./lock.ts";
 import { RECIPES } from "./recipes/recipes.ts";
+import { RESTORED } from "./restore/restore.ts";
 import { SERIALIZABLE } from "./serializable.ts";
 import { V2_LINEARIZABLE } from "./v2.ts";
 import { WATCH } from "./watch.ts";
@@ -33,6 +34,7 @@ export const STORE_CHECKS: readonly CheckKind[] = [
   V2_LINEARIZABLE,
   RECIPES,
   ADMIN_RESPONSES,
+  RESTORED,
 ];
 
 const APP_CHECKS: readonly CheckKind[] = [APP_EXCLUSION, APP_FAILOVER, APP_FENCING, APP_VIEW, APP_EXITS, APP_VERIFY];

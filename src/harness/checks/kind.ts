@@ -11,6 +11,7 @@ import type { Analysis } from "./analysis.ts";
 import type { Budget } from "./budget.ts";
 import type { Epoch } from "./epochs/epoch.ts";
 import type { ModelCheck } from "./replay/anomaly.ts";
+import type { Fork } from "./restore/fork.ts";
 
 /** A check of one guarantee against a run's history. */
 export interface CheckKind extends CheckSpec {
@@ -65,6 +66,14 @@ export interface AppEvidence {
   readonly starvation: readonly Starvation[];
 }
 
+/** @internal */
+export interface RestoreEvidence {
+  readonly fork: Fork;
+  readonly analysisBefore: () => Analysis;
+  /** Compares another history with the reference model, for all of the model's checks. */
+  readonly analyse: (history: RunHistory) => Analysis;
+}
+
 interface CheckOptions {
   /** @internal Set if the history is one segment of a longer one. */
   readonly epoch?: Epoch | undefined;
@@ -74,6 +83,8 @@ interface CheckOptions {
   readonly leases: number;
   /** @internal The evidence about the plan's applications. */
   readonly apps?: AppEvidence | undefined;
+  /** @internal Absent unless the cluster was restored. */
+  readonly restore?: RestoreEvidence | undefined;
   /** @internal The comparison of the history with the reference model. It is made once, on the first call. */
   readonly analysis: () => Analysis;
 }

@@ -21,7 +21,7 @@ export const LINEARIZABLE: ModelCheckKind = {
     const { history } = analysis.replay;
     const operations = plural(analysis.uses("linearizable"), "operation");
     // An epoch does not know the keys that were deleted long ago.
-    const keys = `${history.past === null ? "" : "at least "}${plural(history.store.keys.length, "key")}`;
+    const keys = `${history.past === null || history.continuation?.isRestored ? "" : "at least "}${plural(history.store.keys.length, "key")}`;
     const unknown = `${plural(analysis.uses("linearizable", "unknown writes"), "write")} of unknown outcome`;
     const finalReads = analysis.uses("linearizable", "final reads");
     const finals = finalReads === 0 ? "" : ` and ${plural(finalReads, "final read")}`;

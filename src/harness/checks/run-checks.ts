@@ -13,14 +13,19 @@ import type { WindowSummary } from "../model/samples.ts";
 import type { Checked, CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
 import { Analysis, type AnalysisOptions, compareWithModel } from "./analysis.ts";
 import { type Budget, DEFAULT_STEPS } from "./budget.ts";
-import { CHECK_KINDS } from "./catalogue.ts";
+import { CHECK_KINDS, STORE_CHECKS } from "./catalogue.ts";
 import { withinTraits } from "./deviations.ts";
 import type { Epoch } from "./epochs/epoch.ts";
+import { mergeEpochs } from "./epochs/merge.ts";
 import { Findings, withPrecedingFaults } from "./findings.ts";
-import type { AppEvidence, CheckKind, CheckReport } from "./kind.ts";
+import type { Continuation } from "./index/past.ts";
+import type { AppEvidence, CheckKind, CheckReport, RestoreEvidence } from "./kind.ts";
 import { disruptionsOf } from "./liveness/disruptions.ts";
 import { checkLiveness, type LivenessOptions, RECOVERY_ELECTIONS, stallsOf } from "./liveness/liveness.ts";
 import { CheckProgress, type OnProgress } from "./progress.ts";
+import { MODEL_CHECKS } from "./replay/anomaly.ts";
+import { type Fork, forkOf } from "./restore/fork.ts";
+import { RESTORED } from "./restore/restore.ts";
 import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
 import { unresponsivePhases } from "./unresponsive.ts";
 import { combine, guarded, type VerdictInput } from "./verdict.ts";
@@ -68,6 +73,8 @@ export interface RunChecksOptions {
 
 interface OptionsWithProgress extends RunChecksOptions {
   readonly progress?: CheckProgress | undefined;
+  /** @internal */
+  readonly restore?: RestoreEvidence;
 }
 
 const SEARCH_TIMEOUT_MS = 20_000;
@@ -82,15 +89,70 @@ export function runChecks(all: RunRecords | RunHistory, given: RunChecksOptions,
   const options = { ...given, progress: onProgress && new CheckProgress(onProgress, operations.length, steps) };
   const watchEvents = WatchEvents.of(all.watchEvents, operations.texts);
   const records = { ...all, operations, watchEvents, events: usableEvents(all.events) };
+  const fork = forkOf(records);
+  const checked =
+    fork === null ? checkRecords(records, options, lazyAnalysis(records, options)) : checkFork(records, fork, options);
+  return verdictOf(checked, records, options);
+}
+
+function lazyAnalysis(history: RunHistory, options: OptionsWithProgress, start?: Continuation): () => Analysis {
   let analysed: Analysis | null = null;
-  const analysis = (): Analysis => {
+  return () => {
     analysed ??= new Analysis(
-      compareWithModel(withinTraits(records), analysisOptionsOf(records, options)),
+      compareWithModel(withinTraits(history), analysisOptionsOf(history, options), start),
       options.checks,
     );
     return analysed;
   };
-  return verdictOf(checkRecords(records, options, analysis), records, options);
+}
+
+/** The store's checks see each history of a restored cluster separately. Liveness and all others see the whole run. */
+function checkFork(whole: RunHistory, fork: Fork, options: OptionsWithProgress): Checked {
+  const { liveness, progress, ...common } = options;
+  const split = kindsToRun(options).flatMap((kind) =>
+    STORE_CHECKS.includes(kind) && kind !== RESTORED ? kind.name : [],
+  );
+  const intervals = [...(options.intervals ?? []), ...healthyIntervals(whole, options)];
+  const ofPart = { ...common, checks: split, intervals };
+  const analysisBefore = lazyAnalysis(fork.before, ofPart);
+  const analysisAfter = lazyAnalysis(fork.after, ofPart, fork.start);
+  const before = checkRecords(fork.before, ofPart, analysisBefore);
+  // The plan's leases were granted in the first history.
+  const after = checkRecords(fork.after, { ...ofPart, leases: 0, progress }, analysisAfter);
+  const merged = mergeEpochs(before, after);
+  const analyse = (history: RunHistory): Analysis => lazyAnalysis(history, { ...ofPart, checks: MODEL_CHECKS })();
+  const others = options.checks.filter((name) => !split.includes(name));
+  return {
+    ...merged,
+    checks: [
+      ...merged.checks.map((result, i) =>
+        ofBothHistories(result, before.checks[i] as CheckResult, after.checks[i] as CheckResult),
+      ),
+      ...resultsOf(whole, { ...options, checks: others, restore: { fork, analysisBefore, analyse } }, analysisAfter),
+    ],
+    silentPhases: silentPhasesOf(whole, options),
+    liveness: liveness === undefined ? [] : checkLiveness(whole, liveness),
+  };
+}
+
+/** The first history has no final state, so what it merely lacks is not worth a sentence. */
+function ofBothHistories(merged: CheckResult, before: CheckResult, after: CheckResult): CheckResult {
+  const isLacking = before.cause === "missing-data" || before.cause === "nothing-to-check";
+  const unchecked = [...new Set([...(before.unchecked ?? []), ...(after.unchecked ?? [])])];
+  return {
+    ...merged,
+    summary: `${isLacking ? "" : `Before the restore: ${before.summary} `}After the restore: ${after.summary}`,
+    judged: (before.judged ?? 0) + (after.judged ?? 0),
+    ...(unchecked.length > 0 && { unchecked }),
+  };
+}
+
+function silentPhasesOf(
+  { operations, events }: RunHistory,
+  { idlePhases }: RunChecksOptions,
+  epoch?: Epoch,
+): Checked["silentPhases"] {
+  return unresponsivePhases(operations, events, epoch).filter(({ phase }) => !idlePhases?.includes(phase));
 }
 
 /** Checks a whole history or, with `epochOf`, one segment. `epochOf` gives each name a state of its own. */
@@ -100,7 +162,7 @@ export function checkRecords(
   analysis: () => Analysis,
   epochOf?: (name: string) => Epoch,
 ): Checked {
-  const { operations, events } = history;
+  const { operations } = history;
   options.progress?.startStep("staleness");
   const reads = staleness(operations, epochOf?.("staleness"));
   const hasSerializableReads = reads.revisions.length > 0;
@@ -108,9 +170,7 @@ export function checkRecords(
   if (options.liveness !== undefined) options.progress?.startStep("liveness");
   return {
     checks,
-    silentPhases: unresponsivePhases(operations, events, epochOf?.("phases")).filter(
-      ({ phase }) => !options.idlePhases?.includes(phase),
-    ),
+    silentPhases: silentPhasesOf(history, options, epochOf?.("phases")),
     staleness: stalenessIn(reads, options.windows),
     stretchStaleness: stalenessIn(reads, [...(options.intervals ?? []), ...healthyIntervals(history, options)]),
     afterStartNs: options.windows.find(({ name }) => name === "after")?.startNs ?? null,
@@ -171,11 +231,14 @@ function resultsOf(
   analysis: () => Analysis,
   epochOf?: (check: string) => Epoch,
 ): CheckResult[] {
-  const { leases = 1, apps } = options;
+  const { leases = 1, apps, restore } = options;
   const run = (kind: CheckKind): CheckResult => {
     options.progress?.startStep(kind.name);
     const budget = budgetOf(options, history.operations.length);
-    return resultOf(kind, kind.check(history, { budget, leases, analysis, apps, epoch: epochOf?.(kind.name) }));
+    return resultOf(
+      kind,
+      kind.check(history, { budget, leases, analysis, apps, restore, epoch: epochOf?.(kind.name) }),
+    );
   };
   return kindsToRun(options).map((kind) => ({
     ...guarded(kind.name, options.nowMs, () => run(kind)),

@@ -1,6 +1,7 @@
 /** What a run shows of Raft terms. etcd serves leases from the leader's memory, so their checks depend on the term. */
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { RunRecords } from "../history/run-history.ts";
+import { clusterLostNs } from "../model/events.ts";
 import type { LeaseRecord } from "../model/history.ts";
 
 /** How long after an election its term may first show in the run. */
@@ -19,8 +20,10 @@ export class Terms {
   constructor({ identities = [], events = [] }: Partial<Pick<RunRecords, "identities" | "events">> = {}) {
     const headers = identities.map(({ member, term, endNs }) => ({ member, term, atNs: endNs, kind: "header" }));
     const all: Seen[] = [];
+    const lostNs = clusterLostNs(events);
     for (const seen of [...headers, ...events.filter((one) => one.kind === "leader")].sort((a, b) => a.atNs - b.atNs)) {
-      if (seen.term > (all.at(-1)?.term ?? -1)) all.push(seen);
+      const startsAnew = seen.atNs >= lostNs && (all.at(-1)?.atNs ?? 0) < lostNs;
+      if (startsAnew || seen.term > (all.at(-1)?.term ?? -1)) all.push(seen);
       if (seen.kind !== "header") continue;
       const own = this.#members.get(seen.member) ?? [];
       this.#members.set(seen.member, own);

@@ -176,6 +176,21 @@ export interface Reconfiguration {
   retire(member: string): Promise<void>;
 }
 
+/** Makes a new cluster of members that have all been stopped. */
+export interface DisasterRecovery {
+  /** Where the backup is to be saved, among the members' data. */
+  readonly backupFile: string;
+  /** Call first. Throws if the cluster has been restored already, or was launched without what `from` needs. */
+  begin(from: "backup" | "member"): void;
+  /**
+   * Replaces every member's data with the backup's, whose revision is raised by `bump`. Rejects with `LaunchError` if
+   * the restore tool cannot be run, and with its last line if it fails.
+   */
+  restoreBackup(bump: number, signal: AbortSignal): Promise<void>;
+  /** Starts the member with `--force-new-cluster`, which later starts do not get. */
+  forceNewCluster(member: string): Promise<void>;
+}
+
 /** A launched or disposable cluster, into which faults can be injected. Methods fail for an unknown member name. */
 export interface LaunchedCluster extends Cluster {
   /** The HTTP API of the Toxiproxy between the members. `clientProxy` and `peerProxy` (proxies.ts) name its proxies. */
@@ -193,6 +208,8 @@ export interface LaunchedCluster extends Cluster {
   readonly spares: readonly SpareMember[];
   /** @internal Absent if the members are fixed. */
   readonly reconfiguration?: Reconfiguration;
+  /** @internal Absent unless faultline has launched the members. */
+  readonly disasterRecovery?: DisasterRecovery;
   /** @internal The members' names by ID, as far as they are known. A fault that adds a member enters it here. */
   readonly nameOfId?: Map<bigint, string>;
   /** @internal The harness's changes of members, alarms, users and roles. Absent in a disposable cluster. */

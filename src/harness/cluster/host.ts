@@ -1,6 +1,7 @@
 /** What a runtime implements to host a cluster. A host knows where processes run, and a role what they run. */
 import type { ProcessExit } from "../host/managed-process.ts";
 import { refusedFlag } from "../targets/crash-signature.ts";
+import type { RestoreTool } from "../targets/target.ts";
 import { LaunchError, type MemberExit } from "./cluster.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { MemberFailpoints } from "./failpoints.ts";
@@ -53,6 +54,8 @@ export interface Slot extends ProcessHandle {
   prepare?(): Promise<void>;
   /** Gives the stopped process an empty data directory. */
   clearData(): Promise<void>;
+  /** Runs the restore tool to fill the cleared data directory. Default: the runtime cannot. */
+  restoreData?(job: RestoreJob): Promise<ProcessExit>;
   /** Runs `restart` while no power cut unmounts the data. Default: there are no power cuts. */
   holdData?(restart: () => Promise<void>): Promise<void>;
   /**
@@ -60,6 +63,17 @@ export interface Slot extends ProcessHandle {
    * process's log, or on this host to `logFile`.
    */
   run(command: Command, signal: AbortSignal, isLogged: boolean, logFile?: string): Promise<ProcessExit>;
+}
+
+/** One run of a restore tool, which is killed when `signal` aborts. */
+export interface RestoreJob {
+  readonly tool: RestoreTool;
+  /** The backup and the tool's log on this host. */
+  readonly backup: string;
+  readonly logFile: string;
+  /** Takes the paths as the tool sees them. `dataDir` must not exist. */
+  readonly argumentsFor: (backup: string, dataDir: string) => readonly string[];
+  readonly signal: AbortSignal;
 }
 
 /** Passes the starts and exits of all processes of a host on to the cluster's listeners. */

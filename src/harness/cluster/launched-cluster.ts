@@ -14,6 +14,7 @@ import type {
   SpareMember,
 } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
+import { MemberRecovery } from "./disaster-recovery.ts";
 import { enableAuth } from "./enable-auth.ts";
 import { type Host, throwIfExited } from "./host.ts";
 import { Member } from "./member.ts";
@@ -54,6 +55,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   readonly disks: H["disks"];
   readonly failpoints: LaunchedCluster["failpoints"];
   readonly instruments: LaunchedCluster["instruments"];
+  readonly disasterRecovery: MemberRecovery;
   spares: readonly SpareMember[];
   readonly ledger: MetadataLedger = new MetadataLedger();
   readonly #role: LaunchRole;
@@ -86,6 +88,10 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     this.spares = all
       .filter(({ isSpare }) => isSpare)
       .map((spare) => ({ ...addressesOf(spare), peerUrl: spare.peerUrl }));
+    this.disasterRecovery = new MemberRecovery(
+      all.filter(({ isSpare }) => !isSpare),
+      options,
+    );
     this.#role = role;
     this.#options = options;
     this.#owner = owner;

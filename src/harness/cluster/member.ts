@@ -1,11 +1,13 @@
 /** One process of a launched cluster: its role says what to run, and its host's slot runs that. */
+
+import { assert } from "../../base/assert.ts";
 import { authority } from "../../base/authority.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import { formatFlags } from "../targets/command-line.ts";
 import type { Program } from "../targets/target.ts";
 import type { SpareMember } from "./cluster.ts";
-import { type Host, type Slot, throwIfExited } from "./host.ts";
+import { type Host, type RestoreJob, type Slot, throwIfExited } from "./host.ts";
 import type { ClusterOptions } from "./options.ts";
 import { peerUrlOf } from "./roles/layout.ts";
 import type { Instance, RoleMember } from "./roles/role.ts";
@@ -23,6 +25,8 @@ export class Member implements RoleMember, SpareMember {
   readonly supervisor: Supervisor;
   server: Program;
   joins: readonly string[] | null = null;
+  /** While true, a start makes the member a cluster of its own. */
+  forcesNewCluster = false;
   readonly #host: Host;
   readonly #slot: Slot;
 
@@ -61,7 +65,10 @@ export class Member implements RoleMember, SpareMember {
   }
 
   get extraFlags(): readonly string[] {
-    return formatFlags(this.server, this.options.flags ?? {});
+    return formatFlags(this.server, {
+      ...this.options.flags,
+      ...(this.forcesNewCluster && { "--force-new-cluster": true }),
+    });
   }
 
   /** Call once, during the launch. Rejects with `LaunchError`, or with the reason of the launch's signal. */
@@ -74,6 +81,13 @@ export class Member implements RoleMember, SpareMember {
   async prepareToJoin(peerUrls: readonly string[]): Promise<void> {
     this.joins = peerUrls;
     await this.#slot.clearData();
+  }
+
+  /** Replaces the stopped member's data with a backup's. Resolves with the exit of the restore tool. */
+  async restoreData(job: RestoreJob): Promise<ProcessExit> {
+    assert(this.#slot.restoreData !== undefined, "a restore is refused in a runtime that cannot do it");
+    await this.#slot.clearData();
+    return await this.#slot.restoreData(job);
   }
 
   /** Kills the member if it is running, and starts it. */

@@ -32,6 +32,7 @@ import { QUOTA } from "./kinds/quota.ts";
 import { RECONFIGURE } from "./kinds/reconfigure.ts";
 import { REPLACE_MEMBER } from "./kinds/replace-member.ts";
 import { RESET_CONNECTIONS } from "./kinds/reset-connections.ts";
+import { RESTORE } from "./kinds/restore.ts";
 import { REVOKE_LEASE } from "./kinds/revoke-lease.ts";
 import { RING } from "./kinds/ring.ts";
 import { ROLLING_RESTART } from "./kinds/rolling-restart.ts";
@@ -98,6 +99,7 @@ const LATER_KINDS: readonly FaultKind[] = [
   KILL_AT_LOCK,
   PAUSE_AT_LOCK,
   RECONFIGURE,
+  RESTORE,
 ].map(withProfileCheck);
 
 /** Every built-in fault, including a nemesis that chooses among the others. */

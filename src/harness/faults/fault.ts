@@ -1,7 +1,8 @@
 /** The interface that every kind of fault implements, built in or from a plugin. */
 
 import type { Prng } from "../../base/prng.ts";
-import type { ClientOptions } from "../../client/client.ts";
+import type { ClientOptions, EtcdClient } from "../../client/client.ts";
+import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import type { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import type { Applications } from "../apps/cluster/applications.ts";
 import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
@@ -12,6 +13,7 @@ import type { FaultMetric, MembershipChange, RunEvent, Unverified } from "../mod
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Fault, PlannedFault, ProxyChoice } from "../model/plan.ts";
+import type { RestoreFacts } from "../model/restore.ts";
 import type { Topology } from "../model/topology.ts";
 import type { EffectiveSettings } from "../plan/effective-settings.ts";
 import type { FaultSpec } from "../plan/faults.ts";
@@ -37,6 +39,8 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   spares?(settings: Partial<Settings>): number;
   /** @internal For a fault that changes the members for good, which no nemesis repeats: how many it adds. */
   addsMembers?(settings: Settings): number;
+  /** @internal For a fault that replaces the cluster, which no nemesis repeats: what the new one is made from. */
+  restoresFrom?(settings: Settings): RestoreFacts["from"];
   /** Whether the fault needs `cluster.failpoints`. `settings` may be empty, as for `memberFlags`. */
   usesFailpoints?(settings: Partial<Settings>): boolean;
   /** Whether the fault needs `cluster.instruments`. `settings` may be empty, as for `memberFlags`. */
@@ -106,10 +110,32 @@ export interface FaultContext {
   recordAdminFailure(failure: AdminFailure): void;
   /** @internal Makes a maintenance call, and records when it was under way: see `Consequence.errorsDuringCalls`. */
   maintain<Result>(call: () => Promise<Result>): Promise<Result>;
+  /** @internal Absent if no history is recorded. */
+  readonly restoreListener?: RestoreListener | undefined;
   /** Records the lock sites at which the fault has acted. */
   recordSites(sites: readonly string[]): void;
   /** Records round-trip times to the members, in nanoseconds. */
   recordRoundTrips(when: "before" | "during" | "after", roundTripsNs: RoundTrips): void;
+}
+
+/** Takes the load and the observers of a run from a lost cluster to the restored one. */
+export interface RestoreListener {
+  /** Every member has stopped. */
+  lost(): void;
+  /** The host, and not the store, has kept the cluster from being restored. */
+  broke(reason: string): void;
+  /** No client reaches the new cluster until this has resolved. */
+  restored(cluster: RestoredCluster): Promise<void>;
+}
+
+export interface RestoredCluster {
+  readonly facts: RestoreFacts;
+  /** The highest revision that a member of the lost cluster has reported. */
+  readonly lastRevision: number;
+  readonly downtimeNs: number;
+  readonly client: EtcdClient;
+  /** Yields all keys at a revision, in pages. */
+  readonly read: (revision: number) => AsyncIterable<readonly KeyValue[]>;
 }
 
 /** A fault that has been injected. With neither `verify` nor `verifyAtEnd`, its effect is taken for granted. */

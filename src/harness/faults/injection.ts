@@ -9,7 +9,7 @@ import { type Consequence, explainsNothing } from "../model/consequence.ts";
 import { NEW_LEADER_METRIC } from "../model/election-cause.ts";
 import type { FaultMetric, RunEvent, Unverified } from "../model/events.ts";
 import type { PlannedFault, ProxyChoice } from "../model/plan.ts";
-import { type ActiveFault, type FaultContext, type FaultKind, UnverifiedError } from "./fault.ts";
+import { type ActiveFault, type FaultContext, type FaultKind, type RestoreListener, UnverifiedError } from "./fault.ts";
 import { ImpactMeter, type LoadProgressSource } from "./impact.ts";
 import { MaintenanceCalls } from "./maintenance-calls.ts";
 import { UndoList } from "./undo.ts";
@@ -34,6 +34,7 @@ export interface InjectionOptions
   readonly kinds: readonly FaultKind[];
   /** Adds a custom entry to the history. Absent if no history is recorded. */
   readonly recordCustom?: FaultContext["record"];
+  readonly restoreListener?: RestoreListener;
   /** The run's seed. Each fault derives its own PRNG from this seed and its name. */
   readonly seed: number;
   readonly record: (event: RunEvent) => void;
@@ -175,6 +176,7 @@ export class Injection {
         storeSettings: this.#options.storeSettings,
         accountFor: this.#options.accountFor,
         interrupted: this.#interrupted,
+        restoreListener: this.#options.restoreListener,
         record: this.#options.recordCustom ?? (() => undefined),
         prng: namedPrng(seed, repetition === undefined ? name : `${name} ${repetition}`),
         undo: (step) => {

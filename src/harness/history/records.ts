@@ -54,6 +54,7 @@ import {
   show,
   text,
 } from "./fields.ts";
+import { readCustomData } from "./restore-entries.ts";
 
 const SHORTEST_HEADER = '{"type":"history","initialRevision":1}';
 
@@ -120,7 +121,7 @@ export function readRecord(input: unknown, line = 0): HistoryRecord {
     case "lock":
       return readLock(fields);
     case "custom":
-      return { type: "custom", name: text(fields, "name"), ...readTimes(fields), data: fields["data"] ?? null };
+      return { type: "custom", name: text(fields, "name"), ...readTimes(fields), data: readCustomData(fields) };
     default:
       throw invalidField(
         fields,

@@ -2,12 +2,15 @@
 
 import { assert } from "../../base/assert.ts";
 import { sum } from "../../base/sum.ts";
+import type { KeyValue } from "../../proto/gen/mvccpb.ts";
 import type { Recorder } from "../history/recorder.ts";
 import type { RecoveryFailure } from "../model/account.ts";
 import type { PhaseGroup } from "../model/alternation.ts";
+import type { RecordedKeyValue } from "../model/calls.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Phase } from "../model/plan.ts";
 import type { Starvation } from "../model/samples.ts";
+import { recordedKeyValue } from "./call-messages.ts";
 import type { CatchUpOptions } from "./catch-up.ts";
 import { continueLoad, type LoadObserver } from "./continued-load.ts";
 import { readInitialRevision } from "./initial-revision.ts";
@@ -168,6 +171,24 @@ export class LoadDriver {
   putLarge(): boolean {
     const phase = this.#options.plan.phases.findIndex(({ name }) => name === this.#phases.running?.name);
     return phase >= 0 && this.#phases.isStarting && this.#senders.putLarge(phase);
+  }
+
+  /** Those of `kvs` that are under the run's prefix or among `otherKeys`, as the history records them. */
+  recordable(kvs: readonly KeyValue[], otherKeys: ReadonlySet<string>): readonly RecordedKeyValue[] {
+    const { keys, workload } = this.#senders;
+    return kvs.flatMap((kv) => {
+      const key = Buffer.from(kv.key).toString();
+      if (key.startsWith(keys.prefix)) return { key, ...workload.observed(kv) };
+      return otherKeys.has(key) ? recordedKeyValue(kv) : [];
+    });
+  }
+
+  /** Has all clients forget the lost cluster, and go on from the restored one's `revision`. None may be connected. */
+  restartAt(revision: number): void {
+    this.#senders.workload.restartAt(revision);
+    this.#senders.pool?.restartAt(revision);
+    for (const watcher of this.#watchers.all) watcher.restartAt(revision);
+    this.#workloads.restartAt(revision);
   }
 
   /** Reports the cancelled requests and lets the workloads finish, after the last phase. */

@@ -109,6 +109,8 @@ export interface WorkloadContext {
 export interface Workload {
   /** Runs during the phase with this index, until `ended` aborts. Resolves when its last request has ended. */
   during?(phase: number, ended: AbortSignal): Promise<void>;
+  /** Called when the fault `restore` has restored the cluster at `revision`, before any client can reach it. */
+  restartAt?(revision: number): void;
   /** Called once after the last phase, with all faults healed, for final reads. */
   finish?(): Promise<void>;
   /** @internal What the members still owe the workload's open streams after `finish`. It is polled until empty. */

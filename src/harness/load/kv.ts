@@ -108,6 +108,8 @@ export class KvWorkload {
   readonly #isKubernetes: boolean;
   #newestChange = 0;
   #newestInHalf = 0;
+  /** The oldest revision that a `look-back` reads. */
+  #firstRevision = 1;
 
   constructor(keys: Keys, values: Values, recorder: OperationLog, options: KvOptions) {
     const { perRange = DEFAULT_PER_RANGE, prng, keyStates = newKeyStates(keys.count), onChange = () => {} } = options;
@@ -140,6 +142,15 @@ export class KvWorkload {
   /** Like `newestChange`, for `count` keys starting at `first`. */
   newestChangeOf(first: number, count: number): number {
     return this.#ranges.newestChange(first, count);
+  }
+
+  /** Forgets all that was seen, for a cluster that has been restored at `revision`. */
+  restartAt(revision: number): void {
+    new Float64Array(this.keyStates).fill(0);
+    this.lease = 0n;
+    this.#newestChange = 0;
+    this.#newestInHalf = 0;
+    this.#firstRevision = revision;
   }
 
   /** Sets the number of keys that a `range` reads. None may be in flight. */
@@ -227,8 +238,9 @@ export class KvWorkload {
   ): CallHandle {
     // A share of the transactions reads the latest revision: under aggressive compaction, no older read would ever
     // succeed.
-    const offset = Math.floor((this.#prng.float() * this.#newestChange) / (1 - NEWEST_SHARE));
-    const revision = Math.max(1, Math.min(1 + offset, this.#newestChange));
+    const first = this.#firstRevision;
+    const offset = Math.floor((this.#prng.float() * (this.#newestChange - first + 1)) / (1 - NEWEST_SHARE));
+    const revision = Math.max(first, Math.min(first + offset, this.#newestChange));
     this.#recorder.lookBack(id, revision);
     const success = [op.put({ key, value: this.#values.write(id) }), op.range({ key, revision })];
     return connection.unary(TXN, TxnRequest.encode(TxnRequest.create({ success })), NO_DEADLINE, done);

@@ -80,6 +80,8 @@ export class Watcher {
   /** The id that the member gave to the current watch; null until it has. */
   #watchId: bigint | null = null;
   #streamStartNs = 0;
+  /** The first revision of the current history. */
+  #fromRevision: number;
   #nextRevision: number;
   /** The oldest revision that is not known to be compacted. */
   #oldestRevision: number;
@@ -101,6 +103,7 @@ export class Watcher {
   constructor(options: WatcherOptions, host?: Watcher) {
     this.#options = options;
     this.#recorder = options.recorder;
+    this.#fromRevision = options.fromRevision;
     this.#nextRevision = options.fromRevision;
     this.#oldestRevision = options.fromRevision;
     this.#sharers = host === undefined ? new Set() : host.#sharers;
@@ -158,6 +161,14 @@ export class Watcher {
     const isOwed =
       progressEveryMs !== null && this.#open && this.hasCaughtUp && this.#watchedFrom <= workload.newestChange;
     return isOwed && this.#notifiedNs < sinceNs;
+  }
+
+  /** Makes the next watch start after `revision`, at which the cluster has been restored. */
+  restartAt(revision: number): void {
+    this.#fromRevision = revision + 1;
+    this.#nextRevision = revision + 1;
+    this.#oldestRevision = revision + 1;
+    this.#isRestarting = true;
   }
 
   /** Stops the periodic recreation of the watch, so that it can catch up at the end of the run. */
@@ -227,10 +238,10 @@ export class Watcher {
   }
 
   #startRevision(): number {
-    const { start, workload, fromRevision } = this.#options;
+    const { start, workload } = this.#options;
     if (start === "next") return this.#nextRevision;
     if (start === "oldest") return this.#oldestRevision;
-    return Math.max(workload.newestChange + 1, fromRevision) + start;
+    return Math.max(workload.newestChange + 1, this.#fromRevision) + start;
   }
 
   #range(): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {

@@ -68,6 +68,10 @@ export class Workloads {
     await Promise.all(this.#opened.map((workload) => workload.during?.(phase, ended)));
   }
 
+  restartAt(revision: number): void {
+    for (const workload of this.#opened) workload.restartAt?.(revision);
+  }
+
   async finish(): Promise<void> {
     for (const workload of this.#opened) await workload.finish?.();
   }

@@ -1,5 +1,5 @@
 /** Counts a run's elections from its `election` and `leader` events. */
-import type { RunEvent } from "../model/events.ts";
+import { clusterLostNs, type RunEvent } from "../model/events.ts";
 import type { TimedPhase } from "./intervals.ts";
 
 /** The terms that were first seen in one poll of the members. */
@@ -18,7 +18,12 @@ export function electionsOf(events: readonly RunEvent[], phases: readonly TimedP
   if (first === undefined) return null;
   const elections: Elections[] = [];
   let highestTerm = first.term;
-  for (const { atNs, term } of sightings) {
+  const lostNs = clusterLostNs(events);
+  const firstRestored = sightings.find(({ atNs }) => atNs >= lostNs);
+  for (const sighting of sightings) {
+    const { atNs, term } = sighting;
+    // The terms of a restored cluster may start anew.
+    if (sighting === firstRestored) highestTerm = term - 1;
     if (term <= highestTerm) continue;
     // A term is seen only after it began, which may have been at the end of the last phase.
     const isMeasured = phases.findLast(({ startNs }) => startNs <= atNs)?.phase.measured === true;

@@ -17,6 +17,7 @@ import {
 } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import { isIdle, type Phase, type Plan } from "../model/plan.ts";
+import { hasRestore } from "../model/restore.ts";
 import { canShowGrowth, GROWTH_NEEDS } from "./growth.ts";
 import type { Span } from "./intervals.ts";
 import { latenciesOf } from "./percentiles.ts";
@@ -106,6 +107,9 @@ export type MeasureName =
   | "elections-without-fault"
   | "recovery"
   | "degradation"
+  | "lost-writes"
+  | "lost-revisions"
+  | "downtime"
   | "failover";
 
 const TIME = { unit: "ns", better: "lower", isTimed: true } as const;
@@ -137,6 +141,15 @@ const TERMS = {
   subjects: ["cluster"],
   isTimed: true,
   overRuns: "worst",
+} as const;
+
+const OF_RESTORE = {
+  better: "lower",
+  aggregation: "single value",
+  subjects: ["cluster"],
+  only: "run",
+  overRuns: "worst",
+  isPlanned: ({ plan }: PlannedScope) => hasRestore(plan),
 } as const;
 
 /** The row `percentile` stands for `p50`, `p99.9` and every other percentile. */
@@ -360,6 +373,29 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     floor: 100e6,
     isPlanned: hasLoadBeforeFaults,
     read: ({ run }) => ({ value: run.degradationNs }),
+  },
+  "lost-writes": {
+    ...OF_RESTORE,
+    label: "lost writes",
+    definition:
+      "The acknowledged puts, deletes and transactions of the load that a restore undid. The writes of applications do not count.",
+    unit: "count",
+    read: ({ run }) => ({ value: run.restore?.lostWrites }),
+  },
+  "lost-revisions": {
+    ...OF_RESTORE,
+    label: "lost revisions",
+    definition: "The revisions that a restore undid, including those of applications and of expired leases.",
+    unit: "count",
+    read: ({ run }) => ({ value: run.restore?.lostRevisions }),
+  },
+  downtime: {
+    ...OF_RESTORE,
+    ...TIME,
+    label: "downtime",
+    definition:
+      "The time from the loss of the cluster until the restored one served a linearizable read. It leaves out the clients' reconnection.",
+    read: ({ run }) => ({ value: run.restore?.downtimeNs }),
   },
   failover: {
     ...TIME,

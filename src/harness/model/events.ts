@@ -4,6 +4,7 @@ import type { LatencyAfterFaults, RecoveryFailure } from "./account.ts";
 import type { AdminFailure } from "./admin.ts";
 import type { Consequence } from "./consequence.ts";
 import type { MetadataComparison, MetadataSection } from "./metadata.ts";
+import type { RestoreCost } from "./restore.ts";
 
 /** A signal that stops a run gracefully: faults are healed, members stopped and the results so far written. */
 export type StopSignal = "SIGHUP" | "SIGINT" | "SIGTERM";
@@ -107,6 +108,9 @@ export type RunEvent = { readonly atNs: number } & (
       readonly when: "before" | "during" | "after";
       readonly membersNs: Readonly<Record<string, number | null>>;
     }
+  /** The fault `restore` has stopped every member. Revisions, terms and ids may start anew. */
+  | { readonly kind: "cluster-lost" }
+  | ({ readonly kind: "cluster-restored"; readonly revision: number } & RestoreCost)
   | { readonly kind: "interrupted"; readonly signal: StopSignal }
   /**
    * Whether all members reached the same revision after the load, before the timeout. The revision of an unresponsive
@@ -214,3 +218,8 @@ export function isBookkeeping(event: RunEvent): boolean {
 
 /** How the description of an injected fault says that its members lost their unsynced data. */
 export const LOST_POWER = "lost power";
+
+/** When the fault `restore` had stopped every member; infinite in a run without one. */
+export function clusterLostNs(events: readonly RunEvent[]): number {
+  return events.find(({ kind }) => kind === "cluster-lost")?.atNs ?? Number.POSITIVE_INFINITY;
+}

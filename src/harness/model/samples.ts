@@ -3,6 +3,7 @@ import type { ShapeTotal } from "./account.ts";
 import type { BuildIdentity } from "./build.ts";
 import type { Growth } from "./growth.ts";
 import type { OperationClass } from "./operations.ts";
+import type { RestoreCost } from "./restore.ts";
 
 /**
  * Latencies of successful requests, in nanoseconds from the scheduled start; null if there are too few samples
@@ -352,6 +353,8 @@ export interface Samples {
   readonly degradationNs?: number;
   /** How many of the run's `elections` no fault explains. */
   readonly electionsWithoutFault?: number;
+  /** Absent unless the fault `restore` has restored the cluster. */
+  readonly restore?: RestoreCost;
   /** The failovers of each application that had any. */
   readonly failovers?: readonly { readonly app: string; readonly count: number; readonly maxNs: number }[];
 }

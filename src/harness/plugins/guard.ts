@@ -126,6 +126,7 @@ export function guardWorkload(kind: WorkloadKind): WorkloadKind {
       return {
         during: (phase, ended) => runUntil("during", ended, (own) => workload.during?.(phase, own)).catch(broke),
         finish: () => settle("finish", () => workload.finish?.()).catch(broke),
+        restartAt: (revision) => void settle("restartAt", () => workload.restartAt?.(revision)).catch(broke),
         cleanUp: () => settle("cleanUp", () => workload.cleanUp?.()).catch(broke),
         close: () => void settle("close", () => workload.close?.()).catch(broke),
       };

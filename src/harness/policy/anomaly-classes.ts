@@ -44,6 +44,7 @@ export const ANOMALY_CLASSES = [
   "missed event",
   "missing key",
   "missing refusal",
+  "missing revision bump",
   "non-atomic expiry",
   "non-atomic transaction",
   "non-monotonic read",
@@ -59,6 +60,7 @@ export const ANOMALY_CLASSES = [
   "stale leader",
   "stale progress notification",
   "stale read",
+  "stale restore",
   "stalled watch",
   "term regression",
   "two holders",
@@ -82,6 +84,7 @@ export const ANOMALY_CLASSES = [
   "wrong member list",
   "wrong metadata",
   "wrong prev_kv",
+  "wrong restored members",
   "wrong result",
   "wrong value",
 ] as const;

@@ -17,6 +17,7 @@ import {
   type Phase,
   type Plan,
 } from "../model/plan.ts";
+import { hasRestore } from "../model/restore.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { validatePlan } from "../plan/plan.ts";
 import { scaled } from "../plan/scale.ts";
@@ -119,6 +120,7 @@ function limitWarnings(plan: Plan, registry: Registry): readonly string[] {
 
 /** Epochs are checked on a thread that loads no plugin. */
 function whyWhole(plan: Plan, registry: Registry): string | null {
+  if (hasRestore(plan)) return "a restore is checked against the whole history";
   if (plan.apps !== undefined) return "applications are checked against the whole history";
   const whole = registry.checks.find(
     (kind) => plan.checks.includes(kind.name) && !(kind.checksEpochs === true && CHECK_KINDS.includes(kind)),

@@ -25,6 +25,7 @@ import {
   type ImageBuilder,
   type MemberSettings,
   type ResolveContext,
+  type RestoreTool,
   type ServerBuild,
   TargetError,
   type TargetKind,
@@ -50,7 +51,7 @@ type FoundPackage = Required<Executable> & { readonly root: string };
 
 const ANY_PACKAGE = {
   dataFormat: "etcd-ts",
-  capabilities: ["membership", "disk-faults", "cpu-profiles"],
+  capabilities: ["membership", "disk-faults", "cpu-profiles", "force-new-cluster", "revision-bump"],
   peerDialing: "routes",
   // V8 charges the samples of an inlined function to its caller, and no two processes inline alike.
   profilerOptions: ["--no-turbo-inlining"],
@@ -142,6 +143,7 @@ function etcdTsFlags(member: MemberSettings): readonly string[] {
 function ownBuild(mutant: string | null): Partial<ServerBuild> {
   return {
     ...WITH_HOOKS,
+    findRestoreTool: (_, builder) => restoreToolOf(builder),
     flagCheck: [...etcdTsCommand(null), "--version"],
     variations: { ...WITH_HOOKS.variations, ...(mutant === "tiny-knobs" && { seedVariable: "FAULTLINE_KNOBS" }) },
     async image(context, builder) {
@@ -154,6 +156,7 @@ function packageBuild(directory: string): Partial<ServerBuild> {
   return {
     ...ANY_PACKAGE,
     hasLocalImage: true,
+    findRestoreTool: async (context, builder) => restoreToolOf(builder, (await findInPackage(directory, context)).root),
     async image(context, builder) {
       const { root, label, identity } = await findInPackage(directory, context);
       return { ...(await imageOf(null, builder, root)), label, identity };
@@ -170,6 +173,13 @@ function sourceBuild(source: GitSource): Partial<ServerBuild> {
       return { ...(await imageOf(variantOf(null, context), builder, root)), label, identity };
     },
   };
+}
+
+/** The etcdctl-ts of this package, or of that in `root`. */
+async function restoreToolOf(builder: ImageBuilder | undefined, root?: string): Promise<RestoreTool> {
+  if (builder !== undefined) return { image: await builder.fromStage("etcd-ts", root), command: ["etcdctl-ts"] };
+  const folder = root === undefined ? SOURCE_ROOT : join(root, "dist", "src");
+  return { command: [process.execPath, join(folder, "etcdctl", "main.js")] };
 }
 
 async function imageOf(mutant: string | null, builder: ImageBuilder, root?: string): Promise<ContainerImage> {

@@ -40,6 +40,10 @@ export function cacheFolder(environment: NodeJS.ProcessEnv): string {
   return join(cacheRoot(environment), "etcd");
 }
 
+export function repositoryOf(environment: NodeJS.ProcessEnv): string {
+  return environment["FAULTLINE_ETCD_REPOSITORY"] || REPOSITORY;
+}
+
 /** What a build adds to a release. */
 export interface BuildVariant {
   /** Whether to switch on the module's failpoints. Default: false. */
@@ -54,7 +58,7 @@ interface GoProgram extends BuildVariant {
   readonly name: string;
   readonly module: string;
   readonly version: string;
-  /** The import path of its main package, the source of one, or a Git repository with one at its root. */
+  /** The import path of its main package, the source of one, or a Git repository with one at `path` or its root. */
   readonly main: { readonly path: string } | { readonly source: string } | { readonly repository: string };
   /** Builds with cgo and these build tags. Default: without cgo. */
   readonly cgoTags?: readonly string[];
@@ -72,7 +76,7 @@ export async function buildEtcd(
   const advice = "install that release and name it with --target etcd=BINARY";
   if (!BUILDABLE.test(version)) throw new TargetError(`etcd ${version} is too old to be built here: ${advice}`);
   const withoutGo = `etcd ${version} is not on this machine and there is no Go toolchain to build it: install Go, or ${advice}`;
-  const repository = options.environment["FAULTLINE_ETCD_REPOSITORY"] || REPOSITORY;
+  const repository = repositoryOf(options.environment);
   const main = version.startsWith("3.4.") ? { repository } : { source: MAIN };
   await buildGoProgram(
     { name: "etcd", module: MODULE, version, main, failpoints, instrumented, withoutGo },

@@ -4,7 +4,7 @@
  */
 
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { onPath, programIn, runCommand } from "../host/exec.ts";
 import { commitText } from "../model/build.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
@@ -14,6 +14,8 @@ import { withBuildErrors } from "./build-errors.ts";
 import { buildHash, commandChecksums } from "./build-hash.ts";
 import { architectureOptIn } from "./command-line.ts";
 import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
+import { OFFICIAL_PROGRAM } from "./go-etcd-image.ts";
+import { canBumpRevision, findRestoreProgram, restoreToolName } from "./go-etcd-restore.ts";
 import { overlayDigest } from "./go-overlay.ts";
 import { buildGoSource } from "./source/build-go.ts";
 import { pinned } from "./source/pinned.ts";
@@ -24,6 +26,7 @@ import {
   type ContainerImage,
   type ImageBuilder,
   type ResolveContext,
+  type RestoreTool,
   type ServerCapability,
   TargetError,
   type TargetKind,
@@ -110,7 +113,10 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       "disk-throttling",
       "cpu-profiles",
       "peer-tls",
+      "force-new-cluster",
     ];
+    // An unknown version is asked about again once the binary has been found.
+    if (version === undefined || canBumpRevision(minor, patch)) capabilities.push("revision-bump");
     if (minor >= 6) capabilities.push("catch-up-entries");
     if (failpoints) capabilities.push("failpoints");
     if (instrumented) capabilities.push("clock", "lock-sites");
@@ -127,6 +133,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
         features: goEtcdFeatures(minor, patch),
       },
       image: (context, builder) => findImage(target, context, builder),
+      findRestoreTool: (context, builder) => findRestoreTool(target, context, builder),
       hasLocalImage: source.kind !== "version" || suffixOf(target) !== "",
     };
   },
@@ -186,6 +193,22 @@ async function findImage(
   }
   const etcd = await findGoEtcd(source, context, target);
   return { image: await builder.fromBinary(etcd.binary, etcd.version), ...nameOf(etcd, target, context) };
+}
+
+async function findRestoreTool(
+  target: GoEtcdTarget,
+  context: ResolveContext,
+  builder?: ImageBuilder,
+): Promise<RestoreTool> {
+  const { source } = target;
+  if (builder !== undefined && source.kind === "version" && suffixOf(target) === "") {
+    const image = await builder.fromRelease(source.version);
+    if (image !== null) return { image, command: [join(dirname(OFFICIAL_PROGRAM), restoreToolName(source.version))] };
+  }
+  const { binary, version } = await findGoEtcd(source, context, target);
+  const program = await withBuildErrors(findRestoreProgram(binary, version, context), context.signal);
+  if (builder === undefined) return { command: [program] };
+  return { command: [], image: await builder.fromBinary(program, `${restoreToolName(version)}-${version}`) };
 }
 
 function nameOf(

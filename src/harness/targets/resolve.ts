@@ -45,7 +45,8 @@ export async function findProgram(target: LaunchedTarget, kinds: Kinds, context:
   const hash = found.identity?.hash ?? buildHash(scope, commandChecksums(found.command, context.environment));
   const build = withHash(describeFound(target, kinds, found), hash);
   const options = context.profile ? (build.profilerOptions ?? []) : [];
-  return { ...build, command: found.command.toSpliced(1, 0, ...options) };
+  const restoreTool = context.restoresBackup === true && (await build.findRestoreTool?.(context));
+  return { ...build, ...(restoreTool && { restoreTool }), command: found.command.toSpliced(1, 0, ...options) };
 }
 
 /** Sets the hash of a build's identity. */

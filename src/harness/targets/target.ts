@@ -35,6 +35,8 @@ export interface ResolveContext {
   readonly signal: AbortSignal;
   /** The plan's faults will use the "disk-hooks", "failpoints" or "clock" capability. Default: false. */
   readonly diskHooks?: boolean;
+  /** @internal The plan restores a backup. Default: false. */
+  readonly restoresBackup?: boolean | undefined;
   /** The members will be profiled. Default: false. */
   readonly profile?: boolean | undefined;
 }
@@ -78,6 +80,10 @@ export interface ImageBuilder {
 export type ServerCapability =
   /** Members can be added and removed through etcd's Cluster API. */
   | "membership"
+  /** The server accepts `--force-new-cluster`. */
+  | "force-new-cluster"
+  /** Its restore tool accepts `--bump-revision` and `--mark-compacted`. */
+  | "revision-bump"
   /** The data directory has etcd's layout, and may be filled, corrupted or lose power. */
   | "disk-faults"
   /** A cgroup I/O limit slows the server's syncs down. */
@@ -162,8 +168,17 @@ export interface ServerBuild extends HasTraits {
   readonly role?: Role;
   /** Finds or builds the image for containers and pods. Default: none, so the target runs only as processes. */
   image?(context: ResolveContext, builder: ImageBuilder): ContainerImage | Promise<ContainerImage>;
+  /** Finds or builds the program that restores backups: in an image, if there is a `builder`. Default: none. */
+  findRestoreTool?(context: ResolveContext, builder?: ImageBuilder): Promise<RestoreTool>;
   /** Whether `image` is always built on this machine, so that pods cannot pull it. Default: false. */
   readonly hasLocalImage?: boolean;
+}
+
+/** A program with etcdutl's `snapshot restore`. */
+export interface RestoreTool {
+  /** The program and its leading arguments. Empty for the entry point of `image`. */
+  readonly command: readonly string[];
+  readonly image?: string;
 }
 
 /** A target that is ready to start. */
@@ -172,6 +187,8 @@ export interface Program extends ServerBuild, BuildName {
   readonly command: readonly string[];
   /** The image, for containers and pods. */
   readonly reference?: string;
+  /** Absent unless the plan restores a backup. */
+  readonly restoreTool?: RestoreTool;
 }
 
 /** Extra flags by name, with the dashes: "--quota-backend-bytes". */

@@ -18,6 +18,8 @@ const BY_NAME: readonly RegExp[] = [
 /** The files that match, and why they may. */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
   "src/harness/stored/upgrade/causes.ts": "describes the runs of past releases",
+  "src/harness/model/restore.ts":
+    "tells the check and the metrics of a restore, which see only the plan, if it has one",
   "src/harness/model/roles.ts": "lists the commands of target files",
   "src/harness/targets/file/schema.ts": "describes those commands",
   "src/harness/faults/kinds/nemesis.ts": "has an example of its weights",

@@ -21,6 +21,7 @@ import {
   MS,
   PLAN,
   RATE,
+  RESTORED,
   type Request,
   refusing,
   type Scenario,
@@ -104,7 +105,15 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
     [SLOW_FOR_GOOD, { "request.run.degradation": (400 - 3 * PLAN.topology.rttMs) * MS }],
     [FROZEN, { "request.run.degradation": 0 }],
   ],
+  "lost-writes": [[RESTORED, { "cluster.run.lost-writes": 40 }]],
+  "lost-revisions": [[RESTORED, { "cluster.run.lost-revisions": 55 }]],
+  downtime: [[RESTORED, { "cluster.run.downtime": 2 * SECOND }]],
   failover: [[HANDOVER, { "app.run.failover": 3 * SECOND }]],
+};
+
+const RESTORING_PLAN = {
+  ...PLAN,
+  faults: PLAN.faults.map((planned) => ({ ...planned, fault: { kind: "restore", from: "backup", bump: false } })),
 };
 
 for (const [measure, row] of Object.entries(MEASURES))
@@ -114,7 +123,8 @@ for (const [measure, row] of Object.entries(MEASURES))
       cases.some(([, truths]) => Object.values(truths).some((truth) => truth > 0)),
       "every measure needs a case whose true value is not 0",
     );
-    const known = row.only === "comparisons" ? comparedMetrics(PLAN, PLAN.phases[0], knownMetrics) : knownMetrics(PLAN);
+    const known =
+      row.only === "comparisons" ? comparedMetrics(PLAN, PLAN.phases[0], knownMetrics) : knownMetrics(RESTORING_PLAN);
     for (const [scenario, truths] of cases) {
       const { metrics } = simulate(scenario);
       for (const [name, truth] of Object.entries(truths)) {

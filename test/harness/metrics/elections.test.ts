@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { watchLeaders } from "../../../src/harness/faults/members/leaders.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
+import { electionsOf } from "../../../src/harness/metrics/elections.ts";
 import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
@@ -97,4 +98,14 @@ test("a term without a leader is recorded once, when a member is first seen in i
     { atNs: 2, kind: "election", member: "n2", term: 3 },
     { atNs: 3, kind: "election", member: "n2", term: 5 },
   ]);
+});
+
+test("the terms of a restored cluster count from its first one", () => {
+  const leader = (atNs: number, term: number): RunEvent => ({ atNs, kind: "leader", member: "n1", term });
+  const events: RunEvent[] = [leader(0, 7), { atNs: 1, kind: "cluster-lost" }, leader(2, 2), leader(3, 4)];
+  const elections = electionsOf(events, [{ phase: PLAN.phases[1], startNs: 0, endNs: 9 }]);
+  assert.deepEqual(
+    elections?.map(({ count }) => count),
+    [1, 2],
+  );
 });

@@ -267,3 +267,16 @@ export function leaking(): Scenario {
     load: { server: { members, harness: samplesAt(2) } },
   };
 }
+
+export const RESTORED: Scenario = {
+  events: [
+    {
+      atNs: CUT.endNs,
+      kind: "cluster-restored",
+      revision: 9,
+      lostWrites: 40,
+      lostRevisions: 55,
+      downtimeNs: 2 * SECOND,
+    },
+  ],
+};

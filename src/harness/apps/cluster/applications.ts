@@ -26,6 +26,8 @@ export type AppEvent = { readonly app: string; readonly instance: string } & (
 export interface CommandOptions {
   readonly instance: string;
   readonly purpose: string;
+  /** Variables beside the instance's own. Default: none. */
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 /** All applications of a plan. `withCluster` owns them, and nothing runs until `start`. */

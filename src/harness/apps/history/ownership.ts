@@ -130,6 +130,18 @@ export class Ownership {
     return { keys: choose(this.#keys), leases: choose(this.#leases) };
   }
 
+  /** Each lease that is followed, once for each of its owners. */
+  heldLeases(): readonly { readonly id: bigint; readonly instance: string; readonly ttlMs: number }[] {
+    return [...this.#leases].flatMap(([id, { owners, ttlMs }]) =>
+      [...owners].map((instance) => ({ id, instance, ttlMs })),
+    );
+  }
+
+  /** The revisions of a lost cluster cannot order the responses of the restored one. */
+  forgetRevisions(): void {
+    for (const owned of this.#keys.values()) owned.revision = null;
+  }
+
   /** The lease of a key that is followed, or 0. */
   leaseOf(key: string): bigint {
     return this.#keys.get(key)?.lease ?? 0n;

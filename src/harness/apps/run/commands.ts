@@ -18,6 +18,7 @@ interface Invocation {
   readonly timeoutMs: number;
   /** Names the log, which keeps the output of the latest run. */
   readonly purpose: "ready" | "probe" | "verify";
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 /** Never rejects: a command that cannot be started has no exit code. */
@@ -95,8 +96,10 @@ export async function runVerify(context: AppContext, { command, each, withinMs =
   const { app, recorder, journal } = context;
   const startNs = journal.nowNs();
   const instances = instanceNames(app).slice(0, each ? undefined : 1);
+  const restored = journal.events.find((event) => event.kind === "cluster-restored");
+  const loss = restored && { environment: { FAULTLINE_LOST_REVISIONS: String(restored.lostRevisions) } };
   const verifying = instances.map(async (instance) => {
-    const invocation = { instance, command, timeoutMs: VERIFY_TIMEOUT_MS, purpose: "verify" } as const;
+    const invocation = { instance, command, timeoutMs: VERIFY_TIMEOUT_MS, purpose: "verify", ...loss } as const;
     const { code, output: whole } = await runUntilSuccess(context, invocation, withinMs);
     const output = whole.slice(-VERIFY_OUTPUT_LENGTH).split("\n").map(displayText).join("\n");
     recorder.add({ kind: "verified", startNs, code, output, ...(each && { of: instance }) });

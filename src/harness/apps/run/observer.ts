@@ -2,6 +2,7 @@
 
 import type { Prng } from "../../../base/prng.ts";
 import { Etcd } from "../../../client/app/etcd.ts";
+import type { EtcdClient } from "../../../client/client.ts";
 import { WatchError } from "../../../client/watch.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
@@ -37,6 +38,7 @@ export class AppObserver {
   /** It bypasses the proxies, so faults on links do not affect it. */
   readonly #etcd: Etcd;
   readonly #traffic: TrafficObserver;
+  #watching = new AbortController();
 
   constructor(context: Observed) {
     const { plan, apps, cluster, journal, prng } = context;
@@ -47,8 +49,7 @@ export class AppObserver {
       const recorder = new AppRecorder(app, journal.nowNs);
       this.#recorders.set(app.name, recorder);
       this.#examiners.set(app.name, new Examiner({ ...context, app, recorder, clock: nodeClock }, this.#etcd));
-      const prefix = app.keys ?? app.view?.prefix;
-      if (prefix !== undefined) void this.#watchKeys(app, prefix, recorder);
+      void this.#watchKeys(app, 1);
     }
     apps.holderOf = (app) => this.#recorders.get(app)?.holder ?? null;
     apps.outlastLease = (name, instances, sinceNs, signal) => {
@@ -104,19 +105,39 @@ export class AppObserver {
     return [...this.#recorders.values()].flatMap(({ records }) => records).sort((a, b) => a.atNs - b.atNs);
   }
 
+  /** Stops reading and writing the store, since these requests bypass the proxies that keep other clients away. */
+  clusterLost(): void {
+    this.#watching.abort();
+    this.#traffic.clusterLost();
+    for (const { views } of this.#examiners.values()) views?.clusterLost();
+  }
+
+  /** Follows the new cluster from `revision` on. What the instances have done and printed stays on their record. */
+  async clusterRestored(revision: number, client: EtcdClient): Promise<void> {
+    this.#watching = new AbortController();
+    for (const app of this.#context.plan.apps ?? []) void this.#watchKeys(app, revision + 1);
+    await Promise.all([...this.#examiners.values()].map(({ views }) => views?.clusterRestored()));
+    await this.#traffic.clusterRestored(client);
+  }
+
   async close(): Promise<void> {
     await Promise.all([...this.#examiners.values()].map((examiner) => examiner.close()));
     this.#traffic.close();
     await this.#etcd.close();
   }
 
-  async #watchKeys(app: App, prefix: string, recorder: AppRecorder): Promise<void> {
-    for (let fromRevision = 1; ; )
+  async #watchKeys(app: App, firstRevision: number): Promise<void> {
+    const prefix = app.keys ?? app.view?.prefix;
+    if (prefix === undefined) return;
+    const recorder = this.#recorders.get(app.name) as AppRecorder;
+    const { signal } = this.#watching;
+    for (let fromRevision = firstRevision; ; )
       try {
-        for await (const { key, value, revision } of this.#etcd.watch({ prefix, fromRevision }))
+        for await (const { key, value, revision } of this.#etcd.watch({ prefix, fromRevision, signal }))
           recorder.add({ kind: "key", key: displayText(key), value: value && displayText(value), revision });
         return;
       } catch (error) {
+        if (signal.aborted) return;
         if (!(error instanceof WatchError) || error.compactRevision <= fromRevision) {
           this.#context.journal.note(`stopped watching the keys of ${app.name}: ${(error as Error).message}`);
           return;

@@ -21,6 +21,9 @@ export class TrafficObserver {
   readonly #traffic: TrafficRecorder;
   readonly #bypasses = new Map<string, () => Promise<string | null>>();
   readonly #closed = new AbortController();
+  readonly #appOfInstance = new Map<string, string>();
+  /** Until a lost cluster has been restored, the end of a lease would be taken for its expiry. */
+  #isClusterLost = false;
   /** For keys and for leases: why no read has ever succeeded, as without a permission, or null if one has. */
   readonly #failures = new Map<string, string | null>();
 
@@ -50,12 +53,28 @@ export class TrafficObserver {
     }
   }
 
+  clusterLost(): void {
+    this.#isClusterLost = true;
+  }
+
+  /** A lease that the new cluster lacks counts as revoked: its owner learns of that only from its next keepalive. */
+  async clusterRestored(client: EtcdClient): Promise<void> {
+    const { ownership } = this.#traffic;
+    const restored = new Set((await client.lease.list()).leases.map(({ id }) => id));
+    for (const { id, instance, ttlMs } of ownership.heldLeases())
+      if (!restored.has(id))
+        this.#apps.clusterOf(this.#appOfInstance.get(instance) as string).announceRevocation(instance, id, ttlMs);
+    ownership.forgetRevisions();
+    this.#isClusterLost = false;
+  }
+
   close(): void {
     this.#closed.abort();
   }
 
   #started(app: string, instance: string, recorder: AppRecorder): void {
     const cluster = this.#apps.clusterOf(app);
+    this.#appOfInstance.set(instance, app);
     this.#traffic.started(instance, {
       hasLocks: cluster.app.leads !== undefined,
       add: (record) => recorder.add(record),
@@ -94,6 +113,7 @@ export class TrafficObserver {
   async #readLease(id: bigint): Promise<void> {
     const startNs = this.#nowNs();
     const { ttl, grantedTtl } = await this.#client.lease.timeToLive({ id }, READ);
+    if (this.#isClusterLost) return;
     // The TTL is also negative for a lease that is overdue, but whose keys still exist.
     this.#traffic.ownership.leaseRead(id, startNs, ttl < 0 && grantedTtl === 0 ? null : ttl * 1000);
   }
@@ -105,6 +125,7 @@ export class TrafficObserver {
     const lease = ownership.leaseOf(key);
     // The end of its lease is the best explanation for a missing key.
     if (kvs.length === 0 && lease !== 0n) await this.#attempt("leases", this.#readLease(lease));
+    if (this.#isClusterLost) return;
     ownership.keyRead(key, startNs, kvs[0]?.createRevision ?? null);
   }
 }

@@ -42,6 +42,8 @@ export class ViewObserver {
   #mirror: Mirror | null = null;
   #writing: Promise<void> | undefined;
   #writes = 0;
+  /** Aborted from the loss of the cluster until it has been restored. */
+  #serving = new AbortController();
   #hasWriteFailed = false;
 
   constructor(context: AppContext, settings: View, etcd: Etcd) {
@@ -58,13 +60,28 @@ export class ViewObserver {
       const mirror = await this.#etcd.mirror(this.#settings.prefix, { signal: this.#context.signal });
       this.#mirror = mirror;
       mirror.signal.addEventListener("abort", () => {
-        if (this.#mirror !== null) this.#stopFollowing((mirror.signal.reason as Error).message);
+        if (this.#mirror === mirror) this.#stopFollowing((mirror.signal.reason as Error).message);
       });
       mirror.onChange((changes) => this.#apply(changes));
-      this.#apply([...mirror].map(([key, value]) => ({ key, value })));
+      const listed = new Map(mirror);
+      const keys = new Set([...this.#store.keys(), ...listed.keys()]);
+      this.#apply([...keys].map((key) => ({ key, value: listed.get(key) ?? null })));
     } catch (error) {
       this.#stopFollowing((error as Error).message);
     }
+  }
+
+  clusterLost(): void {
+    const mirror = this.#mirror;
+    this.#mirror = null;
+    mirror?.close();
+    this.#serving.abort();
+  }
+
+  /** What the restore has undone counts as a change of the store, which the views must follow. */
+  async clusterRestored(): Promise<void> {
+    await this.follow();
+    this.#serving = new AbortController();
   }
 
   /** Makes the plan's `writes`, if any, until `finish`. */
@@ -124,7 +141,9 @@ export class ViewObserver {
 
   /** A write may fail under a fault. That is harmless, because only changes that were seen in the store count. */
   async #write({ key, value, deletes }: Writes): Promise<void> {
-    const { app, journal, signal } = this.#context;
+    const { app, journal } = this.#context;
+    if (this.#serving.signal.aborted) return;
+    const signal = AbortSignal.any([this.#context.signal, this.#serving.signal]);
     const number = ++this.#writes;
     try {
       await this.#etcd.put(numbered(key, number), numbered(value, number), { signal });

@@ -223,14 +223,20 @@ export class RunningApp extends RoleCluster<Host> implements AppCluster {
   async run(
     argv: readonly string[],
     signal: AbortSignal,
-    { instance, purpose }: CommandOptions,
+    { instance, purpose, environment }: CommandOptions,
   ): Promise<ProcessExit & { readonly output: string }> {
     const member = this.member(instance);
     const logFile = this.logFile(`${instance}-${purpose}`);
     signal.throwIfAborted();
     rmSync(logFile, { force: true });
     const { commandEndpoints: endpoints, ports } = this.stateOf(member.name);
-    const exit = await member.run(commandOf(this.app, argv, member, { endpoints, ports }), signal, true, logFile);
+    const command = commandOf(this.app, argv, member, { endpoints, ports });
+    const exit = await member.run(
+      { ...command, environment: { ...command.environment, ...environment } },
+      signal,
+      true,
+      logFile,
+    );
     return { ...exit, output: readLogEnd(logFile) };
   }
 }

@@ -128,7 +128,8 @@ export class IndexedHistory {
 
   /** Whether the model had the state at `revision`, and has released it. */
   isReleased(revision: number): boolean {
-    return revision < this.floor && this.floor > this.recorded.header.initialRevision;
+    if (revision >= this.floor) return false;
+    return this.floor > this.recorded.header.initialRevision || this.continuation?.isRestored === true;
   }
 
   /** Whether no earlier epoch has counted this request, event or record. */

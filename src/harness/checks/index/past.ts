@@ -6,6 +6,8 @@ export interface Continuation {
   /** Null until the first cut. */
   readonly past: Past | null;
   readonly isLast: boolean;
+  /** Set if `past` is the state of a restored cluster, whose older revisions belong to another history. */
+  readonly isRestored?: true;
   /** What an earlier epoch has counted: the first rows of the two tables, and these other records. */
   readonly counted: { readonly operations: number; readonly events: number; readonly records: ReadonlySet<object> };
 }

@@ -2,6 +2,7 @@
 
 import type { RunHistory } from "../../history/run-history.ts";
 import type { Call, CallResult } from "../../model/calls.ts";
+import { clusterLostNs } from "../../model/events.ts";
 import type { LockRecord, WatcherRecord } from "../../model/history.ts";
 import { EXPIRIES_PER_SECOND, isAlive, ttlOf } from "../lease.ts";
 import { headOf, isAcquire } from "../lock.ts";
@@ -189,6 +190,7 @@ function unansweredProgress({ run, health, carried, report }: Search): Pick<Duti
   const streams = new Streams(carried.streams);
   let { known } = carried;
   let row = 0;
+  let lostNs = clusterLostNs(run.events);
   const endWait = ({ name, member, watches }: Stream): void => {
     for (const wait of unanswered({ name, member }, [...watches.values()], health)) report(wait);
     for (const watch of watches.values()) watch.requests = [];
@@ -199,6 +201,12 @@ function unansweredProgress({ run, health, carried, report }: Search): Pick<Duti
     if (stream === undefined) continue;
     const watch = stream.watches.get(watcher);
     if (what === "progress-requested") {
+      if (atNs >= lostNs) {
+        // A restored cluster need not have reached the revisions of the lost one.
+        while (row < operations.length && operations.startNs.get(row) < lostNs) row++;
+        known = 0;
+        lostNs = Number.POSITIVE_INFINITY;
+      }
       for (; row < operations.length && operations.endNs.get(row) < atNs; row++)
         if (operations.isOk(row)) known = Math.max(known, operations.revision.get(row));
       watch?.requests.push({ atNs, delivered: revision, known });

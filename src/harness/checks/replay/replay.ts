@@ -69,6 +69,10 @@ export class Replay {
 
   /** Notes that a response cannot be compared, because the state at `revision` has been released. */
   cannotCompare(check: ModelCheck, member: string, revision: number): void {
+    if (this.history.continuation?.isRestored) {
+      increase(this.unchecked[check], "they are about revisions from before the restore", 1);
+      return;
+    }
     const text = `${member} responded about revision ${revision}, which was released after every member had compacted it`;
     if (!this.doubts.has(check)) this.doubts.set(check, { cause: "history-released", text });
   }

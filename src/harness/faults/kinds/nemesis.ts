@@ -26,7 +26,8 @@ interface Nemesis {
 /** A nemesis that chooses among `all`, except for kinds that need another build, which a plan must name itself. */
 export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind[]): FaultKind<Nemesis> {
   const eligible = all.filter(
-    ({ programs, addsMembers, needsApp }) => programs === undefined && addsMembers === undefined && needsApp !== true,
+    ({ programs, addsMembers, restoresFrom, needsApp }) =>
+      programs === undefined && addsMembers === undefined && restoresFrom === undefined && needsApp !== true,
   );
   // Plugins' faults are chosen only if `kinds` names them, so that loading a plugin does not change the faults of a
   // seed.

@@ -14,12 +14,14 @@ interface LeaderWatchOptions {
   /** Nanoseconds since the run began. */
   readonly nowNs: () => number;
   readonly record: (event: RunEvent) => void;
+  /** Whether a restore has replaced the first cluster, whose terms then no longer count. Default: no. */
+  readonly isReplaced?: () => boolean;
   /** Stops the polling; `watchLeaders` resolves shortly afterwards. */
   readonly signal: AbortSignal;
 }
 
 /** Records a `leader` event for each term's leader, and an `election` event for each later term seen without one. */
-export async function watchLeaders({ cluster, nowNs, record, signal }: LeaderWatchOptions): Promise<void> {
+export async function watchLeaders({ cluster, nowNs, record, isReplaced, signal }: LeaderWatchOptions): Promise<void> {
   let knownTerm = 0;
   let electionTerm = 0;
   const onLeaderless = (member: string, term: number): void => {
@@ -27,8 +29,15 @@ export async function watchLeaders({ cluster, nowNs, record, signal }: LeaderWat
     electionTerm = term;
     record({ atNs: nowNs(), kind: "election", member, term });
   };
+  let followsFirstCluster = true;
   while (!signal.aborted) {
     const leader = await cluster.leader(onLeaderless);
+    if (followsFirstCluster && isReplaced?.() === true) {
+      followsFirstCluster = false;
+      knownTerm = 0;
+      electionTerm = 0;
+      continue;
+    }
     // A term has one leader. A lower term comes from members that have not yet heard of the new one.
     if (leader !== null && leader.term > knownTerm) {
       knownTerm = leader.term;

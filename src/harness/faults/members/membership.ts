@@ -77,6 +77,13 @@ export class Membership {
     joiner.oldId = null;
   }
 
+  /** Takes over a stopped member that the cluster has dropped by other means, for `readdRemoved`. */
+  async noteRemoved(member: string, peerUrls: readonly string[]): Promise<void> {
+    await this.acquireLock();
+    const start = await keepDown(this.#context.cluster, [member]);
+    this.#removed.set(member, { peerUrls, oldId: null, newId: null, start });
+  }
+
   /**
    * Re-adds all removed members one at a time, as etcd's guide prescribes: each must serve before the next is added, or
    * quorum could be lost. With `asLearners` they catch up before they may vote.

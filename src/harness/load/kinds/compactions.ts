@@ -36,7 +36,11 @@ export const COMPACTIONS: WorkloadKind<Compactions> = {
   compacts: true,
   async open({ everyMs }, context) {
     const compactor = new Compactor(everyMs, context);
-    return { during: (_, ended) => compactor.run(ended), close: () => compactor.close() };
+    return {
+      during: (_, ended) => compactor.run(ended),
+      restartAt: (revision) => compactor.restartAt(revision),
+      close: () => compactor.close(),
+    };
   },
 };
 
@@ -62,6 +66,10 @@ class Compactor {
       const { newestChange } = this.#context.kv;
       if (!ended.aborted && newestChange > this.#compacted) await this.#compact(index, newestChange);
     }
+  }
+
+  restartAt(revision: number): void {
+    this.#compacted = revision;
   }
 
   close(): void {

@@ -32,6 +32,7 @@ export interface WorkerSetup {
 
 export type ToWorker =
   | ({ readonly kind: "run"; readonly beganNs: number } & Pick<PhaseOrder, "phase" | "leader" | "partMs">)
+  | { readonly kind: "restart"; readonly revision: number }
   | { readonly kind: "put-large" }
   | { readonly kind: "abort" };
 

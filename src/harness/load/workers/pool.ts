@@ -116,6 +116,11 @@ export class WorkerPool {
     new Float64Array(this.#keyStates).set(new Float64Array(this.#options.workload.keyStates));
   }
 
+  /** See `LoadDriver.restartAt`. */
+  restartAt(revision: number): void {
+    this.#tellAll({ kind: "restart", revision });
+  }
+
   /** Has the first worker send a put with a large value, if it still starts operations. */
   putLarge(): void {
     this.largeInFlight++;

@@ -31,6 +31,13 @@ const recorder = new RelayedLog(setup.relay);
 const account = new Account();
 const values = new Values(plan.keys.valueBytes, setup.largePuts);
 const logins = setup.users.map((user) => new Login(user));
+const workload = new KvWorkload(new Keys(plan.keys), values, recorder, {
+  perRange: plan.keys.perRange,
+  profile: plan.profile,
+  prng: new Prng(setup.seed),
+  keyStates: setup.keyStates,
+  onChange: (key, revision, isDeletion) => recorder.change(key, revision, isDeletion),
+});
 const mix = new Mix({
   plan,
   share,
@@ -40,13 +47,7 @@ const mix = new Mix({
   clock,
   nowNs,
   values,
-  workload: new KvWorkload(new Keys(plan.keys), values, recorder, {
-    perRange: plan.keys.perRange,
-    profile: plan.profile,
-    prng: new Prng(setup.seed),
-    keyStates: setup.keyStates,
-    onChange: (key, revision, isDeletion) => recorder.change(key, revision, isDeletion),
-  }),
+  workload,
   recorder,
   account,
   refusals: new NoSpaceTracker(setup.refusals),
@@ -57,6 +58,11 @@ const aborted = new AbortController();
 let meter: StarvationMeter | null = null;
 /** The phase that still starts operations. */
 let starting: number | null = null;
+
+function restartAt(revision: number): void {
+  workload.restartAt(revision);
+  for (const login of logins) login.forget(login.token);
+}
 
 function stopAtBudget(): void {
   post({ kind: "budget-exhausted" });
@@ -95,6 +101,7 @@ async function open(): Promise<void> {
 
 parentPort?.on("message", async (message: ToWorker) => {
   if (message.kind === "run") await run(message);
+  else if (message.kind === "restart") restartAt(message.revision);
   else if (message.kind === "abort") aborted.abort();
   else if (starting !== null && mix.calls.hasCapacity) mix.putLarge(starting);
   else post({ kind: "large-ended" });

@@ -1,6 +1,14 @@
 /** The headline metrics of a run's page, with the notes that qualify them. */
 
-import { formatCount, formatDuration, formatRate, formatShare, formatTimestamp, NO_VALUE } from "../../model/format.ts";
+import {
+  formatCount,
+  formatDuration,
+  formatRate,
+  formatShare,
+  formatTimestamp,
+  NO_VALUE,
+  plural,
+} from "../../model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ConditionSummary, Scope, ScopeSummary } from "../../model/stored-run.ts";
@@ -39,7 +47,7 @@ function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
   const { ok, failed, unknown } = scope.requests;
   // A plan that only runs applications has no requests to summarize.
   if (ok + failed + unknown === 0 && samples.unsent === 0)
-    return html`<div class="overview"><div class="tiles">${failoverTiles(samples)}</div></div>`;
+    return html`<div class="overview"><div class="tiles">${restoreTiles(samples)}${failoverTiles(samples)}</div></div>`;
   const tables = periodTables(samples) ?? readModes(samples, verdict, scope);
   const sentences = [
     ...stalenessFacts(verdict).map(([, text]) => `Stale data: ${styled(text).text}`),
@@ -106,6 +114,7 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
     tile("Error rate", errorRate(scope.requests), errors + droppedText(samples)),
     outageTile(samples, scope),
     recoveryNs === undefined ? null : tile("Time to recover", formatDuration(recoveryNs), "from the last heal"),
+    ...restoreTiles(samples),
     ...failoverTiles(samples),
     elections === undefined || (elections === 0 && !hasFaults)
       ? null
@@ -115,6 +124,18 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
           unprovoked === undefined || elections === 0 ? "" : `${formatCount(unprovoked)} without a fault`,
         ),
   ].filter((one) => one !== null);
+}
+
+function restoreTiles({ restore }: Samples): readonly Html[] {
+  if (restore === undefined) return [];
+  return [
+    tile(
+      "Lost writes",
+      formatCount(restore.lostWrites),
+      `the restore undid ${plural(restore.lostRevisions, "revision")}`,
+    ),
+    tile("Downtime", formatDuration(restore.downtimeNs), "until the restored cluster served"),
+  ];
 }
 
 function failoverTiles({ failovers = [] }: Samples): readonly Html[] {

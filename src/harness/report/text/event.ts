@@ -4,6 +4,7 @@ import { adminFailureText } from "../../model/admin.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatCounts, formatDuration, formatFaultMetric, plural } from "../../model/format.ts";
 import { mismatchText } from "../../model/metadata.ts";
+import type { RestoreCost } from "../../model/restore.ts";
 import { faultMetricLabel } from "./fault-metric-labels.ts";
 
 const NAMED_SITES_MAX = 4;
@@ -46,6 +47,10 @@ export function eventText(event: RunEvent): string {
       return `${event.member} is in term ${event.term} without a leader`;
     case "snapshot-sent":
       return `${event.member} is sending a snapshot to ${event.to ?? "a peer"}`;
+    case "cluster-lost":
+      return "the cluster is lost";
+    case "cluster-restored":
+      return `the cluster is restored at revision ${event.revision}: ${restoreCostText(event)}`;
     case "interrupted":
       return `interrupted by ${event.signal}`;
     case "converged":
@@ -108,6 +113,11 @@ function faultEventText(event: Extract<RunEvent, { fault: string } | { kind: "ca
       return `round-trip times ${event.when} ${event.fault}: ${trips.join(", ")}`;
     }
   }
+}
+
+export function restoreCostText({ lostWrites, lostRevisions, downtimeNs }: RestoreCost): string {
+  const lost = `${plural(lostWrites, "acknowledged write")} lost (${plural(lostRevisions, "revision")})`;
+  return `${lost}, ${formatDuration(downtimeNs)} of downtime`;
 }
 
 function preloadText({ keys, startNs, atNs, failure }: Extract<RunEvent, { kind: "preloaded" }>): string {

@@ -150,5 +150,8 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
     );
     return all.length === 0 ? [] : { app: name, count: all.length, maxNs: Math.max(...all) };
   });
-  return failovers.length === 0 ? samples : { ...samples, failovers };
+  const [restore] = events
+    .filter((event) => event.kind === "cluster-restored")
+    .map(({ lostWrites, lostRevisions, downtimeNs }) => ({ lostWrites, lostRevisions, downtimeNs }));
+  return { ...samples, ...(failovers.length > 0 && { failovers }), ...(restore && { restore }) };
 }

@@ -25,12 +25,12 @@ import type { Runtime, RuntimeOptions } from "./model.ts";
 /** Prepares a launch in containers, on the engine that the Docker CLI would use. */
 export async function findContainers(options: RuntimeOptions): Promise<Runtime> {
   if (isFileTarget(options.target)) return await findRoleContainers(options.target, options);
-  const { log, signal, disks } = options;
+  const { log, signal, disks, restoresBackup } = options;
   const kinds = options.registry.targets;
   const engine = await connectEngine(options.environment);
   for (const line of await sweepEngine(engine)) log(line);
   const { dockerode, environment } = engine;
-  const imageOptions = { dockerode, environment, log, signal, diskHooks: disks?.injectable === true };
+  const imageOptions = { dockerode, environment, log, signal, restoresBackup, diskHooks: disks?.injectable === true };
   const { target, others } = await findServers(options, (one) => findMemberImage(one, kinds, imageOptions));
   const launchOptions = {
     ...options,

@@ -62,6 +62,10 @@ export function usesInstruments({ faults }: Plan, registry: Registry): boolean {
   return faults.some(({ fault }) => kindOf(fault.kind, registry)?.usesInstruments?.(fault) === true);
 }
 
+export function restoresBackup({ faults }: Plan, registry: Registry): boolean {
+  return faults.some(({ fault }) => kindOf(fault.kind, registry)?.restoresFrom?.(fault) === "backup");
+}
+
 /** Rejects with `RunError` if the target can tell without a cluster that it lacks one of the plan's flags. */
 export async function refuseFlags(plan: Plan, registry: Registry): Promise<void> {
   if (isExternal(plan.target) || Object.keys(plan.flags ?? {}).length === 0) return;

@@ -30,7 +30,14 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
   const { environment, log, signal, registry } = options;
   const { megabytes, ...needs } = options.disks ?? {};
   const diskHooks = [needs.injectable, options.failpoints, options.instruments].includes(true);
-  const context = { environment, log, signal, diskHooks, profile: options.profile };
+  const context = {
+    environment,
+    log,
+    signal,
+    diskHooks,
+    profile: options.profile,
+    restoresBackup: options.restoresBackup,
+  };
   const described = isFileTarget(options.target) ? await findRoles(options.target, context, "process") : null;
   const { target, others } = await findServers(options, async (one) =>
     described !== null && one === options.target

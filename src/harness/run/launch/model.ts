@@ -25,6 +25,8 @@ export interface RuntimeOptions
   readonly failpoints?: boolean;
   /** Whether the plan's faults control clocks or lock sites. */
   readonly instruments?: boolean;
+  /** Whether one of the plan's faults restores a backup. */
+  readonly restoresBackup?: boolean;
   /** Whether the members will be profiled. */
   readonly profile?: boolean | undefined;
   /** The number of members that faults may add. */

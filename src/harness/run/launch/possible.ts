@@ -169,6 +169,8 @@ function whyNoSetup(kind: FaultKind, fault: Fault, plan: Plan): string | null {
     return "failpoints are served on 127.0.0.1 only: run this plan with --runtime process";
   if (plan.runtime !== "process" && kind.usesInstruments?.(fault) === true)
     return "faults on clocks and lock sites need --runtime process";
+  if (plan.runtime === "kubernetes" && kind.restoresFrom !== undefined)
+    return "a cluster in pods cannot be restored: use --runtime process or docker";
   if (plan.proxy !== "toxiproxy") return null;
   if (kind.usesEmbeddedProxy?.(fault) === true) return "Shopify's Toxiproxy cannot inject it: use --proxy embedded";
   const { megabytes, injectable } = kind.diskNeeds?.(fault) ?? {};

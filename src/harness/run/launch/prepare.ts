@@ -1,7 +1,15 @@
 /** Resolves everything needed to launch a plan's cluster, including the member settings that its faults require. */
 import { makeLogins } from "../../cluster/credentials.ts";
 import type { LoadedPlan } from "../plan-file.ts";
-import { diskNeeds, memberFlags, otherTargets, spareCount, usesFailpoints, usesInstruments } from "./extra-targets.ts";
+import {
+  diskNeeds,
+  memberFlags,
+  otherTargets,
+  restoresBackup,
+  spareCount,
+  usesFailpoints,
+  usesInstruments,
+} from "./extra-targets.ts";
 import { findRuntime } from "./find-runtime.ts";
 import type { Runtime, RuntimeOptions } from "./model.ts";
 import { refuseImpossible } from "./possible.ts";
@@ -51,6 +59,7 @@ export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
     disks: diskNeeds(plan, registry),
     failpoints: usesFailpoints(plan, registry),
     instruments: usesInstruments(plan, registry),
+    restoresBackup: restoresBackup(plan, registry),
     spares: spareCount(plan, registry),
     logins: users > 0 ? makeLogins(users) : undefined,
     port: options.port,

@@ -45,6 +45,7 @@ import { HostMeter, type HostReadings } from "./host-meter.ts";
 import { compareMetadata } from "./metadata.ts";
 import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
 import { awaitStreams, recoveryMsOf, verifyRecovery } from "./recovery.ts";
+import { RestoreRecorder } from "./restore.ts";
 import { ServerMeter, type ServerReadings } from "./server-meter.ts";
 import { lateWrites, settle } from "./settle.ts";
 
@@ -137,17 +138,19 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     controller?.onEvent(event);
   };
   let driver: LoadDriver | null = null;
+  const restores = new RestoreRecorder({ driver: () => driver as LoadDriver, apps: () => observer, nowNs, record });
   const controller = controllerOf(context, {
     ...adminOptionsOf(context, () => driver),
     nowNs,
     record,
+    restoreListener: restores,
     acknowledgedWrites: () => driver?.recorder.acknowledgedWrites ?? 0,
     isLoadIdle: () => plan.phases.some((phase) => phase.name === live.phase && isIdle(phase)),
     recordCustom: (...entry) => driver?.recordCustom(...entry),
     putLarge: () => driver?.putLarge() ?? false,
   });
   const watchingEnd = new AbortController();
-  const watching = watchMembers(context, availability, record, watchingEnd.signal);
+  const watching = watchMembers(context, availability, record, restores.hasLostCluster, watchingEnd.signal);
   const runs: PhaseRun[] = [];
   const host = new HostMeter(context);
   let display: NodeJS.Timeout | undefined;
@@ -201,13 +204,14 @@ async function watchMembers(
   { plan, cluster, journal: { nowNs }, recordsSnapshots }: LoadContext,
   availability: Availability,
   record: (event: RunEvent) => void,
+  isReplaced: () => boolean,
   signal: AbortSignal,
 ): Promise<void> {
   const awaitsSnapshot = plan.faults.some(
     ({ after, until }) => after === SNAPSHOT || until === SNAPSHOT || recordsSnapshots === true,
   );
   await Promise.all([
-    watchLeaders({ cluster, nowNs, record, signal }),
+    watchLeaders({ cluster, nowNs, record, isReplaced, signal }),
     watchCatchUp({ cluster, availability, record, clock: nodeClock, nowNs }, signal),
     awaitsSnapshot && cluster.launched !== null && watchSnapshots({ cluster: cluster.launched, nowNs, record, signal }),
   ]);

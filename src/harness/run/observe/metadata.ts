@@ -139,7 +139,7 @@ function leasesOfLoad({ recorder, journal }: Comparing, startNs: number): Readon
   // A write that is in flight may be the revocation of any lease, so none is certain to be alive.
   const endNs = reserved.some(({ record }) => record === null) ? Number.POSITIVE_INFINITY : journal.nowNs();
   // A restore brings revoked leases back, and loses newer ones.
-  const lostNs = journal.events.find(({ kind }: { kind: string }) => kind === "cluster-lost")?.atNs ?? 0;
+  const lostNs = journal.events.find(({ kind }) => kind === "cluster-lost")?.atNs ?? 0;
   const records = [...leases, ...revocations].filter((record) => record.startNs >= lostNs);
   return expectedLeases(records, startNs, endNs);
 }

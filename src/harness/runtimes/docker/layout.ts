@@ -14,6 +14,7 @@ import { HOOKS_DIR, proxyMountPoint } from "./disks.ts";
 import type { Engine } from "./engine/engine.ts";
 import type { ProxyImage } from "./images/model.ts";
 import { labelsOf, newOwner, type Owner } from "./labels.ts";
+import type { RestorePlace } from "./restore.ts";
 import {
   CLIENT_PORT,
   DATA_DIR,
@@ -29,6 +30,9 @@ import {
 /** The user ID that our images run as, and that owns DATA_DIR in them. */
 const IMAGE_USER = 1000;
 const HOOKS_VOLUME_MEGABYTES = 1;
+
+/** The part of a cluster that the containers of the restore tool are labelled as. */
+export const RESTORE_PART = "restore";
 
 export interface DockerLaunchOptions extends ClusterOptions {
   readonly engine: Engine;
@@ -107,6 +111,14 @@ export class ClusterLayout {
       volumes: new Map([[objectName, DATA_DIR], ...this.#sharedVolumes]),
       environment: { ...environment, ...(hasHooks && { [DISK_HOOKS_VARIABLE]: `${HOOKS_DIR}/${hookFileName(name)}` }) },
       limits: this.#options.resources,
+    };
+  }
+
+  restorePlace(member: MemberNode): RestorePlace {
+    return {
+      labels: labelsOf(this.#owner, RESTORE_PART),
+      networks: [{ name: member.objectName, aliases: memberAliases(member) }],
+      volumes: new Map([[member.objectName, DATA_DIR]]),
     };
   }
 

@@ -9,7 +9,14 @@ import { makeDirectories } from "../../../env/node/directories.ts";
 import { LaunchError } from "../../cluster/cluster.ts";
 import { launchOn } from "../../cluster/deployment.ts";
 import { type DiskFaultType, whyNotInContainers } from "../../cluster/disk-faults.ts";
-import { ClusterEvents, HELPER_GRACE_MS, type Host, PROXY_NAME, type Slot } from "../../cluster/host.ts";
+import {
+  ClusterEvents,
+  HELPER_GRACE_MS,
+  type Host,
+  PROXY_NAME,
+  type RestoreJob,
+  type Slot,
+} from "../../cluster/host.ts";
 import type { RoleCluster } from "../../cluster/launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
 import type { ProxyControl } from "../../cluster/proxies.ts";
@@ -19,6 +26,7 @@ import type { Instance } from "../../cluster/roles/role.ts";
 import { serverRole } from "../../cluster/roles/server-role.ts";
 import type { Command } from "../../cluster/supervisor.ts";
 import type { StorageEnvironment } from "../../host/environment.ts";
+import type { ProcessExit } from "../../host/managed-process.ts";
 import { Ports } from "../../host/ports.ts";
 import { describeLogTail } from "../../targets/crash-signature.ts";
 import { removeCluster, removeIfKilled, removeLater } from "./cleanup.ts";
@@ -34,10 +42,11 @@ import {
   isLoopbackOnly,
   withTimeout,
 } from "./engine/engine.ts";
-import { ClusterLayout, type DockerLaunchOptions } from "./layout.ts";
+import { ClusterLayout, type DockerLaunchOptions, RESTORE_PART } from "./layout.ts";
 import { LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
 import { flushed } from "./output.ts";
+import { restoreInContainer } from "./restore.ts";
 import { inspectStorage } from "./storage.ts";
 import { DATA_DIR, type MemberNode, proxySpecs } from "./topology.ts";
 
@@ -88,7 +97,12 @@ class StarHost implements Host {
       await this.#startContainer(this.#layout.memberContainer(node, command));
       this.#created.add(node);
     };
-    const slot = new StarSlot(name, this.#container(node.objectName), this.#logFile(name, node.objectName), create);
+    const restore: Restore = (dataDir, job) =>
+      restoreInContainer(this.#options.engine, this.#layout.restorePlace(node), dataDir, job);
+    const slot = new StarSlot(name, this.#container(node.objectName), this.#logFile(name, node.objectName), {
+      create,
+      restore,
+    });
     this.#slots.set(name, slot);
     return slot;
   }
@@ -186,6 +200,7 @@ class StarHost implements Host {
   }
 
   #died(part: string, exitCode: number): void {
+    if (part === RESTORE_PART) return;
     const slot = this.#slots.get(part);
     if (slot !== undefined) slot.died(exitCode);
     else {
@@ -240,19 +255,27 @@ class StarHost implements Host {
   }
 }
 
+type Restore = (dataDir: string, job: RestoreJob) => Promise<ProcessExit>;
+
+/** What a slot has its host do in the engine. */
+interface SlotActions {
+  readonly create: (command: Command) => Promise<void>;
+  readonly restore: Restore;
+}
+
 /** A member's container. It is replaced only when its command changes, as in an upgrade or a join. */
 class StarSlot extends MemberContainer implements Slot {
   readonly #name: string;
-  readonly #create: (command: Command) => Promise<void>;
+  readonly #actions: SlotActions;
   /** How often the data has been cleared. */
   #generation = 0;
   /** The command of the existing container, or null if there is none. */
   #command: Command | null = null;
 
-  constructor(name: string, container: EngineContainer, log: LogFile, create: (command: Command) => Promise<void>) {
+  constructor(name: string, container: EngineContainer, log: LogFile, actions: SlotActions) {
     super(container, log);
     this.#name = name;
-    this.#create = create;
+    this.#actions = actions;
   }
 
   /** The volume outlives the container, so an empty data directory is a new folder in it. */
@@ -262,6 +285,10 @@ class StarSlot extends MemberContainer implements Slot {
 
   async clearData(): Promise<void> {
     this.#generation++;
+  }
+
+  restoreData(job: RestoreJob): Promise<ProcessExit> {
+    return this.#actions.restore(this.dataDir, job);
   }
 
   async run(): Promise<never> {
@@ -274,7 +301,7 @@ class StarSlot extends MemberContainer implements Slot {
 
   protected async create(command: Command): Promise<void> {
     this.#command = null;
-    await this.#create(command);
+    await this.#actions.create(command);
     this.#command = command;
   }
 }

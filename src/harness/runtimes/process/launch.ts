@@ -1,12 +1,14 @@
 /** The host whose members are processes on 127.0.0.1. */
+
+import { rename, rmdir } from "node:fs/promises";
 import { devNull } from "node:os";
-import { resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { LaunchError } from "../../cluster/cluster.ts";
 import { launchOn } from "../../cluster/deployment.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { DISK_HOOKS_VARIABLE } from "../../cluster/disks/disk-hooks.ts";
 import { hookFile, whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
-import type { Slot } from "../../cluster/host.ts";
+import type { RestoreJob, Slot } from "../../cluster/host.ts";
 import { MemberInstruments } from "../../cluster/instruments.ts";
 import type { RoleCluster } from "../../cluster/launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
@@ -18,6 +20,7 @@ import { ChildHandle } from "./child.ts";
 import { type LaunchOptions, LocalHost, withLocalNetwork } from "./local-host.ts";
 
 const ACCESS_TIMEOUT_MS = 10_000;
+const RESTORED_FOLDER = "restored";
 
 export type ProcessCluster = RoleCluster<ProcessHost>;
 
@@ -69,6 +72,18 @@ class ProcessSlot extends ChildHandle implements Slot {
 
   async clearData(): Promise<void> {
     await this.#host.disks.empty(this.#instance.name);
+  }
+
+  /** etcd 3.4 restores only into a folder that does not exist, so the data is moved into place afterwards. */
+  async restoreData({ tool, backup, argumentsFor, logFile, signal }: RestoreJob): Promise<ProcessExit> {
+    const argv = [...tool.command, ...argumentsFor(backup, join(this.dataDir, RESTORED_FOLDER))];
+    const exit = await this.run({ argv, environment: { ETCDCTL_API: "3" } }, signal, true, logFile);
+    if (exit.code !== 0) return exit;
+    await this.#host.disks.use(this.#instance.name, async (folder) => {
+      await rename(join(folder, RESTORED_FOLDER, "member"), join(folder, "member"));
+      await rmdir(join(folder, RESTORED_FOLDER));
+    });
+    return exit;
   }
 
   async holdData(restart: () => Promise<void>): Promise<void> {

@@ -199,6 +199,7 @@ export const SAMPLES: Format<Samples> = format(
     recoveryNs: number.optional(),
     degradationNs: number.optional(),
     electionsWithoutFault: number.optional(),
+    restore: z.object({ lostWrites: number, lostRevisions: number, downtimeNs: number }).optional(),
     failovers: z.array(z.object({ app: text, count: number, maxNs: number })).optional(),
   }),
 );

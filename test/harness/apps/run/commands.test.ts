@@ -3,6 +3,7 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import type { Etcd } from "../../../../src/client/app/etcd.ts";
 import { holdsOf } from "../../../../src/harness/apps/metrics/holds.ts";
+import { runVerify } from "../../../../src/harness/apps/run/commands.ts";
 import { Examiner } from "../../../../src/harness/apps/run/examiner.ts";
 import { FIRST, gist, Rig, SECOND } from "./rig.ts";
 
@@ -159,4 +160,12 @@ test("a silent `verify` that fails is described by its exit code", () => {
   const rig = new Rig({ verify: ["v"] });
   rig.recorder.add({ kind: "verified", startNs: 0, code: 3, output: "\n" });
   match(rig.check("app-verify").summary, /; it failed with code 3 and no output\.$/);
+});
+
+test("`verify` is told how many revisions a restore has lost", async (t) => {
+  const rig = new Rig({ verify: ["v"] });
+  const run = t.mock.method(rig.context.apps, "run");
+  rig.events.push({ atNs: 0, kind: "cluster-restored", revision: 5, lostWrites: 0, lostRevisions: 7, downtimeNs: 1 });
+  await rig.time.run(runVerify(rig.context, { command: ["v"], each: false }));
+  deepEqual(run.mock.calls[0]?.arguments[3].environment, { FAULTLINE_LOST_REVISIONS: "7" });
 });

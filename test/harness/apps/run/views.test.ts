@@ -19,6 +19,7 @@ const WRITES = { writes: { key: "k/{n}" } };
 /** The second instance is always right. A script decides what the first one does. */
 interface Cache {
   readonly rig: Rig;
+  readonly examiner: Examiner;
   readonly etcd: Etcd;
   readonly stored: ReadonlyMap<string, string>;
   isWatching: boolean;
@@ -33,7 +34,7 @@ async function run(view: object, script: (cache: Cache) => Promise<void>, keys: 
   await cluster.run(etcd.put("k/old", "0"));
   const stored = await cluster.run(etcd.mirror("k/"));
   const snapshot = (): string => `all ${JSON.stringify(Object.fromEntries(stored))}`;
-  const cache = { rig, etcd, stored, isWatching: true, reload: () => rig.print(FIRST, snapshot()) };
+  const cache = { rig, examiner, etcd, stored, isWatching: true, reload: () => rig.print(FIRST, snapshot()) };
   rig.answer = snapshot;
   stored.onChange((changes) => {
     for (const instance of cache.isWatching ? [FIRST, SECOND] : [SECOND])
@@ -179,4 +180,22 @@ test("a view that differs or stays empty names the pattern that may be the cause
   match(await summaryOf({}, false), /\(1 key differs\)/);
   const coloured = await run({ snapshot: undefined }, async ({ rig }) => rig.print(FIRST, "\u001b[32mput k/old 0"));
   match(coloured.summary, /printed no key .* without its colour codes/);
+});
+
+test("the plan's writes pause during a restore, and a view must follow what that has undone", async () => {
+  const restoring = (follows: boolean) => async (cache: Cache) => {
+    const { rig, examiner, etcd, stored } = cache;
+    examiner.views?.clusterLost();
+    await rig.time.sleep(100);
+    const keys = [...stored.keys()].filter((key) => key !== "k/old");
+    cache.isWatching = follows;
+    await etcd.delete("k/old");
+    await rig.time.sleep(1000);
+    deepEqual([...stored.keys()], keys);
+    cache.isWatching = true;
+    await examiner.views?.clusterRestored();
+    await rig.time.sleep(5000);
+  };
+  equal(gist(await run(WRITES, restoring(true))), "valid");
+  equal(gist(await run(WRITES, restoring(false))), "stale view");
 });

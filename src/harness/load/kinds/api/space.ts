@@ -82,6 +82,13 @@ export class ApiSpace {
     else if (result.kind === "range") for (const kv of result.kvs) if (kv.value !== "") this.see(kv);
   }
 
+  /** Forgets the states that were seen, for a cluster that has been restored at `revision`. */
+  restartAt(revision: number): void {
+    this.firstRevision = revision;
+    this.newestRevision = revision;
+    for (const key of this.keys) this.#seen.set(key, null);
+  }
+
   /** Moves a lease from `liveLeases` to `deadLeases`. */
   retire(lease: string): void {
     const at = this.liveLeases.indexOf(lease);

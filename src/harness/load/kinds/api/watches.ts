@@ -78,6 +78,12 @@ export class ApiWatches {
     return this.#current().flatMap((stream) => stream.lagging(kvs));
   }
 
+  /** Keeps the watches of the whole prefix from resuming where they ended. Their streams must have broken. */
+  restart(): void {
+    for (const { stream } of this.#whole.values()) this.#confirmedEarlier += stream.confirmed;
+    this.#whole.clear();
+  }
+
   close(reason: string): void {
     this.#timer?.cancel();
     for (const stream of this.#current()) stream.close(reason);

@@ -84,6 +84,11 @@ export class ApiWorkload implements Workload {
     ]);
   }
 
+  restartAt(revision: number): void {
+    this.#space.restartAt(revision);
+    this.#watches.restart();
+  }
+
   /** Revokes the leases, so that no key expires while the members are compared, and reads all keys on every member. */
   async finish(): Promise<void> {
     if (!this.#context.signal.aborted) {

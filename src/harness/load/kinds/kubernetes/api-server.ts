@@ -108,6 +108,13 @@ export class ApiServer {
     ]);
   }
 
+  /** Stands for the restart that an API server needs after a restore. */
+  forgetRevisions(): void {
+    this.#nextCompaction = 0;
+    this.#newest = 0;
+    this.#compacted = 0;
+  }
+
   close(): void {
     this.#running = false;
     this.#link.close();

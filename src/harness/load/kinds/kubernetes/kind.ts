@@ -90,6 +90,9 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
     });
     return {
       during: async (phase, ended) => void (await Promise.all(apiServers.map((one) => one.run(phase, ended)))),
+      restartAt: () => {
+        for (const apiServer of apiServers) apiServer.forgetRevisions();
+      },
       close: () => {
         for (const apiServer of apiServers) apiServer.close();
       },

@@ -10,7 +10,7 @@ import { buildHash } from "../../../targets/build-hash.ts";
 import { architectureOptIn } from "../../../targets/command-line.ts";
 import { OFFICIAL_PROGRAM, officialImage } from "../../../targets/go-etcd-image.ts";
 import { describeFound, describeTarget, withHash } from "../../../targets/resolve.ts";
-import type { Program, TargetKind } from "../../../targets/target.ts";
+import type { ImageBuilder, Program, TargetKind } from "../../../targets/target.ts";
 import { buildImage, builtImage, inspectImage, isContentTag, pullImage } from "./build.ts";
 import { ImageError, type ImageOptions, type ProxyImage } from "./model.ts";
 import type { TarFile } from "./tar.ts";
@@ -51,18 +51,21 @@ export async function findMemberImage(
   kinds: readonly TargetKind<Target>[],
   options: ImageOptions,
 ): Promise<Program> {
-  const found = await describeTarget(target, kinds).image?.(options, {
+  const builder: ImageBuilder = {
     fromBinary: (binary, version) => binaryImage(binary, version, options),
     fromRelease: (version) => releaseImage(version, options),
     fromStage: (stage, root) => serverImage(stage, options, root),
-  });
+  };
+  const found = await describeTarget(target, kinds).image?.(options, builder);
   assert(found !== undefined, "targets without an image have been refused", { target: target.kind });
   const { image: reference, args = [] } = found;
   const id = await requireImage(reference, options);
   // An image that is built here has a new ID after every build, but its tag is a hash of its content.
   const content = isContentTag(reference) ? reference : id;
   const hash = found.identity?.hash ?? buildHash(options.diskHooks === true ? "image-with-hooks" : "image", [content]);
-  return { ...withHash(describeFound(target, kinds, found), hash), reference, command: args };
+  const build = withHash(describeFound(target, kinds, found), hash);
+  const restoreTool = options.restoresBackup === true && (await build.findRestoreTool?.(options, builder));
+  return { ...build, ...(restoreTool && { restoreTool }), reference, command: args };
 }
 
 /** Pulls the image unless the engine has it, and resolves with its ID. Rejects with `ImageError` if that fails. */

@@ -1,0 +1,57 @@
+/** What a run records of the fault `restore`, which ends one history and begins another. */
+
+import type { RecordedKeyValue } from "./calls.ts";
+
+/** The custom entries of a restore: any number with a `RestoredPage`, and then one with the `Restore`. */
+export const RESTORED_PAGE_ENTRY = "faultline:restored-keys";
+export const RESTORE_ENTRY = "faultline:restore";
+
+/** What the fault knows of the lost cluster, and what it found in the new one before any client could reach that. */
+export interface RestoreFacts {
+  readonly from: "backup" | "member";
+  /** The member that sent the backup, or that survived. */
+  readonly member: string;
+  /** The revision that it had reported before the backup was requested, or before it was stopped. */
+  readonly shownRevision: number;
+  /** What was to be added to the revision; 0 without a bump. */
+  readonly bump: number;
+  /** The revision of the lost cluster whose state was restored. Below 1 if the bump was not applied in full. */
+  readonly keptRevision: number;
+  /** The revision after which the second history begins: `keptRevision`, plus the bump and any lease expiries. */
+  readonly revision: number;
+  /** Whether the revision before the restored one was compacted. */
+  readonly isCompacted: boolean;
+  /** The number of members that the new cluster listed, and the number that it was started with. */
+  readonly listedMembers: number;
+  readonly startedMembers: number;
+}
+
+export interface Restore extends RestoreFacts {
+  /** The client number of the reads of the restored keys. */
+  readonly client: number;
+}
+
+/** Some of the history's keys, as the new cluster had them at one of its revisions. */
+export interface RestoredPage {
+  readonly revision: number;
+  readonly kvs: readonly RecordedKeyValue[];
+}
+
+/** What a restore cost. */
+export interface RestoreCost {
+  /** The acknowledged writes of the history that the restored state lacks. */
+  readonly lostWrites: number;
+  /** The revisions that it lacks, including those of other clients. */
+  readonly lostRevisions: number;
+  /** From the loss of the cluster until the new one served. */
+  readonly downtimeNs: number;
+}
+
+/** Whether the plan has the built-in fault. A plugin's fault of the same name has other settings. */
+export function hasRestore({
+  faults,
+}: {
+  readonly faults: readonly { readonly fault: { readonly kind: string } }[];
+}): boolean {
+  return faults.some(({ fault }) => fault.kind === "restore" && "from" in fault && "bump" in fault);
+}

@@ -1,0 +1,39 @@
+/** Servers that damage a restored backup at their first start. The simulator restores none, so it does not run them. */
+
+import type { MemberStorage } from "../etcd/member/storage.ts";
+import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
+import type { MutantName } from "./names.ts";
+
+/** `changes` has the row keys of the store's changes, oldest first. */
+type Damage = (buffer: MemberStorage["buffer"], changes: readonly Uint8Array[]) => void;
+
+export const RESTORE_DAMAGES: Readonly<Partial<Record<MutantName, Damage>>> = {
+  // What remains is a true prefix, but too old.
+  "restore-short": (buffer, changes) => {
+    for (const change of changes.slice(changes.length >> 1)) buffer.delete("key", change);
+  },
+  // The revision is right, but not the keys.
+  "restore-gap": (buffer, changes) => {
+    for (const change of changes.slice(changes.length >> 1, -1)) buffer.delete("key", change);
+  },
+  // The bump is stored only as this compaction.
+  "restore-unbumped": (buffer) => buffer.delete("meta", new TextEncoder().encode("scheduledCompactRev")),
+};
+
+export function restoreMutantOf(name: string): MutationHooks | null {
+  const damage = Object.entries(RESTORE_DAMAGES).find(([own]) => own === name)?.[1];
+  if (damage === undefined) return null;
+  return {
+    member(options) {
+      const { storage } = options;
+      const changes: Uint8Array[] = [];
+      storage.buffer.scan("key", {}, (change) => void changes.push(Uint8Array.from(change)));
+      // Only a restored member has keys before its first election.
+      if (changes.length === 0 || storage.hardState.term > 1) return options;
+      // Discard the index that was built from the intact store.
+      storage.takeLoader?.();
+      damage(storage.buffer, changes);
+      return options;
+    },
+  };
+}

@@ -1,0 +1,132 @@
+/** Tests the checks on the two histories of a restored cluster. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runChecks } from "../../../src/harness/checks/run-checks.ts";
+import { readCustomData } from "../../../src/harness/history/restore-entries.ts";
+import type { ObservedKeyValue } from "../../../src/harness/model/history.ts";
+import { RESTORE_ENTRY, RESTORED_PAGE_ENTRY, type Restore } from "../../../src/harness/model/restore.ts";
+import { HistoryBuilder, kv } from "./builder.ts";
+
+type Keys = Readonly<Record<string, ObservedKeyValue>>;
+
+const AT_3: Keys = { a: kv("1", 2), b: kv("2", 3) };
+const RESTORE: Restore = {
+  from: "backup",
+  member: "n1",
+  shownRevision: 3,
+  bump: 0,
+  keptRevision: 3,
+  revision: 3,
+  isCompacted: false,
+  listedMembers: 1,
+  startedMembers: 1,
+  client: 99,
+};
+const BUMPED = { bump: 1000, revision: 1003, isCompacted: true };
+const AFTER = { at: [300, 301] } as const;
+
+/** Revisions 2 to 4, and a write of unknown outcome. The cluster is lost at 100 ms, and restored at 200 ms. */
+function lostCluster(): HistoryBuilder {
+  return new HistoryBuilder()
+    .put("a", "1", 2, { at: [0, 1] })
+    .put("b", "2", 3, { at: [2, 3] })
+    .put("a", "3", 4, { at: [4, 5] })
+    .put("c", "4", "unknown", { at: [6, 400] });
+}
+
+/** The checks that do not pass, each with its violated rules or its doubt. */
+function failures(keys: Keys, changes: Partial<Restore> = {}, history?: HistoryBuilder, exclusive = true): string[] {
+  const restore = { ...RESTORE, ...changes };
+  const { operations, watchEvents, watchers } = history ?? lostCluster().put("z", "9", restore.revision + 1, AFTER);
+  const entry = { type: "custom", startNs: 100e6, endNs: 200e6 } as const;
+  const kvs = Object.entries(keys).map(([key, state]) => ({ key, ...state }));
+  const custom = [
+    { ...entry, name: RESTORED_PAGE_ENTRY, data: { revision: restore.revision, kvs } },
+    { ...entry, name: RESTORE_ENTRY, data: restore },
+  ];
+  const header = {
+    type: "history",
+    version: 1,
+    run: "r",
+    members: ["n1"],
+    initialRevision: 1,
+    watchers: 0,
+    watchEventsLost: 0,
+    exclusive,
+  } as const;
+  const { checks } = runChecks(
+    { header, operations, watchEvents, watchers, leases: [], events: [], custom },
+    { checks: ["linearizable", "restore"], windows: [], interruptedBy: null, nowMs: () => 0 },
+  );
+  return checks
+    .filter(({ verdict }) => verdict !== "valid")
+    .map(({ check, rules = [], cause }) => [check, ...rules, ...(cause ? [cause] : [])].join(" "));
+}
+
+test("a restored cluster may lose later writes, and use their revisions again", () => {
+  assert.deepEqual(failures(AT_3), []);
+  assert.deepEqual(failures(AT_3, BUMPED), []);
+  assert.deepEqual(failures(AT_3, {}, lostCluster().get("a", kv("1", 2), 3, AFTER)), []);
+});
+
+test("the restored state may include a write of unknown outcome", () => {
+  const keys = { ...AT_3, a: kv("3", 4, 2, 2), c: kv("4", 5) };
+  assert.deepEqual(failures(keys, { keptRevision: 5, revision: 5 }), []);
+});
+
+for (const [what, keys] of Object.entries({
+  "a missing key": { a: kv("1", 2) },
+  "no keys": {},
+  "a later write": { ...AT_3, a: kv("3", 4, 2, 2) },
+  "another value": { ...AT_3, b: kv("7", 3) },
+  "another version": { ...AT_3, b: kv("2", 3, 2) },
+  "a key that was never written": { ...AT_3, d: kv("8", 3) },
+}))
+  test(`a restored state with ${what} is no prefix`, () => {
+    assert.deepEqual(failures(keys), ["restore Prefix"]);
+    assert.deepEqual(failures(keys, BUMPED), ["restore Prefix"]);
+    assert.deepEqual(failures(keys, {}, undefined, false), ["restore Prefix"]);
+  });
+
+test("a revision that the lost cluster cannot have reached is no prefix", () => {
+  assert.deepEqual(failures({ ...AT_3, a: kv("3", 4, 2, 2) }, { keptRevision: 9, revision: 9 }), ["restore Prefix"]);
+});
+
+test("a true prefix must have what its source had reported", () => {
+  assert.deepEqual(failures(AT_3, { shownRevision: 4 }), ["restore Recency"]);
+  assert.deepEqual(failures(AT_3, { ...BUMPED, shownRevision: 4 }), ["restore Recency"]);
+  assert.deepEqual(failures({}, { keptRevision: 1, revision: 1 }), ["restore Recency"]);
+});
+
+test("a bump must raise the revision and compact the older ones", () => {
+  assert.deepEqual(failures(AT_3, { bump: 1000, keptRevision: -997 }), ["restore Bump"]);
+  assert.deepEqual(failures(AT_3, { ...BUMPED, isCompacted: false }), ["restore Bump"]);
+});
+
+test("a new cluster must not list a member of the lost one", () => {
+  assert.deepEqual(failures(AT_3, { from: "member", listedMembers: 2 }), ["restore Members"]);
+});
+
+test("after the restore, no discarded write may return and no restored key may vanish", () => {
+  assert.deepEqual(failures(AT_3, {}, lostCluster().get("a", kv("3", 4, 2, 2), 4, AFTER)), ["linearizable"]);
+  assert.deepEqual(failures(AT_3, {}, lostCluster().get("c", kv("4", 4), 4, AFTER)), ["linearizable"]);
+  assert.deepEqual(failures(AT_3, {}, lostCluster().get("b", null, 3, AFTER)), ["linearizable"]);
+});
+
+test("a violation before the restore stays one, and is not charged to the restore", () => {
+  const history = lostCluster()
+    .get("a", kv("1", 2), 3, { at: [10, 11] })
+    .put("z", "9", 4, AFTER);
+  assert.deepEqual(failures(AT_3, {}, history), ["linearizable", "restore missing-data"]);
+});
+
+test("a restored cluster that got no request does not pass", () => {
+  assert.deepEqual(failures(AT_3, {}, lostCluster()), ["linearizable nothing-to-check"]);
+});
+
+test("the stored entries of a restore are validated", () => {
+  const unbumped = { ...RESTORE, keptRevision: -997 };
+  assert.deepEqual(readCustomData({ name: RESTORE_ENTRY, data: unbumped }), unbumped);
+  assert.throws(() => readCustomData({ name: RESTORE_ENTRY, data: { ...RESTORE, revision: "3" } }), /revision/);
+  assert.throws(() => readCustomData({ name: RESTORED_PAGE_ENTRY, data: { revision: 3 } }), /kvs/);
+});
