@@ -56,7 +56,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   18089: (onset, facts) => watchFromCompaction(onset, facts, "compacted"),
   18667: compactedReadInWrite,
   19179: (onset, facts) => watchFromCompaction(onset, facts, "compaction-resumed"),
-  19557: ({ atNs }, facts) => shownBy(logged(facts, "learner-promoted", { untilNs: atNs }), "promoted a learner"),
+  19557: memberUpdateUnsaved,
   20221: snapshotDuringWatch,
   20271: defragmentDuringSnapshot,
   20418: readIndexRetried,
@@ -109,6 +109,17 @@ function leaseEndedInQueue({ wrong, against }: Onset): TriggerEvidence | undefin
   if (wrong === undefined || against === undefined) return undefined;
   const wait = `from ${formatTimestamp(wrong.startNs)} to ${formatTimestamp(wrong.endNs)}`;
   return direct(`${wrong.actor} left the queue while its Lock call waited, ${wait}`);
+}
+
+/** 3.5 saved no change to a member in its database, not even its name, and 3.6 loads the members from there. */
+function memberUpdateUnsaved({ symptom, atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  if (symptom.kind === "crash")
+    return shownBy(logged(facts, "learner-promoted", { untilNs: atNs }), "promoted a learner");
+  const upgrades = facts.plan.faults.filter(({ fault }) => fault.kind === "upgrade").map(({ name }) => name);
+  const upgrade = facts.events
+    .filter((event) => event.kind === "fault-injected")
+    .find((event) => upgrades.includes(event.fault) && event.atNs < atNs);
+  return upgrade && circumstantial(`at ${formatTimestamp(upgrade.atNs)}, ${upgrade.description}`);
 }
 
 function wallClockJumped({ stuck }: Onset, { plan, events }: RunFacts): TriggerEvidence | undefined {

@@ -49,6 +49,7 @@ export function mismatchText({ entry, values, expected }: MetadataMismatch): str
     const members = Object.keys(values).filter((member) => values[member] === value);
     return `${value} on ${members.join(", ")}`;
   });
-  if (expected !== undefined) parts.push(`the acknowledged requests imply ${expected.values.join(" or ")}`);
+  const isTelling = expected !== undefined && Object.values(values).some((value) => !expected.values.includes(value));
+  if (isTelling) parts.push(`the acknowledged requests imply ${expected.values.join(" or ")}`);
   return `${entry}: ${parts.join("; ")}`;
 }

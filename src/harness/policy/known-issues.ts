@@ -229,10 +229,13 @@ export const BUGS: readonly Bug[] = [
   },
   {
     id: "19557",
-    summary: "Members that were promoted from learners do not start after an upgrade from 3.5 to 3.6.",
+    summary: "After an upgrade from 3.5 to 3.6, members list outdated roles and client URLs, or do not start.",
     since: ["3.5.0-alpha.0"],
     fixedIn: ["3.5.20"],
-    symptoms: [{ crash: "too many learner members in cluster" }],
+    symptoms: [
+      { crash: "too many learner members in cluster" },
+      ...classesOf("converged", "wrong member list", "diverged member list"),
+    ],
     plans: ["etcd-19557"],
   },
   {

@@ -210,6 +210,14 @@ for (const { id } of BUGS.filter((bug) => !["13766", "19710"].includes(bug.id)))
     assert.doesNotMatch(causesOf([...symptoms, ...trigger]).join(), /etcd/);
   });
 
+test("19557 explains a diverged member list only after an upgrade", () => {
+  const parts = [found(6, "converged/diverged member list"), logLine(1, "promote member")];
+  const plan = { faults: [{ name: "f", fault: { kind: "upgrade" } }] };
+  const upgrade = [{ plan }, event(2, "fault-injected", { fault: "f", members: [] })];
+  assert.deepEqual(causesOf([...parts, ...upgrade], "3.5.16"), ["etcd 19557"]);
+  assert.doesNotMatch(causesOf(parts, "3.5.16").join(), /etcd/);
+});
+
 test("18055 is named although the panic logs the first snapshot as applied, but not if it was applied in time", () => {
   const parts = [RECEIVED, logLine(4, "received and saved database snapshot")];
   const failed = crash(6, "failed to open snapshot backend");

@@ -64,18 +64,19 @@ test("audits recur, and wait until no fault is active", async () => {
 });
 
 test("each audit compares the metadata, until that has diverged", async () => {
-  const comparisons = async (hasDiverged: boolean, faultUntilMs: number): Promise<number> => {
+  const comparisons = async (hasDiverged: boolean, faultUntilMs: number, consequence = undefined): Promise<number> => {
     let count = 0;
-    const compare = async (): Promise<boolean> => {
-      count++;
+    const compare = async (mustServe: (member: string) => boolean): Promise<boolean> => {
+      if (mustServe("n1")) count++;
       return hasDiverged;
     };
-    await audit(() => EQUAL, faultUntilMs, undefined, compare);
+    await audit(() => EQUAL, faultUntilMs, consequence, compare);
     return count;
   };
   equal(await comparisons(false, 0), 2);
   equal(await comparisons(true, 0), 1);
   equal(await comparisons(false, 99_000), 0);
+  equal(await comparisons(false, 99_000, { members: ["n2"] }), 1);
 });
 
 test("a nemesis postpones no audit, and the quorum is read back while a member stays away", async () => {

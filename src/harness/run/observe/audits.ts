@@ -39,7 +39,7 @@ interface AuditOptions {
 
 /**
  * Audits the cluster until `ended` aborts, and resolves after the last request. A fault that excuses anything postpones
- * an audit. If it lasts, the keys are still read back through the members that must serve.
+ * an audit. If it lasts, the keys and the metadata are still read through the members that must serve.
  */
 export async function runAudits(options: AuditOptions, ended: AbortSignal): Promise<void> {
   const { everyMs, cluster, readBack, availability, clock } = options;
@@ -48,17 +48,20 @@ export async function runAudits(options: AuditOptions, ended: AbortSignal): Prom
   const mustServe = (member: string): boolean => !pauses.over && availability.mustServe(member);
   let hasDiverged = false;
   let hasMetadataDiverged = false;
+  const readServing = async (): Promise<void> => {
+    await readBack?.round(mustServe);
+    hasMetadataDiverged ||= await options.compareMetadata(mustServe);
+  };
   while (!pauses.over) {
     await pauses.wait(everyMs);
     for (let polls = 1; !pauses.over && !availability.isUndisturbed; polls++) {
-      if (polls % Math.ceil(everyMs / POLL_MS) === 0) await readBack?.round(mustServe);
+      if (polls % Math.ceil(everyMs / POLL_MS) === 0) await readServing();
       await pauses.wait(POLL_MS);
     }
     // The reads come first: a member serves them only once it has caught up after a fault.
-    await readBack?.round(mustServe);
+    await readServing();
     // Members that have diverged mostly stay so, and one event proves it.
     if (cluster !== null && !hasDiverged) hasDiverged = await auditHashes(cluster, options, pauses, mayAudit);
-    if (mayAudit() && !hasMetadataDiverged) hasMetadataDiverged = await options.compareMetadata(mustServe);
   }
 }
 
