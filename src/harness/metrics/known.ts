@@ -19,6 +19,7 @@ import { hasHealthyInterval } from "./healthy.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
 import { type Measure, measureOf, measuresOf, type PlannedScope } from "./measures.ts";
 import { placesOf } from "./places.ts";
+import { possibleSchedules } from "./possible-schedules.ts";
 
 /** The parts of a plan that decide its metrics. Without a target and members, there are none by member or site. */
 export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology"> &
@@ -55,10 +56,18 @@ export function intervalsByName(
 }
 
 function plannedScopes(plan: Pick<Plan, "phases" | "faults" | "apps">, withHealthy: boolean): readonly PlannedScope[] {
-  return [...intervalsByName(plan, withHealthy)].flatMap(([where, own]) => {
-    const phases = [...new Set(own.map(({ phase }) => phase))];
-    return [...subjectsIn(phases, plan)].map((subject) => ({ ...subject, where, plan }));
-  });
+  const phasesByName = new Map<string, Set<Phase>>();
+  // The plan's own times, at which every trigger fires at once, give names that released plans may use.
+  for (const faults of [plan.faults, ...possibleSchedules(plan)]) {
+    for (const [where, intervals] of intervalsByName({ phases: plan.phases, faults }, withHealthy)) {
+      const phases = phasesByName.get(where) ?? new Set<Phase>();
+      for (const { phase } of intervals) phases.add(phase);
+      phasesByName.set(where, phases);
+    }
+  }
+  return [...phasesByName].flatMap(([where, phases]) =>
+    [...subjectsIn([...phases], plan)].map((subject) => ({ ...subject, where, plan })),
+  );
 }
 
 function* subjectsIn(
