@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import { findingLines } from "../../harness/checks/findings.ts";
+import { plural } from "../../harness/model/format.ts";
 import { issueUrl } from "../../harness/model/known-bug.ts";
 import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
@@ -27,7 +28,7 @@ export function verdictDocument(verdict: Verdict, context: VerdictContext): Resu
   return {
     ...head,
     name: verdict.run,
-    proof: verdict.outcome.status === "PASS" ? context.ifPassed : [...head.proof, ...bugs],
+    proof: verdict.outcome.status === "PASS" ? [...context.ifPassed, ...metLines(verdict)] : [...head.proof, ...bugs],
     next: [...fixSteps(verdict), ...stepsOf(verdict, context)],
     json: verdict,
     sections: limitSections(verdict),
@@ -47,6 +48,11 @@ export function checkDocument(verdict: Verdict, folder: string | null): ResultDo
       ? []
       : [{ text: "Write the report for this verdict:", command: commandText(["report", folder]) }];
   return { ...document, next: [...steps, ...(document.next ?? [])], sections: [findings, ...document.sections] };
+}
+
+function metLines({ thresholds = [] }: Verdict): readonly string[] {
+  const met = thresholds.filter(({ verdict }) => verdict === "met").length;
+  return met === 0 ? [] : [`${met} of ${plural(thresholds.length, "threshold")} met`];
 }
 
 /** What the checks could not cover. */

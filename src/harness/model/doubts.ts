@@ -90,7 +90,8 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "host-stall": {
     meaning: "The store or an application was late while the host was measured to stall.",
-    advice: "Run again. If it recurs, use a runner with dedicated cores and a faster disk.",
+    advice:
+      "Run again. If it recurs, try a lower rate and a longer run, or a runner with dedicated cores and a faster disk.",
   },
   "generator-behind": {
     meaning: "The load generator could not send the planned load.",
@@ -119,7 +120,8 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "not-comparable": {
     meaning: "There is no baseline, or the results to combine come from different builds, plans, loads or hosts.",
-    advice: "Run both sides under the same conditions. The first suite run on a host starts its baseline.",
+    advice:
+      "If a suite had no baseline yet, keep its reports folder and run it again. Otherwise, repeat the runs under the same conditions.",
   },
   "bug-undetected": {
     meaning: "A build that is known to be broken did not fail, so a pass would prove nothing.",
