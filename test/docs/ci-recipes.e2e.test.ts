@@ -1,5 +1,5 @@
 /**
- * The recipes of docs/guide/ci.md work as printed: their shell steps run here, in a user's repository, against Go etcd.
+ * The manual's CI recipes work as printed: their shell steps run here, in a user's repository, against Go etcd.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
@@ -42,7 +42,9 @@ checks: [linearizable]
 `;
 const UNREACHABLE_THRESHOLD = "thresholds: [put.steady.outage < 1us]\n";
 
-const { blocks } = readPage("docs/guide/ci.md", readFileSync("docs/guide/ci.md", "utf8"));
+const blocks = ["docs/guide/ci.md", "docs/guide/reproduce.md"].flatMap(
+  (page) => readPage(page, readFileSync(page, "utf8")).blocks,
+);
 const recipe = (pattern: RegExp): string =>
   blocks.find(({ text }) => pattern.test(text))?.text ?? assert.fail(`${pattern}`);
 const scratch = mkdtempSync(join(tmpdir(), "faultline-recipes-"));

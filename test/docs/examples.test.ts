@@ -74,6 +74,7 @@ async function yamlProblem({ place, text }: Block): Promise<string | null> {
     if (keys.includes("budget")) {
       const file = join(folder, "suite.yaml");
       writeFileSync(file, text);
+      writeFileSync(join(folder, "plan.yaml"), JSON.stringify(BASE_PLAN));
       await loadSuite(file, { registry: BUILT_IN });
       return null;
     }
