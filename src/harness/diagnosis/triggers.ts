@@ -414,19 +414,25 @@ function forbiddenRequestSent({ wrong }: Onset, facts: RunFacts): TriggerEvidenc
 
 /** Such watches are sent throughout the load, but a member refuses them from its first compaction on. */
 function watchedFromNegative(
-  { member, against }: Onset,
+  { symptom, member, against }: Onset,
   facts: RunFacts,
   all: readonly Onset[],
 ): TriggerEvidence | undefined {
   const { edgeValues, mix = {} } = apiOf(facts);
   if (edgeValues !== true || !(mix["watch"] || mix["watch-past"]) || hasWrongState(all)) return undefined;
+  const { failures = [] } = facts.events.find((event) => event.kind === "recovery-probed") ?? {};
+  const lacksOnlyEvents = failures.length > 0 && failures.every(({ shape }) => shape === "watch-event");
+  if (symptom.kind === "liveness" && !lacksOnlyEvents) return undefined;
   if (logged(facts, "compacted", { member, untilNs: against?.startNs ?? Infinity }).length > 0) return undefined;
-  return circumstantial(`the plan watches from revision -1, and ${member} had not compacted before the missed event`);
+  return circumstantial("the plan watches from revision -1, and no compaction came before the missed event");
 }
 
 function negativeLeaseReloaded({ atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
   const { edgeValues, mix = {} } = apiOf(facts);
-  const restarts = restartsUntil(facts, atNs).map(({ member, endNs }) => ({ member, atNs: endNs }));
+  // The first wrong revision can be one that the others applied while the member was down.
+  const restarts = restartsUntil(facts, Infinity)
+    .filter(({ startNs }) => startNs <= atNs)
+    .map(({ member, endNs }) => ({ member, atNs: endNs }));
   const reload = [...logged(facts, "snapshot-applying", { untilNs: atNs }), ...restarts].at(-1);
   if (edgeValues !== true || !mix["lease"] || reload === undefined) return undefined;
   return circumstantial(sentence(reload, "loaded its leases, in a plan that grants negative ids"));

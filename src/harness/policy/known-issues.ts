@@ -280,7 +280,7 @@ export const BUGS: readonly Bug[] = [
     id: "20693",
     summary: "A watch from revision -1 makes the other watches that are catching up skip their events.",
     fixedIn: ["3.4.38", "3.5.24", "3.6.6", "3.7.0-beta.0"],
-    symptoms: classesOf("watch", "missed event", "stalled watch"),
+    symptoms: [...classesOf("watch", "missed event", "stalled watch"), { kind: "liveness", cause: "unavailable" }],
     plans: ["etcd-20693"],
     trigger: "negative-numbers",
   },

@@ -30,6 +30,8 @@ const WATCHED_REVISIONS = 200;
 const FAR_FUTURE_REVISIONS = 1_000_000_000;
 /** With `edgeValues`, the probability that a number or a range is one. */
 const EDGE_SHARE = 0.15;
+/** Only queries have a limit, and it shows only in those that find several keys. */
+const EDGE_LIMIT_SHARE = 0.4;
 const EDGE_NUMBERS = [0, -1, INT64_MAX];
 const FILTERS = ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"] as const;
 
@@ -165,7 +167,7 @@ export class Generator {
       ...filter("maxModRevision", "modRevision"),
       ...filter("minCreateRevision", "createRevision"),
       ...filter("maxCreateRevision", "createRevision"),
-      ...(this.#isEdge() ? { limit: prng.pick(EDGE_NUMBERS) } : {}),
+      ...(this.#isEdge(EDGE_LIMIT_SHARE) ? { limit: prng.pick(EDGE_NUMBERS) } : {}),
       ...(this.#isEdge() ? { [prng.pick(FILTERS)]: prng.pick(EDGE_NUMBERS) } : {}),
     };
   }
@@ -251,8 +253,8 @@ export class Generator {
     return this.#isEdge() ? this.#prng.pick(edges) : number;
   }
 
-  #isEdge(): boolean {
-    return this.#hasEdgeValues && this.#chance(EDGE_SHARE);
+  #isEdge(share = EDGE_SHARE): boolean {
+    return this.#hasEdgeValues && this.#chance(share);
   }
 
   #key(): string {

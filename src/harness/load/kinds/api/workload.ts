@@ -87,6 +87,7 @@ export class ApiWorkload implements Workload {
   restartAt(revision: number): void {
     this.#space.restartAt(revision);
     this.#watches.restart();
+    this.#permissions?.restart();
   }
 
   /** Revokes the leases, so that no key expires while the members are compared, and reads all keys on every member. */
