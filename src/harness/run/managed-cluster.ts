@@ -20,6 +20,7 @@ import { RUN_FILES } from "../stored/run-files.ts";
 import { RunError } from "./error.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { type Interruption, unlessInterrupted } from "./hooks.ts";
+import { launchedSettings } from "./launch/extra-targets.ts";
 import type { SystemUnderTest } from "./launch/launch.ts";
 import { refuseImpossible } from "./launch/possible.ts";
 import { type PlanRuntimeOptions, runtimeOfPlan } from "./launch/prepare.ts";
@@ -109,7 +110,8 @@ export class ManagedCluster implements Session {
     const { seed, topology } = plan;
     if (topology !== undefined) log(`sites: ${topologyText(topology, initialMemberNames(cluster))}`);
     const injecting = { kinds: registry.faults, apps, cluster, topology, toxiproxy, putLarge, seed, nowNs, record };
-    this.#controller = new FaultController({ ...injecting, proxy: plan.proxy });
+    const storeSettings = launchedSettings(plan, registry);
+    this.#controller = new FaultController({ ...injecting, storeSettings, proxy: plan.proxy });
     this.#onDemand = new FaultsOnDemand(this.#controller, this.#stopping.signal);
     cluster.onStart((member, pid) => log(`${member} restarted (pid ${pid})`));
     cluster.onExit((exit) => {

@@ -49,6 +49,7 @@ export class AdminSender {
   readonly #timeoutMs: number;
   /** The highest Raft term in any response; 0 before the first. */
   #term = 0;
+  #leader: { readonly member: string; readonly term: number } | null = null;
 
   constructor(context: SenderContext, operator: Pick<Operator, "at">, options: SenderOptions = {}) {
     this.#context = context;
@@ -110,9 +111,12 @@ export class AdminSender {
     }
   }
 
+  /** Finding the leader asks every member for its status, on which Go etcd panics just after its own removal. */
   async #leaderServesWrite(): Promise<boolean> {
-    const leader = await this.#context.cluster.leader();
-    return leader !== null && (await this.servesWrite(leader.member));
+    const known = this.#leader;
+    if (known?.term === this.#term && (await this.servesWrite(known.member)) && known.term === this.#term) return true;
+    this.#leader = await this.#context.cluster.leader();
+    return this.#leader !== null && (await this.servesWrite(this.#leader.member));
   }
 
   /** Returns a probe that sends a write, and tells whether all so far succeeded, in one term and without a long gap. */

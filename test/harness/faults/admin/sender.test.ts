@@ -1,6 +1,6 @@
 /** When a failing administrative request fails the run, on a fake store and a manual clock. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { mock, test } from "node:test";
 import { setImmediate as settled } from "node:timers/promises";
 import type { EtcdClient } from "../../../../src/client/client.ts";
 import { GrpcError, StatusCode } from "../../../../src/grpc/status.ts";
@@ -31,13 +31,14 @@ function senderOf({ write = () => 2, dbSize = 1000, electionMs = 1000, isImpatie
     const deleteRange = async () => ({ header: { raftTerm: write(member, clock) ?? assert.fail() } });
     return { kv: { deleteRange }, maintenance: { status: async () => ({ dbSize }) } } as unknown as EtcdClient;
   };
+  const leader = mock.fn(async () => ({ member: "n1", term: 2 }));
   const context = {
-    cluster: { leader: async () => ({ member: "n1", term: 2 }) } as unknown as LaunchedCluster,
+    cluster: { leader } as unknown as LaunchedCluster,
     interrupted: new AbortController().signal,
     storeSettings: effectiveSettings({ flags: { "election-timeout": electionMs } }),
     recordAdminFailure: (failure: AdminFailure) => void failures.push(failure),
   };
-  return { clock, failures, sender: new AdminSender(context, { at }, { clock, isImpatient }) };
+  return { clock, failures, leader, sender: new AdminSender(context, { at }, { clock, isImpatient }) };
 }
 
 async function send(scenario: Scenario) {
@@ -119,4 +120,12 @@ test("configuration changes take turns, each after a write through the leader, e
   };
   await Promise.allSettled([sender.exclusively(change), sender.exclusively(change)]);
   assert.deepEqual(steps, ["write n1", "begin", "end", "write n1", "begin", "end"]);
+});
+
+test("the members are asked for their leader again only in a new term", async () => {
+  let term = 2;
+  const { sender, leader } = senderOf({ write: () => term });
+  const lookups: number[] = [];
+  for (term of [2, 2, 3]) await sender.exclusively(async () => lookups.push(leader.mock.callCount()));
+  assert.deepEqual(lookups, [1, 1, 2]);
 });
