@@ -50,7 +50,7 @@ export async function runAudits(options: AuditOptions, ended: AbortSignal): Prom
   let hasMetadataDiverged = false;
   const readServing = async (): Promise<void> => {
     await readBack?.round(mustServe);
-    hasMetadataDiverged ||= await options.compareMetadata(mustServe);
+    if (!hasMetadataDiverged) hasMetadataDiverged = await options.compareMetadata(mustServe);
   };
   while (!pauses.over) {
     await pauses.wait(everyMs);
