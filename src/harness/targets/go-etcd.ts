@@ -5,6 +5,7 @@
 
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { assert } from "../../base/assert.ts";
 import { onPath, programIn, runCommand } from "../host/exec.ts";
 import { commitText } from "../model/build.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
@@ -208,7 +209,8 @@ async function findRestoreTool(
   const { binary, version } = await findGoEtcd(source, context, target);
   const program = await withBuildErrors(findRestoreProgram(binary, version, context), context.signal);
   if (builder === undefined) return { command: [program] };
-  return { command: [], image: await builder.fromBinary(program, `${restoreToolName(version)}-${version}`) };
+  assert(builder.fromTool !== undefined, "a restore in pods is refused");
+  return { command: [], image: await builder.fromTool(program, version) };
 }
 
 function nameOf(

@@ -70,6 +70,8 @@ export interface ContainerImage extends Partial<BuildName> {
 export interface ImageBuilder {
   /** Packs a binary that takes etcd's flags and `--version`, together with its shared libraries. */
   fromBinary(binary: string, version: string): Promise<string>;
+  /** @internal Likewise for etcdctl or etcdutl. Absent where no backup can be restored. */
+  fromTool?(binary: string, version: string): Promise<string>;
   /** Uses the official image of an etcd release. Resolves with null if that is not available. */
   fromRelease(version: string): Promise<string | null>;
   /** Builds a stage of this package's docker/Dockerfile, from the built package in `root` (default: this one). */

@@ -40,6 +40,10 @@ const OPTIONAL_FILES = [
   "dist/src/toxiproxy/main.js",
 ];
 
+/** How the image of a binary is labelled, and the argument with which the binary prints its version. */
+const SERVER = { kind: "etcd", versionArgument: "--version" };
+const TOOL = { kind: "etcd-tool", versionArgument: "version" };
+
 type Base = { readonly reference: string; readonly id: string };
 
 /**
@@ -53,6 +57,7 @@ export async function findMemberImage(
 ): Promise<Program> {
   const builder: ImageBuilder = {
     fromBinary: (binary, version) => binaryImage(binary, version, options),
+    fromTool: (binary, version) => binaryImage(binary, version, options, TOOL),
     fromRelease: (version) => releaseImage(version, options),
     fromStage: (stage, root) => serverImage(stage, options, root),
   };
@@ -137,10 +142,15 @@ async function makeLocalBase(wanted: string, pullError: string, options: ImageOp
  * Builds an image whose entry point is `binary`, and whose user 1000 can write to /data. Images are cached by content.
  * Rejects with `ImageError`, or with the signal's reason.
  */
-async function binaryImage(binary: string, version: string, options: ImageOptions): Promise<string> {
-  const files = await etcdFiles(binary, options);
+async function binaryImage(
+  binary: string,
+  version: string,
+  options: ImageOptions,
+  { kind, versionArgument } = SERVER,
+): Promise<string> {
+  const files = await etcdFiles(binary, versionArgument, options);
   const base = await ensureBase(options);
-  return await buildImage({ kind: "etcd", version, files, dockerfile: "Dockerfile", target: null, base }, options);
+  return await buildImage({ kind, version, files, dockerfile: "Dockerfile", target: null, base }, options);
 }
 
 /**
@@ -237,14 +247,14 @@ function filesUnder(path: string): readonly string[] {
  * The files to put in an etcd image. A dynamically linked binary is packed with its libraries and their loader, because
  * the base image's may be too old.
  */
-async function etcdFiles(binary: string, options: ImageOptions): Promise<readonly TarFile[]> {
+async function etcdFiles(binary: string, versionArgument: string, options: ImageOptions): Promise<readonly TarFile[]> {
   const path = locate(binary, options.environment);
   const libraries = await librariesOf(path, options);
   const loader = libraries.find((library) => basename(library).startsWith("ld-"));
   const folder = `${ETCD_ROOT}/lib`;
   const start = loader === undefined ? [] : [`${folder}/${basename(loader)}`, "--library-path", folder];
   return [
-    text("Dockerfile", etcdDockerfile([...start, `${ETCD_ROOT}/etcd`])),
+    text("Dockerfile", etcdDockerfile([...start, `${ETCD_ROOT}/etcd`], versionArgument)),
     file("files/etcd", path, true),
     file("files/health.js", join(packageRoot(), "docker", "server", "health.js"), false),
     text("files/package.json", '{ "type": "module" }\n'),
@@ -253,16 +263,16 @@ async function etcdFiles(binary: string, options: ImageOptions): Promise<readonl
 }
 
 /**
- * The Dockerfile for an etcd binary. It runs `--version` during the build, to prove that the binary works in the image.
+ * The Dockerfile for an etcd binary. The build prints its version, to prove that the binary works in the image.
  */
-function etcdDockerfile(entrypoint: readonly string[]): string {
+function etcdDockerfile(entrypoint: readonly string[], versionArgument: string): string {
   const health = ["node", `${ETCD_ROOT}/health.js`, "http://127.0.0.1:2379/health"];
   const variables = Object.entries(architectureOptIn({})).map(([name, value]) => `ENV ${name}=${value}\n`);
   return `ARG BASE
 FROM \${BASE}
 ${variables.join("")}COPY files/ ${ETCD_ROOT}/
 RUN mkdir /data && chown node:node /data
-RUN ${JSON.stringify([...entrypoint, "--version"])}
+RUN ${JSON.stringify([...entrypoint, versionArgument])}
 USER node
 EXPOSE 2379 2380
 HEALTHCHECK --interval=15s --timeout=5s --start-period=10s CMD ${JSON.stringify(health)}

@@ -34,6 +34,7 @@ export class RestrictedUser {
   readonly #context: WorkloadContext;
   readonly #keys: GuardedKeys;
   readonly #prng: Prng;
+  readonly #logins: Login[] = [];
   #roles = 0;
   /** The temporary role that may exist. It carries over to the next phase. */
   #temporary: string | null = null;
@@ -47,7 +48,9 @@ export class RestrictedUser {
   }
 
   newLogin(): Login {
-    return new Login({ username: this.name, password: PASSWORD });
+    const login = new Login({ username: this.name, password: PASSWORD });
+    this.#logins.push(login);
+    return login;
   }
 
   /** Adds the user and its permanent roles. Rejects with `LoadError`. */
@@ -73,6 +76,8 @@ export class RestrictedUser {
 
   /** A backup may have any temporary permission, so from now on only what none of them affects is predicted. */
   restored(): void {
+    // Go etcd would hold each request with an old token until it had applied that token's Raft index.
+    for (const login of this.#logins) login.forget(login.token);
     this.#mayHaveOldRole = this.#roles > this.#keys.roles.length;
     this.#record([]);
   }
