@@ -14,6 +14,7 @@ plans:
   - api
   - locks
   - lease-churn
+  - operations
   - bugs/etcd-15247
   # The plan's own limits allow for the noise of 20 minutes. In half the time, the same noise is twice the slope.
   # Only memory gates, because it needs no /metrics. Steady growth of anything else is a warning.
@@ -25,7 +26,7 @@ compare:
   - { plan: steady, budget: 15m }
 # The soak and the hunt fit even if the comparison takes all of its time. They are optional for a smaller --budget.
 hunts:
-  - { budget: 8m, optional: true }
+  - { budget: 7m, optional: true }
 # Uses the rest of the budget.
 search:
   - { plan: faults, name: faults again }

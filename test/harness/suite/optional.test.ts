@@ -13,7 +13,7 @@ const SLOW_RUNNER: Readonly<Record<string, ScriptedResult>> = {
   promises: { exitCode: 2 },
   "compare steady": { tookMs: 15 * MINUTE_MS },
   soak: { tookMs: 11 * MINUTE_MS },
-  hunt: { tookMs: 9 * MINUTE_MS },
+  hunt: { tookMs: 8 * MINUTE_MS },
 };
 
 function loadMs(name: string): number {
@@ -41,7 +41,7 @@ test("the release suite has time for its search, its soak and its hunt on a slow
 });
 
 test("a smaller budget skips the soak and the hunt with warnings, and leaves the rest to the search", async (t) => {
-  const { outcome, afterComparison, reports } = await release(t, 27 * MINUTE_MS);
+  const { outcome, afterComparison, reports } = await release(t, 28 * MINUTE_MS);
   assert.deepEqual(afterComparison, ["faults again", "faults again"]);
   assert.equal(outcome.status, "PASS");
   assert.deepEqual(outcome.waived, [{ by: "optional-entry", count: 2 }]);

@@ -142,7 +142,7 @@ function randomLoad(draw: Draw, cancelDraw: Draw, phaseMs: number): Written & { 
       ...randomCancel(cancelDraw, ratePerSecond),
       ...randomWatchers(draw, count, bytes * ratePerSecond),
       // An application may not be able to log in.
-      ...draw.sometimes({ users: draw.integer(1, 3) }, isEtcd && !isFileTarget(plan.target) && !plan.apps ? 0.15 : 0),
+      ...draw.sometimes({ users: draw.integer(1, 3) }, isEtcd && !isFileTarget(plan.target) && !plan.apps ? 0.25 : 0),
     },
     phases: [
       ...(ratePerSecond > 100 && bytes < 4000 && draw.chance(0.4) ? [rush] : []),
