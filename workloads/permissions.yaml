@@ -1,5 +1,5 @@
 # A user with rights on part of the keys and a client without a login try every way to read or change a key, while the
-# rights change and members are partitioned and killed. Go etcd before 3.5.33, 3.6.14 and 3.7.1 fails the check `auth`.
+# rights change and members are partitioned and killed. Go etcd before 3.7.1 has known bugs that fail this plan.
 name: permissions
 description: Permitted and forbidden requests while rights change, and edge values, under a partition and a kill.
 keys: { prefix: permissions/, count: 16 }

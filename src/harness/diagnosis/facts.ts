@@ -1,7 +1,7 @@
 /** The input of a diagnosis: the few facts of a run's stored records that tell causes apart. */
-import { executedCalls } from "../checks/index/calls.ts";
+import { executedCalls, simpleCalls } from "../checks/index/calls.ts";
 import { isAcquire } from "../checks/lock.ts";
-import { isCompacted } from "../model/etcd-errors.ts";
+import { isCompacted, isDenied } from "../model/etcd-errors.ts";
 import type { CallRecord, HistoryRecord, OperationRecord } from "../model/history.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Verdict } from "../model/verdict.ts";
@@ -34,6 +34,8 @@ export class RequestFacts {
   readonly earlyWithoutPrevKvNs: Set<number> = new Set();
   /** By member: when each waiting Lock or Campaign call lost its connection or was cancelled. */
   readonly abandonedWaitsNs: Map<string, number[]> = new Map();
+  /** The denied transactions that both read and write. */
+  readonly deniedReadWrites: Pick<CallRecord, "member" | "startNs">[] = [];
   readonly #watchersWithPrevKv = new Set<number>();
 
   add(record: HistoryRecord): void {
@@ -63,7 +65,12 @@ export class RequestFacts {
     return this.deleteRevisions.has(revision) || !this.putRevisions.has(revision);
   }
 
-  #addCall({ request, outcome }: CallRecord): void {
+  #addCall({ request, outcome, member, startNs }: CallRecord): void {
+    if (outcome.kind === "failed" && isDenied(outcome.reason) && request.kind === "txn") {
+      const reads = [...request.success, ...request.failure].some(({ kind }) => kind === "range");
+      const writes = simpleCalls(request).some(({ kind }) => kind !== "range");
+      if (reads && writes && this.deniedReadWrites.length < FACTS_MAX) this.deniedReadWrites.push({ member, startNs });
+    }
     if (outcome.kind !== "ok") return;
     for (const [{ kind }, result] of executedCalls(request, outcome.response)) {
       if (kind === "put") this.putRevisions.add(outcome.response.revision);

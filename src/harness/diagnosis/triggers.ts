@@ -54,7 +54,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   17780: killedWhileCompactingDelete,
   18055: secondSnapshot,
   18089: (onset, facts) => watchFromCompaction(onset, facts, "compacted"),
-  18667: compactedReadInWrite,
+  18667: (onset, facts, all) => compactedReadInWrite(onset, facts, all) ?? deniedReadInWrite(onset, facts, all),
   19179: (onset, facts) => watchFromCompaction(onset, facts, "compaction-resumed"),
   19557: memberUpdateUnsaved,
   20221: snapshotDuringWatch,
@@ -247,6 +247,17 @@ function compactedReadInWrite(onset: Onset, facts: RunFacts, all: readonly Onset
   const unanswered = earlier.find(({ outcome }) => outcome.kind === "unknown");
   const suspect = isReplayed ? first : unanswered;
   return suspect && circumstantial(text(suspect));
+}
+
+/** A member that skips the read also skips its permission check, and so applies a transaction that was denied. */
+function deniedReadInWrite(
+  { atNs }: Onset,
+  { requests }: RunFacts,
+  all: readonly Onset[],
+): TriggerEvidence | undefined {
+  const denied = requests.deniedReadWrites.findLast(({ startNs }) => startNs <= atNs);
+  if (denied === undefined || !hasWrongState(all)) return undefined;
+  return circumstantial(sentence({ ...denied, atNs: denied.startNs }, "denied a transaction that reads and writes"));
 }
 
 /** The member serves from the snapshot until it restarts, and only then opens the file that replaced it. */

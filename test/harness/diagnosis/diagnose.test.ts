@@ -218,6 +218,16 @@ test("19557 explains a diverged member list only after an upgrade", () => {
   assert.doesNotMatch(causesOf(parts, "3.5.16").join(), /etcd/);
 });
 
+test("18667 is also named after a denied transaction that reads and writes", () => {
+  const denied = (...kinds: string[]): Part => {
+    const request = { kind: "txn", compare: [], success: kinds.map((kind) => ({ kind, key: "k" })), failure: [] };
+    const outcome = { kind: "failed", reason: "etcdserver: permission denied" };
+    return { record: { type: "call", member: "n1", startNs: 1e9, request, outcome } };
+  };
+  assert.deepEqual(causesOf([DIVERGED, denied("put", "range")], "3.6.17"), ["etcd 18667"]);
+  assert.doesNotMatch(causesOf([DIVERGED, denied("put")], "3.6.17").join(), /etcd/);
+});
+
 test("18055 is named although the panic logs the first snapshot as applied, but not if it was applied in time", () => {
   const parts = [RECEIVED, logLine(4, "received and saved database snapshot")];
   const failed = crash(6, "failed to open snapshot backend");

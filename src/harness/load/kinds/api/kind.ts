@@ -81,7 +81,7 @@ export const API: WorkloadKind<ApiPlan> = {
         (kind === "watch-progress" && draw.avoids("progress-overtakes-events")) ||
         (kind === "watch-past" && draw.avoids("watch-start-revision"));
       const kinds = STEP_KINDS.filter((kind) => kind === "put" || (!isAvoided(kind) && draw.chance(0.5)));
-      // Few plans have users, and a known hole hides no other failure, so even an affected release gets many.
+      // Few plans have users, so most of those test permissions, even on a release with known holes.
       const permissionsShare = draw.avoids("permission-holes") ? 0.7 : 0.9;
       const permissions = draw.pick(["fixed", "changing", "changing"]);
       return {

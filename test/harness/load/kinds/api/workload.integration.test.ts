@@ -121,7 +121,8 @@ test("time-to-live requests record the lease's keys, in a form that the file kee
 });
 
 test("edge values reach the store, and the file keeps them", async (t) => {
-  const { recorder, workloads, interrupt } = await open(t, "edges/", undefined, { edgeValues: true });
+  const settings = { edgeValues: true, mix: { put: 1, query: 3, historical: 3, txn: 3 } };
+  const { recorder, workloads, interrupt } = await open(t, "edges/", undefined, settings);
   const running = workloads.during(0, new AbortController().signal);
   const edges = [
     /"limit":-1/,

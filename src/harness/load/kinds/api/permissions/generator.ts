@@ -24,6 +24,7 @@ export class GuardedGenerator {
     const prng = this.#prng;
     const key = this.#keys.randomKey(prng);
     const share = prng.float();
+    if (share < 0.08) return this.#afterPermittedPut(this.#operation());
     if (share < 0.6) return this.#wrapped(this.#operation(), true);
     if (share < 0.72) return { kind: prng.pick(["watch", "watch", "range-stream"]), ...this.#keys.randomRange(prng) };
     if (share < 0.84)
@@ -68,6 +69,11 @@ export class GuardedGenerator {
         return { kind: "txn", compare, success: this.#padding(), failure: [] };
       }
     }
+  }
+
+  /** If the operation is denied, the put before it must have no effect either. */
+  #afterPermittedPut(operation: Call): TxnCall {
+    return { kind: "txn", compare: [], success: [{ ...this.put(), key: this.#keys.home }, operation], failure: [] };
   }
 
   #wrapped(operation: Call, maySkip: boolean): Call {
