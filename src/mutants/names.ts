@@ -52,6 +52,7 @@ export const MUTANT_NAMES = [
   "restore-short",
   "restore-gap",
   "restore-unbumped",
+  "restore-old-members",
   "failing-puts",
   "hanging-puts",
   "hang",

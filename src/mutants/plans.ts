@@ -56,6 +56,7 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "defragment-brittle": "operators",
   "restore-short": "restore",
   "restore-gap": "restore",
+  "restore-old-members": "restore",
   // It needs `bump: true`, which etcd 3.4.23 lacks, and the plan `restore` therefore does not set.
   "restore-unbumped": null,
   // The next three mutants violate no safety guarantee: any plan with puts fails them for liveness, with exit code 1.

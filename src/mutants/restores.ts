@@ -7,22 +7,40 @@ import type { MutantName } from "./names.ts";
 /** `changes` has the row keys of the store's changes, oldest first. */
 type Damage = (buffer: MemberStorage["buffer"], changes: readonly Uint8Array[]) => void;
 
-export const RESTORE_DAMAGES: Readonly<Partial<Record<MutantName, Damage>>> = {
+export const RESTORE_MUTANTS: Readonly<Partial<Record<MutantName, MutationHooks>>> = {
   // What remains is a true prefix, but too old.
-  "restore-short": (buffer, changes) => {
+  "restore-short": damaging((buffer, changes) => {
     for (const change of changes.slice(changes.length >> 1)) buffer.delete("key", change);
-  },
+  }),
   // The revision is right, but not the keys.
-  "restore-gap": (buffer, changes) => {
+  "restore-gap": damaging((buffer, changes) => {
     for (const change of changes.slice(changes.length >> 1, -1)) buffer.delete("key", change);
-  },
+  }),
   // The bump is stored only as this compaction.
-  "restore-unbumped": (buffer) => buffer.delete("meta", new TextEncoder().encode("scheduledCompactRev")),
+  "restore-unbumped": damaging((buffer) => buffer.delete("meta", new TextEncoder().encode("scheduledCompactRev"))),
+  "restore-old-members": listingOldMembers(),
 };
 
 export function restoreMutantOf(name: string): MutationHooks | null {
-  const damage = Object.entries(RESTORE_DAMAGES).find(([own]) => own === name)?.[1];
-  if (damage === undefined) return null;
+  return Object.entries(RESTORE_MUTANTS).find(([own]) => own === name)?.[1] ?? null;
+}
+
+/** A restored member lists each member twice, as if the backup's had been kept. */
+function listingOldMembers(): MutationHooks {
+  let isRestored = false;
+  return {
+    ...damaging(() => {
+      isRestored = true;
+    }),
+    membership(_, { members }) {
+      const list = members.list.bind(members);
+      if (isRestored) members.list = () => [...list(), ...list()];
+      return {};
+    },
+  };
+}
+
+function damaging(damage: Damage): MutationHooks {
   return {
     member(options) {
       const { storage } = options;

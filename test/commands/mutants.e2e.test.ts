@@ -12,7 +12,7 @@ import { MEMBERSHIP_MUTANTS } from "../../src/mutants/membership.ts";
 import { METADATA_MUTANTS } from "../../src/mutants/metadata.ts";
 import { MUTANT_NAMES } from "../../src/mutants/names.ts";
 import { PLANS } from "../../src/mutants/plans.ts";
-import { RESTORE_DAMAGES } from "../../src/mutants/restores.ts";
+import { RESTORE_MUTANTS } from "../../src/mutants/restores.ts";
 import { UNAVAILABLE } from "../../src/mutants/unavailable.ts";
 import { STALE_PLAN, Workspace } from "../support/faultline.ts";
 
@@ -27,7 +27,7 @@ test("MUTANT_NAMES lists exactly the mutants that exist", () => {
     ...METADATA_MUTANTS.keys(),
     ...Object.keys(DELAYED),
     ...Object.keys(AGING),
-    ...Object.keys(RESTORE_DAMAGES),
+    ...Object.keys(RESTORE_MUTANTS),
     "slower",
     "tiny-knobs",
   ];
