@@ -70,6 +70,7 @@ export function explains(root: Onset, later: Onset, all: readonly Onset[]): bool
   if (cause.kind !== "violation") return false;
   if (family === "wrong state") return !OF_THE_STREAM.some((name) => name === effect.class);
   if (family === "premature expiry" && SESSION_CHECKS.includes(effect.check)) return true;
+  if (cause.class === "changed member") return effect.class === "wrong member list";
   if (isExplainedByChecker(effect, later)) return family === "premature expiry" || READ_CHECKS.includes(cause.check);
   return cause.check === effect.check && SESSION_CHECKS.includes(cause.check);
 }

@@ -108,3 +108,15 @@ export const WRONG_STATE_CLASSES: readonly AnomalyClass[] = [
   "wrong metadata",
   "wrong value",
 ];
+
+/** The classes which show that members, alarms, leases, users or roles are wrong, while the keys may be right. */
+export const METADATA_CLASSES: readonly AnomalyClass[] = [
+  "diverged alarm list",
+  "diverged auth store",
+  "diverged lease list",
+  "diverged member list",
+  "wrong alarm list",
+  "wrong auth store",
+  "wrong lease list",
+  "wrong member list",
+];

@@ -4,7 +4,7 @@
  * Go etcd, and in no other store.
  */
 
-import { type AnomalyClass, WRONG_STATE_CLASSES } from "./anomaly-classes.ts";
+import { ANOMALY_CLASSES, type AnomalyClass, METADATA_CLASSES, WRONG_STATE_CLASSES } from "./anomaly-classes.ts";
 import type { FailurePattern } from "./match.ts";
 
 /** What a target declares so that hunts draw it rarely or never: the `trigger` of a bug, or a limit of its design. */
@@ -60,13 +60,20 @@ function classesOf(check: string, ...classes: readonly (AnomalyClass | null)[]):
 
 /** A member with wrong contents or a wrong revision shows in whichever response touches them first. */
 const WRONG_STATE: readonly ListedSymptom[] = [
-  ...[...READ_CHECKS, "hashes"].map((check) => ({ check })),
+  ...["linearizable", "serializable", "lists", "hashes"].map((check) => ({ check })),
+  ...classesOf("converged", null, ...ANOMALY_CLASSES.filter((name) => !METADATA_CLASSES.includes(name))),
   ...classesOf("watch", ...WRONG_STATE_CLASSES, "wrong prev_kv", "wrong cancellation"),
   ...classesOf("watch", "missed event", "stalled watch"),
 ];
 
 /** Watches, locks and recipes rely on revisions meaning the same on every member. */
 const AFTER_WRONG_STATE: readonly ListedSymptom[] = [{ check: "watch" }, { check: "lock" }, { check: "recipes" }];
+
+/** A log entry that a member skips, or applies twice, can be about anything that members replicate. */
+const AFTER_MISAPPLIED_ENTRIES: readonly ListedSymptom[] = [
+  ...AFTER_WRONG_STATE,
+  ...classesOf("converged", ...METADATA_CLASSES),
+];
 
 export const BUGS: readonly Bug[] = [
   {
@@ -90,7 +97,7 @@ export const BUGS: readonly Bug[] = [
     id: "13676",
     summary: "A member that starts does not load the leases with negative ids, and then diverges.",
     fixedIn: ["3.4.20", "3.5.3", "3.6.0-rc.0"],
-    symptoms: [{ check: "lease" }, ...WRONG_STATE],
+    symptoms: [{ check: "lease" }, ...classesOf("converged", "diverged lease list"), ...WRONG_STATE],
     consequences: AFTER_WRONG_STATE,
     plans: ["etcd-13676"],
   },
@@ -100,7 +107,7 @@ export const BUGS: readonly Bug[] = [
     since: ["3.5.0-alpha.0"],
     fixedIn: ["3.5.3", "3.6.0-rc.0"],
     symptoms: WRONG_STATE,
-    consequences: AFTER_WRONG_STATE,
+    consequences: AFTER_MISAPPLIED_ENTRIES,
     plans: ["etcd-13766"],
   },
   {
@@ -108,7 +115,7 @@ export const BUGS: readonly Bug[] = [
     summary: "A single member acknowledges writes before they are in its WAL, and loses them on power loss.",
     fixedIn: ["3.4.21", "3.5.5", "3.6.0-rc.0"],
     symptoms: WRONG_STATE,
-    consequences: AFTER_WRONG_STATE,
+    consequences: AFTER_MISAPPLIED_ENTRIES,
     plans: ["etcd-14370"],
   },
   {
@@ -117,7 +124,7 @@ export const BUGS: readonly Bug[] = [
     since: ["3.4.20", "3.5.5"],
     fixedIn: ["3.4.22", "3.5.6"],
     symptoms: [...classesOf("auth", null, "wrong denial"), ...WRONG_STATE],
-    consequences: AFTER_WRONG_STATE,
+    consequences: AFTER_MISAPPLIED_ENTRIES,
     plans: ["etcd-14571"],
   },
   {
@@ -126,7 +133,7 @@ export const BUGS: readonly Bug[] = [
     since: ["3.5.0-alpha.0"],
     fixedIn: ["3.5.6", "3.6.0-rc.0"],
     symptoms: WRONG_STATE,
-    consequences: AFTER_WRONG_STATE,
+    consequences: AFTER_MISAPPLIED_ENTRIES,
     plans: ["etcd-14685"],
   },
   {
@@ -258,7 +265,7 @@ export const BUGS: readonly Bug[] = [
     summary: "A member that is defragmented while it applies a snapshot later lacks those writes, or does not start.",
     fixedIn: ["3.4.38", "3.5.23", "3.6.5", "3.7.0-beta.0"],
     symptoms: [{ crash: "failed to find database snapshot file" }, ...WRONG_STATE],
-    consequences: AFTER_WRONG_STATE,
+    consequences: AFTER_MISAPPLIED_ENTRIES,
     plans: ["etcd-20271"],
   },
   {
@@ -304,7 +311,7 @@ export const BUGS: readonly Bug[] = [
     summary: "After a MemberUpdate, a learner is listed as a voter, although it has no vote.",
     fixedIn: ["3.5.31", "3.6.12", "3.7.0-rc.0"],
     symptoms: [{ check: "admin", rule: "Unchanged", shape: "MemberUpdate of a learner" }],
-    consequences: [{ kind: "liveness" }, { check: "converged" }],
+    consequences: classesOf("converged", "wrong member list"),
     plans: ["etcd-21736"],
     trigger: "update-promotes-learner",
   },
@@ -378,7 +385,7 @@ export const BUGS: readonly Bug[] = [
     since: ["3.5.0-beta.0"],
     fixedIn: [],
     symptoms: WRONG_STATE,
-    consequences: AFTER_WRONG_STATE,
+    consequences: AFTER_MISAPPLIED_ENTRIES,
     plans: ["etcd-lost-snapshot"],
   },
   {

@@ -5,13 +5,14 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { METADATA_CLASSES } from "../../../../src/harness/policy/anomaly-classes.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { HuntMemory } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import type { DiagnosedRun } from "../../../../src/harness/reproduce/hunt/groups.ts";
 import { HuntTally } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { KeptData } from "../../../../src/harness/reproduce/hunt/kept-data.ts";
 import { outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/outcome.ts";
-import { crash, diagnosedRun, found, logLine, pause, step } from "../../diagnosis/runs.ts";
+import { crash, diagnosedRun, event, found, logLine, pause, put, step } from "../../diagnosis/runs.ts";
 
 const EXPIRED = found(6, "lease/premature expiry/Expiry");
 const PAUSED = [...pause(1), EXPIRED];
@@ -114,4 +115,29 @@ test("members' data is kept once for each unknown cause, while it fits", (t) => 
     return existsSync(join(folder, "data"));
   });
   assert.deepEqual(kept, [false, true, false, true, false]);
+});
+
+function statusOnOldEtcd(...parts: Parameters<typeof diagnosedRun>[0]): string {
+  return huntOf([diagnosedRun(parts, "3.6.4"), PASSED]).outcome.status;
+}
+
+test("a known bug that damages keys waives no wrong members, alarms, leases or users", () => {
+  const rejected = put(2, "look-back", { kind: "failed", reason: "required revision has been compacted" });
+  const diverged = found(20, "converged/diverged members");
+  assert.equal(statusOnOldEtcd(rejected, diverged), "PASS");
+  for (const name of METADATA_CLASSES) {
+    const mismatch = found(21, `converged/${name}`);
+    assert.equal(statusOnOldEtcd(rejected, mismatch), "FAIL", name);
+    assert.equal(statusOnOldEtcd(rejected, diverged, mismatch), "FAIL", name);
+  }
+});
+
+test("the known bug that promotes a learner waives the wrong member list that follows, and no other mismatch", () => {
+  const request = "MemberUpdate of a learner";
+  const promoted = [
+    { finding: { ...found(6, "admin/changed member/Unchanged").finding, shape: request } },
+    event(6, "admin-violation", { rule: "Unchanged", request }),
+  ];
+  assert.equal(statusOnOldEtcd(...promoted, found(20, "converged/wrong member list")), "PASS");
+  assert.equal(statusOnOldEtcd(...promoted, found(20, "converged/diverged member list")), "FAIL");
 });
