@@ -19,7 +19,7 @@ import { hasHealthyInterval } from "./healthy.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
 import { type Measure, measureOf, measuresOf, type PlannedScope } from "./measures.ts";
 import { placesOf } from "./places.ts";
-import { possibleSchedules } from "./possible-schedules.ts";
+import { possibleSchedules, type Schedule } from "./possible-schedules.ts";
 
 /** The parts of a plan that decide its metrics. Without a target and members, there are none by member or site. */
 export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology"> &
@@ -28,7 +28,7 @@ export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology">
 /** The standard names of the plan's metrics over all members, with their units: the list to show to users. */
 export function planMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): ReadonlyMap<string, MetricUnit> {
   // Without faults, `healthy` only repeats the open-loop phases.
-  return metricsIn(plannedScopes(plan, plan.faults.length > 0), isPlanned);
+  return metricsIn(plannedScopes(plan, plan.faults.length > 0, possibleSchedules(plan)), isPlanned);
 }
 
 function isPlanned(row: Measure, scope: PlannedScope): boolean {
@@ -55,10 +55,14 @@ export function intervalsByName(
   return byName.set(WHOLE_RUN, intervals);
 }
 
-function plannedScopes(plan: Pick<Plan, "phases" | "faults" | "apps">, withHealthy: boolean): readonly PlannedScope[] {
+function plannedScopes(
+  plan: Pick<Plan, "phases" | "faults" | "apps">,
+  withHealthy: boolean,
+  otherSchedules: readonly Schedule[],
+): readonly PlannedScope[] {
   const phasesByName = new Map<string, Set<Phase>>();
   // The plan's own times, at which every trigger fires at once, give names that released plans may use.
-  for (const faults of [plan.faults, ...possibleSchedules(plan)]) {
+  for (const faults of [plan.faults, ...otherSchedules]) {
     for (const [where, intervals] of intervalsByName({ phases: plan.phases, faults }, withHealthy)) {
       const phases = phasesByName.get(where) ?? new Set<Phase>();
       for (const { phase } of intervals) phases.add(phase);
@@ -97,7 +101,15 @@ function planPlaces({ target, members, topology }: MeasuredPlan): ReadonlySet<st
 
 /** `planMetrics`, their forms for each member and site, and the older spellings: every name that a plan can use. */
 export function knownMetrics(plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {
-  const pooled = plannedScopes(plan, true);
+  return inAllForms(plannedScopes(plan, true, possibleSchedules(plan)), plan);
+}
+
+/** `knownMetrics` without the intervals that a run has only if a trigger fires late, or a condition heals early. */
+export function scheduledMetrics(plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {
+  return inAllForms(plannedScopes(plan, true, []), plan);
+}
+
+function inAllForms(pooled: readonly PlannedScope[], plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {
   const places = [...planPlaces(plan)];
   const byPlace = pooled
     .filter(({ subject }) => subject !== "watch")

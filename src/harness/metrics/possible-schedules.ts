@@ -3,7 +3,7 @@
 import { sum } from "../../base/sum.ts";
 import { OCCURRENCES_MAX, occurrencesOf, type Plan, type PlannedFault } from "../model/plan.ts";
 
-type Schedule = readonly PlannedFault[];
+export type Schedule = readonly PlannedFault[];
 
 /** The number of schedules grows exponentially with the faults, so beyond this limit they are sampled. */
 const SCHEDULES_MAX = 256;

@@ -1,6 +1,5 @@
 /** Selects and aggregates the metrics that a suite's history tracks. */
 
-import { knownMetrics } from "../metrics/known.ts";
 import { MEASURES, measureOf } from "../metrics/measures.ts";
 import { withTimeouts } from "../metrics/metrics.ts";
 import { splitMetricName } from "../model/metric.ts";
@@ -10,12 +9,18 @@ import type { SuiteMetric } from "../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { RunReport } from "./child.ts";
 import type { PlanSettings, SuitePlan } from "./suite.ts";
-import { trackedMetrics } from "./thresholds.ts";
+import { recipientsAmong, trackedMetrics } from "./thresholds.ts";
 
-/** Adds those of the suite's metrics that the plan has to the plan's own list. */
-export function withSuiteMetrics(entry: SuitePlan, ofSuite: readonly string[]): SuitePlan {
-  const known = knownMetrics(entry.plan);
-  return { ...entry, metrics: [...new Set([...entry.metrics, ...ofSuite.filter((name) => known.has(name))])] };
+/** Adds each of the suite's metrics to the own lists of the `plans` entries that have it. */
+export function withSuiteMetrics(entries: readonly SuitePlan[], ofSuite: readonly string[]): readonly SuitePlan[] {
+  const eligible = entries.filter(({ part }) => part === "plans");
+  const recipients = ofSuite.map((name) =>
+    recipientsAmong(eligible, ({ plan }, listMetrics) => listMetrics(plan).has(name)),
+  );
+  return entries.map((entry) => {
+    const added = ofSuite.filter((_, index) => recipients[index]?.includes(entry));
+    return { ...entry, metrics: [...new Set([...entry.metrics, ...added])] };
+  });
 }
 
 /**

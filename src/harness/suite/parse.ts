@@ -55,14 +55,15 @@ export async function parseSuite(
   if (invalid.length > 0) throw written.toError(invalid);
   const against = overrides.against ?? data.against ?? null;
   const missing: ValidationError[] = [];
-  const entries: SuitePlan[] = [];
+  const listed: SuitePlan[] = [];
   for (const { part, path, entry, targets } of entriesOf(data, overrides.targets)) {
     const found = await planOf(part, entry, targets, against, find);
     if (typeof found === "string") missing.push({ path, message: found });
-    else entries.push(part === "plans" ? withSuiteMetrics(found, listedMetrics(data).names) : found);
+    else listed.push(found);
   }
   // Further validation would only repeat that a plan is missing.
   if (missing.length > 0) throw written.toError(missing);
+  const entries = withSuiteMetrics(listed, listedMetrics(data).names);
   const suite: Suite = {
     name: data.name,
     description: data.description,

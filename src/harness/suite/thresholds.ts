@@ -2,7 +2,7 @@
  * Distributes a suite's thresholds to its plans. Baseline thresholds are evaluated by the suite, which has the history.
  */
 import { nearest } from "../../base/nearest.ts";
-import { knownMetrics } from "../metrics/known.ts";
+import { knownMetrics, scheduledMetrics } from "../metrics/known.ts";
 import { parseThreshold, refersToBaseline } from "../metrics/thresholds.ts";
 import type { BaselineThreshold } from "../model/suite-run.ts";
 import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";
@@ -28,17 +28,36 @@ export function withThresholds(
     const message = thresholdError(text, eligible);
     return message === null ? [] : [{ index, message }];
   });
+  const recipients = texts.map((text) =>
+    recipientsAmong(eligible, (entry, listMetrics) => thresholdError(text, [entry], listMetrics) === null),
+  );
   const entries = suite.entries.map((entry) => {
     if (!eligible.includes(entry)) return entry;
-    const own = texts.filter((text) => thresholdError(text, [entry]) === null);
+    const own = texts.filter((_, index) => recipients[index]?.includes(entry));
     return { ...entry, thresholds: [...entry.thresholds, ...own] };
   });
   return { suite: { ...suite, entries }, errors };
 }
 
+/**
+ * The plans that get a threshold or a metric of the whole suite. A run without the metric is inconclusive, so a plan
+ * that has it only with some timings of its triggers gets it only if no plan has it on schedule.
+ */
+export function recipientsAmong(
+  entries: readonly SuitePlan[],
+  hasMetric: (entry: SuitePlan, listMetrics: typeof knownMetrics) => boolean,
+): readonly SuitePlan[] {
+  const onSchedule = entries.filter((entry) => hasMetric(entry, scheduledMetrics));
+  return onSchedule.length > 0 ? onSchedule : entries.filter((entry) => hasMetric(entry, knownMetrics));
+}
+
 /** Why this threshold applies to none of `entries`. Returns null if it applies to at least one. */
-export function thresholdError(text: string, entries: readonly SuitePlan[]): string | null {
-  const metricsOf = (some: readonly SuitePlan[]) => new Map(some.flatMap(({ plan }) => [...knownMetrics(plan)]));
+export function thresholdError(
+  text: string,
+  entries: readonly SuitePlan[],
+  listMetrics: typeof knownMetrics = knownMetrics,
+): string | null {
+  const metricsOf = (some: readonly SuitePlan[]) => new Map(some.flatMap(({ plan }) => [...listMetrics(plan)]));
   const read = parseThreshold(text, metricsOf(entries));
   if (typeof read !== "string") return null;
   if (!refersToBaseline(text)) return read;

@@ -5,6 +5,8 @@ import { knownMetrics } from "../../../src/harness/metrics/known.ts";
 import { possibleSchedules } from "../../../src/harness/metrics/possible-schedules.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { withSuiteMetrics } from "../../../src/harness/suite/metrics.ts";
+import { withThresholds } from "../../../src/harness/suite/thresholds.ts";
 
 const PARTITION = { name: "cut", partition: { isolate: "leader" }, phase: "steady", at: "10s", duration: "15s" };
 const KILL = { name: "kill", kill: { member: "trigger" }, phase: "steady", after: "leader-change", duration: "2s" };
@@ -40,4 +42,30 @@ test("the schedules of many triggered faults are limited", () => {
   const many = faults.flatMap((fault) => Array.from({ length: 8 }, (_, i) => ({ ...fault, name: fault.name + i })));
   const { length } = possibleSchedules({ phases, faults: many });
   assert.ok(length > 0 && length <= 256, `${length}`);
+});
+
+test("a suite's threshold or metric goes to a plan that may lack its interval only if no other plan has it", () => {
+  const [fixed, triggered] = [PARTITION, KILL].map((fault) => ({
+    part: "plans",
+    plan: planWith(fault),
+    thresholds: [],
+    metrics: [],
+  }));
+  for (const [entries, counts] of [
+    [
+      [fixed, triggered],
+      [1, 0],
+    ],
+    [[triggered], [1]],
+  ]) {
+    const { suite } = withThresholds({ entries }, ["put.steady.p50 < 1s"]);
+    assert.deepEqual(
+      suite.entries.map(({ thresholds }) => thresholds.length),
+      counts,
+    );
+    assert.deepEqual(
+      withSuiteMetrics(entries, ["put.steady.p50"]).map(({ metrics }) => metrics.length),
+      counts,
+    );
+  }
 });
