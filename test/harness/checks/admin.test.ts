@@ -60,3 +60,13 @@ test("the check admin has one finding for each request, and says what it did not
     ["invalid", ["Refused"], ["Refused: n1, n2 accepted RoleAdd without a name, which it must refuse"]],
   );
 });
+
+test("a paused goroutine excuses a request only on its member, and only if it sleeps during the last attempt", () => {
+  const withPause = (member: string, until: number): string => {
+    const [injected, healed] = fault(1, until);
+    return kindOf({ events: [unserved("MemberList"), { ...injected, members: [member], pauses: true }, healed] });
+  };
+  assert.equal(withPause("n2", 35), "pass,warning");
+  assert.match(withPause("n2", 20), /^liveness/);
+  assert.match(withPause("n1", 35), /^liveness/);
+});

@@ -10,7 +10,7 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import type { LaunchedCluster } from "../../cluster/cluster.ts";
 import { ADMIN_ATTEMPTS, STORE_SCANS } from "../../model/admin.ts";
-import { classifyError, isAdminRefusal, isTimeout } from "../../model/etcd-errors.ts";
+import { classifyError, isAdminRefusal, isStreamReset, isTimeout } from "../../model/etcd-errors.ts";
 import { requestTimeoutMsOf } from "../../plan/effective-settings.ts";
 import type { FaultContext } from "../fault.ts";
 import { lockConfiguration } from "../members/membership-lock.ts";
@@ -157,8 +157,9 @@ export class AdminSender {
     } catch (error) {
       // A member whose clock runs fast gives up early.
       const hadItsTime = this.#clock.monotonicMs() - startMs >= 0.9 * this.#timeoutMs;
-      const hasReached = error instanceof GrpcError && error.reached;
-      return { error, isSuspect: hasReached && (hasTimedOut(error) ? hadItsTime : isUndocumented(error)) };
+      if (!(error instanceof GrpcError) || !error.reached) return { error, isSuspect: false };
+      const isBackpressure = this.#context.storeSettings?.hasMemoryBudget === true && isStreamReset(error.message);
+      return { error, isSuspect: hasTimedOut(error) ? hadItsTime : !isBackpressure && isUndocumented(error) };
     } finally {
       isPending = false;
       timer.cancel();

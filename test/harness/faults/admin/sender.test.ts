@@ -20,11 +20,11 @@ interface Scenario {
   /** The Raft term of a write's response; null if it fails. n1 leads, and the request goes through n2. */
   readonly write?: (member: string, clock: ManualClock) => number | null;
   readonly dbSize?: number;
-  readonly electionMs?: number;
+  readonly flags?: Readonly<Record<string, number>>;
   readonly isImpatient?: boolean;
 }
 
-function senderOf({ write = () => 2, dbSize = 1000, electionMs = 1000, isImpatient = false }: Scenario) {
+function senderOf({ write = () => 2, dbSize = 1000, flags = {}, isImpatient = false }: Scenario) {
   const clock = new ManualClock();
   const failures: AdminFailure[] = [];
   const at = (member: string): EtcdClient => {
@@ -35,7 +35,7 @@ function senderOf({ write = () => 2, dbSize = 1000, electionMs = 1000, isImpatie
   const context = {
     cluster: { leader } as unknown as LaunchedCluster,
     interrupted: new AbortController().signal,
-    storeSettings: effectiveSettings({ flags: { "election-timeout": electionMs } }),
+    storeSettings: effectiveSettings({ flags }),
     recordAdminFailure: (failure: AdminFailure) => void failures.push(failure),
   };
   return { clock, failures, leader, sender: new AdminSender(context, { at }, { clock, isImpatient }) };
@@ -61,7 +61,9 @@ async function send(scenario: Scenario) {
 test("three timeouts through a member that serves writes fail the run, at the plan's request timeout", async () => {
   const failure = { kind: "admin-unserved", member: "n2", method: "MemberPromote", reason: "deadline exceeded" };
   assert.deepEqual((await send({})).failures, [{ ...failure, waitedNs: 3 * 7.25e9 }]);
-  assert.deepEqual((await send({ electionMs: 5000 })).failures, [{ ...failure, waitedNs: 3 * 15.25e9 }]);
+  assert.deepEqual((await send({ flags: { "election-timeout": 5000 } })).failures, [
+    { ...failure, waitedNs: 3 * 15.25e9 },
+  ]);
 });
 
 const EXCUSED: Readonly<Record<string, Scenario>> = {
@@ -128,4 +130,12 @@ test("the members are asked for their leader again only in a new term", async ()
   const lookups: number[] = [];
   for (term of [2, 2, 3]) await sender.exclusively(async () => lookups.push(leader.mock.callCount()));
   assert.deepEqual(lookups, [1, 1, 2]);
+});
+
+test("a reset stream is backpressure only under a memory budget, which excuses no other error", async () => {
+  const flags = { "max-client-queue-bytes": 1024 };
+  const reset = new GrpcError(StatusCode.INTERNAL, "the server reset the stream (code 2)", true);
+  assert.equal((await send({ error: reset, flags })).failures.length, 0);
+  assert.equal((await send({ error: reset })).failures.length, 1);
+  assert.equal((await send({ error: new GrpcError(StatusCode.INTERNAL, "boom", true), flags })).failures.length, 1);
 });
