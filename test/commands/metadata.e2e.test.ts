@@ -9,7 +9,7 @@ const place = new Workspace(`
 name: metadata
 clients: { users: 1 }
 phases: [{ name: load, open: { ratePerSecond: 50 }, duration: 500ms, mix: { put: 1 } }]
-faults: [{ change-users: {}, phase: load }]
+faults: [{ change-users: { every: 1h }, phase: load }]
 checks: [converged]
 `);
 after(() => place.remove());

@@ -65,19 +65,20 @@ export async function compareMetadata(
   const { ledger } = cluster;
   // etcd 3.4 lacks AuthStatus, which is not worth a note in a run without users.
   const sections = METADATA_SECTIONS.filter((section) => section !== "auth status" || ledger.has("users"));
-  const reason = whyIncomparable(plan, cluster);
-  const comparison =
-    reason === null
-      ? await compareSections({ ...context, cluster, ledger }, members, sections)
-      : { mismatches: [], skipped: sections.map((section) => ({ section, reason })), unread: [] };
+  const comparison = await compareSections({ ...context, cluster, ledger }, members, sections);
   if (signal.aborted) return false;
   journal.record({ atNs: journal.nowNs(), kind: "metadata-compared", isFinal, sections, ...comparison });
   return comparison.mismatches.some(isDivergence);
 }
 
-function whyIncomparable(plan: Plan, cluster: LaunchedCluster): string | null {
+/** Why the members must not be asked for this section; null if they may. */
+export function whyIncomparable(section: MetadataSection, plan: Plan, cluster: LaunchedCluster): string | null {
   if (traitsOf(plan.target).profile === "kubernetes") return "the profile kubernetes cannot list them";
-  return clientsTalkToVoters(cluster) ? null : "the target's endpoints are not the members of one Raft group";
+  if (!clientsTalkToVoters(cluster)) return "the target's endpoints are not the members of one Raft group";
+  // An upgraded member would write AuthStatus to the Raft log, and etcd panics on an entry that it does not know.
+  const { initial, others } = cluster.builds;
+  const hasOldBuild = [initial, ...others.values()].some(({ version }) => version?.startsWith("3.4."));
+  return section === "auth status" && hasOldBuild ? "etcd 3.4 lacks AuthStatus" : null;
 }
 
 async function compareSections(
@@ -95,16 +96,18 @@ async function compareSections(
   );
   const since = ledger.now;
   const startNs = journal.nowNs();
-  const comparisons = sections.map((section) =>
-    compareSection({
+  const comparisons = sections.map(async (section): Promise<MetadataComparison> => {
+    const reason = whyIncomparable(section, plan, cluster);
+    if (reason !== null) return { mismatches: [], skipped: [{ section, reason }], unread: [] };
+    return await compareSection({
       section,
       members: [...clients.keys()],
       read: (member) => readSection(clients.get(member) as EtcdClient, section, { signal }),
       expected: () => expectedIn(section, context, startNs),
       hasChanged: (entry) => ledger.hasChanged(entry, since),
       pause: () => delay(signal.aborted ? 0 : PAUSE_MS),
-    }),
-  );
+    });
+  });
   try {
     const results = await Promise.all(comparisons);
     return {
