@@ -6,6 +6,7 @@ import { CHECK_KINDS } from "./checks/catalogue.ts";
 import type { CheckKind } from "./checks/kind.ts";
 import { FAULT_KINDS } from "./faults/catalogue.ts";
 import type { FaultKind } from "./faults/fault.ts";
+import { NEMESIS } from "./faults/kinds/nemesis.ts";
 import { WORKLOAD_KINDS } from "./load/catalogue.ts";
 import type { WorkloadKind } from "./load/kind.ts";
 import type { Target } from "./model/plan.ts";
@@ -29,3 +30,11 @@ export const BUILT_IN: Registry = {
   checks: CHECK_KINDS,
   pluginFiles: [],
 };
+
+/** Whether a plugin has added or replaced a fault or a workload. The nemesis is rebuilt for any plugin. */
+export function hasPluginClients({ faults, workloads }: Registry): boolean {
+  return (
+    faults.some((kind) => kind.name !== NEMESIS && !FAULT_KINDS.includes(kind)) ||
+    workloads.some((kind) => !WORKLOAD_KINDS.includes(kind))
+  );
+}

@@ -47,11 +47,16 @@ export interface RestoreCost {
   readonly downtimeNs: number;
 }
 
+interface AnyFault {
+  readonly kind: string;
+  readonly from?: unknown;
+  readonly member?: unknown;
+  readonly bump?: unknown;
+}
+
 /** Whether the plan has the built-in fault. A plugin's fault of the same name has other settings. */
-export function hasRestore({
-  faults,
-}: {
-  readonly faults: readonly { readonly fault: { readonly kind: string } }[];
-}): boolean {
-  return faults.some(({ fault }) => fault.kind === "restore" && "from" in fault && "bump" in fault);
+export function hasRestore({ faults }: { readonly faults: readonly { readonly fault: AnyFault }[] }): boolean {
+  const hasSettings = ({ from, member, bump }: AnyFault): boolean =>
+    (from === "backup" || from === "member") && member !== undefined && typeof bump === "boolean";
+  return faults.some(({ fault }) => fault.kind === "restore" && hasSettings(fault));
 }

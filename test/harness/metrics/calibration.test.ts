@@ -113,7 +113,10 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
 
 const RESTORING_PLAN = {
   ...PLAN,
-  faults: PLAN.faults.map((planned) => ({ ...planned, fault: { kind: "restore", from: "backup", bump: false } })),
+  faults: PLAN.faults.map((planned) => ({
+    ...planned,
+    fault: { kind: "restore", from: "backup", member: "leader", bump: false },
+  })),
 };
 
 for (const [measure, row] of Object.entries(MEASURES))

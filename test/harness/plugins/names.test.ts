@@ -19,7 +19,7 @@ import { planSchemas } from "../../../src/harness/plan/schema.ts";
 import { settingsOf } from "../../../src/harness/plan/workloads.ts";
 import { withPlugin } from "../../../src/harness/plugins/plugin.ts";
 import { type KindType, RESERVED_NAMES } from "../../../src/harness/plugins/reserved-names.ts";
-import { BUILT_IN, type Registry } from "../../../src/harness/registry.ts";
+import { BUILT_IN, hasPluginClients, type Registry } from "../../../src/harness/registry.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import { readPlan } from "../../../src/harness/stored/run-files.ts";
 
@@ -102,6 +102,22 @@ test("a plugin's fault may be named like any later key of a fault, and is read a
     assert.deepEqual(faults[0]?.fault, { kind: name, count: 1000 });
     await assert.rejects(load({ faults: [{ [name]: { cont: 1 }, phase: "a" }] }, registry), /did you mean count/);
   }
+});
+
+test("a plugin's fault named restore does not get the check of the built-in one", async () => {
+  const settings = z.strictObject({ from: z.string(), bump: z.boolean() });
+  const registry = withPlugin(BUILT_IN, { faults: [{ ...KIND, name: "restore", settings }] }, "p.mjs");
+  const { checks } = await load({ faults: [{ restore: { from: "backup", bump: true }, phase: "a" }] }, registry);
+  assert.ok(!checks.includes("restore"));
+});
+
+test("a kind that replaces a built-in one still counts as a client that may change the metadata", () => {
+  const counts = (type: string, name: string): boolean =>
+    hasPluginClients(withPlugin(BUILT_IN, { [type]: [{ ...KIND, name }] }, "p.mjs"));
+  assert.ok(counts("faults", "restore"));
+  assert.ok(counts("faults", "admin"));
+  assert.ok(counts("workloads", "mine"));
+  assert.ok(!counts("checks", "restore"));
 });
 
 test("a plugin's requests are not counted as the run's own", () => {

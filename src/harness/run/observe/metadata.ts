@@ -26,7 +26,7 @@ import {
 } from "../../model/metadata.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
-import { BUILT_IN, type Registry } from "../../registry.ts";
+import { hasPluginClients, type Registry } from "../../registry.ts";
 import type { Journal } from "../journal.ts";
 
 const PAUSE_MS = 250;
@@ -131,9 +131,7 @@ function expectedIn(section: MetadataSection, context: Comparing, startNs: numbe
 
 /** Whether a user's code may have changed the metadata through a client of its own. */
 function hasOtherOperators({ plan, registry, session }: Comparing): boolean {
-  const hasPlugins =
-    registry.faults.length > BUILT_IN.faults.length || registry.workloads.length > BUILT_IN.workloads.length;
-  return hasPlugins || session !== undefined || plan.apps !== undefined;
+  return hasPluginClients(registry) || session !== undefined || plan.apps !== undefined;
 }
 
 function leasesOfLoad({ recorder, journal }: Comparing, startNs: number): ReadonlyMap<string, Expected> {
