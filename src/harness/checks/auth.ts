@@ -75,20 +75,23 @@ export const AUTH: CheckKind = {
     const permissions = checkAttempts(custom, earlier.permissions ?? NO_ATTEMPTS, epoch.settledNs, findings);
     const violations = earlier.violations + findings.total;
     epoch.carry({ served, violations, permissions });
+    const isProbed = permissions.rights.length > 0;
+    const violated = `${plural(violations, "access control violation")}.`;
     const last = observations.at(-1);
     // Only the `observed` event shows that auth was enabled. The history alone does not record that.
-    if (last === undefined)
-      return findings.result(AUTH, 0, "missing-data", `${plural(violations, "authorized request")} rejected.`);
+    if (last === undefined) {
+      const rejected = `${plural(violations, "authorized request")} rejected.`;
+      return findings.result(AUTH, 0, "missing-data", isProbed ? violated : rejected);
+    }
     const exempt = exemptMembers(events, Object.keys(last.members));
     const required = Object.entries(last.members).flatMap(([name, response]) =>
       exempt.includes(name) ? [] : [response],
     );
     const refused = `${plural(required.filter((response) => response === REFUSED).length, "member")} rejected an unauthenticated client`;
-    const isProbed = permissions.rights.length > 0;
     const denied = isProbed ? `${plural(permissions.denied, "forbidden request")} denied; ` : "";
     const summary =
       violations > 0
-        ? `${plural(violations, "access control violation")}.`
+        ? violated
         : `${plural(served + permissions.served, "authorized request")} served; ${denied}${refused}.`;
     const lacksData = required.includes(null) || (isProbed && (permissions.served === 0 || permissions.denied === 0));
     const checked = served + permissions.served + permissions.denied;

@@ -70,7 +70,8 @@ export function latenciesOf(
   }
   for (const { member, revision, atNs } of deliveries) {
     const write = writes.get(revision);
-    if (write === undefined || atNs > nowNs) continue;
+    // A restored cluster uses revisions again, so an earlier delivery is that of another write.
+    if (write === undefined || atNs > nowNs || atNs < write.startNs) continue;
     const subject = `watch delivery on ${member}`;
     latencies.push({ ...write, subject, isDelivery: true, member, ns: atNs - write.startNs });
   }

@@ -1,6 +1,7 @@
 /** The model of denials: what each request needs, and which responses are accepted around a change of rights. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { AUTH } from "../../../src/harness/checks/auth.ts";
 import { Findings } from "../../../src/harness/checks/findings.ts";
 import { checkAttempts, NO_ATTEMPTS } from "../../../src/harness/checks/permissions/attempts.ts";
 import type { Call } from "../../../src/harness/model/calls.ts";
@@ -120,4 +121,9 @@ test("either response is accepted only while an attempt overlaps a change that c
   assert.deepEqual(wrongAt(get("k"), {}), [7, 41]);
   assert.deepEqual(wrongAt(get("k"), DENIED), [21, 27]);
   assert.equal(wrongAt(put("k"), {}).length, 8);
+});
+
+test("in a history without a final state, a forbidden success is not summarized as a rejection", () => {
+  const history = { operations: [], events: [], custom: [rights(0, GRANTS), attempt(1, put("c"))] };
+  assert.equal(AUTH.check(history as never, {} as never).summary, "1 access control violation.");
 });

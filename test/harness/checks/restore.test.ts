@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runChecks } from "../../../src/harness/checks/run-checks.ts";
+import { effectiveBump } from "../../../src/harness/faults/members/restored-state.ts";
 import { readCustomData } from "../../../src/harness/history/restore-entries.ts";
 import type { ObservedKeyValue } from "../../../src/harness/model/history.ts";
 import { RESTORE_ENTRY, RESTORED_PAGE_ENTRY, type Restore } from "../../../src/harness/model/restore.ts";
@@ -101,6 +102,17 @@ test("a true prefix must have what its source had reported", () => {
 test("a bump must raise the revision and compact the older ones", () => {
   assert.deepEqual(failures(AT_3, { bump: 1000, keptRevision: -997 }), ["restore Bump"]);
   assert.deepEqual(failures(AT_3, { ...BUMPED, isCompacted: false }), ["restore Bump"]);
+});
+
+test("a bump may count from revision 0 only in the backup of a store that was never written", () => {
+  const emptyAt = (revision: number, shownRevision: number): string[] => {
+    const bump = effectiveBump(BUMPED.bump, revision);
+    return failures({}, { ...BUMPED, bump, revision, keptRevision: revision - bump, shownRevision });
+  };
+  assert.deepEqual(emptyAt(1000, 1), []);
+  assert.deepEqual(emptyAt(1001, 1), []);
+  assert.deepEqual(emptyAt(999, 1), ["restore Bump"]);
+  assert.deepEqual(emptyAt(1000, 2), ["restore Recency"]);
 });
 
 test("a new cluster must not list a member of the lost one", () => {

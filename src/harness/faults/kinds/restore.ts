@@ -15,7 +15,7 @@ import type { FaultContext, FaultKind } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
 import { Operator } from "../members/operator.ts";
-import { pagesAt, RESTORE_CALL, restoredRevisions } from "../members/restored-state.ts";
+import { effectiveBump, pagesAt, RESTORE_CALL, restoredRevisions } from "../members/restored-state.ts";
 import { waitUntilServing } from "../members/rolling.ts";
 import { Cut } from "../network/cut.ts";
 import { clientLinks } from "../network/links.ts";
@@ -222,12 +222,13 @@ class Recovery {
     const downtimeNs = Math.round((performance.now() - sinceMs) * 1e6);
     const client = new Operator(this.#context).at(this.#source);
     const { current, restored, isCompacted } = await restoredRevisions(client);
+    const bump = effectiveBump(this.#bump, restored);
     const facts = {
       from: this.#settings.from,
       member: this.#source,
       shownRevision,
-      bump: this.#bump,
-      keptRevision: restored - this.#bump,
+      bump,
+      keptRevision: restored - bump,
       revision: current,
       isCompacted,
       listedMembers: (await client.cluster.memberList({}, RESTORE_CALL)).members.length,

@@ -51,6 +51,14 @@ export async function restoredRevisions(client: Reader): Promise<RestoredRevisio
   }
 }
 
+/**
+ * By how much a bump of `requested` has raised the revision, if the new cluster began at `restored`. etcdutl adds it to
+ * the newest stored change, so it counts from 0 in a store that was never written, although that is at revision 1.
+ */
+export function effectiveBump(requested: number, restored: number): number {
+  return requested > 0 && restored === requested ? requested - 1 : requested;
+}
+
 /** The number of keys at `revision`, or null if that is compacted. */
 async function countAt({ kv }: Reader, revision: number): Promise<number | null> {
   try {
