@@ -20,6 +20,10 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   "src/harness/stored/upgrade/causes.ts": "describes the runs of past releases",
   "src/harness/model/restore.ts":
     "tells the check and the metrics of a restore, which see only the plan, if it has one",
+  "src/harness/checks/admin.ts": "is the check of one fault, and sees only the plan",
+  "src/harness/diagnosis/triggers.ts": "finds an upgrade in a stored plan, without a registry",
+  "src/harness/checks/permissions/needs.ts": "names the request compact",
+  "src/harness/load/kinds/api/permissions/send.ts": "sends that request",
   "src/harness/model/roles.ts": "lists the commands of target files",
   "src/harness/targets/file/schema.ts": "describes those commands",
   "src/harness/faults/kinds/nemesis.ts": "has an example of its weights",

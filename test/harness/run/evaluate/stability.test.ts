@@ -12,7 +12,7 @@ import { isExplainedByStall, stabilityWarnings } from "../../../../src/harness/r
 const S = 1e9;
 const PLAN = {
   phases: [{ name: "p", loop: { kind: "open" }, durationMs: 60_000, mix: { put: 1 }, measured: true }],
-  faults: [{ name: "cut", phase: "p", atMs: 50_000, durationMs: 2000 }],
+  faults: [{ name: "cut", fault: { kind: "partition" }, phase: "p", atMs: 50_000, durationMs: 2000 }],
   thresholds: parse(readFileSync("workloads/release.yaml", "utf8")).thresholds,
 };
 const SLOW = { continuedNs: 20 * S, slowdowns: [{ subject: "put", beforeNs: 5e6, afterNs: 605e6 }] };

@@ -21,7 +21,7 @@ const PLAN = {
   members: 3,
   clients: { watchersPerMember: 1 },
   phases: [PHASE],
-  faults: [{ name: "cut", phase: "p", atMs: 3000, durationMs: 2000 }],
+  faults: [{ name: "cut", fault: { kind: "partition" }, phase: "p", atMs: 3000, durationMs: 2000 }],
 };
 const THRESHOLDS = { thresholds: ["request.run.degradation < 300ms"] };
 /** The result of a run that was neither continued nor warned about. */
