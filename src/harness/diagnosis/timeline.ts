@@ -3,6 +3,7 @@ import { LOST_POWER, type RunEvent } from "../model/events.ts";
 
 type Activity =
   | "compacted"
+  | "compaction-interrupted"
   | "compaction-resumed"
   | "defragment-started"
   | "defragment-ended"
@@ -18,6 +19,7 @@ type Activity =
 /** The messages of etcd 3.4 and of later releases. A group captures the revision. */
 const MESSAGES: Readonly<Record<Activity, RegExp>> = {
   compacted: /(?:store\.index: compact |"compact tree index".*"revision":)(\d+)/,
+  "compaction-interrupted": /"Failed compaction".*interrupted due to stop signal/,
   "compaction-resumed": /resume scheduled compaction(?: at |.*"scheduled-compact-revision":)(\d+)/,
   "defragment-started": /starting (?:to )?defragment/,
   "defragment-ended": /finished defragment(?:"|ing the)|failed to defragment/,

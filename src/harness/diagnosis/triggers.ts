@@ -75,6 +75,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   "auth-snapshot": snapshotWithUsers,
   "lost-snapshot": powerLossUndidSnapshot,
   "prev-kv": newWatchLackedPrevKv,
+  "late-commit": removedWhileCompacting,
 };
 
 function direct(text: string): TriggerEvidence {
@@ -346,6 +347,13 @@ function promotionWithUsers({ stuck }: Onset, facts: RunFacts): TriggerEvidence 
 /** The removed member may crash before it has logged its removal, so its peers' logs count too. */
 function memberRemoved({ atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
   return shownBy(logged(facts, "member-removed", { untilNs: atNs + MOMENT_NS }), "applied the removal of a member");
+}
+
+/** A snapshot also interrupts a compaction, so the interruption alone is no sign of a shutdown. */
+function removedWhileCompacting(onset: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  if (memberRemoved(onset, facts) === undefined) return undefined;
+  const atCrash = { member: onset.member, fromNs: onset.atNs - MOMENT_NS, untilNs: onset.atNs + MOMENT_NS };
+  return shownBy(logged(facts, "compaction-interrupted", atCrash), "interrupted a compaction after a member's removal");
 }
 
 function rewriteCompacted(onset: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {

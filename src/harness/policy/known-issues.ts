@@ -395,6 +395,18 @@ export const BUGS: readonly Bug[] = [
     symptoms: [{ check: "watch", rule: "PrevKV", class: "wrong prev_kv" }],
     plans: ["etcd-prev-kv"],
   },
+  {
+    id: "late-commit",
+    summary: "A member that is removed during a physical compaction panics.",
+    fixedIn: [],
+    // Before 1.4, bbolt has no accessor for a bucket's root page.
+    symptoms: [
+      { crash: "nil pointer dereference in common.(*InBucket).RootPage" },
+      { crash: "nil pointer dereference in bbolt.(*Cursor).seek" },
+    ],
+    plans: ["etcd-late-commit"],
+    trigger: "removed-member-panics",
+  },
 ];
 
 export type EtcdDeviation =

@@ -200,6 +200,11 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
     [found(6, "watch/wrong prev_kv/PrevKV")],
     [{ record: { type: "event", previous: null, atNs: 6e9 } }],
   ],
+  "late-commit": [
+    "3.7.5",
+    [crash(6, "nil pointer dereference in common.(*InBucket).RootPage"), logLine(5, "removed member")],
+    [logLine(5.9, "Failed compaction", { error: "interrupted due to stop signal" })],
+  ],
 };
 
 for (const { id } of BUGS.filter((bug) => !["13766", "19710"].includes(bug.id)))
