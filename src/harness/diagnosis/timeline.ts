@@ -14,6 +14,7 @@ type Activity =
   | "read-index-retried"
   | "member-removed"
   | "learner-promoted"
+  | "token-rejected"
   | "elected";
 
 /** The messages of etcd 3.4 and of later releases. A group captures the revision. */
@@ -30,6 +31,7 @@ const MESSAGES: Readonly<Record<Activity, RegExp>> = {
   "read-index-retried": /waiting for ReadIndex response took too long/,
   "member-removed": /removed member/,
   "learner-promoted": /promote member/,
+  "token-rejected": /invalid auth token/,
   elected: /became leader at term/,
 };
 

@@ -42,6 +42,7 @@ const CONTROL_RESPONSES_MAX = 128;
 export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   11456: leaseEndedInQueue,
   12292: wallClockJumped,
+  13172: joinedFromSnapshot,
   13676: negativeLeaseReloaded,
   14370: acknowledgedAtKill,
   14571: permissionsReloaded,
@@ -57,8 +58,10 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   18667: (onset, facts, all) => compactedReadInWrite(onset, facts, all) ?? deniedReadInWrite(onset, facts, all),
   19179: (onset, facts) => watchFromCompaction(onset, facts, "compaction-resumed"),
   19557: memberUpdateUnsaved,
+  20051: restartedAfterRemoval,
   20221: snapshotDuringWatch,
   20271: defragmentDuringSnapshot,
+  20387: restartedAfterRemoval,
   20418: readIndexRetried,
   20426: snapshotAfterRestart,
   20693: watchedFromNegative,
@@ -354,6 +357,24 @@ function removedWhileCompacting(onset: Onset, facts: RunFacts): TriggerEvidence 
   if (memberRemoved(onset, facts) === undefined) return undefined;
   const atCrash = { member: onset.member, fromNs: onset.atNs - MOMENT_NS, untilNs: onset.atNs + MOMENT_NS };
   return shownBy(logged(facts, "compaction-interrupted", atCrash), "interrupted a compaction after a member's removal");
+}
+
+/** The crash site names the change that was replayed. */
+function restartedAfterRemoval({ member, atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  const removals = logged(facts, "member-removed", { member, untilNs: processStartNs(facts, member, atNs) });
+  return shownBy(removals, "applied the removal of a member, and restarted later");
+}
+
+/** A fixed release also rejects the tokens from before the snapshot, so the evidence is not direct. */
+function joinedFromSnapshot({ text, atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  // A liveness failure names its members only in its text.
+  const named = text.split(/\W+/);
+  const snapshot = logged(facts, "snapshot-applying", { untilNs: atNs }).find(({ member, atNs: fromNs }) => {
+    if (!named.includes(member) || fromNs < processStartNs(facts, member, atNs)) return false;
+    const wasEmpty = logged(facts, "store-loaded", { member, untilNs: fromNs }).at(-1)?.revision === 1;
+    return wasEmpty && logged(facts, "token-rejected", { member, fromNs }).length > 0;
+  });
+  return snapshot && circumstantial(sentence(snapshot, "applied a snapshot to its empty store, and then rejected tokens"));
 }
 
 function rewriteCompacted(onset: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {

@@ -94,6 +94,13 @@ export const BUGS: readonly Bug[] = [
     trigger: "lease-wall-clock",
   },
   {
+    id: "13172",
+    summary: "With authentication, a new member that starts from a snapshot rejects every token.",
+    fixedIn: ["3.4.19", "3.5.5", "3.6.0-rc.0"],
+    symptoms: [{ kind: "liveness" }],
+    plans: ["etcd-13172"],
+  },
+  {
     id: "13676",
     summary: "A member that starts does not load the leases with negative ids, and then diverges.",
     fixedIn: ["3.4.20", "3.5.3", "3.6.0-rc.0"],
@@ -253,6 +260,14 @@ export const BUGS: readonly Bug[] = [
     plans: ["etcd-19710"],
   },
   {
+    id: "20051",
+    summary: "A member panics at its start when it replays a MemberUpdate of a member that was removed later.",
+    since: ["3.6.0-rc.0"],
+    fixedIn: ["3.6.1", "3.7.0-beta.0"],
+    symptoms: [{ crash: "nil pointer dereference in membership.(*RaftCluster).UpdateRaftAttributes" }],
+    plans: ["etcd-20051"],
+  },
+  {
     id: "20221",
     summary: "After catching up from a snapshot, a member sends old events to watches that start at a future revision.",
     fixedIn: ["3.4.38", "3.5.22", "3.6.2", "3.7.0-beta.0"],
@@ -267,6 +282,14 @@ export const BUGS: readonly Bug[] = [
     symptoms: [{ crash: "failed to find database snapshot file" }, ...WRONG_STATE],
     consequences: AFTER_MISAPPLIED_ENTRIES,
     plans: ["etcd-20271"],
+  },
+  {
+    id: "20387",
+    summary: "A member panics at its start when it replays the promotion of a member that was removed later.",
+    since: ["3.6.0-rc.0"],
+    fixedIn: ["3.6.4", "3.7.0-beta.0"],
+    symptoms: [{ crash: "nil pointer dereference in membership.(*RaftCluster).PromoteMember" }],
+    plans: ["etcd-20387"],
   },
   {
     id: "20418",

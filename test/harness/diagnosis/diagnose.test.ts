@@ -22,6 +22,8 @@ const COMPACTED = logLine(2, "compact tree index", { revision: 9 });
 const RESUMED = logLine(4, "resume scheduled compaction", { "scheduled-compact-revision": 9 });
 const REJECTED = put(2, "look-back", { kind: "failed", reason: "required revision has been compacted" });
 const PROBED = { plan: { api: { permissions: "fixed" } } };
+const NOT_SERVING = { outage: { ...OUTAGE, summary: "n1 served no reads" } };
+const TOKEN_REJECTED = logLine(3, "invalid auth token");
 const RECEIVED = logLine(2, "received and saved database snapshot");
 
 test("a divergence is one cause, whichever request notices it first and whatever follows", () => {
@@ -132,6 +134,7 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
     [{ outage: { ...OUTAGE, stuck: "lease expiry" } }, { plan: { faults: [{ name: "f", fault: { jump: 1 } }] } }],
     [event(1, "fault-injected", { fault: "f", members: [] })],
   ],
+  13172: ["3.5.4", [NOT_SERVING, storeLoaded(1, 1), SNAPSHOT], [TOKEN_REJECTED]],
   14370: ["3.5.4", [LOST, ...restart(3)], [{ plan: { members: 1 } }]],
   13676: ["3.5.0", [DIVERGED, ...restart(3)], [{ plan: { api: { edgeValues: true, mix: { lease: 1 } } } }]],
   14571: ["3.5.5", [found(5, "auth"), DIVERGED], [SNAPSHOT]],
@@ -155,8 +158,10 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
   18667: ["3.6.4", [LOST, DIVERGED], [REJECTED]],
   19179: ["3.5.16", [MISSED_AT_START], [COMPACTED, RESUMED]],
   19557: ["3.5.16", [crash(6, "too many learner members in cluster")], [logLine(1, "promote member")]],
+  20051: ["3.6.0", [crash(6, "nil pointer dereference in membership.(*RaftCluster).UpdateRaftAttributes"), logLine(2, "removed member")], restart(3)],
   20221: ["3.5.4", [found(6, "watch/early event/Resumable", step(1))], [SNAPSHOT]],
   20271: ["3.5.4", [crash(6, "failed to find database snapshot file"), SNAPSHOT, ...restart(3)], [DEFRAGMENT]],
+  20387: ["3.6.0", [crash(6, "nil pointer dereference in membership.(*RaftCluster).PromoteMember"), logLine(2, "removed member")], restart(3)],
   20418: [
     "3.5.4",
     [found(6, "linearizable/stale read"), event(5, "leader", { member: "n2" })],
@@ -214,6 +219,15 @@ for (const { id } of BUGS.filter((bug) => !["13766", "19710"].includes(bug.id)))
     assert.doesNotMatch(causesOf(symptoms, version).join(), /etcd/);
     assert.doesNotMatch(causesOf([...symptoms, ...trigger]).join(), /etcd/);
   });
+
+test("an outage is not 13172 on another member, on one that had data, or after a restart", () => {
+  for (const parts of [
+    [{ outage: { ...OUTAGE, summary: "n2 served no reads" } }, storeLoaded(1, 1)],
+    [NOT_SERVING, storeLoaded(1, 8)],
+    [NOT_SERVING, storeLoaded(1, 1), ...restart(4)],
+  ])
+    assert.doesNotMatch(causesOf([...parts, SNAPSHOT, TOKEN_REJECTED], "3.5.4").join(), /etcd/);
+});
 
 test("19557 explains a diverged member list only after an upgrade", () => {
   const parts = [found(6, "converged/diverged member list"), logLine(1, "promote member")];
