@@ -374,7 +374,9 @@ function joinedFromSnapshot({ text, atNs }: Onset, facts: RunFacts): TriggerEvid
     const wasEmpty = logged(facts, "store-loaded", { member, untilNs: fromNs }).at(-1)?.revision === 1;
     return wasEmpty && logged(facts, "token-rejected", { member, fromNs }).length > 0;
   });
-  return snapshot && circumstantial(sentence(snapshot, "applied a snapshot to its empty store, and then rejected tokens"));
+  return (
+    snapshot && circumstantial(sentence(snapshot, "applied a snapshot to its empty store, and then rejected tokens"))
+  );
 }
 
 function rewriteCompacted(onset: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {

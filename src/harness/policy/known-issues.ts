@@ -303,7 +303,7 @@ export const BUGS: readonly Bug[] = [
     summary:
       "A leader that has committed nothing since its restart sends a snapshot that fails one of etcd's own assertions.",
     fixedIn: [],
-    symptoms: [{ crash: "consistent_index isn't equal to snapshot index" }],
+    symptoms: [{ crash: "isn't equal to snapshot index" }],
     plans: ["etcd-20426"],
   },
   {

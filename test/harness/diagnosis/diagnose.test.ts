@@ -158,10 +158,21 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
   18667: ["3.6.4", [LOST, DIVERGED], [REJECTED]],
   19179: ["3.5.16", [MISSED_AT_START], [COMPACTED, RESUMED]],
   19557: ["3.5.16", [crash(6, "too many learner members in cluster")], [logLine(1, "promote member")]],
-  20051: ["3.6.0", [crash(6, "nil pointer dereference in membership.(*RaftCluster).UpdateRaftAttributes"), logLine(2, "removed member")], restart(3)],
+  20051: [
+    "3.6.0",
+    [
+      crash(6, "nil pointer dereference in membership.(*RaftCluster).UpdateRaftAttributes"),
+      logLine(2, "removed member"),
+    ],
+    restart(3),
+  ],
   20221: ["3.5.4", [found(6, "watch/early event/Resumable", step(1))], [SNAPSHOT]],
   20271: ["3.5.4", [crash(6, "failed to find database snapshot file"), SNAPSHOT, ...restart(3)], [DEFRAGMENT]],
-  20387: ["3.6.0", [crash(6, "nil pointer dereference in membership.(*RaftCluster).PromoteMember"), logLine(2, "removed member")], restart(3)],
+  20387: [
+    "3.6.0",
+    [crash(6, "nil pointer dereference in membership.(*RaftCluster).PromoteMember"), logLine(2, "removed member")],
+    restart(3),
+  ],
   20418: [
     "3.5.4",
     [found(6, "linearizable/stale read"), event(5, "leader", { member: "n2" })],
@@ -252,6 +263,11 @@ test("18055 is named although the panic logs the first snapshot as applied, but 
   const failed = crash(6, "failed to open snapshot backend");
   assert.deepEqual(causesOf([...parts, logLine(5.9, "applied snapshot"), failed], "3.7.5"), ["etcd 18055"]);
   assert.doesNotMatch(causesOf([...parts, logLine(3, "applied snapshot"), failed], "3.7.5").join(), /etcd/);
+});
+
+test("20426 is named by the message of 3.6 too", () => {
+  const failed = crash(6, "consistent_index(151) isn't equal to snapshot index (144)");
+  assert.deepEqual(causesOf([...restart(1), event(2, "leader"), failed], "3.6.0"), ["etcd 20426"]);
 });
 
 test("20426 is named on the sender of a snapshot too, but only if it leads after its own restart", () => {
