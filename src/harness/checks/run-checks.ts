@@ -6,8 +6,7 @@ import { WatchEvents } from "../history/watch-events.ts";
 import { HealthyTime } from "../metrics/healthy.ts";
 import type { TimedPhase } from "../metrics/intervals.ts";
 import type { Doubt } from "../model/doubts.ts";
-import type { RunEvent } from "../model/events.ts";
-import { deniedChecks } from "../model/events.ts";
+import { deniedChecks, type RunEvent, unverifiedText } from "../model/events.ts";
 import { formatCount, plural } from "../model/format.ts";
 import type { WindowSummary } from "../model/samples.ts";
 import type { Checked, CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
@@ -279,7 +278,7 @@ function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: Livenes
       { cause: event.cause === "quota" ? "near-quota" : "ended-early", text: `the run ended early: ${event.reason}` },
     ];
   if (event.kind !== "fault-unproven") return [];
-  const text = `fault ${event.fault} could not be verified`;
+  const text = unverifiedText(event.fault);
   const stalls = liveness && stallsOf(liveness);
   return stalls?.explainsUnverified(event, events)
     ? [{ cause: "host-stall", text: `${text}. ${stalls.excuse.fact}` }]

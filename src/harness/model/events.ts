@@ -29,6 +29,11 @@ export interface Unverified {
   readonly reason: string;
 }
 
+/** How a verdict names an unverified fault. */
+export function unverifiedText(fault: string): string {
+  return `fault ${fault} could not be verified`;
+}
+
 /** A confirmed change of the members that is not undone. An added member has been started, but may not serve yet. */
 export type MembershipChange =
   | { readonly kind: "member-added"; readonly member: string; readonly isLearner: boolean }

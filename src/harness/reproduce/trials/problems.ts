@@ -1,5 +1,5 @@
 /** What needs attention in a trial: its failures, and the ways in which it proves too little. */
-import type { Unverified } from "../../model/events.ts";
+import { type Unverified, unverifiedText } from "../../model/events.ts";
 import { type Failure, failureKey, failureName, failureText } from "../../model/failure.ts";
 import { failuresIn } from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -32,11 +32,16 @@ export function isSpecific({ kind }: Failure): boolean {
  * The failures of a run's evidence, the most severe first. For a trial, a fault that timed out waiting for the cluster
  * is one too, unless the host stalled.
  */
-export function failuresOf({ outcome }: Verdict, unverified: readonly Unverified[] = []): readonly Failure[] {
-  const doubts = outcome.reasons.filter(({ source }) => source?.type === "run").map(({ cause }) => cause);
-  const hasHostStalledFaults = doubts.includes("host-stall") && !doubts.includes("fault-unverified");
+export function failuresOf(
+  { outcome }: Verdict,
+  unverified: readonly (Unverified & { readonly fault: string })[] = [],
+): readonly Failure[] {
+  const stalls = outcome.reasons.filter(({ cause }) => cause === "host-stall");
+  const unexcused = unverified.filter(
+    ({ fault }) => !stalls.some(({ summary }) => summary.includes(unverifiedText(fault))),
+  );
   const timeouts = (["restart-timeout", "membership-timeout"] as const)
-    .filter((cause) => !hasHostStalledFaults && unverified.some((fault) => fault.cause === cause))
+    .filter((cause) => unexcused.some((fault) => fault.cause === cause))
     .map((cause): Failure => ({ kind: "liveness", cause }));
   const shown = failuresIn(outcome.reasons);
   return [...shown.filter(isSpecific), ...timeouts, ...shown.filter((failure) => !isSpecific(failure))];

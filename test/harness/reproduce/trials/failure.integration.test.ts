@@ -102,6 +102,18 @@ test("a member that never serves again is a failure; faults that interfere with 
   assert.deepEqual(failuresOf(verdictOf({}), [{ cause: "no-effect", reason: "n2 runs" }]), []);
 });
 
+test("a stalled host excuses the timeout of that fault alone, whatever became of the others", () => {
+  const doubt = (cause: string, fault: string) => ({
+    kind: "inconclusive",
+    source: { type: "run" },
+    cause,
+    summary: `Inconclusive: fault ${fault} could not be verified`,
+  });
+  const verdict = { outcome: { reasons: [doubt("host-stall", "grow-2"), doubt("fault-unverified", "grow")] } };
+  assert.equal(failuresOf(verdict, [{ fault: "grow-2", cause: "restart-timeout" }]).length, 0);
+  assert.equal(failuresOf(verdict, [{ fault: "grow", cause: "restart-timeout" }]).length, 1);
+});
+
 test("a membership change that times out is a failure", async (t) => {
   const { cluster } = await fakeCluster(t);
   const { effect, heal } = begin({ kind: "replace-member", member: "leader", learner: false }, cluster);
