@@ -40,6 +40,17 @@ function corruptionChecks(minor: number, patch: number): ServerVariations["flags
   ];
 }
 
+/** `flags` without the corruption check that a member makes at its start. */
+export function withoutInitialCheck(flags: PlanFlags): PlanFlags {
+  const { "experimental-initial-corrupt-check": _flag, "feature-gates": gates, ...others } = flags;
+  const kept =
+    gates
+      ?.toString()
+      .split(",")
+      .filter((gate) => gate !== "InitialCorruptCheck=true") ?? [];
+  return kept.length === 0 ? others : { ...others, "feature-gates": kept.join(",") };
+}
+
 /** The optional features of Go etcd 3.`minor`.`patch`. Lease checkpoints are left out: the first takes five minutes. */
 export function goEtcdFeatures(minor: number, patch: number): ServerVariations["flags"] {
   const groups = [...corruptionChecks(minor, patch), each("pre-vote", [minor < 5])];

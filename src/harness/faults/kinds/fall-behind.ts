@@ -50,6 +50,8 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
     takesDown: true,
     countsOn: "voters",
     repeats: 1,
+    // A full store takes no entries, and `quota` cannot make room while a member is down.
+    claim: () => "free space",
     fires: "snapshot",
     settings: (draw) => ({ member: draw.pick(["leader", "follower"]), transfer: draw.duration(20, 1000) }),
   },

@@ -46,6 +46,7 @@ export const QUOTA: FaultKind<Quota> = {
   ranges: {
     weight: 4,
     repeats: 1,
+    claim: () => "free space",
     // The plan's own writes must fit into the quota.
     settings: (draw) => (bytesPerSecond(draw.plan) > 50_000 ? null : { megabytes: draw.integer(4, 8) }),
   },

@@ -16,6 +16,7 @@ import {
   TRIGGER_MEMBER,
 } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
+import { effectiveSettings } from "../../plan/effective-settings.ts";
 import { fewestMembers, NEEDS_TRIGGER } from "../../plan/faults.ts";
 import type { Draw } from "../../plan/ranges.ts";
 import { isRaftRole } from "../../plan/roles.ts";
@@ -97,6 +98,18 @@ export function randomFaults(options: ScheduleOptions): {
   if (kinds.length > 0 && draw.chance(0.6)) schedule.addTriggered(draw.pick(kinds));
   if (draw.chance(0.5)) schedule.addRestart();
   return { faults: [...upgrades, ...schedule.faults], kinds };
+}
+
+/** Whether a result of `randomFaults` may act on several members at once, or with several kinds of fault. */
+export function mayDisruptSeveral(
+  faults: readonly Written[],
+  kinds: readonly FaultKind[],
+  upgrade: Upgrade | undefined,
+): boolean {
+  const series = kinds.filter((kind) => !isBackground(kind)).length + (upgrade === undefined ? 0 : 1);
+  if (series > 1 || kinds.some(({ ranges }) => ranges?.isAlone === true)) return true;
+  const isOnAll = (settings: unknown): boolean => (settings as Written | undefined)?.["member"] === "all";
+  return faults.some((fault) => fault["after"] !== undefined || Object.values(fault).some(isOnAll));
 }
 
 /** The applications with `leads` and leases take turns in the first plans of a hunt. Null for any other plan. */
@@ -187,8 +200,16 @@ class Schedule {
       if (until === NEEDS_SNAPSHOT) this.#triggers.push({ name: SNAPSHOT, cause: placement });
       this.faults.push({ phase: FAULT_PHASE, at: `${atMs}ms`, duration: `${durationMs}ms`, until, ...entry });
       atMs += (until === undefined ? durationMs : phaseMs / 2) + draw.integer(200, 2000);
+      // Every other injection may hit a recovery. If all did, the store would serve nothing that could be checked.
+      if (turn % 2 === 0) atMs += this.#leaderlessMsAfter(placement);
     }
     return this.faults.length > countBefore;
+  }
+
+  /** Members that have all been down elect a leader within two election timeouts. */
+  #leaderlessMsAfter({ ranges, member }: Placement): number {
+    const isTotal = ranges.takesDown === true && (member === "all" || this.#draw.members === 1);
+    return isTotal ? 2 * effectiveSettings(this.#options.plan).electionTimeoutMs : 0;
   }
 
   /** Adds an injection that hits an election, a snapshot transfer or a new member, if another fault causes one. */

@@ -25,9 +25,10 @@ import { formatTarget } from "../../plan/target.ts";
 import { PluginError } from "../../plugins/error.ts";
 import { RunError } from "../../run/error.ts";
 import { refuseImpossible } from "../../run/launch/possible.ts";
+import { withoutInitialCheck } from "../../targets/variations.ts";
 import { hasVerify } from "../trials/controls.ts";
 import { FAULT_PHASE, type Ground, PHASE_MS, QUIET_PHASE, type Written } from "./ground.ts";
-import { randomFaults } from "./random-faults.ts";
+import { mayDisruptSeveral, randomFaults } from "./random-faults.ts";
 import { randomSetup, upgradeOf } from "./server-setup.ts";
 
 /** The maximum number of attempts to generate a valid plan for one seed. */
@@ -87,6 +88,10 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
   const { faults, kinds } = randomFaults({ ground, plan, found, prng, drawFor, phaseMs, upgrade });
   // Members write their self-signed certificates into the data directory, and Go etcd does not sync them.
   const hasTls = peerTls && kinds.every(({ diskNeeds }) => diskNeeds === undefined);
+  // In its initial corruption check, Go etcd waits a request timeout for each silent peer, and is silent itself.
+  const mayStartLate = members > 1 && mayDisruptSeveral(faults, kinds, upgrade);
+  const drawnFlags = mayStartLate ? withoutInitialCheck(setup.flags) : setup.flags;
+  const { flags } = overridden({ flags: drawnFlags }, kept);
   // Such a fault may outlast its phase, and what it did shows only once the member or instance is back at work.
   const catchesUp = faults.some(({ until }) => until === NEEDS_SNAPSHOT || until === LEASE_EXPIRED);
   const phases = load.phases.flatMap((phase) =>
@@ -96,7 +101,7 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
   );
   // Faults may hold an application up for as long as they last, and `verify` expects the work of the whole base plan.
   if (hasVerify(start)) phases.push({ name: "finish", duration: `${baseMs}ms` });
-  const whole = read({ ...(hasTls && { peerTls }), ...loaded, phases, faults });
+  const whole = read({ ...(hasTls && { peerTls }), ...loaded, flags, phases, faults });
   refuseImpossible({ plan: whole, registry, found });
   return whole;
 }

@@ -34,7 +34,11 @@ export function upgradeOf(draw: Draw, { builds, other }: Ground): Upgrade | unde
 }
 
 /** A setup that all of `builds` support, in plan-file syntax. */
-export function randomSetup(draw: Draw, builds: readonly ServerBuild[], seed: number): Written & { peerTls: boolean } {
+export function randomSetup(
+  draw: Draw,
+  builds: readonly ServerBuild[],
+  seed: number,
+): Written & { flags: PlanFlags; peerTls: boolean } {
   const flags = joined([...drawnFlags(draw, builds, "flags"), ...drawnFlags(draw, builds, "features")]);
   const variables = builds.flatMap(({ variations }) => [
     variations?.assertions,

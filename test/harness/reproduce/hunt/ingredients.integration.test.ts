@@ -139,8 +139,31 @@ test("instrumented plans draw faults and features evenly, and arm each failpoint
   assert.ok(percentWith(({ flags }) => flags?.["corrupt-check-time"] !== undefined) > 10);
   assert.ok(percentWith(({ flags }) => /CorruptCheck=true,CompactHash/.test(`${flags?.["feature-gates"]}`)) > 0);
   for (const plan of plans) {
+    assert.ok(!hasFault(plan, "quota") || !hasFault(plan, "fall-behind"), plan.name);
     const armed = faultsOf(plan, "failpoint").map(({ fault }) => fault);
     assert.equal(new Set(armed.map(({ point }) => point)).size, armed.length, plan.name);
     assert.ok(armed.every(({ timeout }) => timeout === 10_000));
   }
 });
+
+for (const target of ["etcd@3.5.4", "etcd@3.7.5"])
+  test(`plans for ${target} leave the store time to serve after an outage of all members`, () => {
+    const plans = plansFor(target, 200).filter(({ members }) => members > 1);
+    const checking = plans.filter(({ flags }) => /initial-?corrupt/i.test(JSON.stringify(flags)));
+    assert.ok(checking.length > 0);
+    for (const plan of checking)
+      assert.ok(
+        plan.faults.every(({ fault }) => fault["member"] !== "all"),
+        plan.name,
+      );
+    const recoveries = plans.flatMap((plan) => {
+      const [first, second] = faultsOf(plan, "kill").filter(({ phase, after }) => phase === "steady" && !after);
+      const hasOnlyKills = plan.faults.every(({ fault, atMs }) => fault.kind === "kill" || atMs === 0);
+      if (!hasOnlyKills || first?.fault["member"] !== "all" || second === undefined) return [];
+      return (second.atMs - first.atMs - first.durationMs) / flag(plan, "election-timeout", 1000);
+    });
+    assert.ok(
+      recoveries.every((elections) => elections >= 2),
+      recoveries.join(),
+    );
+  });
