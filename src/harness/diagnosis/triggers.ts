@@ -5,6 +5,7 @@
 
 import { LEASE_EXPIRY, LOCK_HANDOVER } from "../checks/liveness/waits.ts";
 import { adminFailureText } from "../model/admin.ts";
+import { ETCD_MESSAGES } from "../model/etcd-errors.ts";
 import { formatTimestamp } from "../model/format.ts";
 import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { BugMatch } from "../model/known-bug.ts";
@@ -44,6 +45,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   12292: wallClockJumped,
   13172: joinedFromSnapshot,
   13676: negativeLeaseReloaded,
+  14322: watchDeniedForToken,
   14370: acknowledgedAtKill,
   14571: permissionsReloaded,
   14685: killedAfterDefragment,
@@ -377,6 +379,12 @@ function joinedFromSnapshot({ text, atNs }: Onset, facts: RunFacts): TriggerEvid
   return (
     snapshot && circumstantial(sentence(snapshot, "applied a snapshot to its empty store, and then rejected tokens"))
   );
+}
+
+function watchDeniedForToken({ stuck = "", text }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  if (!stuck.startsWith("watch") || !text.includes(ETCD_MESSAGES.permissionDenied)) return undefined;
+  const rejection = logged(facts, "token-rejected").at(-1);
+  return rejection && circumstantial(sentence(rejection, "logged an invalid token"));
 }
 
 function rewriteCompacted(onset: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {

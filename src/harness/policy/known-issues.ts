@@ -118,6 +118,13 @@ export const BUGS: readonly Bug[] = [
     plans: ["etcd-13766"],
   },
   {
+    id: "14322",
+    summary: "A watch with an invalid token is refused as forbidden, so its client does not log in again.",
+    fixedIn: ["3.4.22", "3.5.6", "3.6.0-rc.0"],
+    symptoms: [{ kind: "liveness", cause: "unavailable" }],
+    plans: ["etcd-14322"],
+  },
+  {
     id: "14370",
     summary: "A single member acknowledges writes before they are in its WAL, and loses them on power loss.",
     fixedIn: ["3.4.21", "3.5.5", "3.6.0-rc.0"],

@@ -135,6 +135,11 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
     [event(1, "fault-injected", { fault: "f", members: [] })],
   ],
   13172: ["3.5.4", [NOT_SERVING, storeLoaded(1, 1), SNAPSHOT], [TOKEN_REJECTED]],
+  14322: [
+    "3.5.4",
+    [{ outage: { ...OUTAGE, stuck: "watch-from-revision", summary: "etcdserver: permission denied" } }],
+    [TOKEN_REJECTED],
+  ],
   14370: ["3.5.4", [LOST, ...restart(3)], [{ plan: { members: 1 } }]],
   13676: ["3.5.0", [DIVERGED, ...restart(3)], [{ plan: { api: { edgeValues: true, mix: { lease: 1 } } } }]],
   14571: ["3.5.5", [found(5, "auth"), DIVERGED], [SNAPSHOT]],
