@@ -520,7 +520,7 @@ function hasChange(version: string, firstReleases: readonly string[]): boolean {
 }
 
 /** Alphas, betas and release candidates come before their release, in that order. */
-function compareVersions(a: string, b: string): number {
+export function compareVersions(a: string, b: string): number {
   const sortable = (version: string): string => (/^[\d.]+$/.test(version) ? `${version}-release` : version);
   return sortable(a).localeCompare(sortable(b), "en", { numeric: true });
 }

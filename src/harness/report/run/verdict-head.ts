@@ -5,6 +5,7 @@ import { clip, plural } from "../../model/format.ts";
 import { type KnownBug, matchText } from "../../model/known-bug.ts";
 import { type Evidence, failuresIn, isFailure, sourceName } from "../../model/outcome.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
+import { compareVersions } from "../../policy/known-issues.ts";
 import { redact } from "../../secrets/known.ts";
 import type { NextStep, ResultDocument } from "../document/result.ts";
 import { besideStatus } from "../text/status.ts";
@@ -37,10 +38,12 @@ export function knownBugText(bug: KnownBug, { outcome }: Verdict): string {
   return `${subject} ${matchText(bug)}: ${bug.summary}`;
 }
 
-/** Names the release that fixes the first known bug, if there is one. */
+/** Names the release that has the fixes of all known bugs that have one. */
 export function fixSteps({ knownBugs = [] }: Verdict): readonly NextStep[] {
-  const fixed = knownBugs.find(({ isAffected, fixedIn }) => isAffected && fixedIn !== null);
-  return fixed === undefined ? [] : [{ text: `Run the plan on etcd ${fixed.fixedIn} to confirm the fix.` }];
+  const releases = knownBugs.flatMap(({ isAffected, fixedIn }) => (isAffected ? (fixedIn ?? []) : []));
+  const newest = releases.toSorted(compareVersions).at(-1);
+  const fixes = releases.length === 1 ? "fix" : "fixes";
+  return newest === undefined ? [] : [{ text: `Run the plan on etcd ${newest} to confirm the ${fixes}.` }];
 }
 
 export function checkText({ check, summary }: CheckResult): string {
