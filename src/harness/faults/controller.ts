@@ -40,15 +40,23 @@ export class FaultController {
   /** The events about faults and leaders so far. */
   readonly #events: RunEvent[] = [];
   readonly #triggers = new Triggers();
+  #loadEndNs = Infinity;
 
   constructor(options: InjectionOptions) {
-    this.#options = { ...options, newLeaderAfterNs: (fault) => newLeaderAfterNs(fault, this.#events) };
+    this.#options = {
+      ...options,
+      newLeaderAfterNs: (fault) => newLeaderAfterNs(fault, this.#events),
+      loadEndNs: () => this.#loadEndNs,
+    };
   }
 
   /** Must receive every event of the run: events trigger `after:` faults and time leader changes. */
   onEvent(event: RunEvent): void {
     this.#triggers.onEvent(event);
-    if (["leader", "fault-injected", "fault-healed"].includes(event.kind)) this.#events.push(event);
+    if (["leader", "fault-injected", "fault-healed", "cluster-lost"].includes(event.kind)) this.#events.push(event);
+    if (event.kind === "phase-started") this.#loadEndNs = Infinity;
+    if (event.kind === "phase-ended") this.#loadEndNs = event.atNs;
+    if (event.kind === "cluster-restored") this.#loadEndNs = Math.max(this.#loadEndNs, event.atNs);
   }
 
   /**

@@ -120,12 +120,14 @@ export interface FaultContext {
 
 /** Takes the load and the observers of a run from a lost cluster to the restored one. */
 export interface RestoreListener {
-  /** Every member has stopped. */
-  lost(): void;
+  /** Every member has stopped, `downForNs` after the downtime began. */
+  lost(downForNs: number): void;
   /** The host, and not the store, has kept the cluster from being restored. */
   broke(reason: string): void;
   /** No client reaches the new cluster until this has resolved. */
   restored(cluster: RestoredCluster): Promise<void>;
+  /** Waits for the load's clients, so that their backoff does not use up the next phase. */
+  reconnected(): Promise<void>;
 }
 
 export interface RestoredCluster {

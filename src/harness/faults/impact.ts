@@ -12,6 +12,8 @@ export interface LoadProgressSource {
   readonly nowNs: () => number;
   /** A count, not a revision: in the midst of an outage, a read can reveal a write that was never acknowledged. */
   readonly acknowledgedWrites: () => number;
+  /** When the phase ended, or a restore that outlasted it; infinite while it runs. A later gap is no outage. */
+  readonly loadEndNs?: (() => number) | undefined;
 }
 
 /** Measures one fault's impact. It starts when it is constructed, and holds a timer until `end` is called. */
@@ -43,7 +45,10 @@ export class ImpactMeter {
     } finally {
       clearInterval(this.#timer);
     }
-    return this.#hasWrites ? [{ name: "longest without a write", value: this.#longestNs, unit: "ns" }] : [];
+    this.#poll();
+    const untilNs = Math.min(this.#witness.nowNs(), this.#witness.loadEndNs?.() ?? Infinity);
+    const longestNs = Math.max(this.#longestNs, untilNs - this.#changedNs);
+    return this.#hasWrites ? [{ name: "longest without a write", value: longestNs, unit: "ns" }] : [];
   }
 
   #poll(): void {

@@ -27,6 +27,8 @@ export interface InjectionOptions
    * load; the fault's effect on writes is then not measured.
    */
   readonly acknowledgedWrites?: LoadProgressSource["acknowledgedWrites"];
+  /** @internal */
+  readonly loadEndNs?: LoadProgressSource["loadEndNs"];
   /** Whether the current phase sends no requests, so that a gap between writes is no outage. */
   readonly isLoadIdle?: () => boolean;
   /** The time from the injection to the first election that the fault has caused so far. */
@@ -183,7 +185,7 @@ export class Injection {
           // The fault starts with its first undoable step: nothing before that changed the cluster.
           atNs ??= nowNs();
           if (acknowledgedWrites !== undefined && !this.#options.isLoadIdle?.())
-            this.#impact ??= new ImpactMeter({ nowNs, acknowledgedWrites });
+            this.#impact ??= new ImpactMeter({ nowNs, acknowledgedWrites, loadEndNs: this.#options.loadEndNs });
           this.#undoSteps.add(step);
         },
         metric: (metric) => this.#metrics.set(metric.name, metric),

@@ -191,6 +191,11 @@ export class LoadDriver {
     this.#workloads.restartAt(revision);
   }
 
+  /** Waits until this thread's clients of the operation mix are connected, at most as long as `open` does. */
+  async reconnected(): Promise<void> {
+    await this.#senders.until(openMsOf(this.#options), () => this.#senders.mix.unconnected.length === 0);
+  }
+
   /** Reports the cancelled requests and lets the workloads finish, after the last phase. */
   async finish(): Promise<void> {
     const { canceller } = this.#senders.mix;

@@ -5,8 +5,8 @@ import { IntColumn } from "../history/numbers.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
 import type { Outage } from "../model/samples.ts";
-import { idleNs, lengthOf, type Span, type TimedPhase } from "./intervals.ts";
-import type { Division } from "./periods.ts";
+import { idleNs, lengthOf, type Span } from "./intervals.ts";
+import type { Division, LoadedTime } from "./periods.ts";
 import { SpanSet } from "./span-set.ts";
 
 /** The operations of which any success ends an outage. */
@@ -48,7 +48,7 @@ export class Acknowledgements {
   }
 
   /** The length of the longest outage of each class that was sent. */
-  outagesIn(spans: readonly Span[], phases: readonly TimedPhase[]): Partial<Record<OperationClass, number>> {
+  outagesIn(spans: readonly Span[], phases: readonly LoadedTime[]): Partial<Record<OperationClass, number>> {
     const entries = [...this.#byClass.keys()].flatMap((name) => {
       const longest = this.outage(name, spans, phases);
       return longest === null ? [] : [[name, longest.endNs - longest.startNs]];
@@ -61,19 +61,22 @@ export class Acknowledgements {
    * groups of intervals. Only the time within phases that sent the subject counts. Returns null if no such phase
    * overlaps a span.
    */
-  outage(subject: Subject, spans: readonly Span[], phases: readonly TimedPhase[]): Outage | null {
+  outage(subject: Subject, spans: readonly Span[], phases: readonly LoadedTime[]): Outage | null {
     const classes = this.#classesOf(subject);
     const sending = new SpanSet(phases.filter(({ phase }) => classes.some(({ sentIn }) => sentIn.has(phase))));
     const first = sending.spans[0];
     const last = sending.spans.at(-1);
     if (first === undefined || last === undefined) return null;
     const wanted = new SpanSet(spans.filter((span) => sending.overlaps(span)));
+    const lost = new SpanSet(phases.filter(({ isClusterLost }) => isClusterLost));
     let longest: Outage = { startNs: 0, endNs: 0 };
     for (const gap of this.#gaps.get(subject)?.between(first.startNs, last.endNs) ?? []) {
       const longestNs = longest.endNs - longest.startNs;
       if (gap.endNs - gap.startNs <= longestNs || !wanted.overlaps(gap)) continue;
-      const startNs = gap.startNs + idleNs(sending.spans, gap);
-      if (gap.endNs - startNs > longestNs) longest = { startNs, endNs: gap.endNs };
+      const lengthNs = gap.endNs - gap.startNs - idleNs(sending.spans, gap);
+      // A restore's time without load comes at the end of its gap, while members rejoin.
+      const startNs = lost.overlaps(gap) ? gap.startNs : gap.endNs - lengthNs;
+      if (lengthNs > longestNs) longest = { startNs, endNs: startNs + lengthNs };
     }
     return longest.endNs === 0 ? null : longest;
   }

@@ -1,12 +1,18 @@
 /** The periods that a run's metrics are reported for: its measured phases, their intervals, and the fault windows. */
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
-import type { RunEvent } from "../model/events.ts";
+import { type RunEvent, serviceLostNs } from "../model/events.ts";
 import { isIdle, type Phase } from "../model/plan.ts";
 import type { WindowSummary } from "../model/samples.ts";
 import { type Interval, isWithin, type Span, splitIntoIntervals, type TimedPhase, timedPhases } from "./intervals.ts";
 
 type Window = Span & Pick<WindowSummary, "name">;
+
+/** Time in which a phase's lack of successes is an outage. */
+export interface LoadedTime extends TimedPhase {
+  /** Set for the time from the loss of the cluster to its restore, which may outlast the phase. */
+  readonly isClusterLost?: true;
+}
 
 /** Disjoint intervals into which requests are counted. Unlike those of `Periods`, they may leave measured time out. */
 export type Division = Pick<Periods, "intervals" | "groups" | "loaded" | "latestAt" | "intervalOf">;
@@ -17,8 +23,8 @@ export class Periods {
   readonly timed: readonly TimedPhase[];
   readonly measured: readonly TimedPhase[];
   readonly open: readonly TimedPhase[];
-  /** The open-loop phases that send requests. The others cannot show an outage. */
-  readonly loaded: readonly TimedPhase[];
+  /** The open-loop phases that send requests, and a restore that began in one. No other time can show an outage. */
+  readonly loaded: readonly LoadedTime[];
   readonly closed: readonly TimedPhase[];
   /** The phases that the charts cover: the open-loop ones, or the closed-loop ones if there are none. */
   readonly charted: readonly TimedPhase[];
@@ -38,7 +44,9 @@ export class Periods {
     this.timed = timedPhases(phases, events, untilNs);
     this.measured = this.timed.filter(({ phase }) => phase.measured);
     this.open = this.measured.filter(({ phase }) => phase.loop.kind === "open");
-    this.loaded = this.open.filter(({ phase }) => !isIdle(phase));
+    this.loaded = [...this.open, ...lostTime(this.timed, events)]
+      .filter(({ phase }) => phase.measured && phase.loop.kind === "open" && !isIdle(phase))
+      .sort((a, b) => a.startNs - b.startNs);
     this.closed = this.measured.filter(({ phase }) => phase.loop.kind === "closed");
     this.charted = this.open.length > 0 ? this.open : this.closed;
     this.fault = faultSpan(events, Math.max(0, ...this.open.map(({ endNs }) => endNs)));
@@ -72,6 +80,14 @@ export class Periods {
       index++;
     return index;
   }
+}
+
+/** The next phase waits for a restore. No request is sent meanwhile, but none could have succeeded. */
+function lostTime(timed: readonly TimedPhase[], events: readonly RunEvent[]): readonly LoadedTime[] {
+  const startNs = serviceLostNs(events);
+  const endNs = events.find(({ kind }) => kind === "cluster-restored")?.atNs;
+  const phase = timed.findLast((one) => one.startNs <= startNs)?.phase;
+  return phase === undefined || endNs === undefined ? [] : [{ phase, startNs, endNs, isClusterLost: true }];
 }
 
 function groupsOf(intervals: readonly Interval[], events: readonly RunEvent[]): readonly number[] {

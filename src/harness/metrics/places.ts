@@ -28,7 +28,11 @@ export class Place extends IntervalTallies {
     if (summaries.classes.length === 0) return null;
     // An interval in which the load went to other members is no outage of this place.
     const isLoaded = (interval: Interval): boolean => interval.phase.loop.kind === "open" && this.has(interval);
-    const loaded = division.intervals.filter(isLoaded);
+    const own = division.intervals.filter(isLoaded);
+    const lost = division.loaded.filter(
+      ({ isClusterLost, phase }) => isClusterLost && own.some((one) => one.phase === phase),
+    );
+    const loaded = [...own, ...lost];
     const open = intervals.filter(isLoaded);
     const outage = this.acknowledged.outage("requests", open, loaded);
     return {

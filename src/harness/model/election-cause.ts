@@ -1,5 +1,5 @@
 /** Credits each election to one fault, although several may be active. */
-import type { RunEvent } from "./events.ts";
+import { type RunEvent, serviceLostNs } from "./events.ts";
 import { faultSpans } from "./fault-spans.ts";
 
 /** The name in events.jsonl of the time from a fault's injection to the first election that it caused. */
@@ -12,6 +12,7 @@ const AFTERMATH_NS = 5e9;
 export function newLeaderAfterNs(fault: string, events: readonly RunEvent[]): number | null {
   const leaders = events.filter((event) => event.kind === "leader");
   const spans = faultSpans(events);
+  const lostNs = serviceLostNs(events);
   const injections = events
     .filter((event) => event.kind === "fault-injected")
     .map(({ fault, atNs, members, onlyDelays }, i) => ({
@@ -34,7 +35,8 @@ export function newLeaderAfterNs(fault: string, events: readonly RunEvent[]): nu
     const rank = ({ members, onlyDelays }: (typeof suspects)[number]): number =>
       (members.includes(old.member) ? 2 : 0) + (onlyDelays ? 0 : 1);
     const [cause] = suspects.sort((a, b) => rank(b) - rank(a) || b.atNs - a.atNs);
-    if (cause === own) return atNs - cause.atNs;
+    // A restore leaves the leader alone while its backup ages.
+    if (cause === own) return atNs - (lostNs < atNs ? Math.max(lostNs, own.atNs) : own.atNs);
   }
   return null;
 }

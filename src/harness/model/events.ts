@@ -113,8 +113,8 @@ export type RunEvent = { readonly atNs: number } & (
       readonly when: "before" | "during" | "after";
       readonly membersNs: Readonly<Record<string, number | null>>;
     }
-  /** The fault `restore` has stopped every member. Revisions, terms and ids may start anew. */
-  | { readonly kind: "cluster-lost" }
+  /** A restore has stopped every member; its downtime began at `sinceNs`. Revisions, terms and ids may start anew. */
+  | { readonly kind: "cluster-lost"; readonly sinceNs?: number }
   | ({ readonly kind: "cluster-restored"; readonly revision: number } & RestoreCost)
   | { readonly kind: "interrupted"; readonly signal: StopSignal }
   /**
@@ -223,6 +223,11 @@ export function isBookkeeping(event: RunEvent): boolean {
 
 /** How the description of an injected fault says that its members lost their unsynced data. */
 export const LOST_POWER = "lost power";
+
+/** When the fault `restore` began to take the cluster down; infinite in a run without one. */
+export function serviceLostNs(events: readonly RunEvent[]): number {
+  return events.find((event) => event.kind === "cluster-lost")?.sinceNs ?? clusterLostNs(events);
+}
 
 /** When the fault `restore` had stopped every member; infinite in a run without one. */
 export function clusterLostNs(events: readonly RunEvent[]): number {

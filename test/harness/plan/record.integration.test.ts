@@ -106,6 +106,7 @@ test("every kind of fault survives the round trip with all its settings", () => 
   const quickstart = readFileSync("workloads/quickstart.yaml", "utf8");
   const text = `${quickstart}\napps: [{ name: worker }]`;
   const { faults: _, ...rest } = JSON.parse(JSON.stringify(parsePlan(text, "q", () => 7, BUILT_IN)));
+  rest.phases.push({ ...rest.phases.at(-1), name: "restored" });
   for (const { name, settings, needsApp, addsMembers } of FAULT_KINDS) {
     const { properties = {} } = z.toJSONSchema(settings, { io: "input" });
     const entries = Object.entries(properties)

@@ -133,7 +133,10 @@ function planFor([key, , kindName]: FieldPath): object {
     target: kind.usesInstruments === undefined ? "ts" : "etcd@3.7.5+instrumented",
     members: 5,
     apps: [{ name: "worker" }],
-    phases: [{ ...PHASE, duration: "1m" }],
+    phases: [
+      { ...PHASE, duration: "1m" },
+      { ...PHASE, name: "restored" },
+    ],
     faults: [{ [kind.name]: randomSettings(new Prng(1), kind), phase: PHASE.name }],
   };
 }

@@ -8,7 +8,7 @@ import { z } from "zod";
 import { assert } from "../../../base/assert.ts";
 import { withTimeout } from "../../../base/with-timeout.ts";
 import { type DisasterRecovery, LaunchError } from "../../cluster/cluster.ts";
-import { asksForEpochs, type MemberChoice, type Plan } from "../../model/plan.ts";
+import { asksForEpochs, isIdle, type MemberChoice, type Plan } from "../../model/plan.ts";
 import { durationOrZero } from "../../plan/duration.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
@@ -71,7 +71,12 @@ export const RESTORE: FaultKind<RestoreSettings> = {
   ranges: { weight: 0 },
   restoresFrom: ({ from }) => from,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
-  validate: (restore, plan) => [...validateMember(restore, plan), ...settingErrors(restore), ...planErrors(plan)],
+  validate: (restore, plan) => [
+    ...validateMember(restore, plan),
+    ...settingErrors(restore),
+    ...planErrors(plan),
+    ...scheduleErrors(restore, plan),
+  ],
   refuse({ from, bump }, { initial }) {
     if (!initial.capabilities.includes("force-new-cluster")) return "this target cannot be restored";
     if (from === "backup" && initial.findRestoreTool === undefined)
@@ -89,7 +94,10 @@ export const RESTORE: FaultKind<RestoreSettings> = {
     return {
       members: context.cluster.members.map(({ name }) => name),
       description: `the cluster is lost, and restored from ${from === "backup" ? backup : source}`,
-      sustain: () => (from === "backup" ? recovery.fromBackup() : recovery.fromMember()),
+      async sustain() {
+        await (from === "backup" ? recovery.fromBackup() : recovery.fromMember());
+        await context.restoreListener?.reconnected();
+      },
     };
   },
 };
@@ -110,6 +118,26 @@ function planErrors(plan: Plan & Readonly<Record<string, unknown>>): readonly Va
   for (const [workload, reason] of Object.entries(UNFIT_WORKLOADS))
     if (plan[workload] != null) messages.push(`cannot be combined with the workload \`${workload}\`, ${reason}`);
   return messages.map((message) => ({ path: [], message }));
+}
+
+/** Both clusters need load: the first until it is lost, and the second however long the restore takes. */
+function scheduleErrors(
+  { from, ageMs = DEFAULT_AGE_MS }: RestoreSettings,
+  { faults, phases }: Plan,
+): readonly ValidationError[] {
+  const planned = faults.find(({ fault }) => fault.kind === RESTORE.name);
+  const phase = phases.find(({ name }) => name === planned?.phase);
+  if (planned === undefined || phase === undefined) return [];
+  const errors: ValidationError[] = [];
+  const lossMs = planned.atMs + ageMs;
+  if (from === "backup" && lossMs >= phase.durationMs) {
+    const message = `\`at\` plus \`age\` is ${lossMs / 1000}s, but the phase "${phase.name}" lasts ${phase.durationMs / 1000}s: the cluster must be lost under load`;
+    errors.push({ path: ["age"], message });
+  }
+  // A cluster that takes faults on demand has a single phase, without load.
+  if (phase === phases.at(-1) && !isIdle(phase))
+    errors.push({ path: [], message: `needs a phase after "${phase.name}", so that the restored cluster gets load` });
+  return errors;
 }
 
 /** The steps of one restore. Clients are kept away from the loss until the restored state has been read. */
@@ -200,7 +228,7 @@ class Recovery {
   /** With all members down: starts `members` as a new cluster, has its state recorded, and lets the clients in. */
   async #rebuild(members: readonly string[], loss: Loss, start: () => Promise<void>): Promise<void> {
     const { cluster, interrupted, restoreListener } = this.#context;
-    restoreListener?.lost();
+    restoreListener?.lost(elapsedNs(loss.sinceMs));
     // Go etcd holds a request with a token until it has applied the token's Raft index, which a restore resets.
     for (const login of cluster.logins ? [cluster.logins.operator, ...cluster.logins.clients] : [])
       login.forget(login.token);
@@ -219,9 +247,9 @@ class Recovery {
   }
 
   async #record(members: readonly string[], { sinceMs, shownRevision, lastRevision }: Loss): Promise<void> {
-    const downtimeNs = Math.round((performance.now() - sinceMs) * 1e6);
+    const downtimeNs = elapsedNs(sinceMs);
     const client = new Operator(this.#context).at(this.#source);
-    const { current, restored, isCompacted } = await restoredRevisions(client);
+    const { current, restored, isCompacted } = await restoredRevisions(client, shownRevision + this.#bump);
     const bump = effectiveBump(this.#bump, restored);
     const facts = {
       from: this.#settings.from,
@@ -245,6 +273,10 @@ class Recovery {
   async #kill(members: readonly string[]): Promise<void> {
     await Promise.all(members.map((member) => this.#context.cluster.kill(member)));
   }
+}
+
+function elapsedNs(sinceMs: number): number {
+  return Math.round((performance.now() - sinceMs) * 1e6);
 }
 
 /** What is known of the cluster that was lost. */

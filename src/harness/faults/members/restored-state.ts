@@ -39,13 +39,15 @@ interface RestoredRevisions {
 /**
  * A restored lease may expire before the first read, which makes a revision that the lost cluster never had. This
  * steps back over each revision that may be such an expiry: if it was the lost cluster's, the rest is a prefix too.
+ * It stops at `shownRevision`, which the source had reported before the loss, plus any bump.
  */
-export async function restoredRevisions(client: Reader): Promise<RestoredRevisions> {
+export async function restoredRevisions(client: Reader, shownRevision: number): Promise<RestoredRevisions> {
   const { header } = await client.kv.range({ ...ALL_KEYS, countOnly: true }, RESTORE_CALL);
   const current = header?.revision ?? 0;
   for (let restored = current; ; restored--) {
     const before = restored > 1 ? await countAt(client, restored - 1) : 0;
     if (before === null) return { current, restored, isCompacted: true };
+    if (restored <= shownRevision) return { current, restored, isCompacted: false };
     const hasShrunk = before > ((await countAt(client, restored)) ?? before);
     if (!hasShrunk || !(await hasEndedLease(client, restored))) return { current, restored, isCompacted: false };
   }

@@ -48,7 +48,9 @@ export function eventText(event: RunEvent): string {
     case "snapshot-sent":
       return `${event.member} is sending a snapshot to ${event.to ?? "a peer"}`;
     case "cluster-lost":
-      return "the cluster is lost";
+      return event.sinceNs === undefined
+        ? "the cluster is lost"
+        : `the cluster is lost; its downtime began ${formatDuration(event.atNs - event.sinceNs)} earlier`;
     case "cluster-restored":
       return `the cluster is restored at revision ${event.revision}: ${restoreCostText(event)}`;
     case "interrupted":

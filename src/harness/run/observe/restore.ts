@@ -29,10 +29,10 @@ export class RestoreRecorder implements RestoreListener {
 
   readonly hasLostCluster = (): boolean => this.#lostNs > 0;
 
-  lost(): void {
+  lost(downForNs: number): void {
     const { apps, nowNs, record } = this.#options;
     this.#lostNs = nowNs();
-    record({ atNs: this.#lostNs, kind: "cluster-lost" });
+    record({ atNs: this.#lostNs, kind: "cluster-lost", sinceNs: this.#lostNs - downForNs });
     apps()?.clusterLost();
   }
 
@@ -52,6 +52,10 @@ export class RestoreRecorder implements RestoreListener {
     record({ atNs: nowNs(), kind: "cluster-restored", revision, lostWrites: lost.length, lostRevisions, downtimeNs });
     driver.restartAt(revision);
     await apps()?.clusterRestored(revision, client);
+  }
+
+  reconnected(): Promise<void> {
+    return this.#options.driver().reconnected();
   }
 
   /** Leaves out the keys whose writes the history lacks, such as an application's. */

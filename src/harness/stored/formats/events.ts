@@ -71,7 +71,7 @@ export const EVENT: Format<StoredEvent> = format(
     ofFault.extend({ kind: z.literal("admin-violation"), member: text, rule: z.enum(ADMIN_RULES), request: text }),
     ofFault.extend({ kind: z.literal("lock-sites"), sites: texts }),
     ofFault.extend({ kind: z.literal("round-trips"), when: WINDOW, membersNs: z.record(text, number.nullable()) }),
-    event.extend({ kind: z.literal("cluster-lost") }),
+    event.extend({ kind: z.literal("cluster-lost"), sinceNs: number.optional() }),
     event.extend({
       kind: z.literal("cluster-restored"),
       revision: number,

@@ -8,10 +8,12 @@ import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { whyImpossible } from "../../../../src/harness/run/launch/possible.ts";
 
 const PHASE = { name: "load", open: { ratePerSecond: 10 }, duration: "10s", mix: { put: 1 } };
+const AFTER = { ...PHASE, name: "after" };
 
 function planWith(restore: object, more: object = {}) {
-  const written = { name: "p", target: "ts", phases: [PHASE], faults: [{ restore }], ...more };
-  return parsePlan(JSON.stringify(written), "p", () => 1, BUILT_IN);
+  const written = { name: "p", target: "ts", phases: [PHASE, AFTER], faults: [{ restore }], ...more };
+  const faults = written.faults.map((fault) => ({ phase: PHASE.name, ...fault }));
+  return parsePlan(JSON.stringify({ ...written, faults }), "p", () => 1, BUILT_IN);
 }
 
 function refusalOf(restore: object, more: object): string {
@@ -43,7 +45,10 @@ test("a restore is refused where its histories could not be checked", () => {
     assert.throws(() => planWith({}, more), message);
   assert.throws(() => planWith({ from: "member", bump: true }), /bump: requires `from: backup`/);
   assert.throws(() => planWith({ from: "member", age: "1s" }), /age: requires `from: backup`/);
-  const long = { phases: [{ ...PHASE, open: { ratePerSecond: 5000 }, duration: "3h" }], compactions: { every: "1m" } };
+  const long = {
+    phases: [{ ...PHASE, open: { ratePerSecond: 5000 }, duration: "3h" }, AFTER],
+    compactions: { every: "1m" },
+  };
   assert.match(refusalOf({}, long), /a restore is checked against the whole history/);
   assert.match(refusalOf({}, { runtime: "kubernetes" }), /in pods cannot be restored/);
 });
@@ -68,8 +73,23 @@ function storeOf(states: Readonly<Record<number, readonly bigint[]>>, alive: rea
 
 test("leases that expire before the first read do not count as restored revisions", async () => {
   const expired = { 5: [0n, 1n, 2n], 6: [0n, 2n], 7: [0n] };
-  assert.deepEqual(await restoredRevisions(storeOf(expired)), { current: 7, restored: 5, isCompacted: true });
+  assert.deepEqual(await restoredRevisions(storeOf(expired), 1), { current: 7, restored: 5, isCompacted: true });
   const unchanged = { current: 7, restored: 7, isCompacted: false };
-  assert.deepEqual(await restoredRevisions(storeOf(expired, [2n])), unchanged);
-  assert.deepEqual(await restoredRevisions(storeOf({ 6: [0n], 7: [] })), unchanged);
+  assert.deepEqual(await restoredRevisions(storeOf(expired, [2n]), 1), unchanged);
+  assert.deepEqual(await restoredRevisions(storeOf({ 6: [0n], 7: [] }), 1), unchanged);
+});
+
+test("a lease that had ended before the loss is part of the restored state", async () => {
+  const store = storeOf({ 5: [0n, 1n, 2n], 6: [0n, 2n], 7: [0n] });
+  for (const shown of [6, 7]) assert.equal((await restoredRevisions(store, shown)).restored, shown);
+  assert.equal((await restoredRevisions(store, 8)).restored, 7);
+});
+
+test("a restore needs load until the loss, and a phase after it", () => {
+  const late = (restore: object) => planWith({}, { faults: [{ restore, at: "9s", duration: "1s" }] });
+  late({ age: "999ms" });
+  late({ from: "member" });
+  planWith({}, { phases: [{ name: PHASE.name, duration: "10s" }] });
+  assert.throws(() => late({}), /`at` plus `age` is 10s, but the phase "load" lasts 10s/);
+  assert.throws(() => planWith({}, { phases: [PHASE] }), /needs a phase after "load"/);
 });

@@ -1,0 +1,58 @@
+/** Tests the outage and the election of a restore that outlasts its phase. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ImpactMeter } from "../../../src/harness/faults/impact.ts";
+import { Acknowledgements } from "../../../src/harness/metrics/outages.ts";
+import { Periods } from "../../../src/harness/metrics/periods.ts";
+import { newLeaderAfterNs } from "../../../src/harness/model/election-cause.ts";
+import type { RunEvent } from "../../../src/harness/model/events.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+
+const PLAN = `
+name: p
+target: ts
+phases:
+  - { name: a, open: { ratePerSecond: 10 }, duration: 10s, mix: { put: 1 } }
+  - { name: b, open: { ratePerSecond: 10 }, duration: 2s, mix: { put: 1, delete: 1 } }
+`;
+const EVENTS: readonly RunEvent[] = [
+  { atNs: 0, kind: "leader", member: "n1", term: 2 },
+  { atNs: 0, kind: "phase-started", phase: "a" },
+  { atNs: 3e9, kind: "fault-injected", fault: "f", members: ["n1"], description: "", onlyDelays: false },
+  { atNs: 8e9, kind: "cluster-lost", sinceNs: 6e9 },
+  { atNs: 10e9, kind: "phase-ended", phase: "a" },
+  { atNs: 17e9, kind: "leader", member: "n1", term: 3 },
+  { atNs: 18e9, kind: "cluster-restored", revision: 1, lostWrites: 0, lostRevisions: 0, downtimeNs: 12e9 },
+  { atNs: 30e9, kind: "fault-healed", fault: "f" },
+  { atNs: 30e9, kind: "phase-started", phase: "b" },
+  { atNs: 32e9, kind: "phase-ended", phase: "b" },
+];
+
+test("an outage includes the wait for a restore, but not for members to rejoin", () => {
+  const { phases } = parsePlan(PLAN, "p", () => 1, BUILT_IN);
+  const periods = new Periods(phases, EVENTS, 32e9);
+  const acknowledged = new Acknowledgements();
+  for (const endNs of [3e9, 6e9]) acknowledged.add("put", phases[0], true, endNs);
+  for (const name of ["put", "delete"] as const) acknowledged.add(name, phases[1], true, 31e9);
+  acknowledged.settle(32e9, periods);
+  assert.deepEqual(acknowledged.outage("writes", periods.open, periods.loaded), { startNs: 6e9, endNs: 19e9 });
+  assert.deepEqual(acknowledged.outagesIn(periods.open, periods.loaded), { put: 13e9, delete: 1e9 });
+});
+
+test("the new leader is timed from the loss of the quorum", () => {
+  assert.equal(newLeaderAfterNs("f", EVENTS), 11e9);
+});
+
+test("an observed outage that is still open counts until the end of the load", async (t) => {
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  let nowNs = 0;
+  let writes = 0;
+  const meter = new ImpactMeter({ nowNs: () => nowNs, acknowledgedWrites: () => writes, loadEndNs: () => 18e9 });
+  nowNs = 6e9;
+  writes++;
+  t.mock.timers.tick(10);
+  nowNs = 30e9;
+  const [outage] = await meter.end(AbortSignal.abort());
+  assert.equal(outage?.value, 12e9);
+});
