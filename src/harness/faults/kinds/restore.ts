@@ -8,7 +8,7 @@ import { z } from "zod";
 import { assert } from "../../../base/assert.ts";
 import { withTimeout } from "../../../base/with-timeout.ts";
 import { type DisasterRecovery, LaunchError } from "../../cluster/cluster.ts";
-import { asksForEpochs, isIdle, type MemberChoice, type Plan } from "../../model/plan.ts";
+import { asksForEpochs, type MemberChoice, type Plan } from "../../model/plan.ts";
 import { durationOrZero } from "../../plan/duration.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
@@ -134,8 +134,9 @@ function scheduleErrors(
     const message = `\`at\` plus \`age\` is ${lossMs / 1000}s, but the phase "${phase.name}" lasts ${phase.durationMs / 1000}s: the cluster must be lost under load`;
     errors.push({ path: ["age"], message });
   }
-  // A cluster that takes faults on demand has a single phase, without load.
-  if (phase === phases.at(-1) && !isIdle(phase))
+  // A cluster that takes faults on demand has a single phase, which outlasts both saving and restoring.
+  const outlastsRestore = phase.durationMs - lossMs > 2 * BACKUP_TIMEOUT_MS;
+  if (phase === phases.at(-1) && !outlastsRestore)
     errors.push({ path: [], message: `needs a phase after "${phase.name}", so that the restored cluster gets load` });
   return errors;
 }

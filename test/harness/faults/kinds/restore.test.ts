@@ -89,7 +89,7 @@ test("a restore needs load until the loss, and a phase after it", () => {
   const late = (restore: object) => planWith({}, { faults: [{ restore, at: "9s", duration: "1s" }] });
   late({ age: "999ms" });
   late({ from: "member" });
-  planWith({}, { phases: [{ name: PHASE.name, duration: "10s" }] });
+  planWith({}, { phases: [{ ...PHASE, duration: "11m" }] });
   assert.throws(() => late({}), /`at` plus `age` is 10s, but the phase "load" lasts 10s/);
   assert.throws(() => planWith({}, { phases: [PHASE] }), /needs a phase after "load"/);
 });
