@@ -19,7 +19,7 @@ export const RESTORED: CheckKind = {
   description:
     "A restored cluster has exactly the keys of one revision of the lost one, no older than its source had reported, and only the members that it was started with.",
   rules: ["Prefix", "Recency", "Bump", "Members"],
-  whenEmpty: "The cluster was not restored",
+  whenEmpty: "No restore was completed",
   whyNotApplicable: (plan) => (hasRestore(plan) ? null : "requires the fault restore"),
   check({ events }, { restore: evidence }) {
     const findings = new Findings(events);

@@ -62,7 +62,8 @@ test("lines and roles break exactly at a gap", () => {
   };
   assert.equal(drawn("server-cpu"), "| 0:0.5 1:0.5 3:0.5 4:0.5 | 8:0.5 9:0.5 10:0.5");
   assert.equal(drawn("server-pending"), "| 2:2 4:4 5:5 | 8:8 10:10");
-  assert.equal(drawn("lanes"), "leader 0-4,knows no leader 4-5,follower 8-10");
+  // No event says when between two readings it stepped down.
+  assert.equal(drawn("lanes"), "leader 0-2,knows no leader 4-5,follower 8-10");
 });
 
 test("a member without metrics is named, as text", () => {
