@@ -13,6 +13,8 @@ type Activity =
   | "store-loaded"
   | "read-index-retried"
   | "member-removed"
+  | "peer-url-refused"
+  | "update-replayed"
   | "learner-promoted"
   | "token-rejected"
   | "elected";
@@ -30,6 +32,8 @@ const MESSAGES: Readonly<Record<Activity, RegExp>> = {
   "store-loaded": /"kvstore restored".*"current-rev":(\d+)/,
   "read-index-retried": /waiting for ReadIndex response took too long/,
   "member-removed": /removed member/,
+  "peer-url-refused": /Validation on configuration change failed.*peerURL exists/,
+  "update-replayed": /ignored already updated member/,
   "learner-promoted": /promote member/,
   "token-rejected": /invalid auth token/,
   elected: /became leader at term/,

@@ -80,6 +80,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   "auth-snapshot": snapshotWithUsers,
   "lost-snapshot": powerLossUndidSnapshot,
   "prev-kv": newWatchLackedPrevKv,
+  "refused-url": refusedUpdateReplayed,
   "late-commit": removedWhileCompacting,
 };
 
@@ -385,6 +386,13 @@ function watchDeniedForToken({ stuck = "", text }: Onset, facts: RunFacts): Trig
   if (!stuck.startsWith("watch") || !text.includes(ETCD_MESSAGES.permissionDenied)) return undefined;
   const rejection = logged(facts, "token-rejected").at(-1);
   return rejection && circumstantial(sentence(rejection, "logged an invalid token"));
+}
+
+function refusedUpdateReplayed({ text, atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  const [refusal] = logged(facts, "peer-url-refused");
+  if (refusal === undefined || !text.includes("peer URLs of")) return undefined;
+  const replays = logged(facts, "update-replayed", { fromNs: refusal.atNs, untilNs: atNs });
+  return shownBy(replays, "replayed a MemberUpdate, after a peer URL had been refused");
 }
 
 function rewriteCompacted(onset: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {

@@ -426,6 +426,14 @@ export const BUGS: readonly Bug[] = [
     plans: ["etcd-prev-kv"],
   },
   {
+    id: "refused-url",
+    summary: "A member that restarts applies a MemberUpdate that was refused.",
+    since: ["3.7.0-beta.0"],
+    fixedIn: [],
+    symptoms: classesOf("converged", "wrong member list", "diverged member list"),
+    plans: ["etcd-refused-url"],
+  },
+  {
     id: "late-commit",
     summary: "A member that is removed during a physical compaction panics.",
     fixedIn: [],

@@ -221,6 +221,11 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
     [found(6, "watch/wrong prev_kv/PrevKV")],
     [{ record: { type: "event", previous: null, atNs: 6e9 } }],
   ],
+  "refused-url": [
+    "3.7.5",
+    [wrongMemberList("peer URLs of member 1"), logLine(4, "ignored already updated member")],
+    [logLine(2, "Validation on configuration change failed", { error: "membership: peerURL exists" })],
+  ],
   "late-commit": [
     "3.7.5",
     [crash(6, "nil pointer dereference in common.(*InBucket).RootPage"), logLine(5, "removed member")],
@@ -243,6 +248,15 @@ test("an outage is not 13172 on another member, on one that had data, or after a
     [NOT_SERVING, storeLoaded(1, 1), ...restart(4)],
   ])
     assert.doesNotMatch(causesOf([...parts, SNAPSHOT, TOKEN_REJECTED], "3.5.4").join(), /etcd/);
+});
+
+function wrongMemberList(text: string): Part {
+  return { finding: { check: "converged", class: "wrong member list", text, atNs: 6e9, operations: [] } };
+}
+
+test("refused-url explains only a wrong peer URL", () => {
+  const [version, [, replay], trigger] = CASES["refused-url"];
+  assert.doesNotMatch(causesOf([wrongMemberList("member 1"), replay, ...trigger], version).join(), /etcd/);
 });
 
 test("19557 explains a diverged member list only after an upgrade", () => {
