@@ -263,3 +263,8 @@ export function clientsTalkToVoters({ roles, builds }: LaunchedCluster): boolean
   const { hasLeader = true, hasPeers = true } = builds.initial.role ?? {};
   return hasLeader && hasPeers && (roles?.size ?? 1) <= 1;
 }
+
+/** Whether a member may run etcd 3.4, which panics on the Raft entry that an upgraded peer writes for AuthStatus. */
+export function lacksAuthStatus({ builds: { initial, others } }: Pick<LaunchedCluster, "builds">): boolean {
+  return [initial, ...others.values()].some(({ version }) => version?.startsWith("3.4."));
+}

@@ -6,6 +6,7 @@ import { cancelled } from "../../../client/errors.ts";
 import type { CallOptions } from "../../../client/retry.ts";
 import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import { AlarmAction, DowngradeAction } from "../../../proto/gen/etcdserverpb.ts";
+import { lacksAuthStatus } from "../../cluster/cluster.ts";
 import { changesOf } from "../members/changes.ts";
 import { BRIEFLY, UNUSED_KEY } from "./sender.ts";
 import type { AdminRequest, AdminSession } from "./session.ts";
@@ -36,7 +37,7 @@ export const VALID_REQUESTS: Readonly<Record<(typeof VALID_GROUPS)[number], read
     request("MemberList", ({ cluster }, options) => cluster.memberList({ linearizable: true }, options)),
     request("Alarm", ({ maintenance }, options) => maintenance.alarm({ action: AlarmAction.GET }, options)),
     request("LeaseLeases", ({ lease }, options) => lease.list(options)),
-    request("AuthStatus", ({ auth }, options) => auth.status(options)),
+    readAuthStatus,
     request("UserList", ({ auth }, options) => auth.users(options)),
     request("RoleList", ({ auth }, options) => auth.roles(options)),
   ],
@@ -71,6 +72,11 @@ export const VALID_REQUESTS: Readonly<Record<(typeof VALID_GROUPS)[number], read
         : session.send(member, "AuthEnable", ({ auth }, options) => auth.enable(options)),
   ],
 };
+
+async function readAuthStatus(session: AdminSession, member: string): Promise<void> {
+  if (lacksAuthStatus(session.context.cluster)) return;
+  await session.send(member, "AuthStatus", ({ auth }, options) => auth.status(options));
+}
 
 function request(
   method: string,

@@ -8,6 +8,7 @@ import {
   type Cluster,
   clientsTalkToVoters,
   type LaunchedCluster,
+  lacksAuthStatus,
   whyNoMembershipChange,
 } from "../../cluster/cluster.ts";
 import { compareSection } from "../../cluster/metadata/compare.ts";
@@ -75,10 +76,7 @@ export async function compareMetadata(
 export function whyIncomparable(section: MetadataSection, plan: Plan, cluster: LaunchedCluster): string | null {
   if (traitsOf(plan.target).profile === "kubernetes") return "the profile kubernetes cannot list them";
   if (!clientsTalkToVoters(cluster)) return "the target's endpoints are not the members of one Raft group";
-  // An upgraded member would write AuthStatus to the Raft log, and etcd panics on an entry that it does not know.
-  const { initial, others } = cluster.builds;
-  const hasOldBuild = [initial, ...others.values()].some(({ version }) => version?.startsWith("3.4."));
-  return section === "auth status" && hasOldBuild ? "etcd 3.4 lacks AuthStatus" : null;
+  return section === "auth status" && lacksAuthStatus(cluster) ? "etcd 3.4 lacks AuthStatus" : null;
 }
 
 async function compareSections(
