@@ -2,6 +2,7 @@
  * Random plans often have what the known bugs of workloads/bugs need. An hour's hunt runs a few hundred plans, so one
  * plan in a hundred is several attempts. The generator itself knows none of these combinations.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LEASES } from "../../../../src/harness/load/kinds/leases/kind.ts";
@@ -10,6 +11,7 @@ import type { Plan, PlannedFault } from "../../../../src/harness/model/plan.ts";
 import { hasOperation } from "../../../../src/harness/plan/checks.ts";
 import { bytesPerSecond } from "../../../../src/harness/plan/ranges.ts";
 import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { hasFault, plansFor } from "./grounds.ts";
 
 const PLANS = Number(process.env["FAULTLINE_PLANS"] ?? 500);
@@ -156,14 +158,11 @@ for (const target of ["etcd@3.5.4", "etcd@3.7.5"])
         plan.faults.every(({ fault }) => fault["member"] !== "all"),
         plan.name,
       );
-    const recoveries = plans.flatMap((plan) => {
+    const registry = { ...BUILT_IN, faults: BUILT_IN.faults.filter(({ name }) => name === "kill") };
+    const recoveries = plansFor(target, 40, { registry }).flatMap((plan) => {
       const [first, second] = faultsOf(plan, "kill").filter(({ phase, after }) => phase === "steady" && !after);
-      const hasOnlyKills = plan.faults.every(({ fault, atMs }) => fault.kind === "kill" || atMs === 0);
-      if (!hasOnlyKills || first?.fault["member"] !== "all" || second === undefined) return [];
+      if (first?.fault["member"] !== "all" || second === undefined) return [];
       return (second.atMs - first.atMs - first.durationMs) / flag(plan, "election-timeout", 1000);
     });
-    assert.ok(
-      recoveries.every((elections) => elections >= 2),
-      recoveries.join(),
-    );
+    assert.ok(recoveries.length > 0 && recoveries.every((elections) => elections >= 2), recoveries.join());
   });

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { checkLease } from "../../../../src/harness/checks/lease.ts";
 import type { UnverifiedError } from "../../../../src/harness/faults/fault.ts";
 import { waitUntilServing } from "../../../../src/harness/faults/members/rolling.ts";
@@ -125,5 +126,7 @@ test("a membership change that times out is a failure", async (t) => {
     (error: UnverifiedError) => [error.unverified],
   );
   await heal();
+  // The closed clients' last timers are due by the mocked clock, so they must fire before it is restored.
+  await delay(10);
   assert.deepEqual(failuresOf(verdictOf({}), unverified), [{ kind: "liveness", cause: "membership-timeout" }]);
 });
