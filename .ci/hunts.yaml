@@ -14,5 +14,3 @@ known:
   - { target: etcd@NEWEST, plan: hunt, crash: failed to open snapshot backend, issue: 18055 }
   - { target: etcd@NEWEST, plan: hunt, crash: "consistent_index isn't equal to snapshot index", issue: 20426 }
   - { target: etcd@NEWEST, plan: hunt, crash: "nil pointer dereference in bbolt.(*Tx).Bucket", issue: auth-snapshot }
-  - { target: etcd@NEWEST, plan: hunt, check: converged, class: diverged member list, issue: refused-url }
-  - { target: etcd@NEWEST, plan: hunt, check: converged, class: wrong member list, issue: refused-url }

@@ -59,6 +59,8 @@ interface DrawContext {
   /** The size of the plan's load, from 0 for the lightest to 1 for the heaviest. */
   readonly scale: number;
   readonly avoided: readonly KnownIssue[];
+  /** The part of `avoided` that the hunt cannot waive. Default: none. */
+  readonly excluded?: readonly KnownIssue[];
   readonly traffic?: ReadonlyMap<string, SeenTraffic> | undefined;
 }
 
@@ -131,6 +133,11 @@ export class Draw {
   /** Whether this plan must leave out what triggers this bug of the target. */
   avoids(issue: KnownIssue): boolean {
     return this.#context.avoided.includes(issue);
+  }
+
+  /** Like `avoids`, for a trigger that finds too much else to be drawn rarely: only if the bug would fail the hunt. */
+  excludes(issue: KnownIssue): boolean {
+    return this.#context.excluded?.includes(issue) ?? false;
   }
 
   /** Undefined if the traffic of this application is unknown. */

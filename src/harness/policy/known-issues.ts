@@ -18,6 +18,7 @@ export type KnownIssue =
   | "inverted-permission"
   | "follower-cannot-promote"
   | "update-promotes-learner"
+  | "refused-update-replayed"
   | "removed-member-panics"
   | "deposed-leader-revokes"
   | "lease-wall-clock"
@@ -48,7 +49,7 @@ interface Bug {
   readonly consequences?: readonly ListedSymptom[];
   /** The plans in workloads/bugs that reproduce it. */
   readonly plans: readonly string[];
-  /** What hunts draw less often on an affected release. They waive only the bugs that have one. */
+  /** What hunts leave out on a checkout, and may draw less often on a release. They waive only bugs that have one. */
   readonly trigger?: KnownIssue;
 }
 
@@ -432,6 +433,7 @@ export const BUGS: readonly Bug[] = [
     fixedIn: [],
     symptoms: classesOf("converged", "wrong member list", "diverged member list"),
     plans: ["etcd-refused-url"],
+    trigger: "refused-update-replayed",
   },
   {
     id: "late-commit",

@@ -77,7 +77,7 @@ export const ADMIN: FaultKind<Admin> = {
 function drawSettings(draw: Draw): Readonly<Record<string, unknown>> {
   const isAllowed = (group: Group): boolean => group !== "member-update" || !draw.avoids("update-promotes-learner");
   const avoidsPromotions = (draw.plan.clients.users ?? 0) > 0 && draw.avoids("follower-cannot-promote");
-  if (draw.chance(0.4) && !avoidsPromotions) {
+  if (draw.chance(0.4) && !avoidsPromotions && !draw.excludes("refused-update-replayed")) {
     const requests: Group[] = ["member-update", "invalid"];
     if (draw.chance(0.3) && !draw.avoids("inverted-permission")) requests.unshift("auth");
     return { requests: requests.filter(isAllowed), every: draw.duration(20, 200) };

@@ -69,7 +69,7 @@ function generatePlan(seed: number, name: string, ground: Ground, prng: Prng): P
   // Light loads are cheaper, so they get more plans. A heavy one would take the CPU from the applications.
   const scale = prng.float() ** 1.5 * (start.apps === undefined ? 1 : 0.4);
   const drawFor = (plan: Plan, members = plan.members): Draw =>
-    new Draw(prng, { plan, members, scale, avoided, traffic });
+    new Draw(prng, { plan, members, scale, avoided, excluded: ground.avoided, traffic });
   const members = ground.base?.members ?? memberCount(target, prng.pick([1, 1, 3, 3, 3, 3, 3, 3, 3, 5]));
   const draw = drawFor(start, members);
   const upgrade = upgradeOf(draw, ground);

@@ -12,6 +12,7 @@ import { hasOperation } from "../../../../src/harness/plan/checks.ts";
 import { bytesPerSecond } from "../../../../src/harness/plan/ranges.ts";
 import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { buildOf } from "../../cluster/programs.ts";
 import { hasFault, plansFor } from "./grounds.ts";
 
 const PLANS = Number(process.env["FAULTLINE_PLANS"] ?? 500);
@@ -166,3 +167,17 @@ for (const target of ["etcd@3.5.4", "etcd@3.7.5"])
     });
     assert.ok(recoveries.length > 0 && recoveries.every((elections) => elections >= 2), recoveries.join());
   });
+
+test("requests that trigger a known bug are drawn for a release, but never for its checkout", () => {
+  const registry = { ...BUILT_IN, faults: BUILT_IN.faults.filter(({ name }) => ["admin", "kill"].includes(name)) };
+  for (const [target, settings] of [
+    ["etcd@3.7.5", /"invalid"/],
+    ["etcd@3.6.4", /"permissions"|"edgeValues"/],
+  ] as const) {
+    const { release: _, ...checkout } = buildOf(target);
+    const drawn = (options: object) =>
+      JSON.stringify(plansFor(target, 50, { registry, includeKnownBugs: false, ...options }));
+    assert.ok(settings.test(drawn({})), target);
+    assert.ok(!settings.test(drawn({ builds: { initial: checkout, others: new Map() } })), target);
+  }
+});

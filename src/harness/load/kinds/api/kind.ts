@@ -81,8 +81,8 @@ export const API: WorkloadKind<ApiPlan> = {
         (kind === "watch-progress" && draw.avoids("progress-overtakes-events")) ||
         (kind === "watch-past" && draw.avoids("watch-start-revision"));
       const kinds = STEP_KINDS.filter((kind) => kind === "put" || (!isAvoided(kind) && draw.chance(0.5)));
-      // Few plans have users, so most of those test permissions, even on a release with known holes.
-      const permissionsShare = draw.avoids("permission-holes") ? 0.7 : 0.9;
+      // Members that skip a transaction's reads also skip their authorization, and so diverge.
+      const permissionsShare = draw.excludes("permission-holes") || draw.excludes("compacted-read-in-txn") ? 0 : 0.8;
       const permissions = draw.pick(["fixed", "changing", "changing"]);
       return {
         clients: draw.scaled(1, 20),
@@ -92,7 +92,7 @@ export const API: WorkloadKind<ApiPlan> = {
         leaseTtl: draw.leaseTtl(),
         watchAll: draw.chance(0.8),
         ...draw.sometimes({ permissions }, draw.plan.clients.users ? permissionsShare : 0),
-        ...draw.sometimes({ edgeValues: true }, draw.avoids("negative-numbers") ? 0.2 : 0.5),
+        ...draw.sometimes({ edgeValues: true }, draw.excludes("negative-numbers") ? 0 : 0.4),
       };
     },
   },
