@@ -40,7 +40,7 @@ plans: [{ plan: small.yaml, name: alarmed }]
 known: [{ target: ts, plan: alarmed, check: quiet }]
 `;
 /** With the plugin, this seed's plan is short, has one member and no fault, and enables `alarm` but not `api`. */
-const HUNT_SEED = "4091";
+const HUNT_SEED = "8038";
 
 function setUp(t: TestContext, plan: string): { place: Workspace; plugin: string; flags: readonly string[] } {
   const place = new Workspace(plan);
