@@ -32,5 +32,6 @@ test("a store that rejects puts fails liveness, with the reason in the head of t
   );
   assert.match(stdout, /^ {2}INCONCLUSIVE {2}linearizable: No linearizable operation of the load succeeded/m);
   const page = readFileSync(join(place.runs()[0] as string, "report.html"), "utf8");
+  assert.ok(page.includes("request is too large"));
   assert.ok(page.indexOf("request is too large") < page.indexOf('class="tiles"'));
 });
