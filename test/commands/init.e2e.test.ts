@@ -1,4 +1,5 @@
 /** Tests `faultline init` on the metrics of real servers, and what it sends. */
+
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -6,11 +7,13 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { Exposition } from "../../src/base/exposition.ts";
 import { EtcdClient } from "../../src/client/node.ts";
 import { op } from "../../src/client/txn.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
-import { freePorts, ServerProcess } from "../support/etcd-server.ts";
+import { COMMITTED } from "../../src/harness/starter/member-rates.ts";
+import { eventually, freePorts, ServerProcess } from "../support/etcd-server.ts";
 import { RELEASES } from "../support/etcd-tools.ts";
 import { faultline, Workspace } from "../support/faultline.ts";
 
@@ -29,10 +32,17 @@ for (const { title, options, skip } of SERVERS)
     await server.ready();
     const client = new EtcdClient({ endpoints: [server.endpoint] });
     t.after(() => client.close());
+    const get = async (path: string): Promise<string> => (await fetch(server.clientUrl + path)).text();
     const scrape = async (name: string): Promise<string> => {
-      writeFileSync(join(workspace.folder, name), await (await fetch(`${server.clientUrl}/metrics`)).text());
+      // Go etcd may respond to a request before it has counted the request's log entry.
+      const { raftIndex } = await client.maintenance.status();
+      const committed = async (): Promise<number> => new Exposition(await get("/metrics")).sum(COMMITTED);
+      await eventually(async () => (await committed()) >= raftIndex, "the metrics count every committed entry");
+      writeFileSync(join(workspace.folder, name), await get("/metrics"));
       return join(workspace.folder, name);
     };
+    // The cluster version takes a log entry too, which must not fall between the scrapes.
+    await eventually(async () => !(await get("/version")).includes("not_decided"), "the cluster has a version");
     const before = await scrape("before");
     const keys = Array.from({ length: 100 }, (_, i) => `faultline/${String(i).padStart(2, "0")}`);
     await Promise.all(keys.map((key) => client.kv.put({ key, value: "v".repeat(1000) })));
