@@ -2,7 +2,7 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import { sum } from "../../base/sum.ts";
-import { ADMIN_RULES, type AdminRule, adminFailureText, REQUESTS_METRIC, RULE_METRICS } from "../model/admin.ts";
+import { ADMIN_RULES, type AdminRule, adminFailureText, RULE_METRICS } from "../model/admin.ts";
 import { plural } from "../model/format.ts";
 import type { Plan } from "../model/plan.ts";
 import type { AnomalyClass } from "../policy/anomaly-classes.ts";
@@ -16,7 +16,7 @@ export const ADMIN_RESPONSES: CheckKind = {
   name: "admin",
   label: "Administrative requests",
   description: "Invalid administrative requests are refused, and MemberUpdate promotes no learner.",
-  whenEmpty: "No administrative request got a response",
+  whenEmpty: "No invalid request or member update got a response",
   rules: ADMIN_RULES,
   whyNotApplicable: (plan) =>
     sends(plan, "invalid") || (sends(plan, "member-update") && addsLearner(plan))
@@ -49,7 +49,8 @@ export const ADMIN_RESPONSES: CheckKind = {
     const scope = `${plural(total(RULE_METRICS.Refused), "invalid request")} and ${plural(total(RULE_METRICS.Unchanged), "member update")}`;
     const summary = violations.length === 0 ? `Correct responses to ${scope}.` : `Wrong responses among ${scope}.`;
     const notExercised = ADMIN_RULES.filter((rule) => total(RULE_METRICS[rule]) === 0);
-    const result = findings.result(ADMIN_RESPONSES, total(REQUESTS_METRIC), "valid", summary);
+    const checked = sum(ADMIN_RULES.map((rule) => total(RULE_METRICS[rule])));
+    const result = findings.result(ADMIN_RESPONSES, checked, "valid", summary);
     return notExercised.length === 0 ? result : { ...result, notExercised };
   },
 };

@@ -9,7 +9,6 @@ export const RULE_METRICS: Readonly<Record<AdminRule, string>> = {
   Refused: "invalid requests",
   Unchanged: "member updates",
 };
-export const REQUESTS_METRIC = "admin requests";
 
 /** The consecutive failures of one request that fail a run. Raft may lose any single proposal. */
 export const ADMIN_ATTEMPTS = 3;

@@ -52,6 +52,7 @@ test("the check admin has one finding for each request, and says what it did not
     }),
   );
   assert.equal(checkOne("admin", {}).verdict, "unknown");
+  assert.equal(checkOne("admin", { events: [{ ...measured, figures: figures.slice(0, 1) }] }).verdict, "unknown");
   const passed = checkOne("admin", { events: [measured] });
   assert.deepEqual([passed.verdict, passed.notExercised], ["valid", ["Unchanged"]]);
   const failed = checkOne("admin", { events: [...accepted, measured] });

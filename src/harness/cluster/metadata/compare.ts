@@ -79,7 +79,7 @@ function mismatchesIn(round: Round, source: SectionSource): readonly MetadataMis
   return [...entries].flatMap((entry) => {
     const seen = lists.map((listed) => listed.get(entry) ?? ABSENT);
     const expected = expectations.get(entry);
-    const isRight = seen.every((value) => value === seen[0] && allows(expected, value));
+    const isRight = seen.every((value) => value === seen[0] && allows(expected, value, source.section));
     if (isRight || source.hasChanged(entry)) return [];
     const values = Object.fromEntries([...round].map(([member, listed]) => [member, listed.get(entry) ?? ABSENT]));
     return { section: source.section, entry, values, ...(expected && { expected }) };
@@ -87,16 +87,19 @@ function mismatchesIn(round: Round, source: SectionSource): readonly MetadataMis
 }
 
 /** etcd adds a permission beside the one that it should replace if another range of the role starts at the same key. */
-function allows(expected: Expected | undefined, value: string): boolean {
-  return expected === undefined || value.split(REPEATED).some((part) => expected.values.includes(part));
+function allows(expected: Expected | undefined, value: string, section: MetadataSection): boolean {
+  const parts = section === "roles" ? value.split(REPEATED) : [value];
+  return expected === undefined || parts.some((part) => expected.values.includes(part));
 }
 
 /** Not every store says UNIMPLEMENTED for what it lacks, so a refusal by all members means the same. */
 function omissionsOf(
-  { section, members }: SectionSource,
+  source: SectionSource,
   errors: ReadonlyMap<string, GrpcError>,
 ): Omit<MetadataComparison, "mismatches"> {
-  const isRefusedByAll = errors.size === members.length && ![...errors.values()].some(isTransient);
+  const { section, members } = source;
+  const isRefusedByAll =
+    errors.size === members.length && [...errors.values()].every((error) => mayMeanUnsupported(error, source));
   const isUnsupported = ({ code }: GrpcError): boolean => isRefusedByAll || code === StatusCode.UNIMPLEMENTED;
   const lacking = [...errors].filter(([, error]) => isUnsupported(error));
   const names = lacking.map(([member]) => member).join(", ");
@@ -106,4 +109,11 @@ function omissionsOf(
       isUnsupported(error) ? [] : { section, member, reason: error.message },
     ),
   };
+}
+
+/** A store that has let the harness change a section has no reason to deny it the list. */
+function mayMeanUnsupported(error: GrpcError, source: SectionSource): boolean {
+  if (error.code === StatusCode.PERMISSION_DENIED || error.code === StatusCode.UNAUTHENTICATED)
+    return source.expected().size === 0;
+  return error.code !== StatusCode.DATA_LOSS && !isTransient(error);
 }

@@ -2,7 +2,7 @@
 import { isTransient } from "../../../client/errors.ts";
 import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import type { Member } from "../../../proto/gen/etcdserverpb.ts";
-import { ADMIN_RULES, type AdminRule, REQUESTS_METRIC, RULE_METRICS } from "../../model/admin.ts";
+import { ADMIN_RULES, type AdminRule, RULE_METRICS } from "../../model/admin.ts";
 import type { FaultContext } from "../fault.ts";
 import { Operator } from "../members/operator.ts";
 import { type AdminCall, AdminSender, BRIEFLY } from "./sender.ts";
@@ -83,7 +83,7 @@ export class AdminSession {
   /** Reports the fault's metrics. Throws if the fault has had no effect. */
   report(): void {
     const { metric } = this.context;
-    metric({ name: REQUESTS_METRIC, value: this.#completed, unit: "count" });
+    metric({ name: "admin requests", value: this.#completed, unit: "count" });
     for (const rule of ADMIN_RULES)
       if (this.#checked[rule] > 0) metric({ name: RULE_METRICS[rule], value: this.#checked[rule], unit: "count" });
     if (this.#completed === 0) throw new Error("no admin request succeeded");

@@ -13,6 +13,8 @@ const ERRORS = {
   T: new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded"),
   U: new GrpcError(StatusCode.UNIMPLEMENTED, "unknown method"),
   R: new GrpcError(StatusCode.UNKNOWN, "refused"),
+  C: new GrpcError(StatusCode.DATA_LOSS, "corrupt cluster"),
+  P: new GrpcError(StatusCode.PERMISSION_DENIED, "permission denied"),
 };
 const CLEAN = { findings: [], compared: ["leases"], doubt: null, unchecked: [] };
 const GRANTED = { expected: () => new Map([["lease 1", { values: ["present"], grantedNs: 1e9 }]]) };
@@ -75,6 +77,23 @@ test("what a store lacks is skipped by name, and what a member does not report i
   equal((await checked("+ R")).doubt, "n2 did not report its leases (refused)");
   equal((await checked("T T")).doubt, "n1 did not report its leases (deadline exceeded)");
   deepEqual(await checked("+ TT+"), CLEAN);
+});
+
+test("corruption is no missing feature, and nor is a denial after acknowledged changes", async () => {
+  equal((await checked("C C")).doubt, "n1 did not report its leases (corrupt cluster)");
+  equal((await checked("P P", GRANTED)).doubt, "n1 did not report its leases (permission denied)");
+  equal((await checked("P P")).doubt, null);
+});
+
+test("only a role may list an outdated value beside the acknowledged one", async () => {
+  const findings = async (section, listed: string, acknowledged: string): Promise<number> => {
+    const read = async () => new Map([["entry", listed]]);
+    const expected = () => new Map([["entry", { values: [acknowledged] }]]);
+    return (await checked("+ +", { section, read, expected })).findings.length;
+  };
+  equal(await findings("roles", "READ and WRITE", "READ"), 0);
+  equal(await findings("roles", "READ and WRITE", "READWRITE"), 1);
+  equal(await findings("membership", "learner and voter", "voter"), 1);
 });
 
 test("an audit may be incomplete, and its mismatch counts in one epoch", async () => {
