@@ -1,7 +1,7 @@
 # The hunts of .ci/nightly, which fills in the words in capitals and selects the targets that are available.
 name: hunts
 budget: 24h
-targets: [ts, etcd, etcd@NEWEST]
+targets: [ts, etcd, etcd@NEWEST, "mutant:tiny-knobs"]
 hunts:
   - budget: HUNT_BUDGET
 
