@@ -177,6 +177,8 @@ export type Message = ImmediateMessage | AfterSyncMessage;
 export type RaftInput =
   /** One unit of logical time. Election and heartbeat timeouts are counted in ticks. */
   | { readonly kind: "tick" }
+  /** Skips most of the running election timeout. Ignored by a member that has voted or knows a leader. */
+  | { readonly kind: "advance-election" }
   | { readonly kind: "message"; readonly message: Message }
   /**
    * Proposes a command. `id` is returned in `Ready.droppedProposals` if the proposal is definitely not appended.

@@ -48,6 +48,8 @@ export interface Config extends ClusterConfig {
   readonly advertiseClientUrls: readonly string[];
   readonly heartbeatMs: number;
   readonly electionMs: number;
+  /** Whether a new cluster holds its first election early. */
+  readonly advancesElection: boolean;
   /** Whether client call durations are measured (--metrics=extensive). */
   readonly extensiveMetrics: boolean;
   /** Whether CPU profiles are served on the client port (--enable-pprof). */
@@ -205,6 +207,7 @@ function buildConfig(values: Values): Config {
     advertiseClientUrls: parseUrls("advertise-client-urls", advertised).map((url) => url.text),
     heartbeatMs,
     electionMs: electionMs(values, heartbeatMs),
+    advancesElection: values.bool("initial-election-tick-advance", true),
     extensiveMetrics: values.oneOf("metrics", ["basic", "extensive"], "basic") === "extensive",
     servesProfiles: values.bool("enable-pprof", false),
     logLevel: values.oneOf("log-level", LOG_LEVELS, "info"),

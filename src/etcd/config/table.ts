@@ -69,7 +69,7 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   "heartbeat-interval": supported("MS", "interval between the leader's heartbeats (default: 100)"),
   "election-timeout": supported("MS", "election timeout, at least 5 heartbeat intervals (default: 1000)"),
   "initial-election-tick-advance": switched(
-    ignored("a starting member always uses the normal election timeout", "true"),
+    supported("BOOL", "shorten the first election timeout of a new cluster (default: true)"),
   ),
   "pre-vote": switched(ignored("pre-vote is always enabled", "true")),
   "snapshot-count": supported("N", `entries that trigger log compaction (default: ${DEFAULTS.snapshotCount})`),

@@ -8,6 +8,7 @@ import type { MakeHeader } from "../apply/header.ts";
 import { READ_MAX_BYTES } from "../apply/read-budget.ts";
 import type { Users } from "../auth/users.ts";
 import type { AlarmsView } from "../cluster/alarms.ts";
+import { BOOTSTRAP_ENTRY } from "../cluster/bootstrap.ts";
 import type { MembersView } from "../cluster/members.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import { KNOBS, type Knobs } from "../knobs.ts";
@@ -78,6 +79,7 @@ export class Member {
   #leadership: Leadership;
   #ended = false;
   #isRemoved = false;
+  #hasAdvancedElection = false;
   /** True after a removal has ended the member, until `stop` closes its storage and transport. */
   #awaitsStop = false;
   #leaderChangedMs = Number.NEGATIVE_INFINITY;
@@ -438,7 +440,20 @@ export class Member {
     if (this.members.removed.has(this.#options.identity.member)) this.#remove(0);
   }
 
+  /** Only before the cluster's first election. After a restart or a join, there is probably a leader to wait for. */
+  #advanceElection(): void {
+    const { electionAdvance, identity, trace } = this.#options;
+    if (electionAdvance === undefined || this.#hasAdvancedElection) return;
+    if (this.#leadership.term > BOOTSTRAP_ENTRY.term) return;
+    const peers = this.configuration.voters.filter((voter) => voter !== identity.member);
+    if (peers.length === 0 || !peers.every((peer) => electionAdvance.isConnected(peer))) return;
+    this.#hasAdvancedElection = true;
+    trace.info("connected to all peers; advancing the first election", { "local-member-id": hex(identity.member) });
+    this.#loop.step({ kind: "advance-election" });
+  }
+
   #tick(nowMs: number): void {
+    this.#advanceElection();
     this.#loop.step({ kind: "tick" });
     this.#reads.retry();
     this.#reads.expire(nowMs);

@@ -2,6 +2,7 @@
  * The options of a member. Clock, storage, transport, logging and randomness are injected, so the simulator runs the
  * production code.
  */
+import type { MemberId } from "../../base/ids.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Clock } from "../../env/clock.ts";
 import type { Trace } from "../../env/trace.ts";
@@ -21,6 +22,11 @@ export interface MemberOptions {
   readonly initialMembers: readonly ClusterMember[];
   readonly heartbeatMs: number;
   readonly electionMs: number;
+  /**
+   * etcd's --initial-election-tick-advance: a member of a new cluster shortens its election timeout once, when it is
+   * connected to all other voters. Default: it waits for the whole timeout.
+   */
+  readonly electionAdvance?: { isConnected(peer: MemberId): boolean } | undefined;
   readonly requestMaxBytes: number;
   /** --max-txn-read-bytes. Default: 128 MiB. */
   readonly readMaxBytes?: number;

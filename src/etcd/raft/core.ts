@@ -92,6 +92,9 @@ export class RaftCore {
       case "tick":
         this.#tick();
         break;
+      case "advance-election":
+        this.#election.advance();
+        break;
       case "message":
         this.#receive(input.message);
         break;

@@ -11,6 +11,9 @@ import type { RaftState } from "./state.ts";
 export type VoteRequest = Extract<Message, { readonly kind: "vote" | "pre-vote" }>;
 export type VoteResponse = Extract<Message, { readonly kind: "vote-response" | "pre-vote-response" }>;
 
+/** As in etcd, an advance leaves this much of the minimum election timeout, for a leader's heartbeat to arrive. */
+const TICKS_LEFT_BY_ADVANCE = 2;
+
 export class Election {
   readonly #state: RaftState;
   readonly #electionTicks: number;
@@ -44,6 +47,12 @@ export class Election {
   tick(): boolean {
     this.#elapsed++;
     return this.#elapsed >= this.#timeout;
+  }
+
+  /** Fast-forwards the timer, unless an election is under way or over. The timeout keeps its random part. */
+  advance(): void {
+    const { leader, vote } = this.#state;
+    if (leader === NO_MEMBER && vote === NO_MEMBER) this.#elapsed += this.#electionTicks - TICKS_LEFT_BY_ADVANCE;
   }
 
   /** Advances a leader's timer. Returns true once per election timeout, when it must check its quorum (CheckQuorum). */

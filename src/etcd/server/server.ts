@@ -1,6 +1,6 @@
 /** Starts one member (data directory, WAL, Raft member, listeners, in that order) and shuts it down gracefully. */
 
-import { hex } from "../../base/ids.ts";
+import { hex, type MemberId } from "../../base/ids.ts";
 import { withMethods } from "../../base/with-methods.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { DirectoryLock } from "../../env/node/disk.ts";
@@ -98,7 +98,7 @@ export async function startServer(
   const traffic = config.servesV2 ? new Traffic(nodeClock) : null;
   const options: MemberOptions = {
     identity,
-    ...memberSettings(config),
+    ...memberSettings(config, transport),
     initialMembers: members,
     startNumber,
     knobs,
@@ -198,12 +198,14 @@ async function shutDown(running: Running, delayMs: number): Promise<void> {
 }
 
 /** The member options that come straight from flags. */
-function memberSettings(config: Config) {
+function memberSettings(config: Config, transport: PeerTransport) {
+  const isConnected = (peer: MemberId): boolean => transport.connectedSinceMs(peer) !== null;
   return {
     name: config.name,
     clientUrls: config.advertiseClientUrls,
     heartbeatMs: config.heartbeatMs,
     electionMs: config.electionMs,
+    electionAdvance: config.advancesElection ? { isConnected } : undefined,
     requestMaxBytes: config.requestMaxBytes,
     readMaxBytes: config.txnReadMaxBytes,
     snapshotCount: config.snapshotCount,
@@ -237,6 +239,8 @@ function makeRequests(config: Config, member: Member, transport: PeerTransport):
 function logServing({ listenClientUrls }: Config, { member }: Identity, trace: Trace): void {
   for (const { text, secure } of listenClientUrls)
     trace.info(`serving client traffic ${secure ? "securely" : "insecurely"}`, { address: text });
+  // The etcd module of Testcontainers for Node waits for this status.
+  trace.info("grpc service status changed", { service: "", status: "SERVING" });
   trace.info("ready to serve client requests", { "local-member-id": hex(member) });
 }
 
