@@ -52,10 +52,14 @@ export interface BodySource {
 
 export type Http1Handler = (request: Http1Request) => Http1Response | Promise<Http1Response>;
 
+export type RequestFilter = (request: Http1Request) => boolean;
+
 export interface Http1Options {
   readonly reporter: ErrorReporter;
   readonly handler: Http1Handler | null;
   readonly maxBodyBytes: number;
+  /** If set, the connection closes after its first request, which gets a response only if it passes this filter. */
+  readonly servesOnly?: RequestFilter | undefined;
   /** Called when a complete request has arrived. */
   received(): void;
   /** Called when the response is complete. Not called after a request that failed to parse. */
@@ -214,6 +218,14 @@ export class Http1Connection {
         this.#cancel = action;
       },
     };
+    const { servesOnly } = this.#options;
+    if (servesOnly !== undefined) {
+      this.#draining = true;
+      if (!servesOnly(request)) {
+        this.#destroy();
+        return;
+      }
+    }
     const bodiless = head.method === "HEAD";
     let response: Http1Response | Promise<Http1Response>;
     try {

@@ -9,7 +9,7 @@ import { Deadlines, Expiring } from "./deadlines.ts";
 import { ResponseBudget } from "./deferred-responses.ts";
 import { ErrorReporter } from "./error-reporter.ts";
 import { PREFACE } from "./frames.ts";
-import { Http1Connection, type Http1Handler } from "./http1.ts";
+import { Http1Connection, type Http1Handler, type RequestFilter } from "./http1.ts";
 import { type Interceptor, InterceptorChain } from "./interceptors.ts";
 import { LocalConnection } from "./local-connection.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
@@ -43,8 +43,13 @@ export interface GrpcServerOptions {
   readonly connectionQueueBytes?: number;
   /** Limits what is queued for all clients together. Servers may share one. Default: no limit. */
   readonly memory?: MemoryBudget;
-  /** Maximum number of connections. Further ones are closed immediately. Default: 10,000. */
+  /** Maximum number of connections. Further ones are closed. Default: 10,000. */
   readonly maxConnections?: number;
+  /**
+   * Recognizes the HTTP/1.1 requests that are served even beyond `maxConnections`, one per connection, so that a full
+   * server is not taken for a dead one. Default: none.
+   */
+  readonly isProbe?: RequestFilter;
   /** Minimum interval between a client's keepalive PINGs. Default: only the control-frame rate limit applies. */
   readonly minPingIntervalMs?: number;
   /**
@@ -65,6 +70,8 @@ const HTTP1_IDLE_TIMEOUT_MS = 60_000;
  * channels open for hours.
  */
 const FIRST_CALL_TIMEOUT_MS = 60_000;
+/** Connections beyond the limit that may turn out to be probes. The oldest makes room, so silent ones block none. */
+export const EXCESS_CONNECTIONS_MAX = 256;
 const REFUSAL_WARNING_EVERY_MS = 60_000;
 
 /** Serves byte streams that the caller accepts. The first bytes of each stream select HTTP/2 or HTTP/1.1. */
@@ -73,6 +80,8 @@ export class GrpcServer {
   readonly #options: GrpcServerOptions;
   readonly #routes = new Map<string, Route>();
   readonly #accepted = new Set<AcceptedConnection>();
+  /** The connections beyond the limit, oldest first. They are not in `#accepted`. */
+  readonly #excess = new Set<AcceptedConnection>();
   readonly #reporter: ErrorReporter;
   readonly #deadlines: Deadlines;
   readonly #responseBudget: ResponseBudget;
@@ -133,14 +142,33 @@ export class GrpcServer {
   /** Takes ownership of a newly accepted stream. */
   accept(stream: ByteStream): void {
     const limit = this.#options.maxConnections ?? 10_000;
-    if (this.#closing || this.#accepted.size >= limit) {
-      if (!this.#closing) this.#warnOfRefusal(stream.remote, limit);
+    if (this.#closing) stream.destroy();
+    else if (this.#accepted.size < limit) this.#serve(stream, this.#accepted);
+    else {
+      this.#warnOfRefusal(stream.remote, limit);
+      this.#acceptExcess(stream);
+    }
+  }
+
+  #acceptExcess(stream: ByteStream): void {
+    const { isProbe } = this.#options;
+    if (isProbe === undefined) {
       stream.destroy();
       return;
     }
+    const [oldest] = this.#excess;
+    if (oldest !== undefined && this.#excess.size >= EXCESS_CONNECTIONS_MAX) {
+      this.#excess.delete(oldest);
+      oldest.destroy();
+    }
+    this.#serve(stream, this.#excess, isProbe);
+  }
+
+  #serve(stream: ByteStream, connections: Set<AcceptedConnection>, servesOnly?: RequestFilter): void {
     const budgeted = this.memory === null ? stream : new BudgetedStream(stream, this.memory);
-    const accepted = new AcceptedConnection(budgeted, this.#connectionOptions(), (closed) => this.#onClosed(closed));
-    this.#accepted.add(accepted);
+    const options = this.#connectionOptions();
+    const accepted = new AcceptedConnection(budgeted, options, (closed) => this.#onClosed(closed), servesOnly);
+    connections.add(accepted);
     this.#deadlines.add(accepted, HANDSHAKE_TIMEOUT_MS);
     budgeted.handle(accepted);
   }
@@ -183,6 +211,7 @@ export class GrpcServer {
   #onClosed(accepted: AcceptedConnection): void {
     this.#deadlines.remove(accepted);
     this.#accepted.delete(accepted);
+    this.#excess.delete(accepted);
     if (this.#accepted.size === 0) this.#whenEmpty?.();
   }
 
@@ -192,6 +221,7 @@ export class GrpcServer {
    */
   async close(graceMs: number): Promise<void> {
     this.#closing = true;
+    for (const excess of this.#excess) excess.destroy();
     for (const accepted of this.#accepted) accepted.drain();
     if (this.#accepted.size > 0) {
       await new Promise<void>((resolve) => {
@@ -215,6 +245,7 @@ class AcceptedConnection extends Expiring implements StreamHandler {
   readonly #stream: ByteStream;
   readonly #options: ServerConnectionOptions;
   readonly #onClosed: (accepted: AcceptedConnection) => void;
+  readonly #servesOnly: RequestFilter | undefined;
   #http2: ServerConnection | null = null;
   #http1: Http1Connection | null = null;
   #first: Buffer = Buffer.alloc(0);
@@ -223,8 +254,14 @@ class AcceptedConnection extends Expiring implements StreamHandler {
   /** True after an exception left the connection in an unknown state, while it is being destroyed. */
   #isBroken = false;
 
-  constructor(stream: ByteStream, options: ServerConnectionOptions, onClosed: (accepted: AcceptedConnection) => void) {
+  constructor(
+    stream: ByteStream,
+    options: ServerConnectionOptions,
+    onClosed: (accepted: AcceptedConnection) => void,
+    servesOnly: RequestFilter | undefined,
+  ) {
     super();
+    this.#servesOnly = servesOnly;
     this.#stream = stream;
     this.#options = options;
     this.#onClosed = onClosed;
@@ -263,6 +300,8 @@ class AcceptedConnection extends Expiring implements StreamHandler {
       this.#first = Buffer.alloc(0);
       this.#http1 = this.#makeHttp1();
       this.#http1.data(first);
+    } else if (this.#servesOnly !== undefined) {
+      this.#stream.destroy();
     } else if (length === PREFACE.length) {
       this.#first = Buffer.alloc(0);
       this.#http2 = new ServerConnection(this.#stream, this.#options, (step) =>
@@ -280,6 +319,7 @@ class AcceptedConnection extends Expiring implements StreamHandler {
       reporter,
       handler: http1,
       maxBodyBytes,
+      servesOnly: this.#servesOnly,
       received: () => deadlines.remove(this),
       responded: () => deadlines.add(this, HTTP1_IDLE_TIMEOUT_MS),
     });

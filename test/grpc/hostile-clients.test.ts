@@ -8,7 +8,12 @@ import { MemoryStream } from "../../src/env/memory-stream.ts";
 import { gunzip } from "../../src/env/node/gzip.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { Flag, FrameType, PREFACE } from "../../src/grpc/frames.ts";
-import { GrpcServer, type GrpcServerOptions, type ServerStream } from "../../src/grpc/server.ts";
+import {
+  EXCESS_CONNECTIONS_MAX,
+  GrpcServer,
+  type GrpcServerOptions,
+  type ServerStream,
+} from "../../src/grpc/server.ts";
 import fc from "../support/fast-check.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { blockOf, DirectStream, errorTrace, frameOf, turn } from "./direct.ts";
@@ -138,6 +143,38 @@ test("connections beyond the limit are closed, with one warning a minute", (cont
   clock.nowMs += 60_000;
   connect();
   assert.deepEqual(warnings, Array(2).fill("too many connections; refusing new ones"));
+});
+
+test("a connection beyond the limit gets one probe served, and nothing else", (context) => {
+  const { connect } = rig(context, { maxConnections: 1, isProbe: ({ path }) => path === "/probe" });
+  const get = (path: string): string => `GET ${path} HTTP/1.1\r\nhost: a\r\n\r\n`;
+  connect();
+  for (const [input, responses] of [
+    [get("/probe") + get("/probe"), 1],
+    [get("/other") + get("/probe"), 0],
+    [PREFACE, 0],
+  ] as const) {
+    const stream = connect();
+    stream.receive(input);
+    assert.equal(stream.written().toString().split("200 OK").length - 1, responses);
+    assert.ok(stream.isEnded);
+  }
+});
+
+test("silent connections beyond the limit are bounded, and lock out neither probes nor later clients", (context) => {
+  const { connect, server } = rig(context, { maxConnections: 1, isProbe: () => true });
+  const client = connect();
+  const silent = Array.from({ length: 2 * EXCESS_CONNECTIONS_MAX }, connect);
+  assert.equal(silent.filter(({ isDestroyed }) => !isDestroyed).length, EXCESS_CONNECTIONS_MAX);
+  const probe = connect();
+  probe.receive("GET / HTTP/1.0\r\n\r\n");
+  assert.match(probe.written().toString(), /200 OK/);
+  client.close();
+  const next = connect();
+  next.receive(PREFACE);
+  assert.ok(!next.isEnded);
+  void server.close(0);
+  assert.ok(silent.every(({ isDestroyed }) => isDestroyed));
 });
 
 test("a connection that closes after its response waits for a slow reader", (context) => {

@@ -1,6 +1,6 @@
 /** The plain HTTP endpoints of a member (metrics, probes, version, debug variables) and their router. */
 import { hex } from "../../base/ids.ts";
-import type { Http1Handler } from "../../grpc/http1.ts";
+import type { Http1Handler, Http1Request } from "../../grpc/http1.ts";
 import type { MemberBackend, RequestBackend } from "./backend-interfaces.ts";
 import { type Endpoint, textResponse } from "./endpoint.ts";
 import type { Metrics, ProcessStats } from "./metrics.ts";
@@ -30,6 +30,11 @@ export function clientEndpoints(monitoring: Endpoints, member: MemberBackend, pr
     ["/version", () => jsonResponse(versions(member))],
     ["/debug/vars", () => jsonResponse(variables(member, process))],
   ]);
+}
+
+/** Whether the request is one with which an orchestrator or a monitor checks on a member. */
+export function isProbe({ method, path }: Http1Request): boolean {
+  return (method === "GET" || method === "HEAD") && /^\/(health|livez|readyz|version|metrics)(\/|$)/.test(path);
 }
 
 function versions({ status: { downgradeTarget } }: MemberBackend): object {

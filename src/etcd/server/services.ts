@@ -12,7 +12,7 @@ import { serveCluster } from "../api/cluster.ts";
 import { serveElection } from "../api/election.ts";
 import { gatewayBodyMaxBytes, withGateway } from "../api/gateway.ts";
 import { serveHealth } from "../api/health.ts";
-import { clientEndpoints, monitoringEndpoints, routeEndpoints } from "../api/http.ts";
+import { clientEndpoints, isProbe, monitoringEndpoints, routeEndpoints } from "../api/http.ts";
 import { serveKv } from "../api/kv.ts";
 import type { LatencyHistograms } from "../api/latency-histograms.ts";
 import { LeaseApi } from "../api/lease.ts";
@@ -70,17 +70,16 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   const options = serverOptions(config, trace);
   const { callers, requests: auth } = makeAuth(config.auth, member, trace);
   const metrics = new Metrics({ member, quotaBytes, durations, process: ownProcess });
-  // The metrics listener keeps the default limit, so that a low one for clients does not lock out health probes.
-  const maxConnections = config.connectionsMax;
+  const connectionLimit = { maxConnections: config.connectionsMax, isProbe };
   const clients = new GrpcServer({
     ...options,
-    maxConnections,
+    ...connectionLimit,
     interceptors: makeInterceptors(config, { member, callers, metrics, trace }),
     maxConcurrentStreams: config.streamsMax,
     streamQueueBytes: member.knobs.streamQueueBytes,
     ...(config.minPingIntervalMs !== null && { minPingIntervalMs: config.minPingIntervalMs }),
   });
-  const http = config.listenHttpUrls.length === 0 ? clients : new GrpcServer({ ...options, maxConnections });
+  const http = config.listenHttpUrls.length === 0 ? clients : new GrpcServer({ ...options, ...connectionLimit });
   const monitoring = new GrpcServer({ ...options, maxBodyBytes: options.maxRequestBytes });
   const leases = new LeaseService(lessor, {
     clock: nodeClock,

@@ -1,10 +1,12 @@
-/** The effects of --unsafe-no-fsync and --max-client-connections on a real process. */
+/** The effects of --unsafe-no-fsync and --max-client-connections on a real process, and its readiness in the log. */
 import assert from "node:assert/strict";
-import { once } from "node:events";
-import { connect } from "node:net";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
+import { StatusCode } from "../../../src/grpc/status.ts";
 import { clientOf } from "../../client/member.ts";
 import { eventually, freePorts, isInstalled, ServerProcess } from "../../support/etcd-server.ts";
+import { probedPaths } from "../../system/kubernetes/consistency.ts";
+import { type Manifest, readManifests } from "../../system/kubernetes/manifests.ts";
 
 const KEY = Uint8Array.of(1);
 const WARNING = /--unsafe-no-fsync: acknowledged writes are not synced/;
@@ -48,7 +50,7 @@ test("with --unsafe-no-fsync, acknowledged writes survive SIGKILL, also after a 
   assert.equal(kvs[0]?.version, 2);
 });
 
-test("--max-client-connections closes further connections, but not those of the metrics listener", async (context) => {
+test("--max-client-connections closes further connections, but serves the shipped probes", async (context) => {
   const [clientPort = 0, metricsPort = 0] = await freePorts(context, 2);
   const server = new ServerProcess(context, { clientPort, metricsPort, flags: ["--max-client-connections=1"] });
   server.start();
@@ -57,11 +59,31 @@ test("--max-client-connections closes further connections, but not those of the 
   context.after(() => client.close());
   await client.kv.put({ key: KEY });
 
-  await once(connect(clientPort, "127.0.0.1").resume(), "close");
+  const refused = clientOf([server.endpoint], { pinned: true });
+  context.after(() => refused.close());
+  await assert.rejects(refused.kv.put({ key: KEY }), { code: StatusCode.UNAVAILABLE });
+  const url = `http://127.0.0.1:${clientPort}`;
+  await assert.rejects(fetch(`${url}/v3/kv/range`, { method: "POST", body: '{"key":"AQ=="}' }));
+  const statefulSet = readManifests().find(({ kind }) => kind === "StatefulSet") as Manifest;
+  for (const path of [...probedPaths(statefulSet), "/livez", "/metrics"])
+    assert.equal((await fetch(url + path)).status, 200, path);
+  execFileSync(process.execPath, ["docker/server/health.js", `${url}/health`]);
   await eventually(
     () => /"limit":1,"msg":"too many connections/.test(server.log),
     () => server.log,
   );
   await client.kv.put({ key: KEY });
   assert.deepEqual(await Promise.all(["/livez", "/readyz"].map((path) => server.health(path))), [200, 200]);
+});
+
+test("a member is ready when it logs the status that Testcontainers waits for", async (context) => {
+  const [clientPort = 0] = await freePorts(context, 1);
+  const server = new ServerProcess(context, { clientPort });
+  server.start();
+  await eventually(
+    () => server.log.includes('"status":"SERVING"'),
+    () => server.log,
+  );
+  assert.match(server.log, /published local member.*"status":"SERVING"/s);
+  assert.equal(await server.health("/readyz"), 200);
 });
