@@ -1,5 +1,5 @@
 /** What an error of a call says about the request and about the member: was it applied, and may it be sent again? */
-import { GrpcError, StatusCode } from "../grpc/status.ts";
+import { GrpcError, StatusCode, StreamResetError } from "../grpc/status.ts";
 
 /** A read is always safe to retry; a write only if it definitely was not applied. */
 export type Effect = "read" | "write";
@@ -39,6 +39,14 @@ const REJECTIONS: readonly (readonly [code: number, text?: string])[] = [
  */
 export function isRetriable(error: GrpcError, effect: Effect): boolean {
   return error.code === StatusCode.UNAVAILABLE && (effect === "read" || !error.reached);
+}
+
+/** How often a read is repeated after `isDropped`. Each attempt costs a server that is short of memory a response. */
+export const DROPPED_RETRIES_MAX = 3;
+
+/** Whether the server dropped the response, as etcd-ts does with one that its client has stopped reading. */
+export function isDropped(error: GrpcError): boolean {
+  return error instanceof StreamResetError && error.code === StatusCode.INTERNAL;
 }
 
 /** Whether the error is a learner's response to all calls but a few. */

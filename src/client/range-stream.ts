@@ -3,7 +3,7 @@ import type { Timer } from "../env/clock.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
 import type { RangeRequest, RangeResponse } from "../proto/gen/etcdserverpb.ts";
 import { KV } from "../proto/gen/rpc.ts";
-import { isRetriable } from "./errors.ts";
+import { DROPPED_RETRIES_MAX, isDropped, isRetriable } from "./errors.ts";
 import { type CallerOptions, ROUND_PAUSE_MS } from "./retry.ts";
 import type { Route } from "./route.ts";
 import type { RouteUser } from "./route-users.ts";
@@ -21,6 +21,7 @@ export async function streamRange(
   const { balancer, clock, pinned } = options;
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   let hasBegun = false;
+  let drops = 0;
   for (;;) {
     const healthy = request.serializable ? null : await healthyRoute(options, deadlineMs);
     const nowMs = clock.monotonicMs();
@@ -57,7 +58,10 @@ export async function streamRange(
     });
     if (error === null) return;
     const isLate = clock.monotonicMs() + ROUND_PAUSE_MS >= deadlineMs;
-    const mayRetry = isRetriable(error, "read") || balancer.canAvoid(error);
+    if (isDropped(error)) drops++;
+    const mayRetry = isDropped(error)
+      ? drops <= DROPPED_RETRIES_MAX
+      : isRetriable(error, "read") || balancer.canAvoid(error);
     if (hasBegun || isLate || pinned || balancer.closed || !mayRetry) throw error;
     await new Promise<void>((resume) => clock.after(ROUND_PAUSE_MS, resume));
   }

@@ -7,7 +7,16 @@ import { GrpcError, StatusCode } from "../grpc/status.ts";
 import type { MessageCodec } from "../proto/wire.ts";
 import type { Balancer } from "./balancer.ts";
 import { onAbort, type Signal } from "./callbacks.ts";
-import { cancelled, clientClosed, type Effect, hadNoEffect, isFromEtcd, isRetriable } from "./errors.ts";
+import {
+  cancelled,
+  clientClosed,
+  DROPPED_RETRIES_MAX,
+  type Effect,
+  hadNoEffect,
+  isDropped,
+  isFromEtcd,
+  isRetriable,
+} from "./errors.ts";
 import { LOGIN_LATE, OLD_REVISION } from "./login.ts";
 import { needsLeader } from "./needs-leader.ts";
 import { type Input, toMessage, toTimeoutMs } from "./request.ts";
@@ -114,6 +123,7 @@ class PendingCall<Q, S> {
   #deadlineMs = 0;
   #attempts = NO_ATTEMPTS;
   #failures = 0;
+  #drops = 0;
   #lastError: GrpcError | null = null;
   /** Whether an earlier attempt may have had an effect. */
   #hasReached = false;
@@ -237,6 +247,7 @@ class PendingCall<Q, S> {
       else clock.after(0, () => this.#reject(error));
       return;
     }
+    if (isDropped(error)) this.#drops++;
     if (!this.#mayRetry(error)) {
       this.#end();
       this.#reject(located(this.#hasReached ? asReached(error) : error, route));
@@ -258,6 +269,7 @@ class PendingCall<Q, S> {
   #mayRetry(error: GrpcError): boolean {
     const { balancer } = this.#caller.options;
     if (isRetriable(error, this.#effect) || balancer.canAvoid(error)) return true;
+    if (isDropped(error)) return this.#effect === "read" && this.#drops <= DROPPED_RETRIES_MAX;
     // The time ran out while connecting or logging in. If the call's own has too, `#timeOut` names the cause.
     if (error.code === StatusCode.DEADLINE_EXCEEDED) return !error.reached;
     // With credentials, `LoggedInChannel` has already logged in again.

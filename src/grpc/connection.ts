@@ -21,7 +21,7 @@ import type { MessageLimits } from "./messages.ts";
 import { MESSAGE_PREFIX_BYTES } from "./output.ts";
 import { RequestBlocks } from "./request-blocks.ts";
 import { completeUnary, type ResponseSink, Responses } from "./responses.ts";
-import { codeOfReset, GrpcError, StatusCode } from "./status.ts";
+import { codeOfReset, GrpcError, StatusCode, StreamResetError } from "./status.ts";
 
 export type { CallOptions, ClientCall, ClientStream, ClientStreamHandler, UnaryDone } from "./client-call.ts";
 
@@ -303,9 +303,11 @@ export class GrpcConnection implements Http2Owner<ClientRpc, ResponseHead>, Clie
       call.expired();
       return;
     }
-    const reached = code !== ErrorCode.REFUSED_STREAM || !byPeer;
-    const text = byPeer ? `the server reset the stream (code ${code})` : `HTTP/2 stream error (code ${code})`;
-    this.finish(call, new GrpcError(byPeer ? codeOfReset(code) : StatusCode.INTERNAL, text, reached));
+    const reached = code !== ErrorCode.REFUSED_STREAM;
+    const error = byPeer
+      ? new StreamResetError(codeOfReset(code), `the server reset the stream (code ${code})`, reached)
+      : new GrpcError(StatusCode.INTERNAL, `HTTP/2 stream error (code ${code})`);
+    this.finish(call, error);
   }
 
   /** Called when END_STREAM has been sent. The response may still be outstanding. */

@@ -36,6 +36,9 @@ export class GrpcError extends Error {
   }
 }
 
+/** The server ended the call with RST_STREAM, and not with a status. */
+export class StreamResetError extends GrpcError {}
+
 /**
  * Maps the HTTP status of a non-gRPC response, such as a proxy's, to a gRPC code (grpc/doc/http-grpc-status-mapping).
  */
