@@ -6,17 +6,17 @@
  * calls succeed, and none while the client is idle.
  *
  * An endpoint may stand for several members. So when all routes are faulty, the balancer searches for better ones to
- * the same endpoints.
+ * the same endpoints, unless its probes have shown that there is no other member to find.
  */
 import { assert } from "../base/assert.ts";
 import type { Method } from "../base/codec.ts";
 import type { Timer } from "../env/clock.ts";
 import type { CallOptions, ClientStream, ClientStreamHandler } from "../grpc/connection.ts";
 import { GrpcError, StatusCode } from "../grpc/status.ts";
-import type { Endpoint } from "./endpoints.ts";
+import { type Endpoint, haveSameAddress } from "./endpoints.ts";
 import { isFromLearner } from "./errors.ts";
 import { REQUIRE_LEADER, Route, type RouteOptions, TICK_MS } from "./route.ts";
-import { RouteSearch } from "./route-search.ts";
+import { RouteSearch, worthSearching } from "./route-search.ts";
 import type { RouteUser } from "./route-users.ts";
 
 export interface BalancerOptions extends RouteOptions {
@@ -152,8 +152,7 @@ export class Balancer {
   setDiscovered(endpoints: readonly Endpoint[]): void {
     const routes = this.#routes.slice(0, this.#options.endpoints.length);
     for (const endpoint of endpoints) {
-      const isSame = ({ endpoint: { address } }: Route): boolean =>
-        address.host === endpoint.address.host && address.port === endpoint.address.port;
+      const isSame = (route: Route): boolean => haveSameAddress(route.endpoint, endpoint);
       if (!routes.some(isSame))
         routes.push(this.#routes.find(isSame) ?? new Route(endpoint, this.#options, this.#probed));
     }
@@ -245,7 +244,7 @@ export class Balancer {
     const routes = this.#routes;
     const isNeeded =
       routes.every(({ isFaulty }) => isFaulty) && routes.some(({ unusedTicks }) => unusedTicks < SEARCH_UNUSED_TICKS);
-    const stuck = isNeeded ? routes.filter(({ isStuck }) => isStuck) : [];
+    const stuck = isNeeded ? worthSearching(routes, this.#options.endpoints.length) : [];
     for (const [route, search] of this.#searches) {
       if (stuck.includes(route)) continue;
       this.#searches.delete(route);
@@ -253,7 +252,7 @@ export class Balancer {
     }
     for (const route of stuck) {
       const newRoute = (): Route => new Route(route.endpoint, this.#options, this.#probed);
-      const search = this.#searches.get(route) ?? new RouteSearch(route, newRoute, this.#options.prng);
+      const search = this.#searches.get(route) ?? new RouteSearch(route, newRoute, this.#options.prng, stuck.length);
       this.#searches.set(route, search);
       const found = search.tick(nowMs);
       if (found === null) continue;

@@ -4,7 +4,7 @@ import { GrpcError } from "../grpc/status.ts";
 import type { Member } from "../proto/gen/etcdserverpb.ts";
 import type { Balancer } from "./balancer.ts";
 import type { ClusterClient } from "./cluster.ts";
-import { type Endpoint, EndpointError, parseEndpoint } from "./endpoints.ts";
+import { type Endpoint, parseAdvertised } from "./endpoints.ts";
 
 /** Far more than the client URLs of any cluster. */
 const DISCOVERED_MAX = 64;
@@ -38,14 +38,7 @@ function endpointsOf(members: readonly Member[], secure: boolean): Endpoint[] {
   // A Unix socket that a member advertises is on that member's host.
   return members
     .flatMap(({ isLearner, clientUrls }) => (isLearner ? [] : clientUrls))
-    .flatMap((url) => {
-      try {
-        return [parseEndpoint(url)];
-      } catch (error) {
-        if (error instanceof EndpointError) return [];
-        throw error;
-      }
-    })
+    .flatMap((url) => parseAdvertised(url) ?? [])
     .filter((endpoint) => endpoint.secure === secure && endpoint.address.path === undefined)
     .slice(0, DISCOVERED_MAX);
 }

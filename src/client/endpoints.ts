@@ -80,3 +80,17 @@ export function splitEndpoints(text: string): string[] {
     .map((part) => part.trim())
     .filter((part) => part !== "");
 }
+
+/** Parses a member's client URL. Returns null for one that this client cannot use. */
+export function parseAdvertised(url: string): Endpoint | null {
+  try {
+    return parseEndpoint(url);
+  } catch (error) {
+    if (error instanceof EndpointError) return null;
+    throw error;
+  }
+}
+
+export function haveSameAddress({ address: one }: Endpoint, { address: other }: Endpoint): boolean {
+  return one.host === other.host && one.port === other.port && one.path === other.path;
+}

@@ -6,6 +6,7 @@
  * closing it would gain nothing, and would leave the outcome of its writes unknown.
  */
 import type { Prng } from "../base/prng.ts";
+import { haveSameAddress, parseAdvertised } from "./endpoints.ts";
 import type { Route } from "./route.ts";
 
 /** For this many ticks, calls wait for the search. After that, the endpoint probably has no better member. */
@@ -14,18 +15,54 @@ const PROMISING_TICKS = 8;
 const BACKOFF_FACTOR = 1.3;
 const BACKOFF_MAX_TICKS = 20;
 
+/**
+ * Those of a client's faulty `routes` for which a new connection may do better. The first `configured` of them were
+ * named by the user, and the rest discovered.
+ */
+export function worthSearching(routes: readonly Route[], configured: number): readonly Route[] {
+  const stuck = routes.filter(({ isStuck }) => isStuck);
+  // If nothing responds, the network may have dropped the connections, and one to the same member would work.
+  if (routes.every(({ isSilent }) => isSilent)) return stuck;
+  if (reachAllVoters(routes.slice(0, configured))) return [];
+  return stuck.filter((route) => route.isLearner || !isOwnAddress(route));
+}
+
+/** Whether no voter is left to find. A sole member proves nothing, since its cluster may have grown since the probe. */
+function reachAllVoters(routes: readonly Route[]): boolean {
+  const reached = new Set(routes.map(({ memberId }) => memberId));
+  const members = routes.flatMap(({ membership }) => membership?.members ?? []);
+  const voters = new Set(members.filter(({ isLearner }) => !isLearner).map(({ id }) => id));
+  return voters.size > 1 && [...voters].every((id) => reached.has(id));
+}
+
+/** Whether exactly one of several members advertises the route's endpoint. Members may all advertise their Service. */
+function isOwnAddress({ endpoint, membership }: Route): boolean {
+  const isEndpoint = (url: string): boolean => {
+    const advertised = parseAdvertised(url);
+    return advertised !== null && haveSameAddress(advertised, endpoint);
+  };
+  // A member that has not started yet has no client URLs.
+  const started = membership?.members.filter(({ clientUrls }) => clientUrls.length > 0) ?? [];
+  const owners = started.filter(({ clientUrls }) => clientUrls.some(isEndpoint));
+  return started.length > 1 && owners.length === 1 && owners[0]?.id === membership?.header?.memberId;
+}
+
 /** Dials and probes one candidate at a time, and owns it until `tick` returns it. */
 export class RouteSearch {
   readonly #faulty: Route;
   readonly #newRoute: () => Route;
   readonly #prng: Prng;
+  readonly #backoffFactor: number;
   #candidate: Route | null = null;
   #hasRechecked = false;
   #ticks = 0;
   #nextDialTick = 0;
-  #backoffTicks = 1;
+  #backoffTicks: number;
 
-  constructor(faulty: Route, newRoute: () => Route, prng: Prng) {
+  /** The client runs `searches` at once. Together they start at the pace of one. */
+  constructor(faulty: Route, newRoute: () => Route, prng: Prng, searches: number) {
+    this.#backoffTicks = Math.min(BACKOFF_MAX_TICKS, searches);
+    this.#backoffFactor = BACKOFF_FACTOR ** searches;
     this.#faulty = faulty;
     this.#newRoute = newRoute;
     this.#prng = prng;
@@ -64,6 +101,6 @@ export class RouteSearch {
     this.#candidate = this.#newRoute();
     this.#candidate.check(nowMs, 0);
     this.#nextDialTick = this.#ticks + this.#backoffTicks * (0.5 + 0.5 * this.#prng.float());
-    this.#backoffTicks = Math.min(BACKOFF_MAX_TICKS, this.#backoffTicks * BACKOFF_FACTOR);
+    this.#backoffTicks = Math.min(BACKOFF_MAX_TICKS, this.#backoffTicks * this.#backoffFactor);
   }
 }

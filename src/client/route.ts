@@ -12,7 +12,7 @@ import { GrpcChannel } from "../grpc/channel.ts";
 import type { ClientCall, UnaryDone } from "../grpc/connection.ts";
 import type { MessageLimits } from "../grpc/messages.ts";
 import { type GrpcError, StatusCode } from "../grpc/status.ts";
-import type { StatusResponse } from "../proto/gen/etcdserverpb.ts";
+import type { MemberListResponse, StatusResponse } from "../proto/gen/etcdserverpb.ts";
 import { Cluster, Health, Maintenance } from "../proto/gen/rpc.ts";
 import type { Endpoint, EndpointHealth } from "./endpoints.ts";
 import { isFromEtcd, isFromLearner } from "./errors.ts";
@@ -59,6 +59,9 @@ export class Route {
   isProbing = false;
   /** How many of the balancer's ticks have passed since a call or stream last used the route, or waited for one. */
   unusedTicks: number = Number.POSITIVE_INFINITY;
+  /** The response to the last successful probe. */
+  membership: MemberListResponse | null = null;
+  #membershipConnection: GrpcChannel["connection"] = null;
   readonly #options: RouteOptions;
   readonly #raw: GrpcChannel;
   readonly #intercepted: Calls;
@@ -108,6 +111,18 @@ export class Route {
     return this.isFaulty && !isCongested && this.#raw.connection?.state === "ready";
   }
 
+  /** Whether not even the health service responds, which has had a tick to do so. */
+  get isSilent(): boolean {
+    return this.state === "unreachable" && (this.hasFailed || this.#silentTicks > OVERDUE_TICKS);
+  }
+
+  /** The member that the route last led to. Null if a new connection may have led it to another. */
+  get memberId(): bigint | null {
+    const { connection } = this.#raw;
+    const hasReconnected = connection?.state === "ready" && connection !== this.#membershipConnection;
+    return hasReconnected ? null : (this.membership?.header?.memberId ?? null);
+  }
+
   get isIdle(): boolean {
     return (this.#raw.connection?.activeCalls ?? 0) === 0;
   }
@@ -152,8 +167,12 @@ export class Route {
     const { login, clock } = this.#options;
     const token = login?.token;
     const options = withToken({ timeoutMs: PROBE_TIMEOUT_MS, metadata: REQUIRE_LEADER }, token ?? null);
-    this.#raw.unary(Cluster.MemberList, { linearizable: true }, options, (error) => {
+    this.#raw.unary(Cluster.MemberList, { linearizable: true }, options, (error, response) => {
       this.isProbing = false;
+      if (error === null) {
+        this.membership = response;
+        this.#membershipConnection = this.#raw.connection;
+      }
       if (error !== null && login?.isStale(error.message)) login.forget(token);
       if (error === null || !isUnavailable(error)) this.confirm(clock.monotonicMs());
       else if (error.code !== StatusCode.DEADLINE_EXCEEDED) this.fail(error);

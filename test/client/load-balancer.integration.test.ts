@@ -109,6 +109,57 @@ test("two addresses that lead to the same faulty member are both searched", asyn
   await cluster.run(etcd.put("k", "v"));
 });
 
+for (const fault of ["freeze", "isolate"] as const)
+  test(`${fault} two members: clients that have the members' own addresses open no connection`, async () => {
+    const cluster = await LogicalCluster.start();
+    const clients = [
+      cluster.connect(),
+      cluster.connect({ endpoints: ["n1"] }),
+      cluster.connect({ endpoints: ["n1", "n2"] }),
+      behind(cluster, cluster.hosts, { endpoints: ["alias1", "alias2", "alias3"] }),
+    ];
+    const watchers = clients.map(({ etcd }) => etcd.watch({ key: "k" }));
+    await cluster.advance(1500);
+    const dials = (): number[] => clients.map(({ network }) => network.dials);
+    const before = dials();
+    cluster[fault]("n2");
+    cluster[fault]("n3");
+    await cluster.advance(10_000);
+    assert.deepEqual(dials(), before);
+    cluster.heal();
+    await cluster.run(cluster.connect().etcd.put("k", "v"));
+    await cluster.run(Promise.all(watchers.map((watcher) => watcher.next())));
+  });
+
+test("a client that starts without a quorum searches three endpoints at about the pace of one", async () => {
+  const cluster = await LogicalCluster.start();
+  cluster.isolate("n2");
+  cluster.isolate("n3");
+  const { etcd, network } = cluster.connect();
+  track(etcd.watch({ key: "k" }).ready);
+  await cluster.advance(10_000);
+  assert.ok(network.dials <= 3 + 15, `${network.dials} dials`);
+});
+
+test("the members' own addresses are dialled again if the network drops all connections", async () => {
+  const cluster = await LogicalCluster.start();
+  const { etcd, network } = cluster.connect();
+  await cluster.run(etcd.get("k"));
+  network.forget();
+  await cluster.run(etcd.get("k", { timeoutMs: RECOVERY_MS }));
+});
+
+test("addresses that once led to all members are searched after they have reconnected to one", async () => {
+  const cluster = await LogicalCluster.start();
+  const { follower, leader } = cluster;
+  const hosts = [...cluster.hosts, follower, follower, follower, leader];
+  const { etcd, network } = behind(cluster, hosts, { endpoints: ["a", "b", "c"] });
+  await cluster.run(etcd.get("k"));
+  cluster.isolate(follower);
+  network.reset();
+  await cluster.run(etcd.get("k", { timeoutMs: RECOVERY_MS }));
+});
+
 test("endpoint sync keeps the route that has replaced a configured one", async () => {
   const cluster = await LogicalCluster.start();
   const { etcd, network } = cluster.connect({ endpoints: ["service"], syncIntervalMs: 1000 });
