@@ -1,79 +1,79 @@
 /**
- * An arena for the chunks of a large response, freed block by block as the chunks are sent. The garbage collector would
- * free everything at once, which takes 30 ms for 300 MB and meanwhile holds malloc's lock or delays the next
+ * An arena for the chunks of a large response, released block by block as the chunks are sent. The garbage collector
+ * would free everything at once, which takes 30 ms for 300 MB and meanwhile holds malloc's lock or delays the next
  * collection.
  */
+import { freeBlock, SHARED_BLOCKS } from "./block-pool.ts";
 import { SHARED_POOL } from "./buffer-pool.ts";
+import { Queue } from "./queue.ts";
 
-const BLOCK_BYTES = 4 * 1024 * 1024;
-/** The first chunks, up to this total, come from the buffer pool, and return to it once they are released. */
-const HEAP_BYTES = 2 * 1024 * 1024;
+/** The first chunks, up to this total, come from the buffer pool, so that a small response does not hold a block. */
+const HEAP_BYTES = 768 * 1024;
+/** The very first chunk may be larger: a range that is read in one turn has no other, and so needs no copy. */
+const FIRST_CHUNK_BYTES = 2 * 1024 * 1024;
 
-/** Frees the blocks of an unreachable arena (after a cancelled response, say), one block per event loop turn. */
+/**
+ * Frees the blocks of an unreachable arena (after a cancelled response, say), one block per event loop turn. They are
+ * not reused, because nobody has declared their chunks unused.
+ */
 const abandoned = new FinalizationRegistry<ArrayBuffer[]>(freeAll);
 
 /** Keep a reference to the arena while its chunks are in use: they are freed once it is garbage collected. */
 export class BlockMemory {
   #fromHeap = 0;
-  /** The chunks from the pool that are not yet released, oldest first. */
-  readonly #pooled: Uint8Array[] = [];
-  /**
-   * The block being filled; null while chunks still come from the heap. Once set, no more chunks come from the heap.
-   */
-  #block: ArrayBuffer | null = null;
-  #used = 0;
-  /** Blocks not yet freed, oldest first. */
+  /** Once true, no more chunks come from the heap. */
+  #usesBlocks = false;
+  /** The chunks that are not yet released, oldest first. */
+  readonly #chunks = new Queue<Uint8Array>();
+  /** The blocks of those chunks, oldest first. */
   readonly #blocks: ArrayBuffer[] = [];
-  /** The block of the most recently released chunk, freed when a chunk outside it is released. */
-  #draining: ArrayBuffer | null = null;
+  /** The bytes that are taken from the last block. */
+  #used = 0;
 
-  /** Allocates a chunk that stays valid until it is passed to `done`. */
+  /** Allocates a chunk with arbitrary contents, which stays valid until it is passed to `done`. */
   take(bytes: number): Uint8Array {
     if (this.#fitsHeap(bytes)) {
       const chunk = SHARED_POOL.take(bytes);
       this.adopt(chunk);
       return chunk;
     }
-    if (this.#block === null || this.#used + bytes > this.#block.byteLength) {
-      const size = Math.max(BLOCK_BYTES, bytes);
-      if (this.#block === null) abandoned.register(this, this.#blocks);
-      this.#block = new ArrayBuffer(size, { maxByteLength: size });
-      this.#blocks.push(this.#block);
+    if (!this.#usesBlocks) abandoned.register(this, this.#blocks);
+    this.#usesBlocks = true;
+    let block = this.#blocks.at(-1);
+    if (block === undefined || this.#used + bytes > block.byteLength) {
+      block = SHARED_BLOCKS.take(bytes);
+      this.#blocks.push(block);
       this.#used = 0;
     }
+    const chunk = new Uint8Array(block, this.#used, bytes);
     this.#used += bytes;
-    return new Uint8Array(this.#block, this.#used - bytes, bytes);
+    this.#chunks.push(chunk);
+    return chunk;
   }
 
   /** Makes part of a buffer from `SHARED_POOL` the next chunk. Returns false if the chunk must come from `take`. */
   adopt(chunk: Uint8Array): boolean {
     if (!this.#fitsHeap(chunk.length)) return false;
     this.#fromHeap += chunk.length;
-    this.#pooled.push(chunk);
+    this.#chunks.push(chunk);
     return true;
   }
 
   #fitsHeap(bytes: number): boolean {
-    return this.#block === null && this.#fromHeap + bytes <= HEAP_BYTES;
+    return !this.#usesBlocks && this.#fromHeap + bytes <= (this.#fromHeap === 0 ? FIRST_CHUNK_BYTES : HEAP_BYTES);
   }
 
-  /** Releases a chunk and all earlier ones. Passing a buffer that is not from this arena frees the last block. */
+  /** Releases the oldest chunk, which another response may then overwrite. Any other buffer is ignored. */
   done(chunk: Uint8Array): void {
-    if (chunk === this.#pooled[0]) SHARED_POOL.give(this.#pooled.shift() as Uint8Array);
-    const { buffer } = chunk;
-    if (buffer === this.#draining) return;
-    if (this.#draining !== null) freeOldest(this.#blocks);
-    this.#draining = buffer instanceof ArrayBuffer && buffer.resizable ? buffer : null;
+    if (chunk !== this.#chunks.first) return;
+    this.#chunks.shift();
+    if (chunk.buffer !== this.#blocks[0]) SHARED_POOL.give(chunk);
+    else if (chunk.buffer !== this.#chunks.first?.buffer) SHARED_BLOCKS.give(this.#blocks.shift() as ArrayBuffer);
   }
-}
-
-/** Frees the oldest block. */
-function freeOldest(blocks: ArrayBuffer[]): void {
-  // Resizing to 0 returns the pages at once. A stale view becomes empty and cannot expose other data.
-  blocks.shift()?.resize(0);
 }
 
 function freeAll(blocks: ArrayBuffer[]): void {
-  freeOldest(blocks);
+  const block = blocks.shift();
+  if (block !== undefined) freeBlock(block);
   if (blocks.length > 0) setImmediate(freeAll, blocks);
 }

@@ -31,13 +31,20 @@ test("blocks are freed as their chunks are released, and never earlier", () => {
   const [fromHeap, inBlocks] = [false, true].map((isBlock) =>
     pieces.filter(({ buffer }) => buffer instanceof ArrayBuffer && buffer.resizable === isBlock),
   ) as [Uint8Array[], Uint8Array[]];
-  const waiting = inBlocks.filter(({ buffer }) => buffer === pieces.at(-1)?.buffer);
   const gone = inBlocks.filter(({ buffer }) => buffer.byteLength === 0);
   assert.ok(fromHeap.length > 0 && fromHeap.length <= 7, `${fromHeap.length}`);
-  assert.equal(gone.length + waiting.length + fromHeap.length, pieces.length);
-  memory.done(new Uint8Array(1));
-  assert.ok(waiting.every((piece) => piece.length === 0));
+  assert.equal(gone.length + fromHeap.length, pieces.length);
   assert.ok(fromHeap.every(isLive));
+});
+
+test("a buffer of another response, or a chunk that is released again, frees nothing", () => {
+  const memory = new BlockMemory();
+  const sent = memory.take(3 * MIB);
+  const unsent = memory.take(3 * MIB);
+  const other = new BlockMemory();
+  const foreign = other.take(3 * MIB);
+  for (const chunk of [sent, foreign, sent, new Uint8Array(1)]) memory.done(chunk);
+  assert.deepEqual([sent.length, unsent.length, foreign.length], [0, 3 * MIB, 3 * MIB]);
 });
 
 test("an unreachable arena is freed one block per turn, and a reachable one is kept", async () => {
@@ -45,7 +52,7 @@ test("an unreachable arena is freed one block per turn, and a reachable one is k
   const collect = runInNewContext("gc") as () => void;
   const held = new BlockMemory();
   const [, , kept] = [held.take(2 * MIB), held.take(MIB), held.take(MIB)] as const;
-  // The first chunk comes from the heap; the others fit two to a block.
+  // The first chunk comes from the heap; the others have a block each.
   const piecesOf = (memory: BlockMemory): Uint8Array[] => Array.from({ length: 12 }, () => memory.take(2 * MIB - 1));
   const pieces = piecesOf(new BlockMemory());
   const liveCount = (): number => pieces.filter(({ length }) => length > 0).length;
@@ -55,7 +62,7 @@ test("an unreachable arena is freed one block per turn, and a reachable one is k
     const before = liveCount();
     collect();
     await new Promise(setImmediate);
-    assert.ok(before - liveCount() <= 4, `${before - liveCount()} pieces, two in a block, in one turn`);
+    assert.ok(before - liveCount() <= 2, `${before - liveCount()} blocks in one turn`);
   }
   assert.equal(kept.length, MIB);
   held.done(kept);

@@ -1,4 +1,5 @@
 /** Assembles a member's client-facing gRPC and HTTP services, and its background auto-compaction. */
+import { SHARED_BLOCKS } from "../../base/block-pool.ts";
 import type { MemberId } from "../../base/ids.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { gunzip } from "../../env/node/gzip.ts";
@@ -40,6 +41,8 @@ import { queueBytesOf } from "./queue-budget.ts";
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
 /** Grace period for running calls when the server stops. */
 const STOP_GRACE_MS = 500;
+/** The memory that is kept for the next large responses, as a share of the budget for client queues. */
+const SPARE_SHARE = 1 / 4;
 
 export interface Services {
   /** Serves gRPC, and also HTTP unless --listen-client-http-urls is set. */
@@ -91,6 +94,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   metrics.addAuth(() => member.users);
   metrics.addPeers(() => transport.counts);
   metrics.addClientQueues(options.memory);
+  SHARED_BLOCKS.open(options.memory.limitBytes * SPARE_SHARE, nodeClock);
   serveKv(clients, requests, callers);
   const membership = served.wrapMembership(membershipOf(config, member, transport));
   serveCluster(clients, member, requests, membership);
@@ -132,6 +136,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
       leaseService.close();
       await Promise.all([...new Set([clients, http, monitoring])].map((server) => server.close(STOP_GRACE_MS)));
       options.memory.close();
+      SHARED_BLOCKS.close();
     },
   };
 }
