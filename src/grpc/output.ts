@@ -5,8 +5,15 @@ import { Flag, FRAME_HEADER_BYTES, FrameType, writeFrameHeader } from "./frames.
 const SLAB_MIN_BYTES = 4 * 1024;
 const SLAB_MAX_BYTES = 64 * 1024;
 const SLAB_KEPT_BYTES = 2 * SLAB_MAX_BYTES;
+const BULK_SLAB_BYTES = 4 * SLAB_MAX_BYTES;
 /** Size of a gRPC message's prefix: the compression flag and the length. */
 export const MESSAGE_PREFIX_BYTES = 5;
+
+/**
+ * A connection that fills its slab borrows this one until its next write, and so sends a large message in a fifth of
+ * the system calls. It is null while borrowed. There is only one, so that its size is not a cost of every connection.
+ */
+let bulkSlab: Buffer | null = Buffer.allocUnsafeSlow(BULK_SLAB_BYTES);
 
 export interface OutputSource {
   /** Called after a flush if the byte stream can accept more. */
@@ -23,6 +30,8 @@ export class Output {
   readonly #stream: ByteStream;
   readonly #source: OutputSource;
   #slab: Buffer = Buffer.allocUnsafeSlow(SLAB_MIN_BYTES);
+  /** This connection's slab, which is empty, while `#slab` is the bulk slab. */
+  #ownSlab: Buffer | null = null;
   #start = 0;
   #end = 0;
   #corked = false;
@@ -61,6 +70,7 @@ export class Output {
     const bytes = this.#slab.subarray(this.#start, this.#end);
     this.#start = this.#end;
     const more = this.#stream.write(bytes);
+    this.#returnBulkSlab();
     if (this.#stream.copies === true && this.#stream.queuedBytes === 0) {
       this.#start = 0;
       this.#end = 0;
@@ -70,10 +80,29 @@ export class Output {
     return more;
   }
 
+  /** The slab must be empty, and the stream must hold no part of it. */
+  #borrowBulkSlab(): void {
+    if (bulkSlab === null) return;
+    this.#ownSlab = this.#slab;
+    this.#slab = bulkSlab;
+    bulkSlab = null;
+  }
+
+  #returnBulkSlab(): void {
+    if (this.#ownSlab === null) return;
+    // A stream that has queued part of the slab keeps it.
+    bulkSlab = this.#stream.queuedBytes === 0 ? this.#slab : Buffer.allocUnsafeSlow(BULK_SLAB_BYTES);
+    this.#slab = this.#ownSlab;
+    this.#ownSlab = null;
+    this.#start = 0;
+    this.#end = 0;
+  }
+
   /** Discards the buffered frames and any that are written later. */
   close(): void {
     this.#closed = true;
     this.#start = this.#end;
+    this.#returnBulkSlab();
   }
 
   /** Writes HEADERS, followed by CONTINUATION frames if the block does not fit into one frame. */
@@ -192,6 +221,7 @@ export class Output {
   #spill(bytes: number): boolean {
     if (this.#stream.copies !== true || this.#closed || this.#start === this.#end) return false;
     this.#write();
+    if (this.#stream.queuedBytes === 0 && bytes <= BULK_SLAB_BYTES) this.#borrowBulkSlab();
     return this.#end + bytes <= this.#slab.length;
   }
 
