@@ -1,12 +1,12 @@
 /**
  * Benchmark of etcd-ts against the newest Go etcd (`npm run bench:store`). Each measurement is printed with its target.
- * Both servers run on this machine and are measured in turn with the same client. CPU time is the servers' only, read
- * from /proc.
+ * Both servers run on this machine and are measured with the same client: in turn for rates and latencies, and at the
+ * same time for the CPU time of the parts steady, plans and lists. CPU time is the servers' only, read from /proc.
  *
  * `--smoke` verifies in under a minute that everything runs. `--only ranges,keys` selects among the `PARTS`, and
  * `--json` prints machine-readable results. `--cpus 0` confines the servers to these CPUs, except in the plans part.
  * `--against DIR` compares with another build of etcd-ts instead of Go etcd. For the shapes part, `--members 3` and
- * `--cell put --cell txn` select cases. For the shapes and ranges parts, `--profile DIR`
+ * `--cell put --cell txn` select cases. For the shapes, ranges and lists parts, `--profile DIR`
  * writes CPU profiles of the etcd-ts members.
  */
 
@@ -22,7 +22,7 @@ import { type Measurement, measurementsJson, measurementsTable, meetsTarget } fr
 import { measureMillion } from "./store/million.ts";
 import { measurePauses } from "./store/pauses.ts";
 import { measurePlans } from "./store/plans.ts";
-import { measureRanges } from "./store/ranges.ts";
+import { measureLists, measureRanges } from "./store/ranges.ts";
 import type { BenchServer } from "./store/servers.ts";
 import { measureShapes } from "./store/shapes.ts";
 import { measureStalls } from "./store/stalls.ts";
@@ -30,7 +30,19 @@ import { measureStartup } from "./store/startup.ts";
 import { measureSteady } from "./store/steady.ts";
 import { addTasks } from "./tasks/store.ts";
 
-const PARTS = ["shapes", "steady", "plans", "startup", "ranges", "watch", "keys", "pauses", "stalls", "micro"] as const;
+const PARTS = [
+  "shapes",
+  "steady",
+  "plans",
+  "startup",
+  "ranges",
+  "lists",
+  "watch",
+  "keys",
+  "pauses",
+  "stalls",
+  "micro",
+] as const;
 
 const { values: flags } = parseArgs({
   options: {
@@ -110,13 +122,17 @@ async function main(): Promise<void> {
     measurements.push(
       ...(await measurePlans({
         ...common,
-        only: smoke ? ["lease-churn"] : flags.plan,
+        only: smoke && flags.plan.length === 0 ? ["lease-churn"] : flags.plan,
         windowMs: smoke ? 1000 : 15_000,
       })),
     );
   if (parts.includes("startup")) measurements.push(...(await measureStartup(common)));
   if (parts.includes("ranges"))
-    measurements.push(...(await measureRanges({ ...common, ranges: smoke ? 2 : 100, durationMs, profileDir })));
+    measurements.push(...(await measureRanges({ ...common, durationMs, profileDir }, smoke ? 2 : 100)));
+  if (parts.includes("lists"))
+    measurements.push(
+      ...(await measureLists({ ...common, durationMs: 2 * durationMs, profileDir }, smoke ? 400 : 2000)),
+    );
   if (parts.includes("watch"))
     measurements.push(...(await measureFanout({ ...common, durationMs: smoke ? 100 : 1500 })));
   if (parts.includes("keys"))

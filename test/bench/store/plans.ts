@@ -6,6 +6,7 @@ import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { ProcessSample, ServerSamples } from "../../../src/harness/model/server.ts";
+import { allEnded } from "../../../src/harness/run/launch/with-cluster.ts";
 import { removeOnExit } from "../../support/resources.ts";
 import type { Measurement, Target } from "./measurements.ts";
 import type { BenchServer } from "./servers.ts";
@@ -31,15 +32,23 @@ interface Usage {
 const FAULTLINE = fileURLToPath(new URL("../../../src/main.js", import.meta.url));
 /** These have fixed rates, so both servers do the same work per second. */
 const PLANS = ["kubernetes", "api", "lease-churn", "watch-fan-out"];
+/** Requests per second, for the plans whose own rate would leave two clusters no free core on a small host. */
+const RATES: ReadonlyMap<string, number> = new Map([["kubernetes", 300]]);
 const WINDOWS = 5;
 
-/** Rejects if a run does not pass, because its server may then have done less work. */
+/**
+ * Runs each plan on both servers at the same time, because a server's CPU time depends on how many cores are free.
+ * Rejects if a run does not pass, because its server may then have done less work.
+ */
 export async function measurePlans({ ours, theirs, only, windowMs, log }: PlansOptions): Promise<Measurement[]> {
   const measurements: Measurement[] = [];
   for (const plan of only.length === 0 ? PLANS : only) {
     log(`plan ${plan}`);
-    const ourUsage = usageOf(await runPlan(plan, ours, WINDOWS * windowMs), windowMs);
-    const theirUsage = theirs && usageOf(await runPlan(plan, theirs, WINDOWS * windowMs), windowMs);
+    const runs = (theirs === null ? [ours] : [ours, theirs]).map((server) => runPlan(plan, server, WINDOWS * windowMs));
+    const [ourUsage, theirUsage] = (await allEnded(runs)).map((samples) => usageOf(samples, windowMs)) as [
+      Usage,
+      Usage?,
+    ];
     const row = (name: string, unit: string, key: keyof Usage, target: Target | null = null): Measurement => ({
       section: `The plan ${plan}, without faults`,
       name,
@@ -66,6 +75,7 @@ async function runPlan(plan: string, server: BenchServer, durationMs: number): P
   process.once("exit", stop);
   try {
     const options = [`--target=${targetOf(server)}`, `--duration=${durationMs}ms`, `--out=${out}`];
+    if (RATES.has(plan)) options.push(`--rate=${RATES.get(plan)}`);
     const args = [FAULTLINE, "run", plan, "--set=faults=[]", "--seed=1", ...options];
     await promisify(execFile)(process.execPath, args, { signal: exiting.signal });
     const run = readdirSync(out).find((name) => name.includes(plan)) as string;

@@ -1,5 +1,5 @@
 /**
- * Compares large ranges with Go etcd's, on one member: an API server's lists of 1,000 keys, and ranges of 10 KB values.
+ * Compares large ranges with Go etcd's, on one member: an API server's lists of 1,000 keys, and pages of 1 to 20 MB.
  * The requests are linearizable, and cycle through disjoint ranges that together are far larger than the value cache of
  * etcd-ts, so every value is read from the store's file and verified.
  */
@@ -18,8 +18,6 @@ export interface RangesOptions {
   readonly ours: BenchServer;
   /** Go etcd, or null to measure etcd-ts alone. */
   readonly theirs: BenchServer | null;
-  /** The number of disjoint ranges in each case. */
-  readonly ranges: number;
   readonly rounds: number;
   /** Duration of one measurement round. */
   readonly durationMs: number;
@@ -34,6 +32,8 @@ interface Case {
   readonly first: number;
   readonly keysPerRange: number;
   readonly valueBytes: number;
+  /** Each has one request in flight. */
+  readonly connections: number;
   /** The file is in write order, so keys that were written in random order are scattered over it, as after updates. */
   readonly isScattered: boolean;
   readonly rate: Target | null;
@@ -50,6 +50,7 @@ interface Sample {
 const LIST = {
   keysPerRange: 1000,
   valueBytes: 256,
+  connections: 10,
   rate: { kind: "ratio-at-least", value: 3 },
   cpu: { kind: "ratio-at-most", value: 0.35 },
   bandwidth: null,
@@ -62,28 +63,40 @@ const CASES: readonly Case[] = [
     first: 2e9,
     keysPerRange: 100,
     valueBytes: 10_000,
+    connections: 10,
     isScattered: true,
     rate: null,
     cpu: null,
     bandwidth: { kind: "ratio-at-least", value: 1.5 },
   },
 ];
-const CONNECTIONS = 10;
+/** Lists of 1, 5 and 20 MB, over the same keys. */
+const LARGE_LISTS: readonly Case[] = [20, 100, 400].map((keysPerRange) => ({
+  name: `${keysPerRange} values of 50 kB`,
+  first: 0,
+  keysPerRange,
+  valueBytes: 50_000,
+  connections: 5,
+  isScattered: true,
+  rate: null,
+  cpu: { kind: "ratio-at-most", value: 1 },
+  bandwidth: null,
+}));
 /** V8 optimizes the code that runs once per request only after thousands of requests. */
 const FIRST_WARM_ROUNDS = 6;
+/** Large lists are few per second, and the sliced ones run other code than the shortest. */
+const LIST_WARM_ROUNDS = 3;
 const TXNS_IN_FLIGHT = 8;
+/** The values of one transaction, well within the limit on a request's size. */
+const TXN_MAX_BYTES = 1_000_000;
 const FILL_TIMEOUT_MS = 10 * 60_000;
 /** Both servers commit their write buffer within 100 ms. */
 const COMMIT_WAIT_MS = 300;
 
-/** After warm-up rounds, each case is measured on both servers, alternating which goes first. */
-export async function measureRanges(options: RangesOptions): Promise<readonly Measurement[]> {
-  const { ranges, rounds, durationMs, profileDir, log } = options;
-  const clusters: BenchCluster[] = [];
-  try {
-    for (const program of [options.ours, ...(options.theirs === null ? [] : [options.theirs])])
-      clusters.push(await BenchCluster.start({ program, members: 1, profileDir }));
-    const sides = clusters.map(({ members }) => members[0] as BenchMember);
+/** Compares rates, so the servers take turns, alternating which goes first. Each case has `ranges` disjoint ranges. */
+export function measureRanges(options: RangesOptions, ranges: number): Promise<readonly Measurement[]> {
+  const { rounds, durationMs, log } = options;
+  return withMembers(options, async (sides) => {
     for (const member of sides) for (const each of CASES) await fill(member, each, ranges);
     await delay(COMMIT_WAIT_MS);
     const measurements: Measurement[] = [];
@@ -101,6 +114,48 @@ export async function measureRanges(options: RangesOptions): Promise<readonly Me
       measurements.push(...summarize(each, ranges, ours, theirs));
     }
     return measurements;
+  });
+}
+
+/**
+ * Compares the CPU time of large lists. The servers run at the same time, so that both see the same free cores. The
+ * store has `keys` keys, a multiple of the longest list's.
+ */
+export function measureLists(options: RangesOptions, keys: number): Promise<readonly Measurement[]> {
+  const { rounds, durationMs, log } = options;
+  return withMembers(options, async (sides) => {
+    const shortest = LARGE_LISTS[0] as Case;
+    for (const member of sides) await fill(member, shortest, keys / shortest.keysPerRange);
+    await delay(COMMIT_WAIT_MS);
+    const measurements: Measurement[] = [];
+    for (const each of LARGE_LISTS) {
+      log(`lists: ${each.name}`);
+      const ranges = keys / each.keysPerRange;
+      const requests = Array.from({ length: ranges }, (_, range) => requestFor(each, range));
+      const pairs: Sample[][] = [];
+      for (let round = -LIST_WARM_ROUNDS; round < rounds; round++) {
+        const pair = await Promise.all(sides.map((member) => measure(member, each, requests, durationMs)));
+        if (round >= 0) pairs.push(pair);
+      }
+      for (const member of sides) await assertContents(member, each, requests);
+      const [ours = [], theirs = null] = sides.map((_, side) => pairs.map((pair) => pair[side] as Sample));
+      // The servers share the cores and the client, so only the CPU time, which has the target, is a server's own.
+      measurements.push(...summarize(each, ranges, ours, theirs).filter(({ target }) => target !== null));
+    }
+    return measurements;
+  });
+}
+
+/** Runs `use` with one member of each server, ours first. */
+async function withMembers<Result>(
+  { ours, theirs, profileDir }: RangesOptions,
+  use: (sides: readonly BenchMember[]) => Promise<Result>,
+): Promise<Result> {
+  const clusters: BenchCluster[] = [];
+  try {
+    for (const program of theirs === null ? [ours] : [ours, theirs])
+      clusters.push(await BenchCluster.start({ program, members: 1, profileDir }));
+    return await use(clusters.map(({ members }) => members[0] as BenchMember));
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.stop()));
   }
@@ -129,10 +184,11 @@ async function fill(member: BenchMember, each: Case, ranges: number): Promise<vo
     const value = PutRequest.create({ key, value: valueFor(key, each) });
     return RequestOp.create({ request: { kind: "requestPut", value } });
   };
+  const putsPerTxn = Math.min(PUTS_PER_TXN, Math.floor(TXN_MAX_BYTES / each.valueBytes));
   const next = (): Uint8Array =>
-    TxnRequest.encode(TxnRequest.create({ success: Array.from({ length: PUTS_PER_TXN }, nextPut) }));
+    TxnRequest.encode(TxnRequest.create({ success: Array.from({ length: putsPerTxn }, nextPut) }));
   const connections = await connectAll(member, 1);
-  const until = { durationMs: FILL_TIMEOUT_MS, callsMax: left.length / PUTS_PER_TXN };
+  const until = { durationMs: FILL_TIMEOUT_MS, callsMax: left.length / putsPerTxn };
   await load(connections, TXNS_IN_FLIGHT, { method: rawMethod(KV.Txn), next }, until);
   for (const connection of connections) connection.close();
 }
@@ -164,7 +220,7 @@ async function measure(
   let sent = 0;
   const ranges = { method: rawMethod(KV.Range), next: () => encoded[sent++ % encoded.length] as Uint8Array };
   const minBytes = each.keysPerRange * each.valueBytes;
-  const connections = Array.from({ length: CONNECTIONS }, () => new DiscardingConnection(member.port, minBytes));
+  const connections = Array.from({ length: each.connections }, () => new DiscardingConnection(member.port, minBytes));
   try {
     await load(connections, 1, ranges, { durationMs: durationMs / 5 });
     const [before, clientBefore] = [member.cpuSeconds(), process.cpuUsage()];
@@ -180,7 +236,7 @@ async function measure(
 function summarize(each: Case, ranges: number, ours: Sample[], theirs: Sample[] | null): readonly Measurement[] {
   const rangeMegabytes = (each.keysPerRange * each.valueBytes) / 1e6;
   const row = (name: string, unit: string, of: (sample: Sample) => number, target: Target | null): Measurement => ({
-    section: `Ranges of ${each.name} (${Math.round(ranges * rangeMegabytes)} MB in all), ${CONNECTIONS} x 1`,
+    section: `Ranges of ${each.name} (${Math.round(ranges * rangeMegabytes)} MB in all), ${each.connections} x 1`,
     name,
     unit,
     ours: median(ours.map(of)),

@@ -39,7 +39,7 @@ export interface SteadyOptions {
 }
 
 type Kind = "serializable" | "linearizable" | "put" | "delete";
-type Figure = keyof KernelCounts | EventCount | "p50Ms" | "p99Ms";
+type Figure = keyof KernelCounts | EventCount | "duetCpuMicros" | "p50Ms" | "p99Ms";
 type Sample = Partial<Record<Figure, number>>;
 
 /** Three processes under load. */
@@ -63,7 +63,8 @@ const MIX: readonly Kind[] = [
   "delete",
 ];
 const ROWS: readonly (readonly [Figure, name: string, unit: string, target?: Target])[] = [
-  ["cpuMicros", "server CPU per request", "us", { kind: "ratio-at-most", value: 0.5 }],
+  ["duetCpuMicros", "server CPU per request", "us", { kind: "ratio-at-most", value: 0.5 }],
+  ["cpuMicros", "server CPU per request, alone", "us"],
   ["p50Ms", "p50", "ms"],
   ["p99Ms", "p99", "ms", { kind: "ratio-at-most", value: 1 }],
   ["wakeUps", "wake-ups of a thread", "/request"],
@@ -76,7 +77,10 @@ const ROWS: readonly (readonly [Figure, name: string, unit: string, target?: Tar
   ["allocatedBytes", "allocated on the heap", "B/request"],
 ];
 
-/** All subjects stay up throughout, and take turns. */
+/**
+ * All subjects stay up throughout. The servers' CPU time is compared while both are under load, because it depends on
+ * how many cores are free. For the other figures the subjects take turns, so that none adds to another's latency.
+ */
 export async function measureSteady(options: SteadyOptions): Promise<readonly Measurement[]> {
   const { rounds, durationMs, warmUpRequests, profileDir, log } = options;
   log("three members at a steady rate");
@@ -92,6 +96,15 @@ export async function measureSteady(options: SteadyOptions): Promise<readonly Me
         const sample = await measure(subject, prng, durationMs);
         if (round >= 0) samples.get(subject)?.push(sample);
       }
+    const servers = subjects.slice(1);
+    for (let round = 0; round < rounds; round++)
+      await Promise.all(
+        servers.map(async (server, side) => {
+          // Each has its own arrivals, or the servers would always wake at the same moment.
+          const { cpuMicros } = await measure(server, new Prng(round * servers.length + side), durationMs);
+          samples.get(server)?.push({ duetCpuMicros: cpuMicros as number });
+        }),
+      );
     // Last, because V8 discards optimized code when promise hooks are installed.
     for (const subject of subjects.filter(({ hasEventMeter }) => hasEventMeter))
       samples.get(subject)?.push(...(await measureEvents(subject, prng, durationMs)));
@@ -104,7 +117,8 @@ export async function measureSteady(options: SteadyOptions): Promise<readonly Me
 }
 
 function rowsOf(section: string, ours: Sample[], theirs: Sample[], hasTargets: boolean): readonly Measurement[] {
-  return ROWS.map(([figure, name, unit, target]) => {
+  const measured = ROWS.filter(([figure]) => ours.some((sample) => figure in sample));
+  return measured.map(([figure, name, unit, target]) => {
     const [own, other] = [ours, theirs].map((samples) => samples.flatMap((sample) => sample[figure] ?? [])) as [
       number[],
       number[],
