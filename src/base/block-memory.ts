@@ -14,7 +14,7 @@ const FIRST_CHUNK_BYTES = 2 * 1024 * 1024;
 
 /**
  * Frees the blocks of an unreachable arena (after a cancelled response, say), one block per event loop turn. They are
- * not reused, because nobody has declared their chunks unused.
+ * not reused, because a view of an unreleased chunk may still exist.
  */
 const abandoned = new FinalizationRegistry<ArrayBuffer[]>(freeAll);
 
