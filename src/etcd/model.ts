@@ -403,8 +403,8 @@ export function heldEventsOf({ keys, bytes }: SliceLimits): { readonly changes: 
 }
 
 /**
- * Decides whether a large read that has read `bytes` so far may run its next slice. Returns null if so, and otherwise a
- * promise after which to ask again. Throws if the read was cancelled.
+ * Decides whether a large read that needs `bytes` so far may run its next slice. Returns null if so. Otherwise the read
+ * must drop what it holds, and ask again after the returned promise. Throws if the read was cancelled.
  */
 export type SliceGate = (bytes: number) => Promise<void> | null;
 

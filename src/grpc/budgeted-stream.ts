@@ -8,11 +8,13 @@ export class BudgetedStream implements ByteStream, MemoryHolder {
   readonly commonName: string | undefined;
   readonly isSecure: boolean;
   readonly copies: boolean;
+  readonly hasOwnStallTimeout: () => boolean;
   readonly #stream: ByteStream;
   readonly #account: MemoryAccount;
   #writtenBytes = 0;
 
-  constructor(stream: ByteStream, budget: MemoryBudget) {
+  constructor(stream: ByteStream, budget: MemoryBudget, hasOwnStallTimeout: () => boolean) {
+    this.hasOwnStallTimeout = hasOwnStallTimeout;
     this.remote = stream.remote;
     this.commonName = stream.commonName;
     this.isSecure = stream.isSecure ?? false;

@@ -95,7 +95,12 @@ export abstract class CallRunner implements CallOwner, DeferredResponsesOwner {
   openAccount(call: ServerRpc): MemoryAccount | null {
     const { memory } = this.options;
     if (memory === null) return null;
-    return memory.open({ remote: this.remote, progress: () => this.progressOf(call), evict: () => this.evict(call) });
+    return memory.open({
+      remote: this.remote,
+      progress: () => this.progressOf(call),
+      evict: () => this.evict(call),
+      hasOwnStallTimeout: () => call.hasOwnStallTimeout,
+    });
   }
 
   protected start(call: ServerRpc, head: RequestHead): void {

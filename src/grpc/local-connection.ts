@@ -91,7 +91,7 @@ export class LocalConnection extends CallRunner {
   release(rpc: ServerRpc): void {
     if (!this.#calls.delete(rpc)) return;
     rpc.detached = true;
-    rpc.account?.close();
+    rpc.closed();
     // As over HTTP/2, a handler that has ended its call sees a cancellation only if responses were left unread.
     if (!rpc.finished || rpc.queuedBytes > 0) this.cancel(rpc);
     this.consumed(rpc, rpc.queuedBytes);

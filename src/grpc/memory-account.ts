@@ -12,6 +12,8 @@ export interface MemoryHolder {
   progress(): number;
   /** Ends the stream or connection at once, and drops its queue. */
   evict(): void;
+  /** Whether the holder may stall while producers wait for room, as a backup may. */
+  hasOwnStallTimeout?(): boolean;
 }
 
 export interface SharedBuffer {

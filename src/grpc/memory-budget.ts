@@ -3,12 +3,13 @@
  *
  * Above half of the limit, the budget is tight: producers that can wait do so (`whenRoom`), and stalled streams are
  * evicted to make room for them. So clients that read are slowed down rather than evicted. The other half is for
- * responses that cannot wait, such as those of writes. Above the limit, streams are evicted at once, starting with the
- * one that has stalled longest.
+ * small reads, and for responses that cannot wait, such as those of writes. Above the limit, streams are evicted at
+ * once, starting with the one that has stalled longest.
  *
  * The largest stream is not counted against the limit while its client reads, because a single response may be larger
  * than the whole budget.
  */
+import { STALL_TIMEOUT_MS } from "../base/stall-timeout.ts";
 import type { Clock, Timer } from "../env/clock.ts";
 import { rateLimited } from "../env/rate-limited-trace.ts";
 import type { Trace } from "../env/trace.ts";
@@ -16,8 +17,6 @@ import { type Ledger, MemoryAccount, type MemoryHolder } from "./memory-account.
 
 /** Time is counted in ticks, so that a pause of this process is not blamed on its clients. */
 const TICK_MS = 250;
-/** A stream has stalled when its client has read nothing for this long. */
-const STALLED_MS = 1000;
 /** The longest wait for room. Clients that read a trickle never stall, and must not block the others for ever. */
 const WAIT_MAX_MS = 10_000;
 /** Eviction frees memory down to this share of the limit, so that the accounts are not sorted for every response. */
@@ -124,8 +123,10 @@ export class MemoryBudget {
   #enforce(elapsedMs: number): void {
     for (const account of this.#accounts) account.sample(elapsedMs);
     const lowWaterBytes = this.limitBytes * LOW_WATER_SHARE;
-    const isStalled = (account: MemoryAccount): boolean => account.stalledMs >= STALLED_MS;
-    if (this.#waiters.size > 0) this.#evictWhile(() => this.isTight, isStalled);
+    const isStalled = (account: MemoryAccount): boolean => account.stalledMs >= STALL_TIMEOUT_MS;
+    const mustMakeRoom = (account: MemoryAccount): boolean =>
+      isStalled(account) && !account.holder.hasOwnStallTimeout?.();
+    if (this.#waiters.size > 0) this.#evictWhile(() => this.isTight, mustMakeRoom);
     if (this.#heldBytes > this.limitBytes) this.#evictWhile(() => this.#heldBytes > lowWaterBytes, isStalled);
     this.#findLargest();
     if (this.#bytesWithoutLargest() > this.limitBytes) this.#evictReaders(lowWaterBytes);

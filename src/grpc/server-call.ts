@@ -29,6 +29,11 @@ export interface ServerCall {
    * call has ended.
    */
   whenWritable(action: () => void): void;
+  /**
+   * Calls `action` once the whole response has left the call's queue or was dropped, possibly immediately. That may be
+   * in the middle of a send, so `action` must not send.
+   */
+  whenClosed(action: () => void): void;
 }
 
 /**
@@ -60,6 +65,8 @@ export interface ServerStream<Request, Response> extends ServerCall {
   /** Like `send`, for an already encoded response. Its buffers may be shared between streams. */
   sendEncoded(message: Pieces): boolean;
   readonly queuedBytes: number;
+  /** Set by a handler that ends its stalled calls itself. The memory budget then evicts it only above its limit. */
+  hasOwnStallTimeout: boolean;
   /** Counts a buffer that the handler will send later against the memory budget, until `release` or the call's end. */
   hold(buffer: Uint8Array): void;
   release(buffer: Uint8Array): void;
@@ -144,6 +151,8 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
   body: BodyBuffer | null = null;
   /** Callbacks registered with `whenCancelled`. */
   cancelListeners: Set<() => void> | null = null;
+  #closeListeners: (() => void)[] | null = null;
+  hasOwnStallTimeout = false;
 
   constructor(owner: CallOwner, id: number, sendWindow: number, receiveWindow: number) {
     super(id, sendWindow, receiveWindow);
@@ -214,6 +223,17 @@ export class ServerRpc extends Http2Stream implements ServerStream<unknown, unkn
 
   whenWritable(action: () => void): void {
     this.owner.whenWritable(this, action);
+  }
+
+  whenClosed(action: () => void): void {
+    if (this.detached) action();
+    else this.#closeListeners = [...(this.#closeListeners ?? []), action];
+  }
+
+  /** Call this when the call has left its connection. */
+  closed(): void {
+    this.account?.close();
+    if (this.#closeListeners !== null) for (const action of this.#closeListeners.splice(0)) action();
   }
 
   pause(): void {

@@ -278,7 +278,7 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
     if (error !== null) this.#options.trace.debug("connection failed", { remote: this.remote, error: error.message });
     for (const call of this.http2.streams.values()) {
       call.detached = true;
-      call.account?.close();
+      call.closed();
       this.http2.sender.forget(call);
       this.cancel(call);
     }
@@ -287,7 +287,7 @@ export class ServerConnection extends CallRunner implements Http2Owner<ServerRpc
   }
 
   released(call: ServerRpc): void {
-    call.account?.close();
+    call.closed();
     this.#releaseHeld(call);
     if (this.#draining) queueMicrotask(() => this.#closeIfDrained());
   }

@@ -165,7 +165,8 @@ export class GrpcServer {
   }
 
   #serve(stream: ByteStream, connections: Set<AcceptedConnection>, servesOnly?: RequestFilter): void {
-    const budgeted = this.memory === null ? stream : new BudgetedStream(stream, this.memory);
+    const hasOwnStallTimeout = (): boolean => accepted.hasOwnStallTimeout;
+    const budgeted = this.memory === null ? stream : new BudgetedStream(stream, this.memory, hasOwnStallTimeout);
     const options = this.#connectionOptions();
     const accepted = new AcceptedConnection(budgeted, options, (closed) => this.#onClosed(closed), servesOnly);
     connections.add(accepted);
@@ -265,6 +266,11 @@ class AcceptedConnection extends Expiring implements StreamHandler {
     this.#stream = stream;
     this.#options = options;
     this.#onClosed = onClosed;
+  }
+
+  /** Whether the socket carries a call with a stall timeout of its own, which evicting the socket would cut short. */
+  get hasOwnStallTimeout(): boolean {
+    return [...(this.#http2?.http2.streams.values() ?? [])].some((call) => call.hasOwnStallTimeout);
   }
 
   data(bytes: Uint8Array): void {

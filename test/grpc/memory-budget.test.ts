@@ -1,6 +1,8 @@
 /** The memory budget in logical time: what it counts, whom it evicts, and how long producers wait for it. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { STALL_TIMEOUT_MS } from "../../src/base/stall-timeout.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { UnfinishedReads } from "../../src/etcd/api/unfinished-reads.ts";
 import { ErrorCode, Flag, FrameType, PREFACE } from "../../src/grpc/frames.ts";
@@ -64,7 +66,7 @@ test("200 stalled readers stay within the budget, the oldest are reset, and an e
   for (let i = 0; i < 200; i++) {
     stalled.push(world.call());
     reader.receive(frameOf(FrameType.WINDOW_UPDATE, Flag.NONE, 1, uint32(10)));
-    world.clock.advance(250);
+    world.clock.advance(STALL_TIMEOUT_MS / 4);
     await turn();
     assert.ok(world.memory.heldBytes <= LIMIT_BYTES);
   }
@@ -100,7 +102,7 @@ test("an HTTP/1.1 response counts while its socket holds it, and eviction closes
     stream.isStalled = true;
     world.server.accept(stream);
     stream.receive("GET / HTTP/1.1\r\nhost: a\r\n\r\n");
-    world.clock.advance(2000);
+    world.clock.advance(STALL_TIMEOUT_MS + 1000);
   }
   assert.deepEqual(
     streams.map(({ isDestroyed }) => isDestroyed),
@@ -133,12 +135,12 @@ test("one response may exceed the budget while it is read, but not two, and a sm
   await turn();
   assert.deepEqual(world.evicted, ["second"]);
   isReading = false;
-  world.clock.advance(1000);
+  world.clock.advance(STALL_TIMEOUT_MS);
   assert.deepEqual(world.evicted, ["second", "largest"]);
 });
 
 for (const [client, waitMs, evicted] of [
-  ["stalled", 1000, ["stalled"]],
+  ["stalled", 5000, ["stalled"]],
   ["trickling", 10_000, []],
 ] as const)
   test(`a producer waits ${waitMs} ms for the memory of a ${client} client`, async () => {
@@ -181,19 +183,69 @@ test("a response above the budget is not evicted for a later one, although it ha
   assert.equal(world.memory.hasRoomFor(0), true);
 });
 
-test("a sliced read with a small result does not wait for slow clients, unless unfinished reads are at their limit", async () => {
+/** A budget that slow clients keep tight, with twelve large reads waiting for it. */
+function behindSlowLists() {
   const world = new World();
-  for (let i = 0; i < 8; i++) world.hold("slow", new Uint8Array(10_000), () => true);
+  const responses = Array.from({ length: 3 }, () => world.hold("slow", new Uint8Array(26_000), () => true));
   const reads = new UnfinishedReads(world.memory);
-  const oldest = {};
-  const large = {};
-  const page = {};
-  assert.notEqual(reads.gate(oldest, 1000), null);
-  assert.equal(reads.gate(page, 100), null);
+  const woken: number[] = [];
+  for (let i = 0; i < 12; i++) void (reads.gate({}, 45_000) ?? assert.fail("it waits")).then(() => woken.push(i));
+  /** Returns the call of a read that was served at once, and whose response is unsent; otherwise null. */
+  const serve = (bytes: number): object | null => {
+    const call = {};
+    const isServed = reads.gate(call, bytes) === null;
+    reads.finish(call);
+    return isServed ? call : null;
+  };
+  return { world, responses, reads, woken, serve };
+}
 
-  assert.notEqual(reads.gate(large, LIMIT_BYTES / 2), null);
-  const largeEnded = reads.gate(page, 200) ?? assert.fail("the page waits");
-  reads.remove(large);
-  await largeEnded;
-  assert.equal(reads.gate(page, 200), null);
+test("small reads overtake within a quarter of the budget, and leave room for smaller ones", async () => {
+  const { reads, serve } = behindSlowLists();
+  assert.equal(serve(Math.ceil(LIMIT_BYTES / 12)), null);
+  const unsent = [5000, 1500, 500].map((bytes) => Array.from({ length: 50 }, () => serve(bytes)).filter(Boolean));
+  assert.deepEqual(
+    unsent.map(({ length }) => length),
+    [3, 4, 6],
+  );
+  assert.notEqual(serve(390), null, "a count needs no reserve");
+
+  const page = {};
+  const wasSent = reads.gate(page, 1500) ?? assert.fail("the reserve is used up");
+  reads.remove(unsent[0]?.[0] ?? assert.fail());
+  await wasSent;
+  assert.equal(reads.gate(page, 1500), null);
+});
+
+test("small reads that fill their reserve do not starve the oldest large one", async () => {
+  const { world, responses, woken, serve } = behindSlowLists();
+  while (serve(1000) !== null) world.hold("page", new Uint8Array(1000), () => true);
+  for (const response of responses) response.close();
+  await turn();
+  assert.deepEqual(woken, [0]);
+});
+
+test("behind clients that never finish, the oldest large read runs after 10 s", async () => {
+  const { world, woken } = behindSlowLists();
+  world.clock.advance(10_000);
+  await turn();
+  assert.deepEqual(woken, [0]);
+});
+
+test("a call with its own stall timeout and its socket are evicted only above the budget", async () => {
+  const world = new World();
+  world.server.streaming({ ...ECHO, responseStream: true }, (stream) => {
+    stream.hasOwnStallTimeout = true;
+    stream.receive({ message: () => void stream.send(new Uint8Array(60_000)), ended() {}, cancelled() {} });
+  });
+  const socket = world.call();
+  socket.isStalled = true;
+  socket.receive(frameOf(FrameType.WINDOW_UPDATE, Flag.NONE, 1, uint32(5000)));
+  world.memory.whenRoom(() => {});
+  await turn();
+  world.clock.advance(60_000);
+  assert.deepEqual([world.memory.isTight, socket.queuedBytes > 0, world.memory.evictions], [true, true, 0]);
+  world.hold("reader", new Uint8Array(60_000), () => true);
+  world.clock.advance(250);
+  assert.deepEqual([world.memory.heldBytes < LIMIT_BYTES, world.evicted], [true, []]);
 });

@@ -1,4 +1,5 @@
 /** Runs one member with many clients that request a large response and never read it, beside one client that reads. */
+
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:net";
@@ -10,6 +11,7 @@ import { messagePrefix } from "../../src/grpc/output.ts";
 import { RangeRequest, SortTarget, WatchCreateRequest } from "../../src/proto/gen/etcdserverpb.ts";
 import { KV, Watch } from "../../src/proto/gen/rpc.ts";
 import { blockOf, frameOf } from "../grpc/direct.ts";
+import { assertBystandersServed } from "./bystanders.ts";
 import { eventually, freePorts, ServerProcess } from "./etcd-server.ts";
 import type { Owner } from "./owner.ts";
 
@@ -33,10 +35,13 @@ export interface StallResult {
 const VALUE_BYTES = 64 * 1024;
 const ROUND_PAUSE_MS = 100;
 const TIMEOUT_MS = 600_000;
-const RANGE = { key: Buffer.from("data/"), rangeEnd: Buffer.from("data0") };
+export const RANGE: Pick<RangeRequest, "key" | "rangeEnd"> = {
+  key: Buffer.from("data/"),
+  rangeEnd: Buffer.from("data0"),
+};
 
 /** All that a client sends to make one call. It never opens its flow-control window. */
-function grpcCall<Request>(method: Method<Request, unknown>, request: Request): Buffer {
+export function grpcCall<Request>(method: Method<Request, unknown>, request: Request): Buffer {
   const head = [":method", "POST", ":scheme", "http", ":path", method.path, "content-type", "application/grpc"];
   const message = method.request.encode(request);
   return Buffer.concat([
@@ -63,6 +68,12 @@ const STALLED_REQUESTS: readonly Buffer[] = [
   gatewayRange(),
 ];
 
+/** Reads a metric that has no labels. */
+export async function metricOf(server: ServerProcess, name: string): Promise<number> {
+  const text = await (await fetch(`${server.clientUrl}/metrics?name[]=${name}`)).text();
+  return Number(new RegExp(`^${name} (\\S+)`, "m").exec(text)?.[1]);
+}
+
 /** Rejects if a request of the reading client fails, or if anything is still counted after the readers have left. */
 export async function stallReaders(owner: Owner, options: StallOptions): Promise<StallResult> {
   const [clientPort, peerPort] = (await freePorts(owner, 2)) as [number, number];
@@ -70,10 +81,7 @@ export async function stallReaders(owner: Owner, options: StallOptions): Promise
   const server = new ServerProcess(owner, { clientPort, peerPort, flags });
   server.start();
   await server.ready();
-  const metric = async (name: string): Promise<number> => {
-    const text = await (await fetch(`${server.clientUrl}/metrics?name[]=${name}`)).text();
-    return Number(new RegExp(`^${name} (\\S+)`, "m").exec(text)?.[1]);
-  };
+  const metric = (name: string): Promise<number> => metricOf(server, name);
   const client = new EtcdClient({ endpoints: [server.clientUrl], pinned: true, timeoutMs: TIMEOUT_MS });
   owner.after(async () => client.close());
   const keys = options.rangeBytes / VALUE_BYTES;
@@ -99,6 +107,7 @@ export async function stallReaders(owner: Owner, options: StallOptions): Promise
     while (!isOver) {
       await sleep(ROUND_PAUSE_MS);
       await round();
+      if (seen.rounds === 0) await assertBystandersServed(server, client);
       seen.rounds++;
       seen.peakQueuedBytes = Math.max(seen.peakQueuedBytes, await metric("etcd_ts_client_queue_bytes"));
       seen.peakResidentBytes = Math.max(seen.peakResidentBytes, await metric("process_resident_memory_bytes"));

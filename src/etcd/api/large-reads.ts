@@ -13,7 +13,7 @@ import { UnfinishedReads } from "./unfinished-reads.ts";
 const RUNNING_MAX = 4;
 const CANCELLED = new GrpcError(StatusCode.CANCELLED, "context canceled");
 
-type Call = Pick<ServerCall, "connection" | "cancelled" | "whenCancelled" | "whenWritable">;
+type Call = Pick<ServerCall, "connection" | "cancelled" | "whenCancelled" | "whenWritable" | "whenClosed">;
 
 interface Connection {
   running: number;
@@ -49,12 +49,13 @@ export class LargeReads {
         else connection.waiting.add(start);
       });
       call.whenCancelled(() => this.#unfinished?.remove(call));
+      call.whenClosed(() => this.#unfinished?.remove(call));
       return await read((bytes) => {
         if (call.cancelled) throw CANCELLED;
         return this.#unfinished?.gate(call, bytes) ?? null;
       });
     } finally {
-      this.#unfinished?.remove(call);
+      this.#unfinished?.finish(call);
       if (hasPlace) this.#leave(call.connection, connection);
       else connection.waiting.delete(start);
     }

@@ -52,6 +52,8 @@ export class SnapshotStreams {
           return;
         }
         this.#sending.add(stream);
+        // A backup queues little, and cannot be resumed.
+        stream.hasOwnStallTimeout = true;
         stream.guard(this.#send(stream, backpressure).finally(() => this.#sending.delete(stream)));
       },
       ended() {},

@@ -1,12 +1,25 @@
 /**
- * Paces the large reads of a member by its memory budget. They run side by side while their partial responses fit.
- * Beyond that only the oldest runs, so that they finish one by one, as fast as clients take the earlier responses.
+ * Paces the sliced reads of a member by its memory budget. They run side by side while their responses fit into its
+ * first half. Beyond that the oldest runs next, so that they finish one by one, as fast as clients take the earlier
+ * responses.
+ *
+ * Smaller reads, such as the pages of a list, overtake that queue within a reserve. The reserve alone cannot make the
+ * budget tight, so they never starve the oldest read. A read that waits holds no memory (see `SliceGate`).
  */
 import type { MemoryBudget } from "../../grpc/memory-budget.ts";
 
+/** The share of the budget for reads that overtake, from their first slice until their response is sent. */
+const RESERVE_SHARE = 1 / 4;
+/** The most that one read may take of the free reserve. Slow clients thus always leave room for a smaller read. */
+const FREE_RESERVE_SHARE = 1 / 3;
+
+type State = "waiting" | "running" | "overtaking";
+
 interface Read {
+  state: State;
+  /** What the read holds, or needs if it is waiting. */
   bytes: number;
-  /** True once the read has waited for the budget. It then runs to its end, so that it waits only once. */
+  /** True once the read has waited for the budget as the oldest. It then runs to its end. */
   isAdmitted: boolean;
   /** Ends the read's current wait, if it has one. */
   wake(): void;
@@ -16,48 +29,83 @@ export class UnfinishedReads {
   readonly #memory: MemoryBudget;
   /** The reads by their calls, oldest first. */
   readonly #reads = new Map<object, Read>();
-  #bytes = 0;
+  /** The reads that have overtaken, and whose responses are not sent yet. */
+  readonly #unsent = new Map<object, Read>();
+  readonly #bytes: Record<State, number> = { waiting: 0, running: 0, overtaking: 0 };
 
   constructor(memory: MemoryBudget) {
     this.#memory = memory;
   }
 
-  /** The `SliceGate` of the read of `call`, which must be removed when it ends. */
+  /** The `SliceGate` of the read of `call`, which must be removed when the call ends. */
   gate(call: object, bytes: number): Promise<void> | null {
-    const read = this.#reads.get(call) ?? { bytes: 0, isAdmitted: false, wake() {} };
+    const read = this.#reads.get(call) ?? { state: "waiting", bytes: 0, isAdmitted: false, wake() {} };
     this.#reads.set(call, read);
-    this.#bytes += bytes - read.bytes;
-    read.bytes = bytes;
-    if (read.isAdmitted || this.#fits(read)) return null;
-    const [oldest] = this.#reads.values();
-    if (read === oldest && !this.#memory.isTight) return null;
+    const wasWaiting = read.state === "waiting";
+    if (this.#place(read, bytes)) return null;
     return new Promise((resolve) => {
       read.wake = resolve;
-      if (read !== oldest) return;
-      this.#memory.whenRoom(() => {
-        read.isAdmitted = true;
-        read.wake();
-      });
+      if (!wasWaiting) this.#wakeWaiting();
     });
   }
 
-  /** Forgets a read that has finished or was cancelled, and lets the others ask again. */
-  remove(call: object): void {
+  /** Call this when the read has built its response, which the budget counts from now on. */
+  finish(call: object): void {
     const read = this.#reads.get(call);
-    if (read === undefined) return;
+    if (read?.state !== "overtaking") {
+      this.remove(call);
+      return;
+    }
     this.#reads.delete(call);
-    this.#bytes -= read.bytes;
-    read.wake();
-    const [oldest] = this.#reads.values();
-    for (const other of this.#reads.values()) if (other === oldest || this.#fits(other)) other.wake();
+    this.#unsent.set(call, read);
+    this.#wakeWaiting();
   }
 
-  /**
-   * A count, or one page of a long list, is sliced for the keys that it scans, and holds little. Such a read need not
-   * wait for the responses that other clients have yet to take.
-   */
-  #fits({ bytes }: Read): boolean {
-    const memory = this.#memory;
-    return memory.isSmall(bytes) ? this.#bytes <= memory.limitBytes / 2 : memory.hasRoomFor(this.#bytes);
+  /** Forgets a call that has sent its response or was cancelled. */
+  remove(call: object): void {
+    const read = this.#reads.get(call) ?? this.#unsent.get(call);
+    if (read === undefined) return;
+    this.#reads.delete(call);
+    this.#unsent.delete(call);
+    this.#bytes[read.state] -= read.bytes;
+    read.wake();
+    this.#wakeWaiting();
   }
+
+  get #oldest(): Read | undefined {
+    return this.#reads.values().next().value;
+  }
+
+  #wakeWaiting(): void {
+    for (const read of this.#reads.values()) if (read.state === "waiting" && this.#place(read, read.bytes)) read.wake();
+  }
+
+  /** Decides the state of a read that needs `bytes`, and returns whether it may go on. */
+  #place(read: Read, bytes: number): boolean {
+    this.#bytes[read.state] -= read.bytes;
+    read.bytes = bytes;
+    read.state = this.#stateFor(read);
+    this.#bytes[read.state] += bytes;
+    if (read.state !== "waiting") return true;
+    if (read === this.#oldest) this.#memory.whenRoom(this.#admitOldest);
+    return false;
+  }
+
+  /** The totals must not include `read`. */
+  #stateFor(read: Read): State {
+    const memory = this.#memory;
+    const { running, overtaking } = this.#bytes;
+    const total = running + read.bytes;
+    // A count is sliced for the keys that it scans. It holds no more than a read that is never queued.
+    const fits = memory.isSmall(read.bytes) ? total <= memory.limitBytes / 2 : memory.hasRoomFor(total);
+    if (fits || read.isAdmitted || (read === this.#oldest && !memory.isTight)) return "running";
+    const freeBytes = memory.limitBytes * RESERVE_SHARE - overtaking;
+    return read.bytes <= freeBytes * FREE_RESERVE_SHARE ? "overtaking" : "waiting";
+  }
+
+  readonly #admitOldest = (): void => {
+    const oldest = this.#oldest;
+    if (oldest?.state === "waiting") oldest.isAdmitted = true;
+    this.#wakeWaiting();
+  };
 }

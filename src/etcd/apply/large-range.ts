@@ -39,8 +39,15 @@ export function extentOf(view: StoreView, request: RangeRequest, limits: SliceLi
   });
 }
 
-export function isLargeRange(view: StoreView, request: RangeRequest, limits: SliceLimits = SLICE_LIMITS): boolean {
-  return request.rangeEnd.length > 0 && view.generation !== null && isLarge(extentOf(view, request, limits), limits);
+/** Returns the estimated extent of a range that must be served in slices, and null for any other. */
+export function largeExtentOf(
+  view: StoreView,
+  request: RangeRequest,
+  limits: SliceLimits = SLICE_LIMITS,
+): Extent | null {
+  if (request.rangeEnd.length === 0 || view.generation === null) return null;
+  const extent = extentOf(view, request, limits);
+  return isLarge(extent, limits) ? extent : null;
 }
 
 /** Like `serveRange`, for `readInSlices`. The request must have passed `validateRange` and any read barrier. */
@@ -77,7 +84,13 @@ function* inOrder(walk: Walk, range: KeyRange, request: RangeRequest, header: Re
     if (budget !== null) for (const kv of RangeResponse.decode(kvs).kvs) budget.keep(kv);
     return { keys, bytes: kvs.length, next };
   };
-  const count = yield* walkRange(walk, range, { limit, decodes: budget !== null, read });
+  let count: number | null = null;
+  try {
+    count = yield* walkRange(walk, range, { limit, decodes: budget !== null, read });
+  } finally {
+    // The memory of a read that is dropped must not wait for the garbage collector.
+    if (count === null) for (const part of parts) memory?.done(part);
+  }
   return new EncodedRange(header, count > limit, count, parts, memory);
 }
 

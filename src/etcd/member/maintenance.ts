@@ -12,6 +12,8 @@ export interface MaintenanceOptions extends Pick<MemberOptions, "storage" | "clo
   readonly hasLeader: () => boolean;
   /** Resolves once everything committed before the call is applied locally, or that has failed. Never rejects. */
   readonly readBarrier: () => Promise<unknown>;
+  /** Called when a request begins to wait for the compaction at `revision`. */
+  readonly onCompactionAwaited: (revision: number) => void;
 }
 
 export class Maintenance {
@@ -59,7 +61,8 @@ export class Maintenance {
   /** Resolves with null once the applied compaction at `revision` has also been completed on disk. */
   async whenCompactedOnDisk(revision: number): Promise<EtcdError | null> {
     if (this.#isStopped) return ETCD_ERRORS.stopped;
-    const { applyLoop, storage } = this.#options;
+    const { applyLoop, storage, onCompactionAwaited } = this.#options;
+    onCompactionAwaited(revision);
     return this.#waiters.wait(applyLoop.store, () => storage.buffer, revision);
   }
 

@@ -111,6 +111,7 @@ export class Member {
       knobs: this.knobs,
       hasLeader: () => this.#leadership.leader !== NO_MEMBER,
       readBarrier: () => this.#readBarrier(),
+      onCompactionAwaited: (revision) => this.watches.yieldToCompaction(revision),
     });
     const onWork = (): void => soon(() => this.#syncWatchers());
     this.watches = new WatchHub({

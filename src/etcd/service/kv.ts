@@ -26,12 +26,11 @@ import {
 } from "../../proto/gen/etcdserverpb.ts";
 import { admit, needsAdmission } from "../apply/admission.ts";
 import { canSkipDecoding, encodeRange } from "../apply/encoded-range.ts";
-import { isLargeRange, largeAbove, serveLargeRange } from "../apply/large-range.ts";
+import { largeAbove, largeExtentOf, serveLargeRange } from "../apply/large-range.ts";
 import { authorizeRange, authorizeTxn } from "../apply/permission.ts";
 import { costOfPut, costOfTxn, LEASE_COST_BYTES } from "../apply/quota.ts";
 import { serveRange } from "../apply/range.ts";
 import { type RangeChunks, RangeStream } from "../apply/range-stream.ts";
-import { readInSlices } from "../apply/sliced-read.ts";
 import { runAtOnce, SliceMeter, type Slices } from "../apply/slices.ts";
 import { sortedChunks } from "../apply/sorted-streams.ts";
 import { isLargeTxn, isReadOnlyTxn, isSerializableTxn, serveReadOnlyTxn } from "../apply/txn.ts";
@@ -56,6 +55,7 @@ import {
   type SliceLimits,
 } from "../model.ts";
 import type { RevisionHash } from "../mvcc/hash.ts";
+import { readThroughGate } from "./gated-read.ts";
 
 /**
  * An immediate result, or a promise of one. A read may resolve to a function, which the caller runs when it can send
@@ -104,7 +104,8 @@ export class KvService {
     const error = validateRange(request);
     if (error !== null) return error;
     const member = this.#member;
-    if (isLargeRange(member.store, request, this.#largeReadLimits)) return this.#largeRange(request, caller, queue);
+    const large = largeExtentOf(member.store, request, this.#largeReadLimits);
+    if (large !== null) return this.#largeRange(request, caller, queue, large.bytes);
     const encodes = canSkipDecoding(request);
     const answer = (): Result<RangeResponse> =>
       authorizeRange(member, caller, request) ??
@@ -112,13 +113,19 @@ export class KvService {
     return request.serializable && member.isServing ? answer() : member.read(request.serializable, answer);
   }
 
-  #largeRange(request: RangeRequest, caller: Caller, queue: ReadQueue): Promise<Result<RangeResponse>> {
+  #largeRange(
+    request: RangeRequest,
+    caller: Caller,
+    queue: ReadQueue,
+    expectedBytes = 0,
+  ): Promise<Result<RangeResponse>> {
     const member = this.#member;
     return this.#readInSlices(
       request.serializable,
       queue,
       () => authorizeRange(member, caller, request),
       (meter) => serveLargeRange(member.store, request, member.makeHeader, meter),
+      expectedBytes,
     );
   }
 
@@ -128,6 +135,7 @@ export class KvService {
     queue: ReadQueue,
     authorize: () => EtcdError | null,
     read: (meter: SliceMeter) => Slices<Response>,
+    expectedBytes = 0,
   ): Promise<Result<Response>> {
     const member = this.#member;
     const cleared = await member.read(serializable, () => authorize() ?? {});
@@ -136,20 +144,9 @@ export class KvService {
     function* attempt(meter: SliceMeter): Slices<Result<Response>> {
       return authorize() ?? (yield* read(meter));
     }
-    return queue(async (gate) => {
-      const pause = async (bytesRead: number): Promise<void> => {
-        // The gate is asked again after the turn, because other reads have taken memory in the meantime.
-        let wait = gate(bytesRead);
-        do {
-          if (wait !== null) await wait;
-          await this.#turn();
-          wait = gate(bytesRead);
-        } while (wait !== null);
-      };
-      // One ReadIndex round may clear many large reads, so even the first slice waits for its turn.
-      await pause(0);
-      return readInSlices(member.store, member.knobs.slice, attempt, pause);
-    });
+    const turn = (): Promise<void> => this.#turn();
+    const gated = { view: member.store, limits: member.knobs.slice, expectedBytes, begin: attempt, turn };
+    return queue((gate) => readThroughGate(gated, gate));
   }
 
   /**

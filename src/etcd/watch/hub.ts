@@ -210,6 +210,11 @@ export class WatchHub {
     this.#shields.tick(elapsedMs);
   }
 
+  /** Gives up the history that delays the applied compaction at `revision`, because a request waits for its end. */
+  yieldToCompaction(revision: number): void {
+    this.#shields.yieldTo(revision);
+  }
+
   /** Sends a progress notification to each watcher that requested them and has been idle since the last call. */
   notifyProgress(): void {
     if (this.#suspended) return;

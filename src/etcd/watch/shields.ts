@@ -2,14 +2,14 @@
  * Protects watchers from compaction while they are behind through no fault of their client: they were up to date until
  * a large revision, or until a burst filled their stream's queue. The history that they need stays pinned.
  *
- * A pin keeps a compaction from freeing space, so a watcher loses its shield when its client is slow, and when it has
- * delayed a compaction for too long. It then carries on like any watcher that started in the past.
+ * A pin keeps a compaction from freeing space, so a watcher loses its shield when its client has stalled, when it has
+ * delayed a compaction for too long, and when a request waits for that space. It then carries on like any watcher that
+ * started in the past.
  */
+import { STALL_TIMEOUT_MS } from "../../base/stall-timeout.ts";
 import type { History, WatchedStore } from "./history.ts";
 import type { StreamWatcher } from "./stream.ts";
 
-/** A client that has read nothing of a full queue for this long is slow. */
-export const SLOW_AFTER_MS = 5000;
 /** The longest delay of a compaction. Without it, a client that reads a trickle could pin history for ever. */
 export const COMPACTION_DELAY_MAX_MS = 60_000;
 
@@ -51,10 +51,17 @@ export class Shields {
       this.#delayMs += elapsedMs;
       const isOverdue = this.#delayMs >= COMPACTION_DELAY_MAX_MS;
       for (const watcher of this.#watchers) {
-        const isSlow = watcher.stream.stalledMs >= SLOW_AFTER_MS;
-        if ((isOverdue || isSlow) && this.#needsCompacted(watcher)) this.#watchers.delete(watcher);
+        const isStalled = watcher.stream.stalledMs >= STALL_TIMEOUT_MS;
+        if ((isOverdue || isStalled) && this.#needsCompacted(watcher)) this.#watchers.delete(watcher);
       }
     }
+    this.releaseHistory();
+  }
+
+  /** Removes the shields that delay the compaction at `revision`, which has been applied. */
+  yieldTo(revision: number): void {
+    if (this.#history.view.compactedRevision >= revision) return;
+    for (const watcher of this.#watchers) if (this.#needsCompacted(watcher)) this.#watchers.delete(watcher);
     this.releaseHistory();
   }
 

@@ -1,7 +1,9 @@
 /** Tests that large unread responses use no more memory than their connection's limit and the budget allow. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Method } from "../../../src/base/codec.ts";
+import { STALL_TIMEOUT_MS } from "../../../src/base/stall-timeout.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import type { RequestBackend } from "../../../src/etcd/api/backend-interfaces.ts";
 import { serveElection } from "../../../src/etcd/api/election.ts";
@@ -111,6 +113,6 @@ test("an evicted gateway response is cut off, so that its client cannot take it 
   server.accept(socket);
   socket.receive("POST /v3/kv/txn HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\n{}");
   await eventually(() => socket.written().includes("responses"), "the body has begun");
-  clock.advance(2000);
+  clock.advance(STALL_TIMEOUT_MS + 1000);
   assert.deepEqual([socket.isDestroyed, memory.evictions, memory.heldBytes], [true, 1, 0]);
 });

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
 import { Prng } from "../../../src/base/prng.ts";
 import { EncodedRange } from "../../../src/etcd/apply/encoded-range.ts";
-import { isLargeRange, serveLargeRange } from "../../../src/etcd/apply/large-range.ts";
+import { largeExtentOf, serveLargeRange } from "../../../src/etcd/apply/large-range.ts";
 import { serveRange } from "../../../src/etcd/apply/range.ts";
 import { readInSlices } from "../../../src/etcd/apply/sliced-read.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
@@ -129,7 +129,9 @@ test("a large range restarts on the new state when a snapshot replaces the store
   assert.deepEqual([response.count, response.header?.revision], [10, store.revision]);
 });
 
-test("isLargeRange depends on the number of keys in the range, not on the limit", () => {
+const isLargeRange = (store: MvccStore, request: RangeRequest): boolean => largeExtentOf(store, request) !== null;
+
+test("whether a range is large depends on the number of keys in the range, not on the limit", () => {
   const store = filled(KEYS);
   assert.equal(isLargeRange(store, RangeRequest.create(ALL)), true);
   assert.equal(isLargeRange(store, RangeRequest.create({ key: keyOf(0) })), false);

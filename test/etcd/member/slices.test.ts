@@ -1,10 +1,12 @@
 /** What the rest of a member sees and does while a large entry is applied in slices, in logical time. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { STALL_TIMEOUT_MS } from "../../../src/base/stall-timeout.ts";
 import { ETCD_ERRORS, isEtcdError } from "../../../src/etcd/errors.ts";
 import { KNOBS } from "../../../src/etcd/knobs.ts";
+import { ANONYMOUS, type SliceGate } from "../../../src/etcd/model.ts";
 import type { PendingResult } from "../../../src/etcd/service/kv.ts";
-import { SLOW_AFTER_MS } from "../../../src/etcd/watch/shields.ts";
 import {
   DeleteRangeRequest,
   PutRequest,
@@ -250,9 +252,30 @@ test("a client that stops reading during a large revision holds up a compaction 
   for (let i = 0; i < 2; i++) track(leader.requests.put(PutRequest.create({ key: bytes("z") })));
   track(leader.requests.compact({ revision: 5, physical: false }));
   await cluster.settle();
-  await cluster.advance(SLOW_AFTER_MS);
+  await cluster.advance(STALL_TIMEOUT_MS);
   assert.equal(leader.log.buffer.range("key", {}).length, 1);
   stream.drained();
   await cluster.settle();
   assert.deepEqual(compactedAt, [5]);
+});
+
+test("a read that waits for memory holds up no physical compaction, and starts again on the new state", async () => {
+  const { cluster, leader } = await filled(1);
+  let hasRoom = false;
+  const waiting: (() => void)[] = [];
+  let slices = 0;
+  const gate: SliceGate = () => (hasRoom || ++slices < 20 ? null : new Promise((resolve) => waiting.push(resolve)));
+  const list = async (revision: number) =>
+    leader.requests.range(RangeRequest.create({ ...EVERYTHING, revision }), ANONYMOUS, (read) => read(gate));
+  const current = track(list(0));
+  const past = list(2);
+  await stepUntil(cluster, () => waiting.length === 2);
+  await cluster.responseTo(leader.requests.deleteRange(DeleteRangeRequest.create({ key: bytes(keyOf(0)) })));
+  await cluster.responseTo(leader.requests.compact({ revision: 3, physical: true }));
+
+  hasRoom = true;
+  for (const wake of waiting) wake();
+  await stepUntil(cluster, () => current.result !== null);
+  assert.deepEqual([current.result?.header?.revision, current.result?.kvs.length], [3, KEYS - 1]);
+  assert.equal(await past, ETCD_ERRORS.compacted);
 });

@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { StatusCode } from "../../../src/grpc/status.ts";
 import { clientOf } from "../../client/member.ts";
+import { assertBystandersServed } from "../../support/bystanders.ts";
 import { eventually, freePorts, isInstalled, ServerProcess } from "../../support/etcd-server.ts";
 import { probedPaths } from "../../system/kubernetes/consistency.ts";
 import { type Manifest, readManifests } from "../../system/kubernetes/manifests.ts";
@@ -72,8 +73,7 @@ test("--max-client-connections closes further connections, but serves the shippe
     () => /"limit":1,"msg":"too many connections/.test(server.log),
     () => server.log,
   );
-  await client.kv.put({ key: KEY });
-  assert.deepEqual(await Promise.all(["/livez", "/readyz"].map((path) => server.health(path))), [200, 200]);
+  await assertBystandersServed(server, client);
 });
 
 test("a member is ready when it logs the status that Testcontainers waits for", async (context) => {

@@ -1,12 +1,14 @@
 /** A full queue costs a reading client neither its watchers nor repeated work, and cannot pin history for ever. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { STALL_TIMEOUT_MS } from "../../../src/base/stall-timeout.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import { KNOBS } from "../../../src/etcd/knobs.ts";
 import { ChangeLog } from "../../../src/etcd/mvcc/change-log.ts";
 import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { WatchHub } from "../../../src/etcd/watch/hub.ts";
-import { COMPACTION_DELAY_MAX_MS, SLOW_AFTER_MS } from "../../../src/etcd/watch/shields.ts";
+import { COMPACTION_DELAY_MAX_MS } from "../../../src/etcd/watch/shields.ts";
 import { WatchCreateRequest, type WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 
 /** A revision with more than four changes is large. */
@@ -105,7 +107,7 @@ test("streams that drain one after another share their readings of the next larg
 
 test("a client that pauses briefly gets every event and previous value, despite a compaction", () => {
   const { world, client } = behindCompaction();
-  world.hub.tick(SLOW_AFTER_MS - 1);
+  world.hub.tick(STALL_TIMEOUT_MS - 1);
   assert.equal(world.finishesCompaction(), false);
   assert.deepEqual(client.readAll(), ["2/0", "3/2", "4/3", "5/4"]);
   assert.equal(world.finishesCompaction(), true);
@@ -113,7 +115,7 @@ test("a client that pauses briefly gets every event and previous value, despite 
 
 test("a client that reads nothing is slow: the compaction proceeds, and cancels its watcher", () => {
   const { world, client } = behindCompaction();
-  world.hub.tick(SLOW_AFTER_MS);
+  world.hub.tick(STALL_TIMEOUT_MS);
   assert.equal(world.finishesCompaction(), true);
   assert.deepEqual(client.readAll(), ["2/0", "3/2", "cancelled"]);
 });
@@ -129,6 +131,20 @@ test("a client that reads a trickle delays compactions for a limited time", () =
   }
   assert.equal(world.finishesCompaction(), true);
   assert.deepEqual(client.readAll(), ["2/0", "3/2", "cancelled"]);
+});
+
+test("a request that waits for a compaction ends the shields: the watcher is cancelled, and skips nothing", () => {
+  const { world, client } = behindCompaction();
+  const later = world.watch(["b"]);
+  for (let i = 0; i < 4; i++) world.put(["b"]);
+  world.hub.yieldToCompaction(5);
+  assert.equal(world.finishesCompaction(), true);
+  assert.deepEqual(client.readAll(), ["2/0", "3/2", "cancelled"]);
+
+  // A watcher that does not delay the awaited compaction keeps its shield.
+  world.store.compact(9);
+  world.hub.yieldToCompaction(5);
+  assert.deepEqual(later.readAll(), ["6/0", "7/6", "8/7", "9/8"]);
 });
 
 test("a closed stream delays no compaction", () => {

@@ -2,14 +2,16 @@
  * Property test with random watchers, writes, backpressure, compactions and installed snapshots. Each watcher must get
  * the events that the reference model predicts, or be cancelled because they were compacted.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
+import { STALL_TIMEOUT_MS } from "../../../src/base/stall-timeout.ts";
 import { KNOBS } from "../../../src/etcd/knobs.ts";
 import type { StoredKeyValue, StoreEvent } from "../../../src/etcd/model.ts";
 import { contains, keyName } from "../../../src/etcd/mvcc/key.ts";
 import { WatchHub } from "../../../src/etcd/watch/hub.ts";
-import { COMPACTION_DELAY_MAX_MS, SLOW_AFTER_MS } from "../../../src/etcd/watch/shields.ts";
+import { COMPACTION_DELAY_MAX_MS } from "../../../src/etcd/watch/shields.ts";
 import type { WatchStream } from "../../../src/etcd/watch/stream.ts";
 import { watchRange } from "../../../src/etcd/watch/watcher.ts";
 import { FilterType, WatchCreateRequest, WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
@@ -48,7 +50,7 @@ const step = fc.oneof(
   { weight: 3, arbitrary: fc.constant({ work: true }) },
   { weight: 2, arbitrary: fc.record({ progress: nat(STREAMS - 1) }) },
   { weight: 1, arbitrary: fc.constant({ notify: true }) },
-  { weight: 1, arbitrary: fc.record({ tickMs: fc.constantFrom(100, SLOW_AFTER_MS) }) },
+  { weight: 1, arbitrary: fc.record({ tickMs: fc.constantFrom(100, STALL_TIMEOUT_MS) }) },
   // `compact` is the number of revisions that the compaction keeps.
   { weight: 1, arbitrary: fc.record({ compact: nat(8) }) },
   { weight: 2, arbitrary: fc.record({ away: fc.constantFrom("gone", "held", "back") }) },
@@ -218,7 +220,8 @@ class World {
   #observe(): void {
     for (const channel of this.channels) {
       for (const one of this.#openOf(channel)) {
-        if (channel.stream.stalledMs >= SLOW_AFTER_MS || this.#nowMs >= COMPACTION_DELAY_MAX_MS) one.alwaysLive = false;
+        if (channel.stream.stalledMs >= STALL_TIMEOUT_MS || this.#nowMs >= COMPACTION_DELAY_MAX_MS)
+          one.alwaysLive = false;
         const end = channel.received.find((each, i) => i >= one.since && each.watchId === one.id && each.canceled);
         if (end === undefined) continue;
         assert.ok(!one.alwaysLive, "an up-to-date watcher is never cancelled");

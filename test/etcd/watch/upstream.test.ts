@@ -1,7 +1,9 @@
 /** Regression tests for store and watch bugs that upstream etcd had. Each title starts with the etcd issue number. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, Revision } from "../../../src/base/ids.ts";
+import { STALL_TIMEOUT_MS } from "../../../src/base/stall-timeout.ts";
 import { Applier } from "../../../src/etcd/apply/applier.ts";
 import { Users } from "../../../src/etcd/auth/users.ts";
 import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
@@ -13,7 +15,6 @@ import { MvccStore } from "../../../src/etcd/mvcc/store.ts";
 import { V2Store } from "../../../src/etcd/v2/store.ts";
 import type { WatchedStore } from "../../../src/etcd/watch/history.ts";
 import { WatchHub } from "../../../src/etcd/watch/hub.ts";
-import { SLOW_AFTER_MS } from "../../../src/etcd/watch/shields.ts";
 import {
   CompactionRequest,
   InternalRaftRequest,
@@ -179,7 +180,7 @@ test("17529: a slow watch that compaction overtakes is cancelled, without skippi
     hub.publish(disk.store.commit(), disk.store.revision);
     hub.flush();
     hub.work();
-    hub.tick(SLOW_AFTER_MS);
+    hub.tick(STALL_TIMEOUT_MS);
     if (i % 4 === 3) setCapacity(3);
     if (i % 10 === 9) disk.compact(disk.store.revision - 5);
     while (disk.store.compactStep()) {}
