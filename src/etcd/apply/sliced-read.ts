@@ -71,15 +71,15 @@ export async function readInSlices<Result>(
   view: StoreView,
   limits: SliceLimits,
   begin: (meter: SliceMeter) => Slices<Result>,
-  pause: (bytesRead: number) => Promise<void>,
+  pause: () => Promise<void>,
 ): Promise<Result> {
   const meter = new SliceMeter(limits);
   for (;;) {
-    while (view.generation === null) await pause(0);
+    while (view.generation === null) await pause();
     const { generation } = view;
     const unpin = view.pin();
     try {
-      for (const slices = begin(meter); view.generation === generation; await pause(meter.totalBytes)) {
+      for (const slices = begin(meter); view.generation === generation; await pause()) {
         meter.reset();
         const slice = slices.next();
         if (slice.done === true) return slice.value;
