@@ -225,6 +225,27 @@ test("small reads that fill their reserve do not starve the oldest large one", a
   assert.deepEqual(woken, [0]);
 });
 
+test("pages that each make the budget tight for a moment stop the oldest large read only once", async () => {
+  const world = new World();
+  world.hold("slow", new Uint8Array(48_000), () => true);
+  const reads = new UnfinishedReads(world.memory);
+  const list = {};
+  let stops = 0;
+  for (let i = 0; i < 5; i++) {
+    assert.equal(reads.gate(list, 60_000), null);
+    const page = {};
+    assert.equal(reads.gate(page, 5000), null);
+    reads.finish(page);
+    const response = world.hold("page", new Uint8Array(5000), () => true);
+    if (reads.gate(list, 60_000) !== null) stops++;
+    await turn();
+    response.close();
+    reads.remove(page);
+    await turn();
+  }
+  assert.equal(stops, 1);
+});
+
 test("behind clients that never finish, the oldest large read runs after 10 s", async () => {
   const { world, woken } = behindSlowLists();
   world.clock.advance(10_000);

@@ -3,8 +3,9 @@
  * first half. Beyond that the oldest runs next, so that they finish one by one, as fast as clients take the earlier
  * responses.
  *
- * Smaller reads, such as the pages of a list, overtake that queue within a reserve. The reserve alone cannot make the
- * budget tight, so they never starve the oldest read. A read that waits holds no memory (see `SliceGate`).
+ * Smaller reads, such as the pages of a list, overtake that queue within a reserve. They never starve the oldest read:
+ * the reserve alone cannot make the budget tight, and once that read has had room, it is not stopped again. A read that
+ * waits holds no memory (see `SliceGate`).
  */
 import type { MemoryBudget } from "../../grpc/memory-budget.ts";
 
@@ -32,6 +33,8 @@ export class UnfinishedReads {
   /** The reads that have overtaken, and whose responses are not sent yet. */
   readonly #unsent = new Map<object, Read>();
   readonly #bytes: Record<State, number> = { waiting: 0, running: 0, overtaking: 0 };
+  /** The read that last had to wait although it was the oldest. */
+  #nextAdmitted: Read | null = null;
 
   constructor(memory: MemoryBudget) {
     this.#memory = memory;
@@ -87,7 +90,10 @@ export class UnfinishedReads {
     read.state = this.#stateFor(read);
     this.#bytes[read.state] += bytes;
     if (read.state !== "waiting") return true;
-    if (read === this.#oldest) this.#memory.whenRoom(this.#admitOldest);
+    if (read === this.#oldest) {
+      this.#nextAdmitted = read;
+      this.#memory.whenRoom(this.#admit);
+    }
     return false;
   }
 
@@ -103,9 +109,9 @@ export class UnfinishedReads {
     return read.bytes <= freeBytes * FREE_RESERVE_SHARE ? "overtaking" : "waiting";
   }
 
-  readonly #admitOldest = (): void => {
-    const oldest = this.#oldest;
-    if (oldest?.state === "waiting") oldest.isAdmitted = true;
+  /** The read may be running already, because the end of a call wakes it before the budget reports the room. */
+  readonly #admit = (): void => {
+    if (this.#nextAdmitted !== null) this.#nextAdmitted.isAdmitted = true;
     this.#wakeWaiting();
   };
 }
