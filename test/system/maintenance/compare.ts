@@ -99,7 +99,8 @@ export async function saveSnapshot(client: EtcdClient, path: string): Promise<vo
  */
 export async function compareSnapshot(model: Model, path: string, from: number): Promise<void> {
   const keys = new Map<string, KeyValue>();
-  let revision = 0;
+  // A store without any change is at revision 1.
+  let revision = 1;
   await readBackup(path, "required", async ({ contents }) => {
     for await (const rows of contents.rows(KEY_BUCKET)) {
       for (const row of rows) {
