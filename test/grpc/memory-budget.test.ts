@@ -217,6 +217,14 @@ test("small reads overtake within a quarter of the budget, and leave room for sm
   assert.equal(reads.gate(page, 1500), null);
 });
 
+test("even counts wait once together they hold half of the budget and the reserve", () => {
+  const { reads } = behindSlowLists();
+  const countBytes = 390;
+  const running = Array.from({ length: 1000 }, () => reads.gate({}, countBytes)).filter((wait) => wait === null);
+  const share = (running.length * countBytes) / LIMIT_BYTES;
+  assert.ok(share > 1 / 2 && share <= 3 / 4, `${share} of the budget`);
+});
+
 test("small reads that fill their reserve do not starve the oldest large one", async () => {
   const { world, responses, woken, serve } = behindSlowLists();
   while (serve(1000) !== null) world.hold("page", new Uint8Array(1000), () => true);

@@ -6,7 +6,7 @@ import { stallReaders } from "../../support/stalled-readers.ts";
 const MIB = 1024 ** 2;
 
 test("stalled readers are evicted, while a reading client, keepalives and health probes are served", async (context) => {
-  const options = { readers: 5, rangeBytes: 3 * MIB, budgetBytes: 8 * MIB };
+  const options = { readers: 10, rangeBytes: 3 * MIB, budgetBytes: 8 * MIB };
   const result = await stallReaders(context, options);
   assert.ok(result.evictions > 0, JSON.stringify(result));
   assert.ok(result.peakQueuedBytes <= options.budgetBytes + options.rangeBytes, JSON.stringify(result));
