@@ -1,9 +1,11 @@
 /** Which calls the client repeats when the server resets their stream. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../src/base/prng.ts";
 import { EtcdClient } from "../../src/client/client.ts";
 import { DROPPED_RETRIES_MAX } from "../../src/client/errors.ts";
+import { op } from "../../src/client/txn.ts";
 import type { ByteStream } from "../../src/env/streams.ts";
 import { SILENT } from "../../src/env/trace.ts";
 import { ErrorCode, FrameType } from "../../src/grpc/frames.ts";
@@ -82,4 +84,6 @@ for (const [name, read] of Object.entries(READS)) {
 
 test("a write whose response is dropped is not repeated", async () => {
   assert.deepEqual(await outcomeOf(({ kv }) => kv.put({ key: "k" }), { resets: 1 }), [StatusCode.INTERNAL, 1]);
+  const transaction: Call = ({ kv }) => kv.txn({ failure: [op.put({ key: "k" })] });
+  assert.deepEqual(await outcomeOf(transaction, { resets: 1 }), [StatusCode.INTERNAL, 1]);
 });
