@@ -35,6 +35,8 @@ export class MemoryBudget {
   /** The largest account. After it has shrunk, this may be out of date until the next tick. */
   #largest: MemoryAccount | null = null;
   #waiters = new Set<() => void>();
+  /** The callbacks of `whenRoomFor`, with the bytes that each needs. */
+  readonly #needs = new Map<() => void, number>();
   #waitedMs = 0;
   #heldBytes = 0;
   #evictions = 0;
@@ -82,6 +84,14 @@ export class MemoryBudget {
     this.#enforceSoon();
   }
 
+  /**
+   * Calls `wake` once, asynchronously, when a change makes `hasRoomFor(bytes)` true. Beside one large stream, that
+   * happens while the budget is still tight. Another call with the same `wake` replaces its `bytes`.
+   */
+  whenRoomFor(bytes: number, wake: () => void): void {
+    this.#needs.set(wake, bytes);
+  }
+
   /** Call this after the servers have closed. */
   close(): void {
     this.#timer?.cancel();
@@ -97,8 +107,12 @@ export class MemoryBudget {
     else this.#accounts.add(account);
     if (account.bytes > (this.#largest?.bytes ?? 0)) this.#largest = account;
     if (growthBytes > 0) this.#scheduleTick();
-    const canWake = this.#waiters.size > 0 && !this.isTight;
-    if (canWake || this.#bytesWithoutLargest() > this.limitBytes) this.#enforceSoon();
+    if (this.#canWake() || this.#bytesWithoutLargest() > this.limitBytes) this.#enforceSoon();
+  }
+
+  #canWake(): boolean {
+    for (const bytes of this.#needs.values()) if (this.hasRoomFor(bytes)) return true;
+    return this.#waiters.size > 0 && !this.isTight;
   }
 
   #scheduleTick(): void {
@@ -131,6 +145,11 @@ export class MemoryBudget {
     this.#findLargest();
     if (this.#bytesWithoutLargest() > this.limitBytes) this.#evictReaders(lowWaterBytes);
     if (!this.isTight || this.#waitedMs >= WAIT_MAX_MS) this.#wakeWaiters();
+    for (const [wake, bytes] of [...this.#needs]) {
+      if (!this.hasRoomFor(bytes)) continue;
+      this.#needs.delete(wake);
+      wake();
+    }
   }
 
   /**

@@ -155,6 +155,23 @@ for (const [client, waitMs, evicted] of [
     assert.deepEqual([isAwake, world.evicted], [true, evicted]);
   });
 
+test("a waiting read starts as soon as it fits beside one slow response, and stops if it outgrows that room", async () => {
+  const world = new World();
+  const reads = new UnfinishedReads(world.memory);
+  world.hold("slow", new Uint8Array(75_000), () => true);
+  const prompt = world.hold("prompt", new Uint8Array(30_000), () => true);
+  const call = {};
+  let isAwake = false;
+  void reads.gate(call, 30_000)?.then(() => (isAwake = true));
+  await turn();
+  assert.equal(isAwake, false);
+  prompt.close();
+  await turn();
+  assert.deepEqual([isAwake, world.memory.isTight, world.evicted], [true, true, []]);
+  assert.equal(reads.gate(call, 50_000), null);
+  assert.notEqual(reads.gate(call, 50_001), null);
+});
+
 test("large reads that do not fit together finish one by one, as their responses are read", async () => {
   const world = new World();
   const reads = new UnfinishedReads(world.memory);

@@ -79,9 +79,9 @@ export class UnfinishedReads {
     return this.#reads.values().next().value;
   }
 
-  #wakeWaiting(): void {
+  readonly #wakeWaiting = (): void => {
     for (const read of this.#reads.values()) if (read.state === "waiting" && this.#place(read, read.bytes)) read.wake();
-  }
+  };
 
   /** Decides the state of a read that needs `bytes`, and returns whether it may go on. */
   #place(read: Read, bytes: number): boolean {
@@ -93,6 +93,7 @@ export class UnfinishedReads {
     if (read === this.#oldest) {
       this.#nextAdmitted = read;
       this.#memory.whenRoom(this.#admit);
+      this.#memory.whenRoomFor(this.#bytes.running + bytes, this.#wakeWaiting);
     }
     return false;
   }
