@@ -21,8 +21,11 @@ export function attemptText(attempt: Attempt): string {
 /** A run does not know which failures the suite lists, so its own headline may name one that decides nothing. */
 function reasonOf(attempt: Attempt): string {
   const { evidence, headline, missed } = attempt;
-  if (!evidence.some(({ kind }) => kind === "known")) return headline;
-  return headlineOf(outcomeOfEntry(lastingEvidence(attempt)), missed.join(", ") || headline);
+  const known = evidence.filter(({ kind }) => kind === "known").map(({ summary }) => summary);
+  if (known.length === 0) return headline;
+  // A hunt that waived its known bugs has passed, so its headline names none of them.
+  const ifKnown = attempt.exitCode === EXIT.pass ? known.join("; ") : headline;
+  return headlineOf(outcomeOfEntry(lastingEvidence(attempt)), missed.join(", ") || ifKnown);
 }
 
 function wordOf(attempt: Attempt): string {

@@ -135,6 +135,12 @@ test("the progress line names a known violation only if nothing else decided the
   assert.match(attemptText({ ...attempt, missed: ["put.run.p50 < 1s"] }), /^MISSED .*: put\.run\.p50 < 1s\n/);
 });
 
+test("the progress line names the known bug that a hunt waived itself", () => {
+  const evidence = [{ ...ABOUT_RUN, kind: "known", summary: "matches etcd 15220" }];
+  const attempt = { ...RUN, tookMs: 1, exitCode: 0, headline: "Nothing found", evidence, missed: [] };
+  assert.match(attemptText(attempt), /^KNOWN .*: matches etcd 15220$/);
+});
+
 test("a class that no check of a store reports gets a warning", () => {
   const entry = { plan: "p", check: "linearizable", class: ["lost write", "stale reed"] };
   assert.deepEqual(unknownClassWarnings([entry, { ...entry, plan: "other" }, { ...entry, check: "mine" }], "p"), [
