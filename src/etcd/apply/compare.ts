@@ -13,7 +13,9 @@ import type { SliceMeter, Slices } from "./slices.ts";
  */
 export function compareKey(reads: ReadBudget, compare: Compare, meter: SliceMeter): boolean {
   const kv = reads.inspect(compare.key);
-  meter.spend(1, kv?.value.length ?? 0);
+  const bytes = kv?.value.length ?? 0;
+  meter.spend(1, bytes);
+  meter.discard(bytes);
   return kv === null ? holdsForAbsent(compare) : holdsFor(compare, kv);
 }
 
@@ -31,6 +33,7 @@ export function* compareRange(reads: ReadBudget, compare: Compare, meter: SliceM
       holdsForAll &&= holdsFor(compare, kv);
     }
     reads.inspected(bytes);
+    meter.discard(bytes);
     return { keys, bytes, next };
   };
   meter.spend(1, 0);

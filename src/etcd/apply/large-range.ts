@@ -109,10 +109,12 @@ function* sortedOrFiltered(
   const read = (part: KeyRange, options: SliceOptions): ReadStep => {
     let [keys, bytes] = [0, 0];
     const next = view.scan(part, { ...options, keysOnly }, (kv) => {
+      const size = kv.key.length + kv.value.length;
       keys++;
-      bytes += kv.key.length + kv.value.length;
+      bytes += size;
       budget?.keep(kv);
       if (passesFilters(kv, request)) first.add(kv);
+      else meter.discard(size);
     });
     return { keys, bytes, next };
   };

@@ -15,7 +15,7 @@ export type Slices<Result> = Generator<void, Result, void>;
 export class SliceMeter {
   readonly limits: SliceLimits;
   #used = 0;
-  #totalBytes = 0;
+  #heldBytes = 0;
 
   constructor(limits: SliceLimits) {
     this.limits = limits;
@@ -26,9 +26,9 @@ export class SliceMeter {
     return this.#used;
   }
 
-  /** The bytes of all slices so far. */
-  get totalBytes(): number {
-    return this.#totalBytes;
+  /** The bytes of all slices so far, except those that were discarded. */
+  get heldBytes(): number {
+    return this.#heldBytes;
   }
 
   get isFull(): boolean {
@@ -44,8 +44,13 @@ export class SliceMeter {
 
   spend(keys: number, bytes: number, scannedKeys = 0): void {
     const { limits } = this;
-    this.#totalBytes += bytes;
+    this.#heldBytes += bytes;
     this.#used += keys / limits.keys + bytes / limits.bytes + scannedKeys / limits.scannedKeys;
+  }
+
+  /** Records that `bytes` were only examined. They count as work, but take no memory. */
+  discard(bytes: number): void {
+    this.#heldBytes -= bytes;
   }
 
   reset(): void {

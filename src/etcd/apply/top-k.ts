@@ -37,7 +37,10 @@ export class TopK {
     if (this.#order === null) this.#kept.push({ kv: copyOf(kv), by: 0 });
     else {
       const { sortKey, compare } = this.#order;
-      if (this.#last !== null && compare(sortKey(kv), this.#last.by) >= 0) return;
+      if (this.#last !== null && compare(sortKey(kv), this.#last.by) >= 0) {
+        this.#discard(kv);
+        return;
+      }
       const copy = copyOf(kv);
       this.#kept.push({ kv: copy, by: sortKey(copy) });
     }
@@ -45,7 +48,7 @@ export class TopK {
 
   /** Whether the caller should call `arrange` before adding more. */
   get isFull(): boolean {
-    return this.#kept.length >= 2 * Math.max(this.#wanted, this.#meter.limits.keys);
+    return this.#kept.length >= 2 * this.#wanted;
   }
 
   /** Sorts the candidates and drops those beyond the limit. */
@@ -54,6 +57,8 @@ export class TopK {
     const sorted =
       order === null ? this.#kept : yield* sortInSlices(this.#kept, (a, b) => order.compare(a.by, b.by), this.#meter);
     this.#kept = this.#isBackwards ? sorted.slice(-this.#wanted) : sorted.slice(0, this.#wanted);
+    const dropped = this.#isBackwards ? sorted.slice(0, -this.#wanted) : sorted.slice(this.#wanted);
+    for (const { kv } of dropped) this.#discard(kv);
     this.#last = this.#kept.length === this.#wanted ? (this.#kept.at(-1) ?? null) : null;
   }
 
@@ -61,5 +66,9 @@ export class TopK {
   result(): readonly StoredKeyValue[] {
     const kvs = this.#kept.map(({ kv }) => kv);
     return this.#isBackwards ? kvs.reverse() : kvs;
+  }
+
+  #discard({ key, value }: StoredKeyValue): void {
+    this.#meter.discard(key.length + value.length);
   }
 }

@@ -26,7 +26,7 @@ export async function readThroughGate<Result>(read: GatedRead<Result>, gate: Sli
   let { expectedBytes } = read;
   function* attempt(meter: SliceMeter): Slices<Attempt<Result>> {
     const slices: Iterator<void, Result> = read.begin(meter);
-    const ask = (): Promise<void> | null => gate(Math.max(expectedBytes, meter.totalBytes));
+    const ask = (): Promise<void> | null => gate(Math.max(expectedBytes, meter.heldBytes));
     try {
       let wait = ask();
       while (wait === null) {
@@ -39,7 +39,7 @@ export async function readThroughGate<Result>(read: GatedRead<Result>, gate: Sli
         wait = ask();
       }
       // Doubling keeps a read from being dropped again one slice further on.
-      if (meter.totalBytes > expectedBytes) expectedBytes = 2 * meter.totalBytes;
+      if (meter.heldBytes > expectedBytes) expectedBytes = 2 * meter.heldBytes;
       return { wait };
     } finally {
       slices.return?.();

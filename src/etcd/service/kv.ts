@@ -105,8 +105,9 @@ export class KvService {
     if (error !== null) return error;
     const member = this.#member;
     const large = largeExtentOf(member.store, request, this.#largeReadLimits);
-    if (large !== null) return this.#largeRange(request, caller, queue, large.bytes);
     const encodes = canSkipDecoding(request);
+    // A sorted or filtered range may return little of what it reads.
+    if (large !== null) return this.#largeRange(request, caller, queue, encodes ? large.bytes : 0);
     const answer = (): Result<RangeResponse> =>
       authorizeRange(member, caller, request) ??
       (encodes ? encodeRange : serveRange)(member.store, request, member.makeHeader);
