@@ -66,6 +66,8 @@ export class Route {
   readonly #raw: GrpcChannel;
   readonly #intercepted: Calls;
   readonly #probed: () => void;
+  /** How many probes have been sent. */
+  #probes = 0;
   #silentTicks = 0;
   /** How many ticks ago a byte last arrived during the current probe; infinite if none has. */
   #ticksSinceByte = Number.POSITIVE_INFINITY;
@@ -160,6 +162,7 @@ export class Route {
   check(nowMs: number, intervalMs: number): void {
     if (this.isProbing || nowMs - this.observedAtMs < intervalMs) return;
     this.isProbing = true;
+    this.#probes++;
     this.#silentTicks = 0;
     this.#ticksSinceByte = Number.POSITIVE_INFINITY;
     this.#raw.connection?.takeReceived();
@@ -193,7 +196,10 @@ export class Route {
     if (++this.#silentTicks !== OVERDUE_TICKS) return;
     this.fail(null);
     // The health service responds without a quorum, which tells a member that waits for one from a frozen member.
+    const probe = this.#probes;
     this.#raw.unary(Health.Check, { service: "" }, { timeoutMs: PROBE_TIMEOUT_MS }, (error) => {
+      // On a congested connection the response may come during a later probe, which it has not overtaken.
+      if (probe !== this.#probes) return;
       if (this.state === "unreachable" && (error === null || !isUnavailable(error))) this.state = "degraded";
     });
   }

@@ -194,6 +194,18 @@ test("a connection that still delivers is not replaced because its probe is late
   assert.ok((await cluster.until(() => network.dials === 2, "a search, once it is silent")) < 1500);
 });
 
+test("a connection is not replaced while its responses arrive later and later", async () => {
+  const cluster = await LogicalCluster.start(1);
+  const { etcd, network } = cluster.connect();
+  const writer = cluster.connect().etcd;
+  await cluster.run(etcd.watch({ key: "k" }).ready);
+  for (let i = 0; i < 120; i++) {
+    network.congest(200);
+    await cluster.run(Promise.all([writer.put("k", "v"), cluster.sleep(100)]));
+  }
+  assert.deepEqual([network.dials, cluster.callsOf("Watch")], [1, 1]);
+});
+
 test("a search without success backs off, and ends when the client is idle or closed", async () => {
   const cluster = await LogicalCluster.start();
   const hosts = [cluster.follower];

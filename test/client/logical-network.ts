@@ -72,6 +72,8 @@ class End implements ByteStream {
   readonly queuedBytes = 0;
   peer: End = this;
   isClosed = false;
+  /** How long a write takes to reach the outbox. */
+  queueingMs = 0;
   /** What has been written and not yet delivered; null stands for the end of the stream. */
   readonly outbox: (Uint8Array | null)[] = [];
   readonly #clock: Clock;
@@ -89,8 +91,13 @@ class End implements ByteStream {
   }
 
   write(bytes: Uint8Array): boolean {
-    if (!this.isClosed) this.outbox.push(Buffer.from(bytes));
-    this.schedule();
+    const copy = Buffer.from(bytes);
+    const send = (): void => {
+      if (!this.isClosed) this.outbox.push(copy);
+      this.schedule();
+    };
+    if (this.queueingMs === 0) send();
+    else this.#clock.after(this.queueingMs, send);
     return true;
   }
 
@@ -202,6 +209,11 @@ export class LogicalNetwork implements StreamNetwork {
   release(): void {
     this.#held.clear();
     for (const { near } of this.#connections) for (const end of [near, near.peer]) end.schedule();
+  }
+
+  /** Adds to the delay of later responses on the open connections, as the queue of a slow link does. */
+  congest(ms: number): void {
+    for (const { near } of this.#connections) near.peer.queueingMs += ms;
   }
 
   /** Silently drops all traffic of the open connections for good, as a NAT does that has forgotten them. */
