@@ -204,6 +204,8 @@ test("a connection is not replaced while its responses arrive later and later", 
     await cluster.run(Promise.all([writer.put("k", "v"), cluster.sleep(100)]));
   }
   assert.deepEqual([network.dials, cluster.callsOf("Watch")], [1, 1]);
+  network.forget();
+  assert.ok((await cluster.until(() => network.dials === 2, "a search, once it is silent")) < 1500);
 });
 
 test("a search without success backs off, and ends when the client is idle or closed", async () => {

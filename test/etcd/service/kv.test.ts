@@ -64,7 +64,9 @@ test("a read asks for the memory that it keeps, and not for all that it examines
       assert.ok((await forRange({ sortTarget, sortOrder })) >= keys.length);
     }
   assert.equal(await forRange({ minModRevision: 1000 }), 0);
-  const txn = TxnRequest.create({ compare: [Compare.create({ ...all, target: CompareTarget.VALUE })] });
+  const operand = { target: CompareTarget.VALUE, targetUnion: { kind: "value", value } } as const;
+  const compare = [{ key: keys[0] }, all].map((range) => Compare.create({ ...range, ...operand }));
+  const txn = TxnRequest.create({ compare });
   assert.equal(await valuesAskedFor((queue) => service.txn(txn, ANONYMOUS, queue)), 0);
   await cluster.stop();
 });
