@@ -195,8 +195,8 @@ export class Route {
     this.#ticksSinceByte = this.#raw.connection?.takeReceived() ? 0 : this.#ticksSinceByte + 1;
     if (++this.#silentTicks !== OVERDUE_TICKS) return;
     this.fail(null);
-    // The health service responds without a quorum, which tells a member that waits for one from a frozen member.
     const probe = this.#probes;
+    // The health service responds without a quorum, which tells a member that waits for one from a frozen member.
     this.#raw.unary(Health.Check, { service: "" }, { timeoutMs: PROBE_TIMEOUT_MS }, (error) => {
       // On a congested connection the response may come during a later probe, which it has not overtaken.
       if (probe !== this.#probes) return;

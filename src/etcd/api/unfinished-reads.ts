@@ -93,6 +93,7 @@ export class UnfinishedReads {
     if (read === this.#oldest) {
       this.#nextAdmitted = read;
       this.#memory.whenRoom(this.#admit);
+      // Room beside a large response does not admit the read, which must stop again if it outgrows that room.
       this.#memory.whenRoomFor(this.#bytes.running + bytes, this.#wakeWaiting);
     }
     return false;
