@@ -131,7 +131,7 @@ const LAUNCH_FIELDS: z.ZodRawShape = {
 export async function launchCluster(options: LaunchOptions = {}): Promise<TestCluster> {
   validateOptions("launchCluster", options, LAUNCH_FIELDS);
   const { target, members, runtime, seed, flags, topology, prepareFor = [], log = () => undefined } = options;
-  // Prefer the embedded proxy: it counts the traffic that it blocked, which is how network faults are verified.
+  // A plan that names its proxy has one even without faults, and the caller injects those later.
   const proxy = (options.proxy ?? "auto") === "auto" ? "embedded" : options.proxy;
   const { clients = options.report === true ? 1 : 0 } = options;
   const apps = clients === 0 ? {} : { apps: [{ name: CLIENT, count: clients }] };

@@ -7,6 +7,7 @@ import { scheduleOf, type Variant } from "../../harness/bench/vary/rounds.ts";
 import { varyRuns } from "../../harness/bench/vary/vary.ts";
 import { NEWEST_ETCD } from "../../harness/model/newest-etcd.ts";
 import { isExternal, loadDurationMs } from "../../harness/model/plan.ts";
+import { onSamePath } from "../../harness/model/proxies.ts";
 import { addVaried, loadGrid, settingsOfCell } from "../../harness/plan/grid.ts";
 import { withThresholds } from "../../harness/plan/overrides.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
@@ -135,16 +136,23 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     if ((vary ?? times) === undefined) context.progress.setClock?.(null);
     announce(context, variants, options.budget ?? sum(plans.map(loadDurationMs)) * (times ?? 1));
     if (server !== undefined) context.progress.log(`serving metrics at ${server.url}`);
-    const runOf = ({ cell, ...variant }: Runnable, seed: number, reportsDir = out, progress = context.progress) =>
-      runPlan({
+    const runOf = ({ cell, ...variant }: Runnable, seed: number, reportsDir = out, progress = context.progress) => {
+      const plan = { ...onSamePath(variant.plan, plans), seed };
+      const settings = [...set, ...settingsOfCell(cell)];
+      // Repeated alone, the run must keep the proxies that it has for the sake of another combination.
+      const changes =
+        plan.proxy === variant.plan.proxy
+          ? { set: settings }
+          : { proxy: [] as const, set: [...settings, `proxy=${plan.proxy}`] };
+      return runPlan({
         ...context,
         ...variant,
-        plan: { ...variant.plan, seed },
+        plan,
         // A plan read from standard input can only be repeated from its copy in the run folder.
         command: (folder) =>
           options.plan === STANDARD_INPUT
             ? line.repeat({ ...ALONE, seed, plan: folder, set: [] })
-            : line.repeat({ ...ALONE, seed, set: [...set, ...settingsOfCell(cell)] }),
+            : line.repeat({ ...ALONE, seed, ...changes }),
         label: options.label,
         reportsDir,
         keep,
@@ -153,6 +161,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
         onLoad: server?.show,
         progress,
       });
+    };
     const { name, seed: firstSeed } = first.plan;
     if (vary !== undefined) {
       const series = { ...scheduleOf(variants, times, options.budget), command: line.repeat({ seed: firstSeed }) };

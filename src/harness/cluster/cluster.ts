@@ -21,7 +21,7 @@ export class LaunchError extends EnvironmentError {
 
 export interface ClusterMember {
   readonly name: string;
-  /** The client URL through the member's proxy, which faults affect. */
+  /** The client URL that the load uses: through the member's proxy, which faults affect, if it has one. */
   readonly clientEndpoint: string;
   /** The client URL that bypasses the proxy, for probes that faults must not affect. */
   readonly directClientEndpoint: string;
@@ -193,7 +193,7 @@ export interface DisasterRecovery {
 
 /** A launched or disposable cluster, into which faults can be injected. Methods fail for an unknown member name. */
 export interface LaunchedCluster extends Cluster {
-  /** The HTTP API of the Toxiproxy between the members. `clientProxy` and `peerProxy` (proxies.ts) name its proxies. */
+  /** The HTTP API of the Toxiproxy, or empty without one. `clientProxy` and `peerProxy` (proxies.ts) name its proxies. */
   readonly proxyUrl: string;
   /** The proxy and the other helpers that run as processes on this host, if any do. */
   readonly helperPids?: readonly number[] | undefined;

@@ -71,7 +71,7 @@ class Deployment<H extends Host> implements ClusterOwner<H> {
   async #stop(): Promise<void> {
     this.host.events.isStopping = true;
     // A proxy that hangs must not keep the members alive. Stopping the proxy ends the request.
-    const healed = this.host.control.reset().catch(() => undefined);
+    const healed = this.host.control?.reset().catch(() => undefined);
     await Promise.race([healed, delay(HEAL_TIMEOUT_MS, undefined, { ref: false })]);
     for (const cluster of this.#clusters.toReversed()) await cluster.stopMembers();
     await this.host.close();

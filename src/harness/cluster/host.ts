@@ -21,8 +21,9 @@ export interface Host {
   /** Every process that the run may ever have, role by role. All have their proxies from the launch on. */
   readonly instances: readonly Instance[];
   readonly events: ClusterEvents;
+  /** In a cluster without proxies, `proxyUrl` is empty and `control` is null. */
   readonly proxyUrl: string;
-  readonly control: ProxyControl;
+  readonly control: ProxyControl | null;
   readonly disks: MemberDisks;
   readonly failpoints?: MemberFailpoints | undefined;
   readonly instruments?: MemberInstruments | undefined;

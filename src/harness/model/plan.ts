@@ -78,10 +78,7 @@ export const RATE_MAX = 200_000;
 /** Whether members run as processes on 127.0.0.1, as containers, or as pods. */
 export type Runtime = "process" | "docker" | "kubernetes";
 
-/**
- * The Toxiproxy implementation on the links between members. `auto` picks Shopify's for containers if its image is
- * present or can be pulled and the plan needs no feature of the embedded one; otherwise it picks the embedded one.
- */
+/** The Toxiproxy implementation on the links. `auto` is the embedded one, or none: see `hasProxies`. */
 export type ProxyChoice = "auto" | "toxiproxy" | "embedded";
 
 /** The members' log level. */

@@ -290,7 +290,7 @@ const planSchema = (kinds: PlanKinds) =>
     proxy: z
       .enum(["auto", "toxiproxy", "embedded"])
       .default("auto")
-      .describe("Shopify's Toxiproxy or the embedded one. `auto` prefers Shopify's for containers only."),
+      .describe("Shopify's Toxiproxy or the embedded one. `auto` is the embedded one, or none if the run needs none."),
     members: count(MEMBERS_MAX).default(3).describe("Number of members, which are named n1, n2 and so on."),
     topology: topologySchema
       .describe("Places members and clients in sites with round-trip times between them.")

@@ -14,6 +14,7 @@ import type { RunEvent } from "../model/events.ts";
 import { isBookkeeping } from "../model/events.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, type PlannedFault, SNAPSHOT } from "../model/plan.ts";
+import { withProxies } from "../model/proxies.ts";
 import { topologyText } from "../model/topology.ts";
 import { eventText } from "../report/text/event.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
@@ -31,6 +32,8 @@ import { FaultsOnDemand, type InjectedFault } from "./observe/on-demand.ts";
 
 interface ManagedClusterOptions extends Omit<PlanRuntimeOptions, "target" | "signal"> {
   readonly interruption: Interruption;
+  /** Whether the cluster may get faults that its plan does not list, and so needs proxies. Default: true. */
+  readonly injectsFaults?: boolean;
 }
 
 /** Builds the plan for a cluster that has no plan file. `settings` and `faults` use the plan file syntax. */
@@ -55,7 +58,8 @@ export async function withManagedCluster<Result>(
   if (isExternal(target))
     throw new RunError("the target is an external cluster; expected a target that faultline can launch", "usage");
   // Leave auth disabled: the plan's users exist for its own load, and the application has no passwords for them.
-  const plan = { ...given.plan, clients: { ...given.plan.clients, users: 0 } };
+  const withoutUsers = { ...given.plan, clients: { ...given.plan.clients, users: 0 } };
+  const plan = given.injectsFaults === false ? withoutUsers : withProxies(withoutUsers);
   const options = { ...given, plan, target, signal: interruption.signal };
   checkReportsDir(reportsDir);
   refuseImpossible({ ...options, withoutLoad: true });

@@ -23,6 +23,7 @@ import { EXIT, isFullDisk } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, type LaunchedTarget, type Plan } from "../model/plan.ts";
 import type { MemberProfile } from "../model/profile.ts";
+import { hasProxies } from "../model/proxies.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { planText } from "../plan/plan.ts";
 import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
@@ -69,8 +70,9 @@ export async function runLocally(options: RunOptions): Promise<RunResult> {
 }
 
 /** The sockets of the mix and the watchers, in the process that has most. A proxy has two for each connection. */
-function socketsOf({ target, runtime, members, clients }: Plan): number {
-  const hasLocalProxy = runtime === "process" && !isExternal(target);
+function socketsOf(plan: Plan): number {
+  const { runtime, members, clients } = plan;
+  const hasLocalProxy = runtime === "process" && hasProxies(plan);
   const watching = Math.min(clients.watchersPerMember, WATCH_CONNECTIONS_MAX);
   return (hasLocalProxy ? 2 : 1) * members * (clients.connectionsPerMember + watching);
 }

@@ -5,6 +5,7 @@ import type { CapacityResult } from "../../model/capacity.ts";
 import { formatDuration, plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import { isExternal } from "../../model/plan.ts";
+import { onSamePath } from "../../model/proxies.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
 import { writeReport } from "../../report/run/write.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
@@ -52,6 +53,7 @@ export async function benchmarkCapacity(
   const startedAt = new Date();
   const folder = join(reportsDir, makeRunFolder(reportsDir, "capacity", startedAt));
   announce(prepared, context);
+  const compared = [...steps.values()].map(({ plan }) => plan);
   const runs: string[] = [];
   const remove = (...path: readonly string[]): void => rmSync(join(folder, ...path), { recursive: true, force: true });
   const run: RunStep = async (subject, plan, progress) => {
@@ -59,7 +61,7 @@ export async function benchmarkCapacity(
     const { samples, server, verdict } = await runPlan({
       ...context,
       ...subject.target,
-      plan,
+      plan: onSamePath(plan, compared),
       progress,
       command: (runFolder) => runCommand(runFolder, subject),
       reportsDir: folder,

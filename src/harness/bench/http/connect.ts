@@ -38,7 +38,7 @@ export function withOpenCluster<Result>(
   const keyPrefix = `${prefix}http-${randomBytes(6).toString("hex")}/`;
   const key = Buffer.from(`${keyPrefix}key`);
   const log = (text: string): void => progress.log(text);
-  const launch = { plan, registry, reportsDir, keep: false, environment, log, interruption };
+  const launch = { plan, registry, reportsDir, keep: false, environment, log, interruption, injectsFaults: false };
   if (!isExternal(plan.target)) return withManagedCluster(launch, ({ cluster }) => body({ cluster, key }));
   const { endpoints } = plan.target;
   const via = { access: { ...access, disposable: false }, keyPrefix, log };

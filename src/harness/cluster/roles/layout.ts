@@ -49,6 +49,20 @@ export async function reserveInstances(
   return instances;
 }
 
+/** The same processes, with addresses at which clients, peers and other roles reach them directly. */
+export function withoutProxies(instances: readonly Instance[]): readonly Instance[] {
+  return instances.map((instance) => {
+    const linked = instances.filter(({ name }) => instance.linkPorts.has(name));
+    return {
+      ...instance,
+      proxiedClientPort: instance.clientPort,
+      dialPorts: new Map(),
+      linkPorts: new Map(linked.map(({ name, clientPort }) => [name, clientPort])),
+      routedPeerUrl: directPeerUrl(instance),
+    };
+  });
+}
+
 /** A proxy in front of each process, and one for each process that it dials. */
 export function routesOf(instances: readonly Instance[]): readonly (ProxySpec & { readonly listenPort: number })[] {
   return instances.flatMap((from) => {
@@ -75,9 +89,13 @@ export function proxiesFor(proxy: string, instances: readonly Instance[]): reado
 
 /** The peer URL that a process advertises. It is not a proxy's address, so member IDs do not depend on the proxies. */
 export function peerUrlOf(instance: Instance): string {
-  const { role, host, peerPort, routedPeerUrl } = instance;
-  if (role.peerDialing === "direct") return `${role.peerScheme}://${authority(host, peerPort)}`;
+  const { role, routedPeerUrl } = instance;
+  if (role.peerDialing === "direct") return directPeerUrl(instance);
   return routedPeerUrl ?? `${role.peerScheme}://${socksAuthority(instance)}`;
+}
+
+function directPeerUrl({ role, host, peerPort }: Instance): string {
+  return `${role.peerScheme}://${authority(host, peerPort)}`;
 }
 
 /**

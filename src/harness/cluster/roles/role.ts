@@ -63,7 +63,7 @@ export interface Instance {
   readonly clientPort: number;
   readonly peerPort: number;
   readonly metricsPort: number;
-  /** The proxy's port for the process's clients. */
+  /** The proxy's port for the process's clients, or `clientPort` in a cluster without proxies. */
   readonly proxiedClientPort: number;
   /** The port of the process's own SOCKS5 server, if it needs one. */
   readonly socksPort: number;
@@ -71,7 +71,7 @@ export interface Instance {
   readonly dialPorts: ReadonlyMap<string, number>;
   /** The same for the processes of other roles that it dials. */
   readonly linkPorts: ReadonlyMap<string, number>;
-  /** The peer URL, if the network routes it through the caller's proxy. SOCKS5 is then not needed. */
+  /** The peer URL, if it needs no SOCKS5: the network routes it through the caller's proxy, or there is none. */
   readonly routedPeerUrl?: string;
   /** Where the process listens, if its ports are published at other addresses. */
   readonly listenUrls?: { readonly listenClientUrl: string; readonly listenPeerUrl: string };

@@ -48,7 +48,7 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
   const isSmall = megabytes !== undefined && whyNoDiskFault(target, "full") === null;
   const powerLoss = needs.powerLoss === true && whyNoDiskFault(target, "power-loss") === null;
   const disks = { ...needs, powerLoss, ...(isSmall ? { megabytes } : {}) };
-  const proxy = proxyProgram(options.proxy, environment);
+  const proxy = options.hasProxies ? proxyProgram(options.proxy, environment) : null;
   const launchOptions = { ...options, target, roles: described?.roles, others, disks, proxy, keepData: options.keep };
   return {
     label: target.label,

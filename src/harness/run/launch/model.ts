@@ -15,6 +15,8 @@ export interface RuntimeOptions
   extends Pick<Plan, "runtime" | "proxy" | "members" | "resources" | "logLevel" | "env" | "peerTls"> {
   readonly registry: Pick<Registry, "targets">;
   readonly target: LaunchedTarget;
+  /** False only for processes, which then connect to each other directly. */
+  readonly hasProxies: boolean;
   /** The targets that faults switch members to, keyed as the plan writes them. */
   readonly others?: ReadonlyMap<string, LaunchedTarget>;
   /** Extra flags for every member, from the plan and its faults. */

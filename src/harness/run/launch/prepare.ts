@@ -1,5 +1,6 @@
 /** Resolves everything needed to launch a plan's cluster, including the member settings that its faults require. */
 import { makeLogins } from "../../cluster/credentials.ts";
+import { hasProxies } from "../../model/proxies.ts";
 import type { LoadedPlan } from "../plan-file.ts";
 import {
   diskNeeds,
@@ -48,9 +49,7 @@ export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
   const { users = 0 } = plan.clients;
   return {
     ...plan,
-    // Faults need the embedded proxy: only it counts the traffic that it blocked, which is how network faults are
-    // verified.
-    proxy: plan.proxy === "auto" && plan.faults.length > 0 ? "embedded" : plan.proxy,
+    hasProxies: hasProxies(plan),
     registry,
     target,
     others: otherTargets(plan, registry),

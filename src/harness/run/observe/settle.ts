@@ -128,7 +128,7 @@ async function verifyProxies(context: Settling): Promise<void> {
   const probeOf = (endpoint: string): MemberProbe =>
     new MemberProbe(endpoint, prng.fork(), { login: cluster.logins?.operator, tls: cluster.tls });
   const seen = cluster.members.map(async ({ name, clientEndpoint, directClientEndpoint }) => {
-    if (!expectedMembers(context).includes(name)) return;
+    if (clientEndpoint === directClientEndpoint || !expectedMembers(context).includes(name)) return;
     const probe = probeOf(clientEndpoint);
     // Probe the member directly on a new connection too: a long-open one says nothing about whether new ones succeed.
     const direct = probeOf(directClientEndpoint);

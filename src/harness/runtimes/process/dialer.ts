@@ -60,7 +60,14 @@ export async function pingDialer(members: readonly Instance[]): Promise<void> {
 
 /** Returns `environment` with the member's SOCKS5 server as the only proxy, for https peer URLs if `tls`. */
 export function dialerEnvironment(environment: NodeJS.ProcessEnv, socksPort: number, tls: boolean): NodeJS.ProcessEnv {
+  return {
+    ...withoutProxyVariables(environment),
+    [tls ? "HTTPS_PROXY" : "HTTP_PROXY"]: `socks5://127.0.0.1:${socksPort}`,
+  };
+}
+
+/** A server that honours these variables would otherwise dial its peers through the user's own proxy. */
+export function withoutProxyVariables(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const proxies = /^((HTTPS?|ALL|NO)_PROXY|REQUEST_METHOD)$/i;
-  const kept = Object.entries(environment).filter(([name]) => !proxies.test(name));
-  return { ...Object.fromEntries(kept), [tls ? "HTTPS_PROXY" : "HTTP_PROXY"]: `socks5://127.0.0.1:${socksPort}` };
+  return Object.fromEntries(Object.entries(environment).filter(([name]) => !proxies.test(name)));
 }

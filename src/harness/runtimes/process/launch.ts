@@ -24,7 +24,7 @@ const RESTORED_FOLDER = "restored";
 
 export type ProcessCluster = RoleCluster<ProcessHost>;
 
-/** Launches the target's roles behind their proxies. Rejects as `launchOn` does. */
+/** Launches the target's roles behind their proxies, if they have any. Rejects as `launchOn` does. */
 export async function launchCluster(options: LaunchOptions): Promise<ProcessCluster> {
   return await launchOn(await withLocalNetwork(options, (network) => new ProcessHost(options, network)), options);
 }

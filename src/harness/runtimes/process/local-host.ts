@@ -12,18 +12,19 @@ import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
 import { localUrl, type ProxyControl, type ProxyProgram } from "../../cluster/proxies.ts";
 import { firstResponse } from "../../cluster/ready.ts";
 import { fileRoles } from "../../cluster/roles/file-roles.ts";
-import { reserveInstances, routesOf } from "../../cluster/roles/layout.ts";
+import { reserveInstances, routesOf, withoutProxies } from "../../cluster/roles/layout.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
 import { serverRole } from "../../cluster/roles/server-role.ts";
 import { logTail, ManagedProcess } from "../../host/managed-process.ts";
 import { ProcessRegistry } from "../../host/pid-registry.ts";
 import { Ports } from "../../host/ports.ts";
+import { NO_PROXY } from "../../model/proxies.ts";
 import { describeLogTail } from "../../targets/crash-signature.ts";
-import { dialerEnvironment, pingDialer, startDialer } from "./dialer.ts";
+import { dialerEnvironment, pingDialer, startDialer, withoutProxyVariables } from "./dialer.ts";
 
 export interface LaunchOptions extends ClusterOptions {
-  /** The Toxiproxy to run between the members (faults/network/proxy-program.ts). */
-  readonly proxy: ProxyProgram;
+  /** The Toxiproxy to run between the members (faults/network/proxy-program.ts). Null for direct connections. */
+  readonly proxy: ProxyProgram | null;
 }
 
 /** The ports reserved for a cluster. */
@@ -44,7 +45,8 @@ export async function withLocalNetwork<H>(
   const ports = new Ports();
   try {
     const all = roles === undefined ? [serverRole(options, target.peerDialing)] : fileRoles(roles, members);
-    const instances = await reserveInstances(all, ports, options.port);
+    const reserved = await reserveInstances(all, ports, options.port);
+    const instances = options.proxy === null ? withoutProxies(reserved) : reserved;
     const hasFailpoints = options.failpoints === true && roles === undefined;
     const failpoints = hasFailpoints ? await MemberFailpoints.reserve(instances, ports) : undefined;
     return createHost({ ports, instances, failpoints, proxyPort: await ports.reserve() });
@@ -59,14 +61,14 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
   readonly instances: readonly Instance[];
   readonly events: ClusterEvents = new ClusterEvents();
   readonly proxyUrl: string;
-  readonly control: ProxyControl;
+  readonly control: ProxyControl | null;
   readonly disks: ProcessDisks;
   readonly failpoints: MemberFailpoints | undefined;
   readonly registry: ProcessRegistry;
   readonly options: LaunchOptions;
   protected readonly slots: Map<string, S> = new Map();
   readonly #network: LocalNetwork;
-  /** The proxy, and where needed the peer dialer and the process that holds the mounts. */
+  /** Where needed, the proxy, the peer dialer and the process that holds the mounts. */
   readonly #helpers: ManagedProcess[] = [];
   /** The members' dedicated file systems. Null if they write to the host's own. */
   #mounts: MountedDisks | null = null;
@@ -83,8 +85,8 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
     this.instances = network.instances;
     this.failpoints = network.failpoints;
     this.registry = ProcessRegistry.of(runDir, options);
-    this.proxyUrl = localUrl(network.proxyPort);
-    this.control = proxy.connect(this.proxyUrl);
+    this.proxyUrl = proxy === null ? "" : localUrl(network.proxyPort);
+    this.control = proxy?.connect(this.proxyUrl) ?? null;
     this.disks = new ProcessDisks({ runDir, target, mounts: () => this.#mounts, writerOf });
   }
 
@@ -107,13 +109,22 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
   }
 
   async open(): Promise<string> {
-    const proxyVersion = await this.#startProxy();
+    const description = await this.#openLinks();
+    await this.#createDisks();
+    return description;
+  }
+
+  /** Starts the proxies and the peer dialer. Resolves with their description. */
+  async #openLinks(): Promise<string> {
+    const { control } = this;
+    const { proxy } = this.options;
+    if (proxy === null || control === null) return NO_PROXY;
+    const proxyVersion = await this.#startProxy(proxy, control);
     const routes = routesOf(this.instances);
     for (const { listenPort } of routes) await this.#network.ports.release(listenPort);
-    await this.control.populate(routes.map(({ listenPort, ...spec }) => spec));
+    await control.populate(routes.map(({ listenPort, ...spec }) => spec));
     const dialling = this.instances.filter(({ role }) => role.peerDialing === "socks5");
     if (dialling.length > 0) await this.#startDialer(dialling);
-    await this.#createDisks();
     // The SOCKS5 hop adds latency, so the report mentions it.
     return dialling.length > 0 ? `${proxyVersion}, peers dialled through SOCKS5` : proxyVersion;
   }
@@ -127,6 +138,7 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
   /** Returns `environment` with the instance's SOCKS5 server as its proxy, if its role needs one. */
   withDialer({ role, socksPort }: Instance, environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
     if (role.peerDialing !== "socks5") return environment;
+    if (this.options.proxy === null) return withoutProxyVariables(environment);
     return dialerEnvironment(environment, socksPort, role.peerScheme === "https");
   }
 
@@ -149,8 +161,8 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
   }
 
   /** Starts Toxiproxy, without any proxies. Resolves with its name and version. */
-  async #startProxy(): Promise<string> {
-    const { proxy, runDir, seed } = this.options;
+  async #startProxy(proxy: ProxyProgram, control: ProxyControl): Promise<string> {
+    const { runDir, seed } = this.options;
     const { ports, proxyPort } = this.#network;
     await ports.release(proxyPort);
     const helper = ManagedProcess.start({
@@ -159,7 +171,7 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
       logFile: memberLogFile(runDir, PROXY_NAME),
       registry: this.registry,
     });
-    const version = await this.#awaitHelper(helper, "the proxy", () => this.control.version());
+    const version = await this.#awaitHelper(helper, "the proxy", () => control.version());
     return `${proxy.name} ${proxy.version ?? version}`;
   }
 

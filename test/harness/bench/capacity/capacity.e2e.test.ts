@@ -37,7 +37,7 @@ test("an interrupt keeps the completed step with its resources, and leaves no da
   const run = steps.find((step) => step.run !== null)?.run;
   assert.deepEqual([rate, checks, Object.keys(resources.memberCores)], [125, "PASS", ["n1"]]);
   assert.ok(resources.walFsync !== null && Number(resources.generatorCores) > 0 && resources.hostCores !== null);
-  assert.equal(resources.proxyCores === null, process.platform !== "linux");
+  assert.equal(resources.proxyCores, null, "a step without faults has no proxy");
   assert.ok(readFileSync(join(folder, "capacity.html"), "utf8").includes(`href="${run}/report.html"`));
   assert.ok(existsSync(join(folder, `${run}/report.html`)));
   assert.deepEqual(

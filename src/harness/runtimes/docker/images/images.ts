@@ -89,18 +89,9 @@ async function ensurePulled(reference: string, options: ImageOptions): Promise<s
   return (await inspectImage(reference, options))?.id ?? null;
 }
 
-/**
- * Finds the proxy's image; "auto" prefers Shopify's. A plan with faults never gets here with "auto", since faults need
- * the embedded proxy's `stall` toxic and seeded randomness.
- */
+/** Finds the image of the embedded proxy, unless `choice` is "toxiproxy". Rejects with `ImageError`. */
 export async function findProxyImage(choice: ProxyChoice, options: ImageOptions): Promise<ProxyImage> {
-  const shopify = choice === "embedded" ? null : await shopifyProxyImage(options);
-  if (shopify !== null) return shopify;
-  if (choice === "toxiproxy")
-    throw new ImageError(
-      "Shopify's Toxiproxy image is not in the Docker engine and cannot be pulled: name another with FAULTLINE_TOXIPROXY_IMAGE, or use --proxy embedded",
-    );
-  return await embeddedProxyImage(options);
+  return await (choice === "toxiproxy" ? shopifyProxyImage(options) : embeddedProxyImage(options));
 }
 
 /**
@@ -182,10 +173,13 @@ export async function embeddedProxyImage(options: ImageOptions): Promise<ProxyIm
   };
 }
 
-/** Shopify's Toxiproxy, or null if the engine does not have it and cannot pull it. It does not use the run's seed. */
-async function shopifyProxyImage(options: ImageOptions): Promise<ProxyImage | null> {
+/** Shopify's Toxiproxy, which does not use the run's seed. */
+async function shopifyProxyImage(options: ImageOptions): Promise<ProxyImage> {
   const image = setting(options.environment["FAULTLINE_TOXIPROXY_IMAGE"], TOXIPROXY_IMAGE);
-  if ((await ensurePulled(image, options)) === null) return null;
+  if ((await ensurePulled(image, options)) === null)
+    throw new ImageError(
+      "Shopify's Toxiproxy image is not in the Docker engine and cannot be pulled: name another with FAULTLINE_TOXIPROXY_IMAGE, or use --proxy embedded",
+    );
   return { image, name: "toxiproxy", command: (port) => ["-host=0.0.0.0", `-port=${port}`] };
 }
 

@@ -1,0 +1,28 @@
+/** Decides which runs have proxies. A proxy adds latency and takes CPU, so a run that cannot use one has none. */
+import { isExternal, type Plan } from "./plan.ts";
+
+/** `Environment.proxy` of a launched cluster without proxies. */
+export const NO_PROXY = "none (direct connections)";
+
+/**
+ * Whether the plan's links go through proxies. Either all do or none: proxies between the members alone would slow
+ * linearizable reads, but not serializable ones. A plugin may use the proxies without declaring it.
+ */
+export function hasProxies({ target, runtime, proxy, faults, topology, apps = [], plugins = [] }: Plan): boolean {
+  if (isExternal(target)) return false;
+  if (runtime !== "process" || proxy !== "auto") return true;
+  return faults.length > 0 || topology !== undefined || apps.length > 0 || plugins.length > 0;
+}
+
+/** Gives a launched cluster proxies. The plan names them, so that its stored copy repeats the run as it was. */
+export function withProxies(plan: Plan): Plan {
+  return isExternal(plan.target) || hasProxies(plan) ? plan : { ...plan, proxy: "embedded" };
+}
+
+/**
+ * Gives the plan proxies if one of the plans that it is `compared` with needs them. One that names its proxy does not
+ * count: if only some do, the proxy is the setting under comparison.
+ */
+export function onSamePath(plan: Plan, compared: readonly Plan[]): Plan {
+  return compared.some((other) => other.proxy === "auto" && hasProxies(other)) ? withProxies(plan) : plan;
+}
