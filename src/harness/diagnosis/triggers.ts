@@ -3,9 +3,9 @@
  * this evidence. Two have no entry: 13766 needs only a kill, and 19710 is a bug of the proxy.
  */
 
-import { LEASE_EXPIRY, LOCK_HANDOVER } from "../checks/liveness/waits.ts";
 import { adminFailureText } from "../model/admin.ts";
 import { ETCD_MESSAGES } from "../model/etcd-errors.ts";
+import { LEASE_EXPIRY, LOCK_HANDOVER } from "../model/failure.ts";
 import { formatTimestamp } from "../model/format.ts";
 import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { BugMatch } from "../model/known-bug.ts";

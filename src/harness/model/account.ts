@@ -37,6 +37,21 @@ const API_SHAPES = [
 /** The shapes that the recovery probe can send. Any other request has its method's name as its shape. */
 export type KnownShape = OperationClass | (typeof API_SHAPES)[number];
 
+/** The shapes whose requests change keys. */
+export const WRITING_SHAPES: readonly KnownShape[] = [
+  "put",
+  "put-with-lease",
+  "delete",
+  "range-delete",
+  "update",
+  "remove",
+  "look-back",
+  "rewrite",
+  "multi-write-txn",
+  "lock",
+  "campaign",
+];
+
 /**
  * The shape under which the account has open watch streams, which are not requests. Each second that a stream is open
  * counts as a success, and each break as an error. Breaks per stream would grow with the length of a run, and breaks

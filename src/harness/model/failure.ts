@@ -18,11 +18,48 @@ export interface Violation {
 export const LIVENESS_CAUSES = ["restart-timeout", "membership-timeout", "unavailable"] as const;
 export type LivenessCause = (typeof LIVENESS_CAUSES)[number];
 
+interface LivenessFailure {
+  readonly kind: "liveness";
+  readonly cause: LivenessCause;
+  /**
+   * For `unavailable`: a shape of request ("put"), a fault's method ("MemberPromote"), one of `DUTIES`, or one of
+   * `SERVICES`. Absent up to 0.4.0, and the failure then stands for any.
+   */
+  readonly stuck?: string | undefined;
+}
+
+export const ALL_WRITES = "all writes";
+
+export const LEASE_EXPIRY = "lease expiry";
+export const LOCK_HANDOVER = "lock handover";
+export const PROGRESS_REQUESTS = "progress requests";
+
+/** The shapes under which the recovery probe and the account record a duty. */
+const DUTY_OF_SHAPE: ReadonlyMap<string, string> = new Map([
+  ["lease-expiry", LEASE_EXPIRY],
+  ["watch-progress", PROGRESS_REQUESTS],
+]);
+
+/** What is stuck if requests of this shape fail. It does not matter which workload or probe has sent them. */
+export function stuckOfShape(shape: string): string {
+  return DUTY_OF_SHAPE.get(shape) ?? shape;
+}
+
+/** Releases up to 0.4.0 stored a shape with its workload: "put (api)". */
+export function stuckOfLabel(label: string): string {
+  return stuckOfShape(label.replace(/ \(.*\)$/, ""));
+}
+
+/** The failure of the liveness check in which this is stuck. */
+export function unavailable(stuck: string): LivenessFailure {
+  return { kind: "liveness", cause: "unavailable", stuck };
+}
+
 export type Failure =
   | Violation
   /** `site` is the result of `siteOf`; null if the member logged no crash signature. */
   | { readonly kind: "crash"; readonly site: string | null }
-  | { readonly kind: "liveness"; readonly cause: LivenessCause };
+  | LivenessFailure;
 
 const SITE_MAX_CHARACTERS = 160;
 
@@ -48,11 +85,13 @@ export function failureName(failure: Failure): string {
 /** The whole identity as a string. The findings of hunts are stored by it. */
 export function failureKey(failure: Failure): string {
   const name = failureName(failure);
+  if (failure.kind === "liveness" && failure.stuck !== undefined) return `${name}/${failure.stuck}`;
   return failure.kind === "violation" ? [name, failure.class ?? "", failure.shape ?? ""].join("/") : name;
 }
 
-/** The name as it is shown to the user, with a violation's class and shape. */
+/** The name as it is shown to the user, with a violation's class and shape, or with what is stuck. */
 export function failureText(failure: Failure): string {
+  if (failure.kind === "liveness" && failure.stuck !== undefined) return `${failureName(failure)} of ${failure.stuck}`;
   if (failure.kind === "violation" && failure.class !== undefined)
     return `${failureName(failure)}, ${failure.class}${failure.shape === undefined ? "" : ` in a ${failure.shape}`}`;
   return failure.kind === "liveness" && failure.cause === "membership-timeout"

@@ -66,6 +66,17 @@ export type Classification =
   | { readonly kind: "inconclusive"; readonly cause: DoubtCause }
   | { readonly kind: Exclude<EvidenceKind, "inconclusive">; readonly cause?: DoubtCause };
 
+/** The first time in a run that one thing was stuck. */
+export interface Outage {
+  /** The `stuck` of its failure. */
+  readonly what: string;
+  /** When it began, on the run's clock. */
+  readonly sinceNs: number;
+  /** The end of the period that proves it. A shorter run might not show it. */
+  readonly untilNs: number;
+  readonly text: string;
+}
+
 /** The result for one subject: a check, a threshold, a run, a shard or a compared metric. */
 export type Evidence = Classification & {
   /** A label that is never parsed: "check linearizable", "reads on ts", "shard 2/3". Becomes the JUnit test name. */
@@ -79,7 +90,9 @@ export type Evidence = Classification & {
   readonly durationMs?: number;
   /** The identities of the violations, crashes or liveness failures that a run or a hunt has found. */
   readonly failures?: readonly Failure[];
-  /** For a liveness failure during the load: what the store left undone, such as "put" or "lease expiry". */
+  /** For a run's liveness failure: everything that was stuck, the main symptom first. Absent up to 0.4.0. */
+  readonly outages?: readonly Outage[];
+  /** For a liveness failure during the load: a label of its main symptom, such as "put (api)". Only scripts read it. */
   readonly stuck?: string;
   /** For a liveness failure: the period of its main symptom, on the run's clock. Absent up to 0.3.0. */
   readonly window?: { readonly startNs: number; readonly endNs: number };

@@ -26,8 +26,9 @@ export function checkAdminRequests(
     );
     const other = others.find((span) => isScan || pausesLastAttempt(span, event, events));
     const excuse = isScan && stalls.explainsWait(wait) ? stalls.excuse : null;
+    const stuck = [{ what: event.method, sinceNs: wait.startNs }];
     if (other !== undefined) notes.push(evidence("warning", `Possibly because of ${other.name}, ${text}`));
-    else found.push({ ...failure([text], excuse, wait), stuck: event.method });
+    else found.push({ ...failure(stuck, [text], excuse, wait), stuck: event.method });
   }
   return { found, notes };
 }

@@ -11,7 +11,7 @@ import type { Gap } from "./batches.ts";
 import type { Disruptions } from "./disruptions.ts";
 import { ERRORS_MIN, type LimitContext, STRAY_ERRORS_MAX } from "./error-limits.ts";
 import { gapRates } from "./error-rates.ts";
-import { doubt, evidence, oneLine } from "./texts.ts";
+import { doubt, oneLine } from "./texts.ts";
 
 /** A member serves these without a leader, so they prove no failover. */
 const LOCAL_SHAPES = /^(get-serializable|watch-.*)$/;
@@ -92,6 +92,6 @@ export function coverageEvidence(counted: Coverage, { spans }: Disruptions): Evi
     runsWithFailover: Number(failoverRequests >= ERRORS_MIN),
     runsWithLoadAfterFaults: Number(lastCheckedNs >= last.endNs),
   };
-  const note = { ...evidence("liveness", coverageText(coverage)), coverage };
+  const note: Evidence = { subject: "liveness", kind: "liveness", summary: coverageText(coverage), coverage };
   return [waive("explained-by-fault", note, requests - unexcused)];
 }

@@ -5,13 +5,15 @@ import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { MIX, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
 import { isRefusal } from "../../model/etcd-errors.ts";
+import { stuckOfLabel } from "../../model/failure.ts";
 import { formatCount, plural } from "../../model/format.ts";
-import type { Evidence } from "../../model/outcome.ts";
+import type { Evidence, Outage } from "../../model/outcome.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Allowances, ERROR_RATE_MAX, limitOf } from "./allowances.ts";
 import { type ErrorContext, type Gap, isClosed, WINDOW_STEPS } from "./batches.ts";
 import { type Disruptions, excusedMembers } from "./disruptions.ts";
 import { type ErrorRate, gapRates, windowRates } from "./error-rates.ts";
+import { byTime, earliestOfEach, stuckIn } from "./outages.ts";
 import type { Stalls } from "./stalls.ts";
 import { doubt, failure, oneLine, percent, quorumText, SYMPTOMS_MAX, seconds } from "./texts.ts";
 
@@ -39,6 +41,8 @@ interface Excess {
   readonly share: number;
   /** Absent in the state that an earlier release carried between epochs. */
   readonly span?: Span;
+  /** What it shows to be stuck. Absent in that state too. */
+  readonly stuck?: readonly Pick<Outage, "what" | "sinceNs">[];
   readonly text: string;
   /** What follows `text` if this is the main symptom. */
   readonly remark: string;
@@ -58,6 +62,8 @@ export interface ShapeSum
 export interface EvaluatedRates {
   /** The worst first. */
   readonly excesses: readonly Excess[];
+  /** Of all excesses that no stall excuses, however many. Absent in the state that an earlier release carried. */
+  readonly outages?: readonly Outage[];
   readonly shapes: readonly ShapeSum[];
   /** The errors that would fail the run if the plan did not provoke or allow them. */
   readonly planned: { readonly symptoms: readonly string[]; readonly count: number };
@@ -94,8 +100,10 @@ export function evaluateRates(
     .map((rate) => ({ ...rate, errors: rate.errors + rate.overload + rate.overQuota }))
     .filter((rate) => exceeds(rate, rate.errors, ERROR_RATE_MAX));
   const sums = [...earlier.shapes, ...rates.map((rate) => shapeSumOf(rate, context))];
+  const excesses = [...earlier.excesses, ...gaps.flatMap((gap) => [...excessesIn(gap, context)])];
   return {
-    excesses: worstOf([...earlier.excesses, ...gaps.flatMap((gap) => [...excessesIn(gap, context)])]),
+    excesses: worstOf(excesses),
+    outages: earliestOfEach([...(earlier.outages ?? []), ...excesses.flatMap(outagesOf)].sort(byTime)),
     shapes: [...groupBy(sums, shapeLabel).values()].map((own) => own.reduce(addSums)),
     planned: {
       symptoms: [...earlier.planned.symptoms, ...planned.map(plannedText)].slice(0, SYMPTOMS_MAX),
@@ -140,6 +148,7 @@ function* excessesIn(
         isExcused: !isOverLimit(rate, allowances, rate.errors - explained),
         share,
         span: { startNs: rate.startNs, endNs: rate.endNs },
+        stuck: stuckIn(rate, rates).map((what) => ({ what, sinceNs: rate.sinceNs })),
         text: rateText(rate, limit, disruptions),
         remark: saturationText(rate, cpuSaturation),
       };
@@ -149,6 +158,12 @@ function* excessesIn(
   for (const rates of windowRates(gap, OUTAGE_STEPS, epoch)) yield* among(rates, true, WAIVER_LIMITS.hangingShare);
   if (gap.interval.phase.durationMs <= LONG_PHASE_MS) return;
   for (const rates of windowRates(gap, WINDOW_STEPS, epoch)) yield* among(rates, true);
+}
+
+function outagesOf({ isExcused, stuck, shape, span = { startNs: 0, endNs: 0 }, text }: Excess): Outage[] {
+  if (isExcused) return [];
+  const named = stuck ?? [{ what: stuckOfLabel(shape), sinceNs: span.startNs }];
+  return named.map((one) => ({ ...one, untilNs: span.endNs, text }));
 }
 
 /** As many as can be shown. Failures come first, so that excused ones never displace them. */
@@ -166,11 +181,12 @@ function worstOf(excesses: readonly Excess[]): Excess[] {
 }
 
 /** A failure, or a doubt if stalls explain every excess; nothing if all rates were within their limits. */
-export function checkRates({ excesses: [worst, ...rest] }: EvaluatedRates, stalls: Stalls): Evidence[] {
+export function checkRates({ excesses: [worst, ...rest], outages = [] }: EvaluatedRates, stalls: Stalls): Evidence[] {
   if (worst === undefined) return [];
   const others = rest.filter(({ isOfMember }) => !isOfMember || worst.isOfMember);
   const symptoms = [worst.text + worst.remark, ...others.map(({ text }) => text)];
-  return [{ ...failure(symptoms, worst.isExcused ? stalls.excuse : null, worst.span), stuck: worst.shape }];
+  const stuck = [...outagesOf(worst), ...outages];
+  return [{ ...failure(stuck, symptoms, worst.isExcused ? stalls.excuse : null, worst.span), stuck: worst.shape }];
 }
 
 function shapeSumOf(rate: ErrorRate, { allowances, disruptions }: LimitContext): ShapeSum {

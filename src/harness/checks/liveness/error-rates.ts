@@ -34,6 +34,8 @@ export interface ErrorRate extends Span, Pick<AccountEntry, "workload" | "shape"
   readonly overQuota: number;
   /** The most frequent reason among `errors`; empty if there are none. */
   readonly reason: string;
+  /** When the first request with that reason started. A stray error before an outage is not its beginning. */
+  readonly sinceNs: number;
 }
 
 /** The error rate of each shape over a whole gap, for each member and for all together. */
@@ -139,7 +141,16 @@ function totalOf(
   isOverload: (cause: Cause) => boolean,
 ): Pick<
   ErrorRate,
-  "requests" | "errors" | "starved" | "halted" | "defects" | "overload" | "overQuota" | "isDelayed" | "reason"
+  | "requests"
+  | "errors"
+  | "starved"
+  | "halted"
+  | "defects"
+  | "overload"
+  | "overQuota"
+  | "isDelayed"
+  | "reason"
+  | "sinceNs"
 > {
   const total = { requests: 0, errors: 0, starved: 0, halted: 0, defects: 0, overload: 0, overQuota: 0 };
   const reasons = new Map<string, number>();
@@ -160,5 +171,8 @@ function totalOf(
   const [reason = ""] = [...reasons].sort(([, a], [, b]) => b - a)[0] ?? [];
   const isStalledOverload = ({ result }: Batch): boolean =>
     typeof result !== "string" && result.cause === "overload" && result.stall !== null;
-  return { ...total, isDelayed: total.starved > 0 || all.some(isStalledOverload), reason };
+  const sinceNs = all
+    .filter(({ result }) => typeof result !== "string" && result.reason === reason)
+    .reduce((earliestNs, { startNs }) => Math.min(earliestNs, startNs), Infinity);
+  return { ...total, sinceNs, isDelayed: total.starved > 0 || all.some(isStalledOverload), reason };
 }

@@ -32,6 +32,7 @@ import {
 } from "./error-limits.ts";
 import { type ClassTotal, classTotals, gapRates } from "./error-rates.ts";
 import { checkGenerator, countDrops, type Drops } from "./generator.ts";
+import { earliestOfEach } from "./outages.ts";
 import { type Duties, findWaits, type LivenessHistory } from "./overdue.ts";
 import { checkRecovery } from "./recovery.ts";
 import { Stalls } from "./stalls.ts";
@@ -97,11 +98,13 @@ export function checkLiveness(
   const { state, disruptions, stalls, late, coverage } = advance(run, options, epoch);
   epoch.carry(state);
   const { rates } = state;
-  const noSpaceErrors = events.find((event) => event.kind === "recovery-probed")?.noSpaceErrors ?? 0;
+  const { noSpaceErrors = 0, startNs: probedNs = 0 } = events.find((event) => event.kind === "recovery-probed") ?? {};
   const noSpace = `${plural(noSpaceErrors, "write")} of the recovery probe failed for lack of space`;
   const inProbe = checkRecovery("recovery-probed", run, disruptions, stalls);
   if (noSpaceErrors > 0 && !options.hasQuota)
-    inProbe.push(failure([`${noSpace}, although the store is far below its quota`], null));
+    inProbe.push(
+      failure([{ what: "writes", sinceNs: probedNs }], [`${noSpace}, although the store is far below its quota`], null),
+    );
   const admin = checkAdminRequests(events, stalls);
   const found = [
     ...checkRecovery("converged", run, disruptions, stalls),
@@ -207,7 +210,8 @@ export function stallsOf(options: Pick<LivenessOptions, "starvation" | "election
 function withProbe(inLoad: readonly Evidence[], inProbe: readonly Evidence[]): readonly Evidence[] {
   const [failed] = inLoad;
   if (failed?.kind !== "liveness") return [...inLoad, ...inProbe];
-  return [{ ...failed, details: [...(failed.details ?? []), ...inProbe.map(({ summary }) => summary)] }];
+  const outages = earliestOfEach([failed, ...inProbe].flatMap((found) => found.outages ?? []));
+  return [{ ...failed, outages, details: [...(failed.details ?? []), ...inProbe.map(({ summary }) => summary)] }];
 }
 
 /** Counts the errors and delays that would fail the run if the plan did not provoke or allow them. */

@@ -3,11 +3,12 @@
 import type { RunHistory } from "../../history/run-history.ts";
 import type { Call, CallResult } from "../../model/calls.ts";
 import { clusterLostNs } from "../../model/events.ts";
+import { LEASE_EXPIRY, LOCK_HANDOVER, PROGRESS_REQUESTS } from "../../model/failure.ts";
 import type { LockRecord, WatcherRecord } from "../../model/history.ts";
 import { EXPIRIES_PER_SECOND, isAlive, ttlOf } from "../lease.ts";
 import { headOf, isAcquire } from "../lock.ts";
 import { isExcused } from "./disruptions.ts";
-import { type Health, healthyParts, LEASE_EXPIRY, LOCK_HANDOVER, type Wait } from "./waits.ts";
+import { type Health, healthyParts, type Wait } from "./waits.ts";
 
 /** Go etcd drops a progress request that finds a watcher unsynced, so only repeated ones must be answered. */
 const PROGRESS_REQUESTS_MIN = 3;
@@ -296,7 +297,7 @@ function* unanswered(
     const endNs = Math.min(...due.map((own) => own.at(-1)?.atNs ?? 0));
     if (number >= PROGRESS_REQUESTS_MIN && health.clocks.slowestNs(startNs, endNs) > health.graceNs)
       yield {
-        duty: "progress requests",
+        duty: PROGRESS_REQUESTS,
         member,
         startNs,
         endNs,

@@ -5,6 +5,7 @@ import type { Span } from "../../metrics/intervals.ts";
 import type { RecoveryFailure } from "../../model/account.ts";
 import { isLeaseNotFound, isRefusal } from "../../model/etcd-errors.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
+import { ALL_WRITES, stuckOfShape } from "../../model/failure.ts";
 import { finalMembers } from "../../model/membership.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { exemptMembers } from "../../policy/exempt.ts";
@@ -31,20 +32,24 @@ export function checkRecovery(
     if (event.kind !== step) return [];
     if (event.kind === "converged") {
       const { atNs, waitedNs = 0, progressing } = event;
-      const symptom = unservedText(run, event, disruptions);
+      const unserved = unservedAfterLoad(run, event, disruptions);
+      if (unserved === null) return [];
       const wait = { startNs: atNs - waitedNs, endNs: atNs };
-      return symptom === null ? [] : [failure([symptom], excuse(stalls.explainsWait(wait), progressing), wait)];
+      const stuck = unserved.stuck.map((what) => ({ what, sinceNs: wait.startNs }));
+      return [failure(stuck, [unserved.text], excuse(stalls.explainsWait(wait), progressing), wait)];
     }
     const { startNs, atNs: endNs } = event;
     const failures = event.failures.filter(({ member }) => !disruptions.lostNs.has(member));
-    const symptoms = [...groupBy(failures, ({ shape }) => shape)].map(([shape, own]) => {
+    const outages = [...groupBy(failures, ({ shape }) => shape)].map(([shape, own]) => {
       const members = [...new Set(own.map(({ member }) => member))].sort().join(", ");
       const keys = own[0]?.key === undefined ? "" : ` of the load's keys, such as ${oneLine(own[0].key)},`;
       const what = `${shape}${keys} ${hadFaults ? "did not recover" : "failed"} on ${members}`;
-      return `${what} in ${seconds(endNs - startNs)} of probing after the load; ${errorText(own)}`;
+      const text = `${what} in ${seconds(endNs - startNs)} of probing after the load; ${errorText(own)}`;
+      return { what: stuckOfShape(shape), sinceNs: startNs, text };
     });
+    const symptoms = outages.map(({ text }) => text);
     const isStalled = failures.every((failed) => isStalledProbe(failed, event, stalls));
-    return symptoms.length === 0 ? [] : [failure(symptoms, excuse(isStalled), { startNs, endNs })];
+    return symptoms.length === 0 ? [] : [failure(outages, symptoms, excuse(isStalled), { startNs, endNs })];
   });
 }
 
@@ -75,11 +80,16 @@ function isStalledProbe({ member, reason, successes }: RecoveryFailure, probe: P
 type Converged = Extract<RunEvent, { kind: "converged" }>;
 
 /** Names the members that served no read or no write after the load; null if there are none. */
-function unservedText({ header, events }: LivenessHistory, final: Converged, { lostNs }: Disruptions): string | null {
+function unservedAfterLoad(
+  { header, events }: LivenessHistory,
+  final: Converged,
+  { lostNs }: Disruptions,
+): { readonly text: string; readonly stuck: readonly string[] } | null {
   const members = finalMembers(header.members, events);
   const exempt = exemptMembers(events, members);
-  const unserved = Object.entries(final.unserved ?? unservedOfRelease(final, events)).filter(
-    ([member]) => members.includes(member) && !exempt.includes(member) && !lostNs.has(member),
+  const expected = members.filter((member) => !exempt.includes(member) && !lostNs.has(member));
+  const unserved = Object.entries(final.unserved ?? unservedOfRelease(final, events)).filter(([member]) =>
+    expected.includes(member),
   );
   if (unserved.length === 0) return null;
   const text = (["reads", "writes"] as const)
@@ -88,7 +98,12 @@ function unservedText({ header, events }: LivenessHistory, final: Converged, { l
     .join(", and ");
   const { waitedNs = 0, frequentReason } = final;
   const error = frequentReason === undefined ? "" : `; most frequent error: ${oneLine(frequentReason)}`;
-  return `${text} ${waitedNs > 0 ? `within ${seconds(waitedNs)} ` : ""}after the load${error}`;
+  const lacks = unserved.map(([, lack]) => lack).sort();
+  const isEveryWrite = lacks.filter((lack) => lack === "writes").length === expected.length;
+  return {
+    text: `${text} ${waitedNs > 0 ? `within ${seconds(waitedNs)} ` : ""}after the load${error}`,
+    stuck: isEveryWrite ? [ALL_WRITES] : lacks,
+  };
 }
 
 /**

@@ -1,15 +1,17 @@
 /** The evidence of the liveness check, and the phrases that its parts share. */
 
+import { assert } from "../../../base/assert.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
-import type { Evidence, WaiverName } from "../../model/outcome.ts";
+import type { Evidence, Outage, WaiverName } from "../../model/outcome.ts";
 import { waive } from "../../policy/waivers.ts";
+import { earliestOfEach } from "./outages.ts";
 
 const DETAILS_MAX = 20;
 /** The main symptom and the details. */
 export const SYMPTOMS_MAX: number = 1 + DETAILS_MAX;
 
-export function evidence(kind: "liveness" | "warning" | "pass", summary: string): Evidence {
+export function evidence(kind: "warning" | "pass", summary: string): Evidence {
   return { subject: "liveness", kind, summary };
 }
 
@@ -23,24 +25,46 @@ export interface Excuse {
   readonly fact: string;
 }
 
+/** Something that was stuck. By default, it has the text and the end of the main symptom. */
+type Stuck = Pick<Outage, "what" | "sinceNs"> & Partial<Outage>;
+
 /**
  * Reports the first of `symptoms`, which lasted for `span`, with the rest as details: a failure, or inconclusive if
- * there is an `excuse`.
+ * there is an `excuse`. `stuck` must have all that no excuse covers, or a known bug would waive what is missing.
  */
-export function failure([main, ...details]: readonly string[], excuse: Excuse | null, span?: Span): Evidence {
+export function failure(
+  stuck: readonly Stuck[],
+  [main, ...details]: readonly string[],
+  excuse: Excuse | null,
+  span?: Span,
+): Evidence {
+  assert(main !== undefined, "a liveness failure has a symptom");
   const cause = excuse === null ? "Liveness failure" : `${excuse.fact}, so liveness is inconclusive`;
   const found = {
-    ...evidence("liveness", `${cause}: ${main}`),
+    ...unidentified(`${cause}: ${main}`),
     details: details.slice(0, DETAILS_MAX),
     ...(span && { window: { startNs: span.startNs, endNs: span.endNs } }),
   };
-  return excuse === null ? found : waive(excuse.waiver, found);
+  if (excuse !== null) return waive(excuse.waiver, found);
+  assert(stuck.length > 0, "a liveness failure names what was stuck");
+  const outages = stuck.map(({ what, sinceNs, untilNs = span?.endNs ?? sinceNs, text = main }) => ({
+    what,
+    sinceNs,
+    untilNs,
+    text,
+  }));
+  return { ...found, outages: earliestOfEach(outages) };
+}
+
+/** Not exported, so that a liveness failure leaves this file either with its identities or waived. */
+function unidentified(summary: string): Evidence {
+  return { subject: "liveness", kind: "liveness", summary };
 }
 
 /** Reports the first of `symptoms` as a note under a waiver that allows a pass; nothing if there are none. */
 export function tolerated(waiver: WaiverName, [main, ...details]: readonly string[], count: number): Evidence[] {
   if (main === undefined) return [];
-  return [waive(waiver, { ...evidence("liveness", main), details: details.slice(0, DETAILS_MAX) }, count)];
+  return [waive(waiver, { ...unidentified(main), details: details.slice(0, DETAILS_MAX) }, count)];
 }
 
 /** A store's error as part of a line. */

@@ -1,7 +1,9 @@
 /** Decides whether the cluster kept a client waiting for too long, given all that can excuse it. */
 
+import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
+import type { LEASE_EXPIRY, LOCK_HANDOVER, PROGRESS_REQUESTS } from "../../model/failure.ts";
 import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { EpochTimes } from "../epochs/epoch.ts";
@@ -14,12 +16,9 @@ import { failure, quorumText } from "./texts.ts";
 /** The most settled waits that are carried to the next epoch. */
 const KEPT_MAX = 1000;
 
-export const LEASE_EXPIRY = "lease expiry";
-export const LOCK_HANDOVER = "lock handover";
-
 /** A period in which something should have happened within `limitNs` of health. */
 export interface Wait extends Span {
-  readonly duty: typeof LEASE_EXPIRY | "progress requests" | typeof LOCK_HANDOVER;
+  readonly duty: typeof LEASE_EXPIRY | typeof PROGRESS_REQUESTS | typeof LOCK_HANDOVER;
   readonly limitNs: number;
   /** The member that the client waited for. Absent if the duty is the cluster's. */
   readonly member?: string | undefined;
@@ -97,16 +96,23 @@ export function evaluateWaits(
     .sort((a, b) => Number(b.fails) - Number(a.fails) || Number(!a.part) - Number(!b.part) || a.dueNs - b.dueNs);
   const symptoms = evaluated.flatMap(({ part }) => part ?? []).map((part) => textOf(part, health));
   const [first] = evaluated;
-  // Every failed duty is named, or a known bug that explains one would waive the others too.
+  const outages = evaluated.flatMap(({ part, dueNs, fails }) =>
+    part && fails ? { what: part.duty, sinceNs: dueNs, untilNs: part.endNs, text: textOf(part, health) } : [],
+  );
+  // A thousand late leases must not displace the only late handover.
+  const firstOfDuty = [...groupBy(evaluated, ({ wait }) => wait.duty).values()].map(([earliest]) => earliest);
+  const kept = evaluated.filter((one, i) => i < KEPT_MAX || firstOfDuty.includes(one));
   const duties = evaluated.filter(({ part, fails }) => part && fails === first?.fails).map(({ wait }) => wait.duty);
   const stuck = [...new Set(duties)].sort().join(" and ");
   return {
-    evidence: first?.part ? [{ ...failure(symptoms, first.fails ? null : stalls.excuse, first.part), stuck }] : [],
+    evidence: first?.part
+      ? [{ ...failure(outages, symptoms, first.fails ? null : stalls.excuse, first.part), stuck }]
+      : [],
     whileOverloaded: evaluated
       .flatMap(({ wait }) => overduePart(wait, health) ?? [])
       .filter(({ startNs, endNs }) => overloaded.touches(startNs, endNs))
       .map((part) => textOf(part, health)),
-    kept: [...evaluated.slice(0, KEPT_MAX).map(({ wait }) => wait), ...waits.filter(({ endNs }) => endNs >= settledNs)],
+    kept: [...kept.map(({ wait }) => wait), ...waits.filter(({ endNs }) => endNs >= settledNs)],
   };
 }
 

@@ -8,7 +8,7 @@ import { mostFrequent } from "../../../base/most-frequent.ts";
 import type { Login } from "../../../client/login.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { GrpcError } from "../../../grpc/status.ts";
-import { RECOVERY_STREAK, type RecoveryFailure } from "../../model/account.ts";
+import { RECOVERY_STREAK, type RecoveryFailure, WRITING_SHAPES } from "../../model/account.ts";
 import { isBackpressure, isTimeout } from "../../model/etcd-errors.ts";
 import type { OperationClass } from "../../model/operations.ts";
 import type { FailedRead } from "../account/failed-reads.ts";
@@ -17,7 +17,7 @@ import { Link, type LinkOptions } from "../link.ts";
 import { lacksSpace } from "../outcomes.ts";
 import { Pauses } from "../pause.ts";
 import { type AttemptOptions, ProbeAttempt, type ProbedMember, ProbeError } from "./attempt.ts";
-import { PROBES, probeExpiry, type RecoveryProbe, WRITING_SHAPES } from "./probes.ts";
+import { PROBES, probeExpiry, type RecoveryProbe } from "./probes.ts";
 import { firstKeyOf, repeatRead } from "./reads.ts";
 import { Throttle, type ThrottleSettings } from "./throttle.ts";
 

@@ -69,21 +69,6 @@ const watchFromRevision: RecoveryProbe = (a) =>
     await stream.event(id, await a.write());
   });
 
-/** The shapes whose requests change keys. */
-export const WRITING_SHAPES: readonly KnownShape[] = [
-  "put",
-  "put-with-lease",
-  "delete",
-  "range-delete",
-  "update",
-  "remove",
-  "look-back",
-  "rewrite",
-  "multi-write-txn",
-  "lock",
-  "campaign",
-];
-
 export const PROBES: Readonly<Record<KnownShape, RecoveryProbe>> = {
   "get-linearizable": (a) => a.read(),
   "get-serializable": (a) => a.read({ key: a.key, serializable: true }),

@@ -39,7 +39,7 @@ export const FAILURE: Format<Failure> = format(
       shape: text.optional(),
     }),
     z.object({ kind: z.literal("crash"), site: text.nullable() }),
-    z.object({ kind: z.literal("liveness"), cause: z.enum(LIVENESS_CAUSES) }),
+    z.object({ kind: z.literal("liveness"), cause: z.enum(LIVENESS_CAUSES), stuck: text.optional() }),
   ]),
 );
 
@@ -64,6 +64,7 @@ const evidence = z.object({
   details: texts.optional(),
   durationMs: number.optional(),
   failures: z.array(FAILURE).optional(),
+  outages: z.array(z.object({ what: text, sinceNs: number, untilNs: number, text })).optional(),
   stuck: text.optional(),
   window: z.object({ startNs: number, endNs: number }).optional(),
   coverage: coverage.optional(),
