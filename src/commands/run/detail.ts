@@ -1,7 +1,7 @@
 /** The measurements of a run that `--verbose` shows: every interval, and the facts about the whole. */
 
 import { labelledBuildText } from "../../harness/model/build.ts";
-import { formatCount, formatDuration, formatMicros, formatRate, NO_VALUE, plural } from "../../harness/model/format.ts";
+import { formatCount, formatDuration, formatMicros, NO_VALUE, plural } from "../../harness/model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
 import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
 import type { IntervalRow } from "../../harness/model/stored-run.ts";
@@ -12,6 +12,7 @@ import { classesOf, errorRate } from "../../harness/report/run/periods.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { restoreCostText } from "../../harness/report/text/event.ts";
 import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
+import { limitText, rateText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { storeTexts } from "../../harness/report/text/store.ts";
 import { environmentRemarks } from "../../harness/report/text/warnings.ts";
@@ -30,7 +31,11 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
     ...droppedFacts(samples),
     ...named("build", [labelledBuildText(samples.environment)]),
   ];
-  return [intervalBlocks(samples), [{ facts }]].map((blocks) => ({ only: ["terminal"], verbose: true, blocks }));
+  return [[...intervalBlocks(samples), limitText(samples)], [{ facts }]].map((blocks) => ({
+    only: ["terminal"],
+    verbose: true,
+    blocks,
+  }));
 }
 
 /** A fact of this name for each text. */
@@ -38,18 +43,19 @@ export function named(name: string, texts: readonly (string | null)[]): readonly
   return texts.filter((text) => text !== null).map((text) => [name, text]);
 }
 
-function intervalBlocks({ stretches: intervals = [] }: Samples): readonly TextBlock[] {
+function intervalBlocks(samples: Samples): readonly TextBlock[] {
+  const { stretches: intervals = [] } = samples;
   const classes = classesOf(intervals);
   if (classes.length === 0) return [];
   const isWatched = intervals.some(({ watchDelivery }) => watchDelivery.count > 0);
   const columns = ["", ...classes.map((one) => OPERATIONS[one].label), ...(isWatched ? ["watch delivery"] : [])];
   const rows = intervals.flatMap((row) =>
-    row.classes.length + row.watchDelivery.count === 0 ? [] : rowsOf(row, classes),
+    row.classes.length + row.watchDelivery.count === 0 ? [] : rowsOf(row, classes, samples),
   );
   return [{ columns, rows }, ...legendFor(rows)];
 }
 
-function rowsOf(row: IntervalRow, classes: readonly OperationClass[]): string[][] {
+function rowsOf(row: IntervalRow, classes: readonly OperationClass[], samples: Samples): string[][] {
   const { watchDelivery: delivery, loop, serverCpuMicrosPerOperation: cpu } = row;
   const line = (label: string, cell: (summary: ClassSummary) => string, watch = ""): string[] => [
     label,
@@ -68,7 +74,7 @@ function rowsOf(row: IntervalRow, classes: readonly OperationClass[]): string[][
   return [
     line(
       `${row.name} (${intervalDetails(row)})`,
-      (one) => formatRate(one.perSecond),
+      (one) => rateText(one.perSecond, row, samples),
       delivery.count === 0 ? "" : formatCount(delivery.count),
     ),
     ...(cpu === null ? [] : [line(`  server CPU per request: ${formatMicros(cpu)}`, () => "")]),

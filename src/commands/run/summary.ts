@@ -2,7 +2,7 @@
 
 import { sum } from "../../base/sum.ts";
 import { metricsOf } from "../../harness/metrics/metrics.ts";
-import { formatDuration, formatRate, formatShare, NO_VALUE } from "../../harness/model/format.ts";
+import { formatDuration, formatShare, NO_VALUE } from "../../harness/model/format.ts";
 import { standardName } from "../../harness/model/metric.ts";
 import { OPERATIONS } from "../../harness/model/operations.ts";
 import type { CapacitySummary, Samples } from "../../harness/model/samples.ts";
@@ -12,6 +12,7 @@ import { LATENCIES, periodsOf, requestRows, stalenessFacts } from "../../harness
 import { checkText } from "../../harness/report/run/verdict-head.ts";
 import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
 import { legendFor, MARK } from "../../harness/report/text/indicative.ts";
+import { limitText, peakText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { remarksText, thresholdSentence } from "../../harness/report/text/threshold.ts";
 import { droppedFacts, electionFacts, failoverFacts, named, outageFacts, restoreFacts } from "./detail.ts";
@@ -39,7 +40,11 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
   const checks = verdict.checks.filter(
     ({ verdict, subject }) => verdict === "valid" && (subject === "application" || table.length === 0),
   );
-  return [checks.map(checkText), table, [{ facts }]].map((blocks) => ({ only: ["terminal"], verbose: false, blocks }));
+  return [checks.map(checkText), [...table, limitText(samples)], [{ facts }]].map((blocks) => ({
+    only: ["terminal"],
+    verbose: false,
+    blocks,
+  }));
 }
 
 function latencyBlocks(samples: Samples): readonly TextBlock[] {
@@ -73,11 +78,10 @@ function capacityFacts(samples: Samples): readonly Fact[] {
   return [["peak", rates.join(", ")], ...named("ratio", isDecided ? [] : comparisonTexts(samples))];
 }
 
-function capacityText({ phase, classes }: CapacitySummary, label: string, { environment }: Samples): string {
-  const bound = environment.saturated?.some((one) => one.phase === phase) ? "at least " : "";
+function capacityText({ phase, classes }: CapacitySummary, label: string, samples: Samples): string {
   const errors = sum(classes.map(({ failed, unknown }) => failed + unknown));
   const share = errors === 0 ? "" : ` (${formatShare(errors, errors + sum(classes.map(({ ok }) => ok)))} errors)`;
-  return `${bound}${formatRate(sum(classes.map((one) => one.perSecond)))} ${label}${share}`;
+  return `${peakText(sum(classes.map((one) => one.perSecond)), [phase], samples)} ${label}${share}`;
 }
 
 function faultFacts(samples: Samples): readonly Fact[] {

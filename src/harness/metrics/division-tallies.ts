@@ -62,13 +62,13 @@ export class DivisionTallies {
   }
 
   /** Counts the event of a put, which a watcher received at `atNs`. */
-  addDelivery({ intendedNs, acknowledgedNs, phase }: MeasuredPut, atNs: number): void {
+  addDelivery({ intendedNs, startNs, fromNs, acknowledgedNs, phase }: MeasuredPut, atNs: number): void {
     const index = this.#division.intervalOf(intendedNs, atNs, phase);
     if (index < 0) return;
     const { deliveries, lags } = this.total.at(this.#division, index);
     const isStalled = this.#stalled.touches(intendedNs, atNs);
     // A faulty server may deliver an event before its put. Reporting that is the watch check's job.
-    deliveries.record(Math.max(0, atNs - intendedNs), isStalled);
+    deliveries.record(Math.max(0, atNs - fromNs), isStalled, startNs - fromNs);
     if (acknowledgedNs !== null) lags.record(Math.max(0, atNs - acknowledgedNs), isStalled);
   }
 

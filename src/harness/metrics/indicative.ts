@@ -1,27 +1,50 @@
-/** Finds the latencies that the load generator's scheduling delay may have changed. */
+/** Finds the latencies that the load generator's own delay may have changed. */
 import type { OperationClass } from "../model/operations.ts";
 import type { IntervalSummary, LatencySummary, RequestMeasurements, Samples } from "../model/samples.ts";
+import { TIMER_GRANULARITY_NS } from "./latency-start.ts";
 import { latenciesOf } from "./percentiles.ts";
 
-/** Timers tick once a millisecond, so delays up to this occur on any host. */
-const LAG_MAX_NS = 2e6;
 /** The share of a latency from which the delay could hide a regression, or pass for one. */
 const LAG_SHARE = 0.1;
 const HEADLINE_MEASURES = ["p50", "p99"];
 
-/** Marks each measure of a latency of which the same measure of `startLag` is a considerable share. */
+/** Marks each measure that would be considerably lower if all requests counted from their sending. */
+export function markRaised(latency: LatencySummary, fromSending: LatencySummary): LatencySummary {
+  const undelayedNs = latenciesOf(fromSending);
+  return marked(latency, (measure, valueNs) => valueNs - (undelayedNs.get(measure) ?? valueNs) > LAG_SHARE * valueNs);
+}
+
+/**
+ * Marks each measure of a latency of which the same measure of `startLag` is a considerable share. A generator that
+ * sends late also reads responses late, which no timestamp shows.
+ */
 export function markIndicative(latency: LatencySummary, startLag: LatencySummary): LatencySummary {
   const lagsNs = latenciesOf(startLag);
-  const indicative = [...latenciesOf(latency)].flatMap(([measure, valueNs]) => {
+  return marked(latency, (measure, valueNs) => {
     const lagNs = lagsNs.get(measure) ?? 0;
-    return lagNs > LAG_MAX_NS && lagNs >= LAG_SHARE * valueNs ? measure : [];
+    return lagNs > TIMER_GRANULARITY_NS && lagNs >= LAG_SHARE * valueNs;
   });
+}
+
+/** Adds to the marks that the latency has. */
+function marked(latency: LatencySummary, isMarked: (measure: string, valueNs: number) => boolean): LatencySummary {
+  const indicative = [...latenciesOf(latency)]
+    .filter(([measure, valueNs]) => latency.indicative?.includes(measure) || isMarked(measure, valueNs))
+    .map(([measure]) => measure);
   return indicative.length === 0 ? latency : { ...latency, indicative };
 }
 
-/** Applies `markIndicative` to each latency of the interval. */
-export function withIndicative(summary: IntervalSummary, startLag: LatencySummary): IntervalSummary {
-  const mark = (latency: LatencySummary): LatencySummary => markIndicative(latency, startLag);
+/**
+ * Applies `markIndicative` to each latency of the interval. If the generator `wasSaturated`, responses and events have
+ * queued in its sockets for an unknown time, so every measure is marked.
+ */
+export function withIndicative(
+  summary: IntervalSummary,
+  startLag: LatencySummary,
+  wasSaturated: boolean,
+): IntervalSummary {
+  const mark = (latency: LatencySummary): LatencySummary =>
+    wasSaturated ? marked(latency, () => true) : markIndicative(latency, startLag);
   const markRequests = <Summary extends RequestMeasurements>(unmarked: Summary): Summary => {
     const { classes, requests } = unmarked;
     return {
@@ -59,7 +82,7 @@ export function indicativeHeadlines({
 /** Whether the load generator started requests too late for exact headline latencies. */
 export function isIndicativeOnly(samples: Pick<Samples, "startLag" | "overview">): boolean {
   const headlines = indicativeHeadlines(samples);
-  return headlines === null ? (samples.startLag.p99Ns ?? 0) > LAG_MAX_NS : headlines.length > 0;
+  return headlines === null ? (samples.startLag.p99Ns ?? 0) > TIMER_GRANULARITY_NS : headlines.length > 0;
 }
 
 /** How much busier the host was during one run than during another, going by the load generator's scheduling delay. */
@@ -76,7 +99,7 @@ export function busyHost(a: Pick<Samples, "startLag">, b: Pick<Samples, "startLa
   const compared = (["p99", "p50"] as const).flatMap((percentile): BusyHost[] => {
     const [inA, inB] = [a.startLag[`${percentile}Ns`], b.startLag[`${percentile}Ns`]];
     if (inA === null || inB === null) return [];
-    const ratio = Math.max(LAG_MAX_NS, inA, inB) / Math.max(LAG_MAX_NS, Math.min(inA, inB));
+    const ratio = Math.max(TIMER_GRANULARITY_NS, inA, inB) / Math.max(TIMER_GRANULARITY_NS, Math.min(inA, inB));
     return [{ ratio, percentile, lagsNs: [inA, inB] }];
   });
   return compared.sort((x, y) => y.ratio - x.ratio)[0] ?? null;

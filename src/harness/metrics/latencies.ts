@@ -1,6 +1,7 @@
-/** Collects latencies, and tells those that a stall of the host may have caused from the others. */
+/** Collects latencies, and tells how much of them a stall of the host or the load generator may have caused. */
 import { Histogram } from "../../base/histogram.ts";
 import type { LatencySummary } from "../model/samples.ts";
+import { markRaised } from "./indicative.ts";
 import { rankOf, samplesNeeded, summaryOf } from "./percentiles.ts";
 
 /** The latencies of the successes, and the number of timeouts. */
@@ -30,6 +31,8 @@ export class Latencies {
   readonly #all = new Outcomes();
   /** Null as long as it equals `#all`, so that a quiet host costs nothing. */
   #outsideStalls: Outcomes | null = null;
+  /** The successes' latencies without their scheduling delay. Null as long as none has included one. */
+  #fromSending: Histogram | null = null;
 
   /** The latencies of all successes. */
   get histogram(): Histogram {
@@ -40,26 +43,32 @@ export class Latencies {
     return this.#all.timeouts;
   }
 
-  record(latencyNs: number, isStalled: boolean): void {
-    if (isStalled) this.#separate();
+  /** `delayNs` is the scheduling delay that the latency includes. */
+  record(latencyNs: number, isStalled: boolean, delayNs = 0): void {
+    if (delayNs > 0) this.#separateDelays();
+    this.#fromSending?.record(Math.max(0, latencyNs - delayNs));
+    if (isStalled) this.#separateStalls();
     else this.#outsideStalls?.histogram.record(latencyNs);
     this.#all.histogram.record(latencyNs);
   }
 
   addTimeouts(count: number, isStalled: boolean): void {
-    if (isStalled) this.#separate();
+    if (isStalled) this.#separateStalls();
     else if (this.#outsideStalls !== null) this.#outsideStalls.timeouts += count;
     this.#all.timeouts += count;
   }
 
   merge(other: Latencies): void {
-    if (other.#outsideStalls !== null) this.#separate();
+    if (other.#fromSending !== null) this.#separateDelays();
+    this.#fromSending?.merge(other.#fromSending ?? other.histogram);
+    if (other.#outsideStalls !== null) this.#separateStalls();
     this.#outsideStalls?.merge(other.#outsideStalls ?? other.#all);
     this.#all.merge(other.#all);
   }
 
   summary(percentiles: readonly number[]): LatencySummary {
-    const summary = summaryOf(this.histogram, percentiles);
+    let summary = summaryOf(this.histogram, percentiles);
+    if (this.#fromSending !== null) summary = markRaised(summary, summaryOf(this.#fromSending, percentiles));
     const outside = this.#outsideStalls;
     if (outside === null) return summary;
     const { count, timeouts, histogram } = outside;
@@ -76,7 +85,13 @@ export class Latencies {
     return { ...summary, outsideStalls: { count, latenciesNs } };
   }
 
-  #separate(): void {
+  #separateStalls(): void {
     this.#outsideStalls ??= new Outcomes().merge(this.#all);
+  }
+
+  #separateDelays(): void {
+    if (this.#fromSending !== null) return;
+    this.#fromSending = new Histogram();
+    this.#fromSending.merge(this.histogram);
   }
 }

@@ -5,6 +5,7 @@ import type { Operations } from "../history/operations.ts";
 import type { RunEvent } from "../model/events.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import type { OperationClass } from "../model/operations.ts";
+import { latencyStartNs } from "./latency-start.ts";
 import { classesOf } from "./tally.ts";
 
 /** The upper bounds of the latency buckets, in nanoseconds: 250 µs to 16 s, doubling as etcd's own histograms do. */
@@ -82,7 +83,7 @@ export class LiveMeter {
     const outcome = operations.outcome(row);
     requests.outcomes[outcome]++;
     if (outcome !== "ok") return;
-    const latencyNs = operations.endNs.get(row) - operations.intendedNs.get(row);
+    const latencyNs = operations.endNs.get(row) - latencyStartNs(operations, row);
     const bucket = LIVE_BOUNDS_NS.findIndex((boundNs) => latencyNs <= boundNs);
     if (bucket >= 0) requests.buckets[bucket] = (requests.buckets[bucket] as number) + 1;
     requests.sumNs += latencyNs;

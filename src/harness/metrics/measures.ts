@@ -20,12 +20,14 @@ import { isIdle, type Phase, type Plan } from "../model/plan.ts";
 import { hasRestore } from "../model/restore.ts";
 import { canShowGrowth, GROWTH_NEEDS } from "./growth.ts";
 import type { Span } from "./intervals.ts";
+import { usedAllCores } from "./limits.ts";
 import { latenciesOf } from "./percentiles.ts";
 import { type MeasureSubject, type Scope, sentOf } from "./scopes.ts";
 import { latencyWithTimeouts } from "./timeouts.ts";
 import { hasWarmTime } from "./warm-up.ts";
 
 const LATE_CAVEAT = "the load generator's scheduling delay may be 10 % or more of it";
+const CORES_CAVEAT = "the run used all cores, so requests waited for one";
 const WARMING_CAVEAT = "the members were still warming up";
 const SATURATED_CAVEAT = "a lower bound, because the load generator was saturated";
 
@@ -189,7 +191,8 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
   percentile: {
     ...LATENCY,
     label: "latency",
-    definition: "Latency of successful requests from their scheduled start.",
+    definition:
+      "Latency of successful requests from their sending, or from their scheduled start if they were sent more than 2 ms late.",
     aggregation: "percentile",
   },
   mean: { ...LATENCY, label: "mean", definition: "The mean latency of successful requests.", aggregation: "mean" },
@@ -452,12 +455,19 @@ function readThroughput({ population, run, where, interval }: Scope): Reading | 
   return { value: population.perSecond, samples: population.ok, ...(isSaturated && { caveat: SATURATED_CAVEAT }) };
 }
 
-function readLatency({ population }: Scope, measure: string, timeoutNs?: number): Reading | undefined {
+function readLatency({ population, interval }: Scope, measure: string, timeoutNs?: number): Reading | undefined {
   if (population === undefined) return undefined;
   const { latency, timeouts = 0 } = population;
-  const caveat = latency.indicative?.includes(measure) ? { caveat: LATE_CAVEAT } : {};
+  const caveat = latency.indicative?.includes(measure) ? { caveat: LATE_CAVEAT } : limitCaveat(interval);
   if (timeoutNs === undefined) return { value: latenciesOf(latency).get(measure), samples: latency.count, ...caveat };
   return { value: latencyWithTimeouts(measure, population, timeoutNs), samples: latency.count + timeouts, ...caveat };
+}
+
+/** Stalls of the host are no caveat, because thresholds and series already account for them. */
+function limitCaveat(interval: Scope["interval"]): Pick<Reading, "caveat"> {
+  if (interval === undefined) return {};
+  if (usedAllCores(interval)) return { caveat: CORES_CAVEAT };
+  return interval.warmingRatio === undefined ? {} : { caveat: WARMING_CAVEAT };
 }
 
 /** Combines one field of each member's serializable reads. */

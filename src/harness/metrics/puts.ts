@@ -2,6 +2,7 @@
 import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
 import type { Phase } from "../model/plan.ts";
+import { latencyStartNs } from "./latency-start.ts";
 
 /** For how long after its segment a put can be found. */
 const KEPT_NS = 120e9;
@@ -10,6 +11,9 @@ const KEPT_NS = 120e9;
 export interface MeasuredPut {
   readonly phase: string;
   readonly intendedNs: number;
+  readonly startNs: number;
+  /** When its latency began: see `latencyStartNs`. */
+  readonly fromNs: number;
   /** Null if the put did not succeed. */
   readonly acknowledgedNs: number | null;
 }
@@ -26,11 +30,13 @@ interface IndexedSegment {
 
 export class RecentPuts {
   readonly #phases: ReadonlySet<string>;
+  readonly #granularityNs: number | undefined;
   readonly #segments: IndexedSegment[] = [];
   /** The range of the released puts' values, and the last of those puts. */
   #released: { readonly lowest: number; readonly highest: number; readonly last: MeasuredPut | null } | null = null;
 
-  constructor(phases: readonly Phase[]) {
+  constructor(phases: readonly Phase[], granularityNs?: number) {
+    this.#granularityNs = granularityNs;
     this.#phases = new Set(
       phases.filter(({ measured, loop }) => measured && loop.kind === "open").map(({ name }) => name),
     );
@@ -85,6 +91,8 @@ export class RecentPuts {
     return {
       phase: operations.texts.phases.text(operations.phase.get(row)),
       intendedNs: operations.intendedNs.get(row),
+      startNs: operations.startNs.get(row),
+      fromNs: latencyStartNs(operations, row, this.#granularityNs),
       acknowledgedNs: operations.isOk(row) ? operations.endNs.get(row) : null,
     };
   }

@@ -32,6 +32,8 @@ export interface SamplesSettings {
   readonly placesOf?: (member: string) => readonly string[];
   /** Whether to measure the interval `healthy`. Default: false. */
   readonly hasHealthyInterval?: boolean;
+  /** The scheduling delay that latencies leave out. Default: `TIMER_GRANULARITY_NS`. */
+  readonly granularityNs?: number;
 }
 
 /** What disturbed a run so far. */
@@ -80,7 +82,7 @@ export class RunTallies {
   }
 
   addOperations(operations: Operations): void {
-    const requestAt = requestsOf(operations);
+    const requestAt = requestsOf(operations, this.settings.granularityNs);
     for (let row = 0; row < operations.length; row++) {
       const request = requestAt(row);
       this.latestStartNs = Math.max(this.latestStartNs, request.startNs);

@@ -45,7 +45,7 @@ export class SamplesAccumulator {
 
   constructor(settings: SamplesSettings) {
     this.#tallies = new RunTallies(settings);
-    this.#puts = new RecentPuts(settings.phases);
+    this.#puts = new RecentPuts(settings.phases, settings.granularityNs);
   }
 
   add(segment: MeasuredSegment): void {

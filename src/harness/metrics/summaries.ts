@@ -45,6 +45,8 @@ export interface RunFacts
   readonly cpu: readonly CpuReading[];
   /** Without it, there is no warm CPU and no store size. */
   readonly server?: ServerSamples;
+  /** When the run itself used up the usable cores. Default: never. */
+  readonly cpuSaturation?: readonly Span[];
 }
 
 /** Leaves the tallies unchanged. */
@@ -78,6 +80,7 @@ class Summarizer {
   readonly #server: ServerSamples;
   readonly #warmUp: WarmUp;
   readonly #stalled: SpanSet;
+  readonly #cpuSaturated: SpanSet;
 
   constructor(tallies: RunTallies, facts: RunFacts) {
     const { phases, percentiles = [] } = tallies.settings;
@@ -91,6 +94,7 @@ class Summarizer {
     this.#server = server;
     this.#warmUp = new WarmUp(server, events, tallies.successes);
     this.#stalled = new SpanSet(facts.stalled ?? []);
+    this.#cpuSaturated = new SpanSet(facts.cpuSaturation ?? []);
   }
 
   samples(): Samples {
@@ -219,6 +223,7 @@ class Summarizer {
     const dbBytes = largest(serverUsageIn(this.#server, spans).map(({ peakDbBytes }) => peakDbBytes ?? undefined));
     const memory = memoryIn(spans, this.#facts.cpu);
     const open = spans.filter(({ phase }) => phase.loop.kind === "open");
+    const cpuSaturatedNs = sum(open.map((span) => this.#cpuSaturated.sharedNs(span)));
     const outage = acknowledged.outage("requests", open, division.loaded);
     const own = new Set(spans);
     const isOwn = (atNs: number): boolean => own.has(this.#periods.intervals[this.#periods.latestAt(atNs)] as Interval);
@@ -238,8 +243,11 @@ class Summarizer {
       ...(memory === null ? {} : { memory }),
       ...(this.#elections && { elections: countElections(this.#elections, isOwn) }),
       ...(stalledNs === 0 ? {} : { stalledNs }),
+      ...(cpuSaturatedNs === 0 ? {} : { cpuSaturatedNs }),
     };
-    return withIndicative(summary, summaryOf(tally.startLags, percentiles));
+    const { saturated = [] } = this.#facts.environment;
+    const wasSaturated = open.some(({ phase }) => saturated.some((one) => one.phase === phase.name));
+    return withIndicative(summary, summaryOf(tally.startLags, percentiles), wasSaturated);
   }
 
   /** Successful requests per nanosecond in each of the phase's intervals. */

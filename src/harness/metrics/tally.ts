@@ -10,6 +10,7 @@ import { isIdle } from "../model/plan.ts";
 import type { ClassSummary, RequestMeasurements, RequestSummary } from "../model/samples.ts";
 import { type Interval, lengthOf } from "./intervals.ts";
 import { Latencies } from "./latencies.ts";
+import { latencyStartNs } from "./latency-start.ts";
 import { percentilesOf } from "./percentiles.ts";
 
 /** What the metrics need to know of a finished operation. */
@@ -22,11 +23,13 @@ export interface MeasuredRequest {
   readonly reason: string;
   readonly intendedNs: number;
   readonly startNs: number;
+  /** When its latency began: see `latencyStartNs`. */
+  readonly fromNs: number;
   readonly endNs: number;
 }
 
 /** Returns a function from a row to its request. */
-export function requestsOf(operations: Operations): (row: number) => MeasuredRequest {
+export function requestsOf(operations: Operations, granularityNs?: number): (row: number) => MeasuredRequest {
   const classAt = classesOf(operations);
   const { members, phases } = operations.texts;
   return (row) => ({
@@ -37,6 +40,7 @@ export function requestsOf(operations: Operations): (row: number) => MeasuredReq
     reason: operations.isOk(row) ? "" : operations.reason(row),
     intendedNs: operations.intendedNs.get(row),
     startNs: operations.startNs.get(row),
+    fromNs: latencyStartNs(operations, row, granularityNs),
     endNs: operations.endNs.get(row),
   });
 }
@@ -61,10 +65,10 @@ export class Tally {
     return this.#latencies.timeouts;
   }
 
-  /** Counts one request. `reason` is that of its error. `latencyNs` is measured from its scheduled start. */
-  add(outcome: OperationOutcome["kind"], reason: string, latencyNs: number, isStalled = false): void {
+  /** Counts one request. `reason` is that of its error. `latencyNs` includes the scheduling delay `delayNs`. */
+  add(outcome: OperationOutcome["kind"], reason: string, latencyNs: number, isStalled = false, delayNs = 0): void {
     this[outcome] += 1;
-    if (outcome === "ok") this.#latencies.record(latencyNs, isStalled);
+    if (outcome === "ok") this.#latencies.record(latencyNs, isStalled, delayNs);
     else if (isTimeout(reason)) this.#latencies.addTimeouts(1, isStalled);
     else if (isBackpressure(reason)) this.backpressure += 1;
   }
@@ -116,8 +120,8 @@ export class ClassTallies {
     return tally;
   }
 
-  add({ name, outcome, reason, intendedNs, endNs }: MeasuredRequest, isStalled = false): void {
-    this.of(name).add(outcome, reason, endNs - intendedNs, isStalled);
+  add({ name, outcome, reason, startNs, fromNs, endNs }: MeasuredRequest, isStalled = false): void {
+    this.of(name).add(outcome, reason, endNs - fromNs, isStalled, startNs - fromNs);
   }
 
   merge(other: ClassTallies): void {

@@ -65,7 +65,7 @@ export class BucketTallies {
 
   /** Counts a request that was scheduled in the bucket. An error counts under `reason`. */
   scheduled(request: MeasuredRequest, reason: string): void {
-    const latencyNs = request.endNs - request.intendedNs;
+    const latencyNs = request.endNs - request.fromNs;
     this.#scheduled.add(request, reason, latencyNs);
     if (request.outcome === "ok")
       increase(this.#rows, Math.floor(LATENCY_ROWS_PER_DECADE * Math.log10(Math.max(LATENCY_MIN_NS, latencyNs))), 1);

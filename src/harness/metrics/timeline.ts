@@ -52,7 +52,7 @@ export class TimelineTallies {
   addEvent(member: string, atNs: number, put: MeasuredPut | null): void {
     this.#watched.add(member);
     this.#holding(atNs)?.arrived(member);
-    if (put !== null) this.#nearest(put.phase, put.intendedNs)?.delivered(member, Math.max(0, atNs - put.intendedNs));
+    if (put !== null) this.#nearest(put.phase, put.intendedNs)?.delivered(member, Math.max(0, atNs - put.fromNs));
   }
 
   /** `measured` are the covered phases, or their beginning. */

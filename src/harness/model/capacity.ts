@@ -33,7 +33,7 @@ export interface ResourceUse {
   readonly backendCommit: DiskUse | null;
 }
 
-/** Latencies of successful requests from their scheduled start; null if there are too few samples. */
+/** Latencies of successful requests; null if there are too few samples. */
 export interface StepLatency {
   readonly p50Ns: number | null;
   readonly p99Ns: number | null;

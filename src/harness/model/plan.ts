@@ -281,7 +281,7 @@ export interface Phase {
   readonly name: string;
   readonly loop: /** Keeps `concurrency` operations in flight across all connections: measures maximum throughput. */
     | { readonly kind: "closed"; readonly concurrency: number }
-    /** Starts operations on schedule, however long earlier ones take; latency counts from the scheduled start. */
+    /** Starts operations on schedule, however long earlier ones take, which avoids coordinated omission. */
     | {
         readonly kind: "open";
         readonly ratePerSecond: number;

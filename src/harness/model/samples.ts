@@ -6,7 +6,7 @@ import type { OperationClass } from "./operations.ts";
 import type { RestoreCost } from "./restore.ts";
 
 /**
- * Latencies of successful requests, in nanoseconds from the scheduled start; null if there are too few samples
+ * Latencies of successful requests, in nanoseconds from `latencyStartNs`; null if there are too few samples
  * (`samplesNeeded`). Up to release 2d1094b, requests with an unknown outcome were included.
  */
 export interface LatencySummary {
@@ -21,7 +21,7 @@ export interface LatencySummary {
    * The recorded percentiles that have enough samples, keyed by measure ("p95"). Absent in runs of earlier versions.
    */
   readonly percentilesNs?: Readonly<Record<string, number>>;
-  /** The measures ("p99", "max") that the scheduling delay may have changed. Absent if there are none. */
+  /** The measures ("p99", "max") that the load generator's own delay may have changed. Absent if there are none. */
   readonly indicative?: readonly string[];
   /**
    * The successes and timeouts that neither a stall of the host nor its aftermath touched; absent if that is all of
@@ -106,6 +106,8 @@ export interface IntervalSummary {
   readonly elections?: number;
   /** The time in stalls of the host and their aftermath. Absent if none was measured. */
   readonly stalledNs?: number;
+  /** The open-loop time in which the run itself used up the usable cores. Absent if none was measured. */
+  readonly cpuSaturatedNs?: number;
   /** Each member and site that got requests. Absent with one member, in an overview, and in earlier versions. */
   readonly places?: readonly PlaceSummary[];
 }

@@ -97,9 +97,7 @@ const phaseFields = z.strictObject({
     .strictObject({ concurrency: count(CONCURRENCY_MAX).describe("Number of requests in flight.") })
     .describe("Closed loop: each response triggers the next request. Measures maximum throughput.")
     .optional(),
-  open: openLoop
-    .describe("Open loop: requests start on schedule, and latency counts from the scheduled start.")
-    .optional(),
+  open: openLoop.describe("Open loop: requests start on schedule, however long earlier ones take.").optional(),
   duration: duration.describe("How long the phase starts requests."),
   mix: z
     .partialRecord(z.enum(OPERATION_CLASSES), z.number().nonnegative())

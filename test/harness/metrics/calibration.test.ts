@@ -1,14 +1,19 @@
 /** Holds every measure against a simulated store whose true values are known by construction. No real time passes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Prng } from "../../../src/base/prng.ts";
 import { checkDocument } from "../../../src/commands/run/verdict-document.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { comparedMetrics } from "../../../src/harness/bench/compare/limits.ts";
+import { runOpenLoop } from "../../../src/harness/load/loops.ts";
+import { Arrivals } from "../../../src/harness/load/schedule.ts";
 import { knownMetrics } from "../../../src/harness/metrics/known.ts";
 import { MEASURES, type MeasureName, measureOf } from "../../../src/harness/metrics/measures.ts";
+import { samplesOf } from "../../../src/harness/metrics/samples.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import { worstPlaceTexts } from "../../../src/harness/report/text/places.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
+import { Bench } from "../load/manual.ts";
 import { verdictOf } from "../reproduce/failures.ts";
 import {
   BUSY,
@@ -138,6 +143,84 @@ for (const [measure, row] of Object.entries(MEASURES))
       }
     }
   });
+
+const SERVICE_MS = 0.7;
+const LOAD_MS = 10_000;
+
+/** Runs the real open loop, with timers as coarse as Node's, against a store that takes `SERVICE_MS`. */
+function paced({ rate, arrivals = "even", frozen = null, freezeMs = 1000, settings = {} }) {
+  const bench = new Bench(5000);
+  const { clock, recorder } = bench;
+  const freeze = { startMs: 4000, endMs: 4000 + freezeMs };
+  bench.serve = (done) => {
+    const isFrozen = frozen === "store" && clock.nowMs >= freeze.startMs && clock.nowMs < freeze.endMs;
+    clock.after((isFrozen ? freeze.endMs - clock.nowMs : 0) + SERVICE_MS, () => bench.answer(done));
+  };
+  const coarse = { after: (delayMs, action) => clock.after(Math.ceil(delayMs) + 0.07, action) };
+  const loop = { kind: "open", ratePerSecond: rate, arrivals };
+  const durationNs = LOAD_MS * MS;
+  const schedule = new Arrivals(loop, durationNs, new Prng(1));
+  runOpenLoop({ ...bench.options, clock: coarse }, bench.source(), schedule, () => 0, durationNs);
+  clock.advanceTo(freeze.startMs);
+  if (frozen === "generator") clock.nowMs = freeze.endMs;
+  clock.advanceTo(2 * LOAD_MS);
+  const phases = [{ name: "p", loop, durationMs: LOAD_MS, mix: { put: 1 }, measured: true }];
+  const events = [
+    { atNs: 0, kind: "phase-started", phase: "p" },
+    { atNs: durationNs, kind: "phase-ended", phase: "p" },
+  ];
+  const run = { phases, events, durationNs, cpu: [], environment: {}, ...settings };
+  const samples = samplesOf(run, recorder.operations, recorder.watchEvents);
+  return { ...samples, latency: samples.total.requests.latency };
+}
+
+function assertNear(value: number, truth: number): void {
+  assert.ok(Math.abs(value - truth) <= TOLERANCE * truth, `${value} is not ${truth}`);
+}
+
+for (const rate of [200, 2000]) {
+  test(`at ${rate}/s, the median is the store's, and the timer's granularity shows only as scheduling delay`, () => {
+    for (const arrivals of ["even", "poisson"]) {
+      const { latency, startLag, timeline } = paced({ rate, arrivals });
+      assertNear(latency.p50Ns, SERVICE_MS * MS);
+      assertNear(timeline.buckets[1].classes.put.p50Ns, SERVICE_MS * MS);
+      assert.equal(latency.indicative, undefined);
+      assert.ok(startLag.p50Ns > 0.1 * latency.p50Ns);
+    }
+  });
+
+  // The slowest 1 % of ten seconds were due in the first 100 ms of the freeze.
+  test(`at ${rate}/s, a freeze of one second sets the p99, which is marked if the generator froze`, () => {
+    for (const frozen of ["store", "generator"]) {
+      const { latency } = paced({ rate, frozen });
+      assertNear(latency.p99Ns, 900 * MS);
+      assertNear(latency.maxNs, SECOND);
+      assert.equal(latency.indicative?.includes("p99") ?? false, frozen === "generator");
+    }
+  });
+}
+
+test("a request counts from its sending only as long as it is at most 2 ms late", () => {
+  const medianOf = (lateNs: number, subject: string): number => {
+    const { metrics } = simulate({ lateNs, serve: ({ dueNs }) => dueNs + lateNs + MS, watchLagNs: 0 });
+    return metrics.get(`${subject}.run.p50`).value;
+  };
+  for (const subject of ["put", "watch"]) {
+    assertNear(medianOf(2 * MS, subject), MS);
+    assertNear(medianOf(2 * MS + 1, subject), 3 * MS);
+  }
+});
+
+test("the mean is marked if a few late requests raise it, although the mean delay is small", () => {
+  const { latency, startLag } = paced({ rate: 200, frozen: "generator", freezeMs: 80 });
+  assert.ok(latency.meanNs > 1.2 * SERVICE_MS * MS && startLag.meanNs < 2 * MS);
+  assert.deepEqual(latency.indicative, ["mean", "max"]);
+});
+
+test("the history of an earlier release can be measured by its own method", () => {
+  const { latency, startLag } = paced({ rate: 200, settings: { granularityNs: 0 } });
+  assertNear(latency.p50Ns, SERVICE_MS * MS + startLag.p50Ns);
+});
 
 test("a site that is cut off misses its own thresholds, and the summary names it", () => {
   const { samples, verdict } = simulate(refusing("n2"));

@@ -7,7 +7,7 @@ import { LiveMeter } from "../../../src/harness/metrics/live.ts";
 import { OPERATIONS } from "../../../src/harness/model/operations.ts";
 import { prometheusText } from "../../../src/harness/report/prometheus.ts";
 
-function liveLoad() {
+function liveLoad(lateNs = 3e6) {
   const [operations, meter] = [new Operations(), new LiveMeter()];
   const put = (intendedNs: number, phase = "steady"): number =>
     operations.begin(
@@ -16,7 +16,7 @@ function liveLoad() {
       operations.texts.phases.code(phase),
       0,
       intendedNs,
-      intendedNs + 1e6,
+      intendedNs + lateNs,
       OPERATIONS.put,
     );
   const lines = (): readonly string[] =>
@@ -24,7 +24,14 @@ function liveLoad() {
   return { operations, meter, put, lines };
 }
 
-test("each request counts once, when it ends, with its latency from the scheduled start", () => {
+test("a request that was sent on time counts from its sending", () => {
+  const { operations, meter, put } = liveLoad(1e6);
+  operations.complete(put(0), 4e6, 2);
+  meter.update(operations, 1e9);
+  assert.equal(meter.recent.p50Ns, 3e6);
+});
+
+test("each request counts once, when it ends, and a late one from its scheduled start", () => {
   const { operations, meter, put, lines } = liveLoad();
   const [slow, quick, lost] = [put(0), put(0), put(0)];
   operations.complete(quick, 4e6, 2);

@@ -41,7 +41,7 @@ function secondsToRecover(healed: number, result, { probe = {}, account = [] } =
     { atNs: 22 * S, kind: "converged", waitedNs: 2 * S },
     { ...PROBE, ...probe },
   ];
-  const input = { phases: [], cpu: [], durationNs: 25 * S, events, entries: account };
+  const input = { phases: [], cpu: [], durationNs: 25 * S, events, entries: account, environment: {} };
   const { recoveryNs } = samplesOf(input, puts(result), new WatchEvents());
   return recoveryNs === undefined ? null : Math.round(recoveryNs / 1e8) / 10;
 }

@@ -774,14 +774,14 @@ test("only the latencies of which the scheduling delay is a tenth are indicative
   const samples = delayed(MS);
   const marksIn = (name: string): unknown =>
     samples.stretches?.find((one) => one.name === name)?.classes.map(({ latency }) => latency.indicative);
-  assert.deepEqual(marksIn("steady"), [undefined, ["p99", "max"]]);
+  assert.deepEqual(marksIn("steady"), [undefined, ["p99", "mean", "max"]]);
   assert.deepEqual(marksIn("f1"), [undefined, undefined]);
   assert.equal(samples.indicativeOnly, true);
   assert.match(
     indicativeText(samples) ?? "",
     /^indicative only \(scheduling delay p99 5\.0\d ms\): serializable get p99$/,
   );
-  assert.match(sectionsMarkdown(metricsSections(samples)), /1\.5\d ms \| \\~6\.0\d ms .*~ marks a latency/s);
+  assert.match(sectionsMarkdown(metricsSections(samples)), /1\.0\d ms \| \\~6\.0\d ms .*~ marks a latency/s);
   const slower = delayed(100 * MS);
   assert.deepEqual([slower.indicativeOnly, indicativeText(slower)], [false, null]);
   assert.doesNotMatch(sectionsMarkdown(metricsSections(slower)), /~/);

@@ -28,7 +28,7 @@ const METHOD: readonly Fact[] = [
   ],
   [
     "latency",
-    "Of successful requests, from their scheduled start. A p99 needs 1,000 of them. A majority that elects a new leader is measured from then on.",
+    "Of successful requests. A p99 needs 1,000 of them. A majority that elects a new leader is measured from then on.",
   ],
   [
     "availability",

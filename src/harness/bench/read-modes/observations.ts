@@ -8,13 +8,15 @@ import { risesOf } from "../../checks/acknowledgements.ts";
 import { rowsWhere } from "../../checks/rows.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import { markIndicative } from "../../metrics/indicative.ts";
+import { Latencies } from "../../metrics/latencies.ts";
+import { latencyStartNs } from "../../metrics/latency-start.ts";
 import { summaryOf } from "../../metrics/percentiles.ts";
 import type { AccessMode } from "./options.ts";
 
 export interface Observation {
   readonly mode: AccessMode;
   readonly member: string;
-  /** The scheduled start of the read or the put, and how much later it was sent. */
+  /** When the latency of the read or the put began, and how much later it was sent. */
   readonly atNs: number;
   readonly lagNs: number;
   /** The time until the response or the event. Null if it failed, or did not come within the request timeout. */
@@ -25,7 +27,7 @@ export interface Observation {
 
 /** What the clients of some members got from one access mode. A value is null if it has too few samples. */
 export interface Service {
-  /** Latency of the successes, from the scheduled start. */
+  /** Latency of the successes. */
   readonly p50Ns: number | null;
   readonly p99Ns: number | null;
   /** Those of "p50" and "p99" that the load generator's scheduling delay may have changed. */
@@ -52,8 +54,8 @@ export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: 
   }));
   const rows = rowsWhere(operations.length, (row) => operations.intendedNs.get(row) >= fromNs);
   return [...rows].flatMap((row): Observation | Observation[] => {
-    const atNs = operations.intendedNs.get(row);
     const startNs = operations.startNs.get(row);
+    const atNs = latencyStartNs(operations, row);
     const lagNs = startNs - atNs;
     const revision = operations.revision.get(row);
     const isOk = operations.isOk(row);
@@ -85,13 +87,13 @@ export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: 
  */
 export function serviceOf(observations: readonly Observation[], countedUntilNs: number, endNs: number): Service {
   const counted = observations.filter(({ atNs }) => atNs <= countedUntilNs);
-  const latencies = new Histogram();
+  const latencies = new Latencies();
   const lags = new Histogram();
   for (const { latencyNs, lagNs } of counted) {
     lags.record(Math.max(0, lagNs));
-    if (latencyNs !== null) latencies.record(latencyNs);
+    if (latencyNs !== null) latencies.record(latencyNs, false, lagNs);
   }
-  const { p50Ns, p99Ns, indicative = [] } = markIndicative(summaryOf(latencies), summaryOf(lags));
+  const { p50Ns, p99Ns, indicative = [] } = markIndicative(latencies.summary([50, 99]), summaryOf(lags));
   const successesNs = observations
     .flatMap(({ atNs, latencyNs }) => (latencyNs === null || atNs + latencyNs > endNs ? [] : atNs + latencyNs))
     .sort((a, b) => a - b);
@@ -103,7 +105,7 @@ export function serviceOf(observations: readonly Observation[], countedUntilNs: 
     p50Ns,
     p99Ns,
     indicative: indicative.filter((measure) => measure === "p50" || measure === "p99"),
-    answered: counted.length === 0 ? null : latencies.count / counted.length,
+    answered: counted.length === 0 ? null : latencies.histogram.count / counted.length,
     pauseNs: waitsNs.includes(null) ? null : greatest(waitsNs),
     staleNs: greatest(observations.map(({ ageNs }) => ageNs)),
   };

@@ -1,13 +1,14 @@
 /** Adds the details of a single run that JUnit, Markdown and annotations show beyond the outcome in verdict.json. */
 import { findingLines } from "../../checks/findings.ts";
 import { labelledBuildText } from "../../model/build.ts";
-import { formatRate, formatShare } from "../../model/format.ts";
+import { formatShare } from "../../model/format.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { type Evidence, mapEvidence, type Outcome, sourceName } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { ResultSection } from "../document/result.ts";
 import { latencyText, legendFor } from "../text/indicative.ts";
+import { limitText, rateText } from "../text/limit.ts";
 import { formatTarget } from "../text/target.ts";
 
 /** The run's outcome with each check's findings and duration, and the duration of the load. */
@@ -24,11 +25,11 @@ export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Sa
 
 /** The target and a collapsed table of metrics, for Markdown. */
 export function metricsSections(samples: Samples): readonly ResultSection[] {
-  const rows = (samples.stretches ?? []).flatMap(({ name, classes }) =>
+  const rows = (samples.stretches ?? []).flatMap(({ name, loop, classes }) =>
     classes.map((one) => [
       name,
       OPERATIONS[one.class].label,
-      formatRate(one.perSecond),
+      rateText(one.perSecond, { name, loop }, samples),
       latencyText(one.latency, "p50"),
       latencyText(one.latency, "p99"),
       formatShare(one.failed + one.unknown, one.ok + one.failed + one.unknown),
@@ -38,7 +39,7 @@ export function metricsSections(samples: Samples): readonly ResultSection[] {
   const columns = ["interval", "request", "ok/s", "p50", "p99", "error rate"];
   const target = `${formatTarget(samples.environment.target)}${build === null ? "" : `, build ${build}`}`;
   return [
-    { only: ["markdown"], blocks: [`${target}, run ${samples.run}`] },
+    { only: ["markdown"], blocks: [`${target}, run ${samples.run}`, limitText(samples)] },
     { title: "Metrics", only: ["markdown"], folded: true, blocks: [{ columns, rows }, ...legendFor(rows)] },
   ];
 }

@@ -1,6 +1,6 @@
 /** The report's tables of metrics per interval. */
 
-import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "../../model/format.ts";
+import { formatCount, formatDuration, formatMicros, formatShare } from "../../model/format.ts";
 import { HEALTHY, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { ClassSummary, LatencySummary, Samples } from "../../model/samples.ts";
@@ -8,6 +8,7 @@ import type { IntervalRow, StoredRun } from "../../model/stored-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
 import { latencyText, MARK_LEGEND } from "../text/indicative.ts";
+import { rateText } from "../text/limit.ts";
 import { storeTexts } from "../text/store.ts";
 
 /** The loop type and duration: "closed loop, 2.00 s". */
@@ -54,11 +55,15 @@ export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
         "max",
         "longest gap",
       ],
-      some.flatMap((row) => [heading(row), ...row.classes.map((summary) => classRow(row, summary)), ...watchRow(row)]),
+      some.flatMap((row) => [
+        heading(row),
+        ...row.classes.map((summary) => classRow(row, summary, samples)),
+        ...watchRow(row),
+      ]),
     );
   return html`<p class="soft after">A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>.
 The longest gap (the metric <code>outage</code>) is between two successes of that request type, and may extend beyond the interval.
-CPU is summed over all members. A dash (–) means too few samples, and ${MARK_LEGEND}.</p>
+CPU is summed over all members. A dash (–) means too few samples, ≥ a rate that the load generator limited, and ${MARK_LEGEND}.</p>
 ${folded(rows, 6, "intervals", table)}`;
 }
 
@@ -77,11 +82,15 @@ function healthyRow({ healthy, overview }: Samples): readonly IntervalRow[] {
   return [{ ...healthy, name: HEALTHY, loop: "open" }];
 }
 
-function classRow(row: IntervalRow, { class: name, perSecond, ok, failed, unknown, latency }: ClassSummary): Row {
+function classRow(
+  row: IntervalRow,
+  { class: name, perSecond, ok, failed, unknown, latency }: ClassSummary,
+  samples: Samples,
+): Row {
   const gapNs = row.outagesNs[name];
   return [
     html`${classDot(name)}${OPERATIONS[name].label}`,
-    formatRate(perSecond),
+    rateText(perSecond, row, samples),
     ...[ok, failed, unknown].map(formatCount),
     formatShare(failed + unknown, ok + failed + unknown),
     ...times(latency),

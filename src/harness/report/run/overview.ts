@@ -18,6 +18,7 @@ import { type Html, html } from "../document/html.ts";
 import { styled } from "../document/result.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { indicativeText, latencyText, MARK, MARK_LEGEND } from "../text/indicative.ts";
+import { limitText, peakText, rateText } from "../text/limit.ts";
 import { worstPlaceTexts } from "../text/places.ts";
 import { itemized } from "../text/policy.ts";
 import { environmentRemarks } from "../text/warnings.ts";
@@ -49,7 +50,9 @@ function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
   if (ok + failed + unknown === 0 && samples.unsent === 0)
     return html`<div class="overview"><div class="tiles">${restoreTiles(samples)}${failoverTiles(samples)}</div></div>`;
   const tables = periodTables(samples) ?? readModes(samples, verdict, scope);
+  const limit = limitText(samples);
   const sentences = [
+    ...(limit === null ? [] : [limit]),
     ...stalenessFacts(verdict).map(([, text]) => `Stale data: ${styled(text).text}`),
     // That a faulted member had errors and an outage is no news.
     ...worstPlaceTexts(samples, scope.conditions.length > 0 ? ["p50"] : undefined),
@@ -103,7 +106,7 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
   const { recoveryNs, electionsWithoutFault: unprovoked } = samples;
   const elections = samples.total?.elections;
   return [
-    hasFaults ? null : tile("Throughput", formatRate(perSecond), `${formatCount(ok)} succeeded`),
+    hasFaults ? null : tile("Throughput", rateText(perSecond, scope, samples), `${formatCount(ok)} succeeded`),
     hasFaults
       ? null
       : tile(
@@ -201,17 +204,17 @@ function outageTile(samples: Samples, { loop, classes }: Scope): Html {
 /** Linearizable beside serializable reads; null if the run had neither. */
 export function readModes(samples: Samples, { staleness }: Verdict, { loop, classes }: Scope): Html | null {
   const capacityOf = (name: OperationClass): string | null => {
-    const rates = samples.capacity.flatMap((one) =>
-      onlyClassOf(one) === name ? one.classes.map(({ perSecond }) => perSecond) : [],
-    );
-    return loop === "closed" || rates.length === 0 ? null : formatRate(Math.max(...rates));
+    const own = samples.capacity.filter((one) => onlyClassOf(one) === name);
+    const rates = own.flatMap((one) => one.classes.map(({ perSecond }) => perSecond));
+    const phases = own.map(({ phase }) => phase);
+    return loop === "closed" || rates.length === 0 ? null : peakText(Math.max(...rates), phases, samples);
   };
   const measured = (text: (summary: ScopeSummary) => string): readonly (string | null)[] =>
     READ_MODES.map((name) => (classes[name] === undefined ? null : text(classes[name])));
   const worstNs = staleness.reduce((ns, one) => Math.max(ns, one.stale > 0 ? one.worstNs : 0), 0);
   const head = READ_MODES.map((name) => html`${classDot(name)}${name.slice("get-".length)}`);
   return sideBySide("reads", head, {
-    throughput: measured(({ perSecond }) => formatRate(perSecond)),
+    throughput: measured(({ perSecond }) => rateText(perSecond, { loop }, samples)),
     p50: measured(({ latency }) => latencyText(latency, "p50")),
     p99: measured(({ latency }) => latencyText(latency, "p99")),
     "error rate": measured(errorRate),

@@ -75,7 +75,7 @@ export function requestPlots(run: PlottedRun): Record<"main" | "closed" | "laten
     },
     ...(hasOpenLoop ? [] : [closedLoop]),
     errorsPlot(run.charted),
-    latency("p99", `Of ${requests} from their scheduled start, in slices of${slice}.`),
+    latency("p99", `Of ${requests}, in slices of${slice}.`),
   ];
   const median = latency("p50", "A linearizable read needs a quorum; a serializable one does not.");
   return { main, closed: hasOpenLoop ? [closedLoop] : [], latency: [median, heatMap(buckets)] };

@@ -1,4 +1,4 @@
-/** Marks and explains the latencies that the load generator's scheduling delay may have changed. */
+/** Marks and explains the latencies that the load generator's own delay may have changed. */
 import { indicativeHeadlines, isIndicativeOnly } from "../../metrics/indicative.ts";
 import { formatDuration } from "../../model/format.ts";
 import { OPERATIONS } from "../../model/operations.ts";

@@ -12,7 +12,7 @@ export function isActionable({ kind, waived, isRemark }: Evidence): boolean {
   return waived.kind === "regression" || isOtherViolation || waived.by === "optional-entry";
 }
 
-/** Divides a run's `environment.warnings`. The notes qualify one interval's CPU time or throughput. */
+/** Divides a run's `environment.warnings`. The notes are the detail of `limitText`, and of a rate that is marked ≥. */
 export function environmentRemarks(
   samples: Pick<Samples, "environment" | "stretches">,
 ): Readonly<Record<"warnings" | "notes", readonly string[]>> {

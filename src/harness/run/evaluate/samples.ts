@@ -95,7 +95,7 @@ export function samplesSettingsOf(plan: Plan): SamplesSettings {
 }
 
 /** What a run's metrics need besides its history, as plain data. */
-export interface Measurements extends HostReadings, RunFacts {
+export interface Measurements extends HostReadings, Omit<RunFacts, keyof HostReadings> {
   readonly server: ServerSamples;
   readonly realTimeNs: number;
 }
@@ -129,8 +129,8 @@ export function measurementsOf(
 
 /** Completes what `summarize` computes from the history, whole or in segments. */
 export function samplesWith(measurements: Measurements, summarize: (facts: RunFacts) => Samples): Samples {
-  const { starvation, cpuSaturation, realTimeNs, ...facts } = measurements;
-  const samples = summarize(facts);
+  const { starvation, cpuSaturation, realTimeNs } = measurements;
+  const samples = summarize(measurements);
   const warnings = [...samples.environment.warnings, ...warmingWarnings(samples)];
   return { ...samples, environment: { ...samples.environment, warnings }, starvation, cpuSaturation, realTimeNs };
 }

@@ -62,6 +62,7 @@ const interval = z.object({
   memory: z.object({ peakBytes: number, readings: number }).optional(),
   elections: number.optional(),
   stalledNs: number.optional(),
+  cpuSaturatedNs: number.optional(),
 });
 
 const overview = interval.extend({

@@ -17,8 +17,9 @@ export function remeasure(
 ): Samples | undefined {
   const { thresholds } = readThresholds(plan);
   if (!latenciesIncludeTimeouts || thresholds.length === 0) return undefined;
-  const percentiles = percentilesIn(thresholds);
-  const fresh = samplesOf({ ...samples, phases: plan.phases, events, cpu: [], percentiles }, operations, watchEvents);
+  // Those releases counted every latency from its scheduled start.
+  const settings = { phases: plan.phases, percentiles: percentilesIn(thresholds), granularityNs: 0 };
+  const fresh = samplesOf({ ...samples, ...settings, events, cpu: [] }, operations, watchEvents);
   const stretches = (fresh.stretches ?? []).map((interval) => {
     const stored = samples.stretches?.find(({ name }) => name === interval.name);
     return { ...interval, serverCpuMicrosPerOperation: stored?.serverCpuMicrosPerOperation ?? null };

@@ -127,7 +127,7 @@ function pageSections(result: CapacityResult): readonly ResultSection[] {
   );
   const isIndicative = searches.some((search) => search.steps.some(({ latency }) => latency.indicative?.length));
   const explanation =
-    "Each point is a step at a constant rate with the plan's mix. Latency counts from a request's scheduled start. A p99 needs 1,000 requests of its type.";
+    "Each point is a step at a constant rate with the plan's mix. A p99 needs 1,000 requests of its type.";
   return [
     { blocks: overview(result) },
     { title: "Heat maps", blocks: [heatMaps(result, anchorOf)] },

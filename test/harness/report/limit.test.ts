@@ -1,0 +1,67 @@
+/** Tests that a run names what limited its metrics, if that was not the store. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { metricsSections } from "../../../src/harness/report/ci/run-result.ts";
+import { limitText } from "../../../src/harness/report/text/limit.ts";
+import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
+import { runDocument } from "../../commands/golden/screens.ts";
+import { MS, SECOND, simulate, warmingUp } from "../metrics/simulated-store.ts";
+
+const EXAMPLE = "reports/example";
+const BUSY = { saturated: [{ phase: "steady", busyPercent: 99 }] };
+const cores = (seconds: number) => ({ cpuSaturation: [{ startNs: 0, endNs: seconds * SECOND }] });
+const stolen = (ms: number) => ({ starvation: [{ startNs: 0, endNs: ms * MS, resource: "cpu", cause: "steal" }] });
+const limitWith = (load: object) => limitText(simulate({ load }).samples);
+
+test("each limit is named with its evidence, and several share the line", () => {
+  assert.equal(limitWith(BUSY), "Limited by the load generator: it was 99 % busy in steady");
+  assert.equal(limitWith(cores(9)), "Limited by the run's use of all cores: for 9.00 s in steady");
+  assert.equal(limitWith(stolen(500)), "Limited by the host: CPU taken by the hypervisor for 0.5 s");
+  assert.equal(
+    limitText(simulate(warmingUp(0.4)).samples),
+    "Limited by cold members: they were still warming up in steady",
+  );
+  assert.equal(
+    limitWith({ ...BUSY, ...cores(9), ...stolen(500) }),
+    "Limited by the load generator, the run's use of all cores and the host",
+  );
+});
+
+test("nothing is named for a moment without a free core, or for a stall that cannot reach the p99", () => {
+  for (const load of [{}, cores(2), stolen(10)]) assert.equal(limitWith(load), null);
+});
+
+test("a saturated generator marks the watch latency, although it started every put on time", () => {
+  const { samples } = simulate({ watchLagNs: 5 * SECOND, load: BUSY });
+  assert.equal(samples.startLag.maxNs, 0);
+  assert.ok(samples.total.watchDelivery.indicative.includes("p99"));
+});
+
+test("the latencies of a limited interval carry the limit into thresholds and series", () => {
+  const { metrics } = simulate({ load: cores(9) });
+  assert.match(metrics.get("put.steady.p50").caveat, /all cores/);
+  assert.equal(metrics.get("put.cut.p50").caveat, undefined);
+  assert.match(simulate(warmingUp(0.4)).metrics.get("put.steady.p50").caveat, /warming up/);
+});
+
+test("every output names a generator that limited an open loop, and only marks the rate of a closed one", () => {
+  const outputsWith = (phase: string): string[] => {
+    const stored = readSamples(EXAMPLE);
+    const samples = { ...stored, environment: { ...stored.environment, saturated: [{ phase, busyPercent: 99 }] } };
+    const document = runDocument(readVerdict(EXAMPLE), samples);
+    return [
+      terminalText(document),
+      terminalText(document, { verbose: true }),
+      JSON.stringify(metricsSections(samples)),
+    ];
+  };
+  for (const text of outputsWith("steady")) {
+    assert.match(text, /Limited by the load generator/);
+    assert.doesNotMatch(text, /≥/);
+  }
+  for (const text of outputsWith("serializable capacity")) {
+    assert.doesNotMatch(text, /Limited by the load generator/);
+    assert.equal(text.match(/≥ [\d,]+\/s/g)?.length, 1);
+  }
+});
