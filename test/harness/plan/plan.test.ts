@@ -11,7 +11,7 @@ import { parsePlan, planJsonSchema, planText } from "../../../src/harness/plan/p
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { memberFlags } from "../../../src/harness/run/launch/extra-targets.ts";
 
-const quickstart = readFileSync("workloads/quickstart.yaml", "utf8");
+const quickstart = readFileSync("test/harness/plan/released-quickstart.yaml", "utf8");
 
 function errorAfter(from: string, to: string): string {
   const text = quickstart.replace(from, to);

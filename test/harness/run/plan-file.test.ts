@@ -28,7 +28,8 @@ test("built-in plans, including those for known bugs, are found by name, and opt
 });
 
 test("rate and duration scale the open-loop phases and their faults, and an invalid result is an error", async () => {
-  const scaled = (scale: PlanScale, plan = "quickstart"): Promise<Plan> => load(plan, { ...NO_OVERRIDES, scale });
+  const scaled = (scale: PlanScale, plan = "test/harness/plan/released-quickstart.yaml"): Promise<Plan> =>
+    load(plan, { ...NO_OVERRIDES, scale });
   const { phases, faults } = await scaled({ ratePerSecond: 1000, durationMs: 13_000 });
   const loop = { kind: "open", ratePerSecond: 1000, arrivals: "poisson" };
   assert.deepEqual([phases[3]?.loop, phases[3]?.durationMs, phases[1]?.durationMs], [loop, 13_000, 2000]);
