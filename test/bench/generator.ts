@@ -15,15 +15,12 @@ import { parseArgs } from "node:util";
 import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
 import { median } from "../../src/harness/stats/median.ts";
 import { findGoEtcd } from "../../src/harness/targets/go-etcd.ts";
-import { PutRequest } from "../../src/proto/gen/etcdserverpb.ts";
-import { KV } from "../../src/proto/gen/rpc.ts";
 import { removeOnExit } from "../support/resources.ts";
-import { findTool, measureTool, TOOL_KEY } from "./generator/etcd-tool.ts";
+import { findTool, measureTool, writeToolKey } from "./generator/etcd-tool.ts";
 import { MeasuredGenerator } from "./generator/faultline.ts";
-import { type Cost, REQUESTS, type Request, VALUE_BYTES } from "./generator/shape.ts";
-import { call } from "./store/load.ts";
+import { type Cost, REQUESTS, type Request } from "./generator/shape.ts";
 import { type Measurement, measurementsJson, measurementsTable } from "./store/measurements.ts";
-import { BenchCluster, type BenchMember, type BenchServer } from "./store/servers.ts";
+import { BenchCluster, type BenchServer } from "./store/servers.ts";
 
 /** The target for faultline's CPU time per request, as a share of the tool's. */
 const SHARE_MAX = 0.25;
@@ -61,12 +58,6 @@ async function findServer(version: string | undefined): Promise<BenchServer> {
   if (version === undefined) return { kind: "ts" };
   const context = { environment: process.env, log, signal: new AbortController().signal };
   return { kind: "etcd", ...(await findGoEtcd({ kind: "version", version }, context)) };
-}
-
-async function writeToolKey(member: BenchMember): Promise<void> {
-  const connection = await member.connect();
-  const put = PutRequest.create({ key: Buffer.from(TOOL_KEY), value: Buffer.alloc(VALUE_BYTES, ".") });
-  await call(connection, KV.Put, put).finally(() => connection.close());
 }
 
 async function measure(

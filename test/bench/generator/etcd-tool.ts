@@ -1,17 +1,20 @@
-/** Builds and runs etcd's own `benchmark` tool, and measures its CPU time per request. */
+/** Builds and runs etcd's own `benchmark` tool, and measures its CPU time per request or its latency. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../../../src/harness/host/exec.ts";
 import { NEWEST_ETCD } from "../../../src/harness/model/newest-etcd.ts";
 import { buildGoProgram, cacheFolder } from "../../../src/harness/targets/go-etcd-build.ts";
+import { PutRequest } from "../../../src/proto/gen/etcdserverpb.ts";
+import { KV } from "../../../src/proto/gen/rpc.ts";
+import { call } from "../store/load.ts";
+import type { BenchMember } from "../store/servers.ts";
 import { CLIENTS, CONNECTIONS, type Cost, KEY_BYTES, KEYS, type Request, TIMEOUT_MS, VALUE_BYTES } from "./shape.ts";
 
 const MODULE = "go.etcd.io/etcd/v3";
 /** The unit of CPU time in /proc (USER_HZ). */
 const TICK_MICROS = 10_000;
 
-/** The key that the tool reads. The caller must write it. */
-export const TOOL_KEY: string = "k".repeat(KEY_BYTES);
+const TOOL_KEY: string = "k".repeat(KEY_BYTES);
 
 const ARGUMENTS: Readonly<Record<Request, readonly string[]>> = {
   "get-serializable": ["range", TOOL_KEY, "--consistency=s"],
@@ -36,6 +39,29 @@ export async function findTool(mayBuild: boolean, log: (text: string) => void): 
   return binary;
 }
 
+/** Writes the key that the tool reads. */
+export async function writeToolKey(member: BenchMember): Promise<void> {
+  const connection = await member.connect();
+  const put = PutRequest.create({ key: Buffer.from(TOOL_KEY), value: Buffer.alloc(VALUE_BYTES, ".") });
+  await call(connection, KV.Put, put).finally(() => connection.close());
+}
+
+/** The median that the tool reports at a fixed rate on one connection. */
+export async function toolMedianMs(
+  binary: string,
+  port: number,
+  request: Request,
+  { rate, seconds }: { readonly rate: number; readonly seconds: number },
+): Promise<number> {
+  const report = await reportOf(binary, port, request, [
+    "--conns=1",
+    `--rate=${rate}`,
+    `--total=${rate * seconds}`,
+    "--precise",
+  ]);
+  return 1000 * numberIn(report, /50% in (\S+) secs/);
+}
+
 /**
  * Sends `total` requests. The cost of starting and connecting is measured separately and subtracted. No other child
  * process may exit meanwhile. Rejects if a request fails.
@@ -48,13 +74,23 @@ export async function measureTool(binary: string, port: number, request: Request
 
 /** Like `measureTool`, with the CPU time of the whole process. */
 async function runTool(binary: string, port: number, request: Request, total: number): Promise<Cost> {
-  const shape = [`--endpoints=127.0.0.1:${port}`, `--conns=${CONNECTIONS}`, `--clients=${CLIENTS}`, `--total=${total}`];
-  const options = { environment: process.env, signal: new AbortController().signal, timeoutMs: TIMEOUT_MS };
   const before = childrenCpuMicros();
-  const report = (await runCommand([binary, ...ARGUMENTS[request], ...shape], options)) ?? "";
-  const perSecond = /Requests\/sec:\s*([\d.]+)/.exec(report)?.[1];
-  if (perSecond === undefined || report.includes("Error distribution")) throw new Error(`${binary}: ${report}`);
-  return { cpuMicros: childrenCpuMicros() - before, perSecond: Number(perSecond) };
+  const report = await reportOf(binary, port, request, [`--conns=${CONNECTIONS}`, `--total=${total}`]);
+  return { cpuMicros: childrenCpuMicros() - before, perSecond: numberIn(report, /Requests\/sec:\s*([\d.]+)/) };
+}
+
+async function reportOf(binary: string, port: number, request: Request, flags: readonly string[]): Promise<string> {
+  const command = [binary, ...ARGUMENTS[request], `--endpoints=127.0.0.1:${port}`, `--clients=${CLIENTS}`, ...flags];
+  const options = { environment: process.env, signal: new AbortController().signal, timeoutMs: TIMEOUT_MS };
+  const report = (await runCommand(command, options)) ?? "";
+  if (report.includes("Error distribution")) throw new Error(`${binary}: ${report}`);
+  return report;
+}
+
+function numberIn(report: string, pattern: RegExp): number {
+  const text = pattern.exec(report)?.[1];
+  if (text === undefined) throw new Error(`the tool's report does not match ${pattern}: ${report}`);
+  return Number(text);
 }
 
 /** The user and system CPU time of this process's children that have exited. */

@@ -12,9 +12,9 @@ export interface Measurement {
   readonly target: Target | null;
 }
 
-/** A ratio target bounds etcd-ts's value divided by Go etcd's. "at-most" bounds etcd-ts's value itself. */
+/** A ratio target bounds `ours` divided by `theirs`, "within" its distance from 1, and "at-most" `ours` itself. */
 export type Target =
-  | { readonly kind: "ratio-at-most" | "ratio-at-least"; readonly value: number }
+  | { readonly kind: "ratio-at-most" | "ratio-at-least" | "within"; readonly value: number }
   | { readonly kind: "at-most"; readonly value: number };
 
 /** Returns null if there is no target, or if a ratio target has no Go etcd value to compare with. */
@@ -22,6 +22,7 @@ export function meetsTarget({ ours, theirs, target }: Measurement): boolean | nu
   if (target === null) return null;
   if (target.kind === "at-most") return ours <= target.value;
   if (theirs === null) return null;
+  if (target.kind === "within") return Math.abs(ours / theirs - 1) <= target.value;
   return target.kind === "ratio-at-most" ? ours / theirs <= target.value : ours / theirs >= target.value;
 }
 
@@ -63,6 +64,7 @@ export function measurementsJson(measurements: readonly Measurement[]): readonly
 function targetText(target: Target | null): string {
   if (target === null) return "";
   if (target.kind === "at-most") return `at most ${target.value}`;
+  if (target.kind === "within") return `1 ± ${target.value.toFixed(2)}`;
   return `${target.kind === "ratio-at-most" ? "<=" : ">="} ${target.value.toFixed(2)}`;
 }
 
