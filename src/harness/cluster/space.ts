@@ -1,6 +1,7 @@
 /** Reads the size of a member's database and its quota, from a Status response or from /metrics. */
 import { Exposition } from "../../base/exposition.ts";
 import type { StatusResponse } from "../../proto/gen/etcdserverpb.ts";
+import { hasNoSpaceAlarm } from "../model/etcd-errors.ts";
 
 const SIZE = "etcd_mvcc_db_total_size_in_bytes";
 const IN_USE = "etcd_mvcc_db_total_size_in_use_in_bytes";
@@ -22,7 +23,7 @@ export function spaceInStatus({ dbSize, dbSizeInUse, dbSizeQuota, errors }: Stat
     sizeBytes: dbSize || undefined,
     inUseBytes: dbSizeInUse || undefined,
     quotaBytes: dbSizeQuota < 0 ? Number.POSITIVE_INFINITY : dbSizeQuota || undefined,
-    hasAlarm: errors.some((error) => error.includes("NOSPACE")),
+    hasAlarm: hasNoSpaceAlarm(errors),
   };
 }
 

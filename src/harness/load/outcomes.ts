@@ -1,7 +1,7 @@
 /** Classifies a gRPC error as a definite failure or an unknown outcome (Jepsen's :fail and :info). */
-import { hadNoEffect, textOf } from "../../client/errors.ts";
+import { hadNoEffect } from "../../client/errors.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
-import { ETCD_MESSAGES } from "../model/etcd-errors.ts";
+import { ETCD_MESSAGES, isRefusal } from "../model/etcd-errors.ts";
 import { CANCELLED_REASON } from "../model/history.ts";
 
 /**
@@ -22,8 +22,13 @@ export function lacksSpace({ code, message }: GrpcError): boolean {
 /** Returns "failed" if a call with this error certainly had no effect, otherwise "unknown". */
 export function outcomeOf(error: GrpcError): "failed" | "unknown" {
   // The response to a call that requires a leader, before it is handled. Losing the leader later gives a timeout.
-  const lacksLeader = error.code === StatusCode.UNAVAILABLE && textOf(error) === "no leader";
+  const lacksLeader = error.code === StatusCode.UNAVAILABLE && error.message === ETCD_MESSAGES.noLeader;
   return lacksLeader || hadNoEffect(error) ? "failed" : "unknown";
+}
+
+/** Whether the store responded to a call with an error that no delay can cause. */
+export function isRefusedCall(error: unknown): boolean {
+  return error instanceof GrpcError && error.reached && isRefusal(reasonOf(error));
 }
 
 /** Formats an error for the history: the status code's name, then the message. */

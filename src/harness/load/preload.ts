@@ -1,7 +1,7 @@
 /** Creates every key of the operation mix before the first phase, and records those writes in the history. */
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
 import { isBatched, valuesIn } from "../model/data-set.ts";
-import { ETCD_MESSAGES } from "../model/etcd-errors.ts";
+import { classifyError } from "../model/etcd-errors.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Profile } from "../model/store-traits.ts";
 import { GET_LINEARIZABLE, UPDATE } from "./kv.ts";
@@ -145,7 +145,7 @@ async function sendAll(
       if (operations.isOk(row)) continue;
       retries.push(index);
       failure = `${operations.texts.members.text(operations.member.get(row))}: ${operations.reason(row)}`;
-      if (failure.includes(ETCD_MESSAGES.noSpace)) return failure;
+      if (classifyError(failure) === "no-space") return failure;
     }
     if (signal.aborted || (fresh === count && retries.length === 0)) return null;
     if (isExpired()) return failure;

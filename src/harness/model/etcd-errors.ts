@@ -13,6 +13,7 @@ export const ETCD_MESSAGES = {
   noSpace: "etcdserver: mvcc: database space exceeded",
   permissionDenied: "etcdserver: permission denied",
   authFailed: "etcdserver: authentication failed, invalid user ID or password",
+  noLeader: "etcdserver: no leader",
   noElectionLeader: "election: no leader",
 } as const;
 
@@ -30,7 +31,17 @@ export type ErrorClass =
   | "key-not-found"
   | "lease-not-found"
   | "lease-exists"
+  | "lease-ttl-too-large"
+  | "empty-watch-range"
   | "member-not-found"
+  /** A promotion was refused, because the learner has not caught up. */
+  | "learner-not-ready"
+  /** A membership change was refused, because it could cost the quorum. */
+  | "unhealthy-cluster"
+  | "user-not-found"
+  | "role-not-found"
+  | "permission-denied"
+  | "unimplemented"
   /** The key of a waiter for a lock was deleted. */
   | "session-expired"
   /** These two come from the Election service, and say nothing about Raft's leader. */
@@ -67,6 +78,14 @@ const PATTERNS: readonly (readonly [ErrorClass, RegExp])[] = [
   ["lost-leader", /etcdserver: (no leader|leader changed)|not a primary lessor|^unavailable:.*(leader|lessor)/],
   ["dropped-proposal", /raft proposal dropped/],
   ["lost-connection", /^unavailable:.*(connect|stream|transport|GOAWAY|no response)|^cancell?ed:|context canceled/],
+  ["lease-ttl-too-large", /too large lease TTL/],
+  ["empty-watch-range", /watcher range is empty/],
+  ["learner-not-ready", /in sync with leader/],
+  ["unhealthy-cluster", /unhealthy cluster/],
+  ["user-not-found", /user name not found/],
+  ["role-not-found", /role name not found/],
+  ["permission-denied", /(etcdserver|auth): permission denied/],
+  ["unimplemented", /^unimplemented:/],
   ["unavailable", /^unavailable:/],
 ];
 
@@ -99,7 +118,13 @@ export function isStreamReset(reason: string): boolean {
 
 /** Whether the store rejected the request because the client lacks a right, or has not logged in. */
 export function isDenied(reason: string): boolean {
-  return /(etcdserver|auth): permission denied/.test(reason) || classifyError(reason) === "no-user";
+  const errorClass = classifyError(reason);
+  return errorClass === "permission-denied" || errorClass === "no-user";
+}
+
+/** Whether the `errors` of a Status response include the alarm of a full store. */
+export function hasNoSpaceAlarm(statusErrors: readonly string[]): boolean {
+  return statusErrors.some((text) => text.includes("NOSPACE"));
 }
 
 export function isCompacted(reason: string): boolean {
@@ -118,7 +143,7 @@ export function provesLeaseAbsent(reason: string): boolean {
 /** Whether a correct cluster returns this error while it cannot serve, besides timeouts and backpressure. */
 export function isUnavailable(reason: string): boolean {
   const errorClass = classifyError(reason);
-  return errorClass === "unavailable" || LOST_CONTACT.includes(errorClass);
+  return errorClass === "unavailable" || errorClass === "unhealthy-cluster" || LOST_CONTACT.includes(errorClass);
 }
 
 /** Whether the store responded with an error that no delay can cause. */
@@ -126,6 +151,11 @@ export function isRefusal(reason: string): boolean {
   const errorClass = classifyError(reason);
   const followsDelay = errorClass === "timeout" || errorClass === "backpressure" || LOST_CONTACT.includes(errorClass);
   return STATUS.test(reason) && !followsDelay;
+}
+
+/** Like `isRefusal`, for a message that was stored without its status. Only etcd's own errors can be told then. */
+export function isRefusalMessage(message: string): boolean {
+  return message.startsWith("etcdserver: ") && isRefusal(message);
 }
 
 /** The refusals of administrative requests that some release of etcd, or its proxy, sends as Unknown or Unavailable. */

@@ -38,8 +38,16 @@ const EXAMPLES: Record<ErrorClass, string[]> = {
   ],
   "dropped-proposal": ["unknown: raft proposal dropped"],
   "lost-connection": [NOT_CONNECTED_REASON, "unavailable: the connection is closed", "unknown: context canceled"],
-  unavailable: ["unavailable: etcdserver: unhealthy cluster"],
-  other: ["", CANCELLED_REASON, "internal: the stream is unavailable: no reason", ETCD_ERRORS.userNotFound.message],
+  "lease-ttl-too-large": ["out of range: etcdserver: too large lease TTL"],
+  "empty-watch-range": ["mvcc: watcher range is empty"],
+  "learner-not-ready": ["etcdserver: can only promote a learner member which is in sync with leader"],
+  "unhealthy-cluster": ["unavailable: etcdserver: unhealthy cluster"],
+  "user-not-found": [ETCD_ERRORS.userNotFound.message],
+  "role-not-found": [ETCD_ERRORS.roleNotFound.message],
+  "permission-denied": [ETCD_ERRORS.permissionDenied.message, "unknown: auth: permission denied"],
+  unimplemented: ["unimplemented: unknown method RangeStream"],
+  unavailable: ["unavailable: etcdserver: not capable"],
+  other: ["", CANCELLED_REASON, "internal: the stream is unavailable: no reason", ETCD_ERRORS.duplicateKey.message],
 };
 
 test("an error has one class, whichever status it comes with", () => {
@@ -55,7 +63,12 @@ test("a lost leader, proposal or connection is unavailability, and never a refus
 });
 
 test("no delay explains any other error, even with the status Unavailable", () => {
-  for (const reason of [...EXAMPLES.unavailable, ...EXAMPLES["no-space"], ...EXAMPLES["no-election-leader"]])
+  for (const reason of [
+    ...EXAMPLES.unavailable,
+    ...EXAMPLES["unhealthy-cluster"],
+    ...EXAMPLES["no-space"],
+    ...EXAMPLES["no-election-leader"],
+  ])
     assert.ok(isRefusal(reason), reason);
 });
 

@@ -4,10 +4,11 @@
  */
 
 import { getOrAdd } from "../../../base/get-or-add.ts";
-import { hadNoEffect, textOf } from "../../../client/errors.ts";
+import { hadNoEffect } from "../../../client/errors.ts";
 import type { Interceptor } from "../../../client/interceptor.ts";
 import { type GrpcError, StatusCode } from "../../../grpc/status.ts";
 import { Cluster } from "../../../proto/gen/rpc.ts";
+import { classifyError } from "../../model/etcd-errors.ts";
 import { ABSENT, type Expected, type MetadataSection } from "../../model/metadata.ts";
 import { CHANGES, type Change } from "./changes.ts";
 
@@ -129,10 +130,9 @@ export class MetadataLedger {
 
 function isRefused(method: string, error: GrpcError): boolean {
   if (hadNoEffect(error)) return true;
+  const errorClass = classifyError(error.message);
   // A follower forwards a promotion again if it gets no response, so it can be refused because it has succeeded.
-  if (method === Cluster.MemberPromote.path) return error.message.includes("in sync with leader");
+  if (method === Cluster.MemberPromote.path) return errorClass === "learner-not-ready";
   const { code } = error;
-  return (
-    code === StatusCode.FAILED_PRECONDITION || code === StatusCode.NOT_FOUND || textOf(error) === "unhealthy cluster"
-  );
+  return code === StatusCode.FAILED_PRECONDITION || code === StatusCode.NOT_FOUND || errorClass === "unhealthy-cluster";
 }

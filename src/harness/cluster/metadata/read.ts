@@ -4,6 +4,7 @@ import { hex } from "../../../base/ids.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import type { CallOptions } from "../../../client/retry.ts";
 import { AlarmAction } from "../../../proto/gen/etcdserverpb.ts";
+import { classifyError } from "../../model/etcd-errors.ts";
 import { type MetadataSection, PRESENT } from "../../model/metadata.ts";
 import { ROOT } from "../credentials.ts";
 import {
@@ -99,9 +100,14 @@ export async function readSection(
 /** A user or role that was deleted after it was listed has no details. */
 async function detailsOf(names: readonly string[], read: (name: string) => Promise<Entry[]>): Promise<Entry[]> {
   const unlessDeleted = (name: string): Promise<Entry[]> =>
-    read(name).catch((error: Error) => (/(user|role) name not found/.test(error.message) ? [] : Promise.reject(error)));
+    read(name).catch((error: Error) => (wasDeleted(error) ? [] : Promise.reject(error)));
   const batches: Entry[][] = [];
   for (let start = 0; start < names.length; start += BATCH)
     batches.push(...(await Promise.all(names.slice(start, start + BATCH).map(unlessDeleted))));
   return batches.flat();
+}
+
+function wasDeleted({ message }: Error): boolean {
+  const errorClass = classifyError(message);
+  return errorClass === "user-not-found" || errorClass === "role-not-found";
 }

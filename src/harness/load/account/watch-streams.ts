@@ -2,7 +2,7 @@
 import { isStaleToken } from "../../../client/login.ts";
 import type { Clock, Timer } from "../../../env/clock.ts";
 import type { AccountEntry } from "../../model/account.ts";
-import { ETCD_MESSAGES, isCompacted } from "../../model/etcd-errors.ts";
+import { classifyError, isCompacted } from "../../model/etcd-errors.ts";
 
 const COUNT_EVERY_MS = 1000;
 
@@ -55,7 +55,7 @@ export class WatchStreams {
    */
   broke(member: string, reason: string): void {
     if (this.#hasEnded) return;
-    if (isCompacted(reason) || isStaleToken(reason) || reason.includes(ETCD_MESSAGES.permissionDenied)) return;
+    if (isCompacted(reason) || isStaleToken(reason) || classifyError(reason) === "permission-denied") return;
     this.#add({ member, outcome: "failed", reason, count: 1 });
   }
 

@@ -15,6 +15,7 @@ import {
   TxnRequest,
 } from "../../../proto/gen/etcdserverpb.ts";
 import { KV, Lease, Maintenance } from "../../../proto/gen/rpc.ts";
+import { hasNoSpaceAlarm } from "../../model/etcd-errors.ts";
 import { NOT_CONNECTED_REASON } from "../../model/history.ts";
 import type { Profile } from "../../model/store-traits.ts";
 import { isExpectedError, shapeOf } from "../account/shapes.ts";
@@ -150,7 +151,7 @@ export class ProbeAttempt {
   /** Whether the member reports the NOSPACE alarm. False if it does not respond. Never rejects. */
   async isStoreFull(): Promise<boolean> {
     const status = await this.send(Maintenance.Status, StatusRequest.create({})).catch(() => null);
-    return status?.errors.some((text) => text.includes("NOSPACE")) ?? false;
+    return hasNoSpaceAlarm(status?.errors ?? []);
   }
 
   /** The store's current revision. */

@@ -4,8 +4,14 @@ import { classifyError, type ErrorClass, isDenied } from "../../../model/etcd-er
 import type { LoadMember, WorkloadContext } from "../../kind.ts";
 import { ApiClient, type Ending } from "./client.ts";
 
-const STATE_ERRORS: readonly ErrorClass[] = ["key-not-found", "lease-not-found", "compacted"];
-const REFUSALS = /^unimplemented:|watcher range is empty|role name not found/;
+const PROVOKED: readonly ErrorClass[] = [
+  "key-not-found",
+  "lease-not-found",
+  "role-not-found",
+  "compacted",
+  "empty-watch-range",
+  "unimplemented",
+];
 
 /** A client whose requests are never cancelled, and are accounted for only by `accounted`. */
 export function provokingClient(
@@ -34,7 +40,5 @@ export async function accounted(
 }
 
 function isExpected(reason: string): boolean {
-  return (
-    isDenied(reason) || isStaleToken(reason) || REFUSALS.test(reason) || STATE_ERRORS.includes(classifyError(reason))
-  );
+  return isDenied(reason) || isStaleToken(reason) || PROVOKED.includes(classifyError(reason));
 }

@@ -39,7 +39,7 @@ export async function sendGuarded(client: ApiClient, request: GuardedRequest, us
     case "lease-grant": {
       const grant = LeaseGrantRequest.create({ ttl: Number.MAX_SAFE_INTEGER });
       const sent = await client.unary(Lease.LeaseGrant, grant);
-      return sent.kind !== "ok" && sent.reason.includes("too large lease TTL") ? SERVED : sent;
+      return sent.kind !== "ok" && classifyError(sent.reason) === "lease-ttl-too-large" ? SERVED : sent;
     }
     case "lease-keepalive":
       return whileAlive(await client.keepAlive(request.lease));

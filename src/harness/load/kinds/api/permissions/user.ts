@@ -5,6 +5,7 @@ import { Login } from "../../../../../client/login.ts";
 import { PermissionType } from "../../../../../proto/gen/authpb.ts";
 import { type AuthRoleGrantPermissionRequest, AuthUserAddRequest } from "../../../../../proto/gen/etcdserverpb.ts";
 import { Auth } from "../../../../../proto/gen/rpc.ts";
+import { classifyError } from "../../../../model/etcd-errors.ts";
 import { type Grant, PERMISSIONS_ENTRY, type RightsEntry } from "../../../../model/permissions.ts";
 import { bytesOfRange } from "../../../call-messages.ts";
 import { LoadError, type WorkloadContext } from "../../../kind.ts";
@@ -110,7 +111,7 @@ export class RestrictedUser {
 
   async #deleteRole(role: string): Promise<void> {
     const ending = await this.#change(Auth.RoleDelete, { role });
-    if (ending.kind !== "ok" && !ending.reason.endsWith("role name not found")) return;
+    if (ending.kind !== "ok" && classifyError(ending.reason) !== "role-not-found") return;
     this.#temporary = null;
     this.#record([]);
   }
