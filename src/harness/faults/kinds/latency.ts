@@ -15,6 +15,7 @@ import { bytesPerSecond } from "../../plan/ranges.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { wordMemberOrSite } from "../members/choose.ts";
 import { every, flap, flapText } from "../network/flap.ts";
+import { watchLinkUse } from "../network/link-use.ts";
 import type { DirectedLink } from "../network/links.ts";
 import { watchTraffic } from "../network/probe-link.ts";
 import { measureRoundTrips, type RoundTripProbe, type RoundTrips } from "../network/round-trips.ts";
@@ -148,6 +149,7 @@ export const LATENCY: FaultKind<Latency> = {
     const isAvoidable = isOneLink(latency.between) || isSiteChoice(latency.of);
     const needsCounters = isAvoidable || context.topology !== undefined;
     const whyNoTraffic = needsCounters ? await watchTraffic(links, context.toxiproxy) : null;
+    const whyUnused = await watchLinkUse(links, context);
     const lift = (): Promise<void> => removeToxics(context.toxiproxy, toxics.flat());
     const place = async (): Promise<void> => {
       for (const each of toxics) await putToxics(context.toxiproxy, each);
@@ -166,7 +168,7 @@ export const LATENCY: FaultKind<Latency> = {
         recordRoundTrips("during", trips);
         return isAvoidable ? null : whyUnproven(trips, minRoundTripNs(latency));
       },
-      ...(whyNoTraffic === null ? {} : { verifyAtEnd: whyNoTraffic }),
+      verifyAtEnd: async () => (await whyUnused()) ?? (await whyNoTraffic?.()),
       // Flapping starts only after the delay has been measured.
       ...(everyMs === undefined
         ? {}

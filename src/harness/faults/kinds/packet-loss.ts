@@ -6,6 +6,7 @@ import { DELAY } from "../../model/consequence.ts";
 import { rttMsBetween } from "../../model/topology.ts";
 import type { FaultKind } from "../fault.ts";
 import { congestionWarning } from "../network/cubic.ts";
+import { watchLinkUse } from "../network/link-use.ts";
 import {
   type LinkSelection,
   membersNeeded,
@@ -68,11 +69,14 @@ export const PACKET_LOSS: FaultKind<PacketLoss> = {
       return { proxy, toxic, link: { from, to, rttMs } };
     });
     await addToxics(context, toxics);
+    const whyUnused = await watchLinkUse(links, context);
     return {
       members,
       consequence: DELAY,
       description: `${text}: ${loss.percent} % packet loss`,
       async verifyAtEnd() {
+        const unused = await whyUnused();
+        if (unused !== null) return unused;
         const value = sum(
           await Promise.all(toxics.map(({ proxy, toxic }) => toxiproxy.lostPackets(proxy, toxic.name))),
         );

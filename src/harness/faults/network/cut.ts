@@ -7,6 +7,7 @@ import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
 import { flap } from "./flap.ts";
+import { watchLinkUse } from "./link-use.ts";
 import { type DirectedLink, linksIn, proxiesOf } from "./links.ts";
 import { probeLinks } from "./probe-link.ts";
 import { type PlacedToxic, putToxics, removeToxics } from "./toxics.ts";
@@ -50,6 +51,7 @@ export class Cut {
   #hasUndo = false;
   /** In `reject` mode: re-enables the proxies that no other fault keeps disabled. */
   #reopen: Release | null = null;
+  #whyUnused: (() => Promise<string | null>) | null = null;
   #heldBytes = 0;
   #leakedBytes = 0;
   #openBytes = 0;
@@ -68,7 +70,11 @@ export class Cut {
   /** Applies the cut, or reapplies it after `lift`. It is removed when the fault is undone. */
   async place(): Promise<void> {
     const { toxiproxy, undo } = this.#context;
-    this.#before = await toxiproxy.traffic();
+    // Both read the counters at once, because a fault with a trigger has only milliseconds.
+    [this.#before, this.#whyUnused] = await Promise.all([
+      toxiproxy.traffic(),
+      this.#whyUnused ?? watchLinkUse(this.#links, this.#context),
+    ]);
     if (!this.#hasUndo) undo(() => this.#remove());
     this.#hasUndo = true;
     this.#isPlaced = true;
@@ -90,13 +96,19 @@ export class Cut {
    */
   async verify(): Promise<string | null | undefined> {
     if (this.#placed === null) return await this.#verifyConfigured();
+    const unused = (await this.#whyUnused?.()) ?? null;
+    if (unused !== null) return unused;
+    // The metrics are of the store's own traffic, so they precede the probe.
+    const own = this.#since(this.#isPlaced ? await this.#context.toxiproxy.traffic() : null);
+    const { metric } = this.#context;
+    const heldBytes = this.#heldBytes + own.held;
+    if (heldBytes > 0) metric({ name: "held back", value: heldBytes, unit: "bytes" });
+    metric({ name: "connections cut", value: this.#connections + own.connections, unit: "count" });
     if (this.#isPlaced) {
-      if (!(await this.#hasEvidence())) await probeLinks(proxiesOf(this.#links), this.#context.toxiproxy);
+      const hasEvidence = own.held + own.connections > 0 && (this.#open.length === 0 || own.open > 0);
+      if (!hasEvidence) await probeLinks(proxiesOf(this.#links), this.#context.toxiproxy);
       await this.#count();
     }
-    const { metric } = this.#context;
-    if (this.#heldBytes > 0) metric({ name: "held back", value: this.#heldBytes, unit: "bytes" });
-    metric({ name: "connections cut", value: this.#connections, unit: "count" });
     const between = [...new Set(this.#links.map(({ from, to }) => `${from} to ${to}`))].join(", ");
     if (this.#as !== "break" && this.#leakedBytes > 0) return `${this.#leakedBytes} bytes leaked from ${between}`;
     if (this.#heldBytes === 0 && this.#connections === 0) return `there was no traffic to block from ${between}`;
@@ -132,13 +144,6 @@ export class Cut {
       if (!isCut) return `${name} was no longer blocking traffic`;
     }
     return null;
-  }
-
-  /** Whether the counters already show all the traffic that verification needs. */
-  async #hasEvidence(): Promise<boolean> {
-    const now = await this.#context.toxiproxy.traffic();
-    const { held, open, connections } = this.#since(now);
-    return held + connections > 0 && (this.#open.length === 0 || open > 0);
   }
 
   async #count(): Promise<void> {

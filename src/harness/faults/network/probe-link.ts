@@ -1,5 +1,6 @@
-/** Sends traffic through proxies, so that a fault can be verified on idle links. */
+/** Sends traffic through proxies, to show that a toxic is in place on an idle link. */
 import { connect } from "node:net";
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 import { type DirectedLink, proxiesOf } from "./links.ts";
 
@@ -8,6 +9,14 @@ const PROBE_TIMEOUT_MS = 200;
 /** The probe request. Go etcd responds to it on every port; etcd-ts closes the connection on its peer port. */
 const REQUEST = "GET /version HTTP/1.1\r\nHost: faultline\r\nConnection: close\r\n\r\n";
 
+/** The number of probes that each proxy of a server has been sent. */
+const PROBES = new WeakMap<ToxiproxyClient, Map<string, number>>();
+
+/** The most that our probes have added to the bytes that a proxy received upstream. */
+export function probedBytes(proxy: string, toxiproxy: ToxiproxyClient): number {
+  return (PROBES.get(toxiproxy)?.get(proxy) ?? 0) * REQUEST.length;
+}
+
 /**
  * Sends one request through each of these proxies that is enabled and listens at the address of the API. Never
  * rejects: the result shows in the proxies' counters.
@@ -15,11 +24,13 @@ const REQUEST = "GET /version HTTP/1.1\r\nHost: faultline\r\nConnection: close\r
 export async function probeLinks(proxies: readonly string[], toxiproxy: ToxiproxyClient): Promise<void> {
   const states = await toxiproxy.proxies().catch(() => []);
   const { hostname } = new URL(toxiproxy.url);
-  const ports = states.flatMap(({ name, listen, enabled }) => {
+  const reachable = states.flatMap(({ name, listen, enabled }) => {
     const [, host, port] = /^(.*):(\d+)$/.exec(listen) ?? [];
-    return host === hostname && enabled && proxies.includes(name) ? [Number(port)] : [];
+    return host === hostname && enabled && proxies.includes(name) ? [{ name, port: Number(port) }] : [];
   });
-  await Promise.all(ports.map((port) => probePort(hostname.replace(/^\[|\]$/g, ""), port)));
+  const probes = getOrAdd(PROBES, toxiproxy, () => new Map<string, number>());
+  for (const { name } of reachable) probes.set(name, (probes.get(name) ?? 0) + 1);
+  await Promise.all(reachable.map(({ port }) => probePort(hostname.replace(/^\[|\]$/g, ""), port)));
 }
 
 /**
