@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
 import { test } from "node:test";
+import { ETCD_ERRORS, WATCH_CANCEL_REASONS } from "../src/etcd/errors.ts";
 
 /**
  * The project's modules, each a folder or a single file. A source file belongs to the module with the longest matching
@@ -705,6 +706,44 @@ test("no code uses a banned API or marker", () => {
       });
     }
   }
+  assert.deepEqual(wrong, []);
+});
+
+const MAY_MATCH_ERRORS = [
+  "model/etcd-errors.ts",
+  // It tests the texts themselves.
+  "conformance/",
+  // These match the same words in members' logs, other tools' histories, the model's errors, Docker and Kubernetes.
+  "diagnosis/timeline.ts",
+  "report/run/member-log.ts",
+  "stored/import/",
+  "checks/search/oracle.ts",
+  "runtimes/",
+];
+
+/** The parts of etcd's error messages that this code searches for, compares with, or has in a regular expression. */
+function matchedErrorTexts(code: string): string[] {
+  const messages = [
+    ...Object.values(ETCD_ERRORS).map(({ message }) => message),
+    ...Object.values(WATCH_CANCEL_REASONS),
+  ];
+  const strings = code.matchAll(/(?:\.(?:includes|startsWith|endsWith|indexOf)\(\s*|[!=]== |\bcase )"([^"]+)"/g);
+  const patterns = code.matchAll(/[\s(!]\/(?![/*\s])((?:\\.|[^/\n])+)\/[a-z]*[.,;)\]]/g);
+  return [...strings, ...patterns]
+    .flatMap(([, text = ""]) => text.split(/[^\w :]+/))
+    .map((part) => part.trim())
+    .filter(
+      (part) => /NOSPACE|etcdserver:/.test(part) || (part.includes(" ") && messages.some((one) => one.includes(part))),
+    );
+}
+
+test("only classifyError and its neighbours match etcd's error texts", () => {
+  assert.deepEqual(matchedErrorTexts('reason.endsWith("role name not found")'), ["role name not found"]);
+  assert.deepEqual(matchedErrorTexts("const GONE = /(user|role) name not found/;"), ["name not found"]);
+  const wrong = files
+    .filter(({ path }) => /^src\/(harness|commands|library)\//.test(path))
+    .filter(({ path }) => !MAY_MATCH_ERRORS.some((allowed) => path.startsWith(`src/harness/${allowed}`)))
+    .flatMap(({ path, text }) => matchedErrorTexts(text).map((part) => `${path}: use classifyError for "${part}"`));
   assert.deepEqual(wrong, []);
 });
 

@@ -70,34 +70,33 @@ export class MaintenanceClient {
 
   /**
    * Streams a backup: the database file in chunks, followed by its SHA-256. The next chunk is delivered once `take` has
-   * resolved; if `take` rejects, so does this call. There is no timeout and no retry.
+   * resolved; if `take` rejects, so does this call. There is no retry, and by default no timeout.
    */
-  snapshot(take: (bytes: Uint8Array, response: SnapshotResponse) => Promise<void>): Promise<void> {
+  snapshot(
+    take: (bytes: Uint8Array, response: SnapshotResponse) => Promise<void>,
+    options: { readonly timeoutMs?: number } = {},
+  ): Promise<void> {
     const route = this.#balancer.pickAny(this.#caller.options.clock.monotonicMs());
     return new Promise((resolve, reject) => {
       let taken: Promise<void> = Promise.resolve();
-      const stream = route.channel.stream(
-        Maintenance.Snapshot,
-        {},
-        {
-          message: (response) => {
-            stream.pause();
-            taken = taken.then(() => take(response.blob, response));
-            taken.then(
-              () => stream.resume(),
-              (error: unknown) => {
-                reject(error);
-                stream.cancel();
-              },
-            );
-          },
-          closed: (error) => {
-            this.#balancer.report(route, error);
-            if (error === null) taken.then(resolve, reject);
-            else reject(error);
-          },
+      const stream = route.channel.stream(Maintenance.Snapshot, options, {
+        message: (response) => {
+          stream.pause();
+          taken = taken.then(() => take(response.blob, response));
+          taken.then(
+            () => stream.resume(),
+            (error: unknown) => {
+              reject(error);
+              stream.cancel();
+            },
+          );
         },
-      );
+        closed: (error) => {
+          this.#balancer.report(route, error);
+          if (error === null) taken.then(resolve, reject);
+          else reject(error);
+        },
+      });
       stream.send(SnapshotRequest.create());
       stream.end();
     });

@@ -51,8 +51,7 @@ export const CONVERGED: ModelCheckKind = {
     const doubt = !epoch.isLast
       ? "the checked epochs do not include the end of the run"
       : checkMembers(events, members, exempt, history.isExclusive ? null : last, findings);
-    const who =
-      exempt.length === 0 ? "all members" : `all members except ${exempt.join(", ")}, which refused to start,`;
+    const who = exempt.length === 0 ? "all members" : `all members except ${exempt.join(", ")}, which stayed down,`;
     const agreed = metadata.compared.length === 0 ? "" : `; they agree on ${metadata.compared.join(", ")}`;
     const result = analysis.result(CONVERGED, {
       scope: plural(checked, "acknowledged write"),

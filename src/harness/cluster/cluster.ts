@@ -41,6 +41,8 @@ export interface MemberExit extends ProcessExit {
   readonly crashed: boolean;
   /** The message of an exit that is planned only because it names what a fault did, such as filling the disk. */
   readonly explanation?: string;
+  /** Set if the member was killed because it had not exited this long after the stop signal of `terminate`. */
+  readonly killedAfterMs?: number;
   /** Says what happened, if there is neither a code nor a signal: "pod n2 was evicted or deleted". */
   readonly cause?: string;
 }

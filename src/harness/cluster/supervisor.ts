@@ -8,6 +8,8 @@ import type { MemberExit } from "./cluster.ts";
 /** The delay before a member is restarted after an exit that was neither planned nor a crash. */
 export const RESTART_DELAY_MS = 1000;
 const EXIT_EVENT_TIMEOUT_MS = 10_000;
+/** A timer counts from the start of its turn of the event loop, so it can fire a little early. */
+const TIMER_SLACK_MS = 100;
 
 /** Signals that a process raises on itself. Any other comes from outside, including the OOM killer's SIGKILL. */
 const CRASH_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
@@ -97,6 +99,8 @@ export class Supervisor {
   #up = false;
   /** The harness has requested the next exit. */
   #exitRequested = false;
+  /** When the stop signal was sent, and how long the member then had. Null unless a fault is stopping it. */
+  #grace: { readonly sinceMs: number; readonly lengthMs: number } | null = null;
   #stopped = false;
   #crashed = false;
   #restart: Timer | null = null;
@@ -167,8 +171,13 @@ export class Supervisor {
 
   /** Sends the stop signal, and SIGKILL after `graceMs`. The member stays down until it is started. */
   async terminate(graceMs: number): Promise<void> {
+    const { process, clock } = this.#options;
+    const request = (): Promise<unknown> => {
+      this.#grace = this.#stopped ? null : { sinceMs: clock.monotonicMs(), lengthMs: graceMs };
+      return process.stop(graceMs);
+    };
     // Many programs exit with an error on a second stop signal, which would count as a crash before the final `stop`.
-    await this.#end(() => this.#options.process.stop(graceMs), this.#stopped);
+    await this.#end(request, this.#stopped);
   }
 
   /** Like `terminate`, but the member cannot be started again. */
@@ -216,6 +225,7 @@ export class Supervisor {
 
   async #report(exit: ProcessExit): Promise<void> {
     const { member, process, clock, acceptPanic, acceptKill, restarts, exited } = this.#options;
+    const overdue = this.#endGrace(exit);
     // A crash during a requested shutdown still counts as a crash, except in the final `stop`.
     const isServerCrash = restarts === undefined && isCrash(exit);
     const expected = this.#stopped || (isServerCrash ? this.crashAllowed : this.#exitRequested || this.removalExpected);
@@ -230,7 +240,7 @@ export class Supervisor {
     const planned = acceptPanic?.(reason) === true || isArmedKill || expected || explanation !== null;
     const crashed = !planned && (await this.#isFailure(exit, reason));
     this.#crashed = crashed;
-    exited({ member, ...exit, planned, crashed, ...(explanation === null ? {} : { explanation }) });
+    exited({ member, ...exit, planned, crashed, ...overdue, ...(explanation === null ? {} : { explanation }) });
     if (planned || crashed || this.#exitRequested || this.#stopped) return;
     this.#restart = clock.after(RESTART_DELAY_MS, () => {
       this.#restart = null;
@@ -239,6 +249,15 @@ export class Supervisor {
         () => this.#stopped || exited({ member, code: null, signal: null, planned: false, crashed: true }),
       );
     });
+  }
+
+  /** Tells the SIGKILL at the end of a grace period from an earlier one, which another fault has sent. */
+  #endGrace({ signal }: ProcessExit): Pick<MemberExit, "killedAfterMs"> {
+    const grace = this.#grace;
+    this.#grace = null;
+    if (grace === null || signal !== "SIGKILL") return {};
+    const waitedMs = this.#options.clock.monotonicMs() - grace.sinceMs;
+    return waitedMs >= grace.lengthMs - TIMER_SLACK_MS ? { killedAfterMs: grace.lengthMs } : {};
   }
 
   /** Whether an unplanned exit is the member's own failure. */

@@ -44,6 +44,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   11456: leaseEndedInQueue,
   12292: wallClockJumped,
   13172: joinedFromSnapshot,
+  13435: refusedForSpace,
   13676: negativeLeaseReloaded,
   14322: watchDeniedForToken,
   14370: acknowledgedAtKill,
@@ -380,6 +381,11 @@ function joinedFromSnapshot({ text, atNs }: Onset, facts: RunFacts): TriggerEvid
   return (
     snapshot && circumstantial(sentence(snapshot, "applied a snapshot to its empty store, and then rejected tokens"))
   );
+}
+
+function refusedForSpace({ text }: Onset): TriggerEvidence | undefined {
+  if (!text.includes(ETCD_MESSAGES.noSpace)) return undefined;
+  return direct("transactions without a put were refused for lack of space");
 }
 
 function watchDeniedForToken({ stuck = "", text }: Onset, facts: RunFacts): TriggerEvidence | undefined {

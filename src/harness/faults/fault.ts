@@ -100,14 +100,19 @@ export interface FaultContext {
   putLarge(): boolean;
   /** Injects another fault and heals it after its duration, or when `ended` aborts. Resolves once writes resume. */
   injectNested(fault: Pick<PlannedFault, "name" | "fault" | "durationMs">, ended: AbortSignal): Promise<void>;
-  /** Records that a member exited rather than serve data that this fault damaged. `reason` is its crash signature. */
-  recordRefusal(member: string, reason: string | null): void;
+  /**
+   * Records that a member exited rather than serve data that this fault damaged. `reason` is its crash signature. If it
+   * had started to serve, pass the time since its start as `uptimeNs`, which draws a warning.
+   */
+  recordRefusal(member: string, reason: string | null, uptimeNs?: number): void;
   /** Records that members reported different hashes, for the `hashes` check. */
   recordDivergence(members: MemberHashes, text: string): void;
   /** @internal Records a lasting change of the members, which clients and checks then follow. */
   recordMembership(change: MembershipChange): void;
   /** @internal Records that an administrative request was not served, or got a wrong response. */
   recordAdminFailure(failure: AdminFailure): void;
+  /** @internal Records an exception of faultline's own code, after which the run cannot pass. */
+  recordBug(error: unknown): void;
   /** @internal Makes a maintenance call, and records when it was under way: see `Consequence.errorsDuringCalls`. */
   maintain<Result>(call: () => Promise<Result>): Promise<Result>;
   /** @internal Absent if no history is recorded. */

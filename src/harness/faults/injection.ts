@@ -192,18 +192,20 @@ export class Injection {
         injectNested: (planned, ended) => this.#injectNested(planned, ended),
         maintain: (call) => this.#calls.during(call),
         log: (text) => record({ atNs: nowNs(), kind: "note", text }),
-        recordRefusal: (member, reason) =>
+        recordRefusal: (member, reason, uptimeNs) =>
           record({
             atNs: nowNs(),
             kind: "member-refused",
             member,
             fault: name,
             ...(reason === null ? {} : { reason }),
+            ...(uptimeNs === undefined ? {} : { uptimeNs }),
           }),
         recordDivergence: (members, text) =>
           record({ atNs: nowNs(), kind: "observed", check: "hashes", members, text }),
         recordMembership: (change) => record({ atNs: nowNs(), ...change }),
         recordAdminFailure: (failure) => record({ atNs: nowNs(), fault: name, ...failure }),
+        recordBug: (error) => record({ atNs: nowNs(), kind: "harness-broke", reason: `fault ${name}: ${error}` }),
         recordSites: (sites) => record({ atNs: nowNs(), kind: "lock-sites", fault: name, sites }),
         recordRoundTrips: (when, membersNs) =>
           record({ atNs: nowNs(), kind: "round-trips", fault: name, when, membersNs }),

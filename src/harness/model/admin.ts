@@ -14,7 +14,7 @@ export const RULE_METRICS: Readonly<Record<AdminRule, string>> = {
 export const ADMIN_ATTEMPTS = 3;
 
 /** The methods whose work grows with the store, and depends on its disk. */
-export const STORE_SCANS: readonly string[] = ["Hash", "HashKV", "Defragment", "Snapshot"];
+export const STORE_SCANS: readonly string[] = ["Hash", "HashKV", "Defragment", "Snapshot", "Compact"];
 
 export type AdminFailure = { readonly member: string } & (
   | {
@@ -25,6 +25,13 @@ export type AdminFailure = { readonly member: string } & (
       readonly waitedNs: number;
       /** The last error. */
       readonly reason: string;
+      /** Set if that is no timeout, so that no delay explains it. Absent up to 0.4.0. */
+      readonly isError?: true;
+    }
+  | {
+      /** A Snapshot stream ended without an error, but what it delivered cannot be restored. */
+      readonly kind: "backup-corrupt";
+      readonly bytes: number;
     }
   | {
       /** A response broke a rule. */
@@ -42,6 +49,8 @@ export function adminFailureText(failure: AdminFailure): string {
     const times = `${ADMIN_ATTEMPTS} times in a row in ${(failure.waitedNs / 1e9).toFixed(1)} s`;
     return `${failure.method} failed ${times} through ${member}, which served writes meanwhile; last error: ${failure.reason}`;
   }
+  if (failure.kind === "backup-corrupt")
+    return `a backup of ${failure.bytes} bytes from ${member} does not match its SHA-256`;
   return failure.rule === "Refused"
     ? `${member} accepted ${failure.request}, which it must refuse`
     : `${failure.request} through ${member} changed that member's role or peer URLs, although it asked for no change`;

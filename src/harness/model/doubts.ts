@@ -15,6 +15,7 @@ export type DoubtCause =
   | "near-quota"
   | "missing-right"
   | "host-stall"
+  | "unknown-timing"
   | "generator-behind"
   | "unresponsive"
   | "preload-failed"
@@ -92,6 +93,10 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     meaning: "The store or an application was late while the host was measured to stall.",
     advice:
       "Run again. If it recurs, try a lower rate and a longer run, or a runner with dedicated cores and a faster disk.",
+  },
+  "unknown-timing": {
+    meaning: "A running cluster took longer to replace its leader than etcd's default election timeout allows.",
+    advice: "State the cluster's election timeout as `availability.electionTimeout` in its target file, and run again.",
   },
   "generator-behind": {
     meaning: "The load generator could not send the planned load.",

@@ -65,11 +65,20 @@ export type RunEvent = { readonly atNs: number } & (
       /** The crash signature, or the message of a planned exit. Absent if there was none, and in earlier versions. */
       readonly reason?: string;
     }
+  /** The member had not exited `afterNs` after a fault's stop signal, so faultline killed it. Absent up to 0.4.0. */
+  | { readonly kind: "stop-timed-out"; readonly member: string; readonly afterNs: number }
   /**
    * The member refused to start after a fault that permits this (data corruption), and stays down. From then on the
    * checks exempt it, and do not expect availability from a cluster that lost its quorum this way.
    */
-  | { readonly kind: "member-refused"; readonly member: string; readonly fault?: string; readonly reason?: string }
+  | {
+      readonly kind: "member-refused";
+      readonly member: string;
+      readonly fault?: string;
+      readonly reason?: string;
+      /** Set if it did start, and exited this long after its restart. */
+      readonly uptimeNs?: number;
+    }
   | MembershipChange
   | ({ readonly fault: string } & AdminFailure)
   | { readonly kind: "leader"; readonly member: string; readonly term: number }
@@ -131,6 +140,8 @@ export type RunEvent = { readonly atNs: number } & (
       readonly unserved?: Readonly<Record<string, "reads" | "writes">>;
       /** The most frequent error of those members. Absent if there are none, and up to 0.3.0. */
       readonly frequentReason?: string;
+      /** Whether one of them mostly returned an error that no delay can cause. Absent up to 0.4.0. */
+      readonly wasRefused?: boolean;
       readonly waitedNs?: number;
       /** The wait reached its overall timeout while members were still making progress. */
       readonly progressing?: true;

@@ -34,6 +34,7 @@ export type WaiverName =
   | "failed-store"
   | "step-down"
   | "stalled-host"
+  | "assumed-timing"
   | "stalled-metric"
   | "unsettled-cluster"
   | "explained-by-fault"

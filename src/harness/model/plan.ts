@@ -148,6 +148,15 @@ export interface FileTarget {
   readonly traits: StoreTraits;
   /** In the order in which they start. The last one serves the clients. */
   readonly roles: readonly Role[];
+  readonly availability?: StatedAvailability;
+}
+
+/** The longest election timeout that etcd accepts. */
+export const ELECTION_TIMEOUT_MAX_MS = 50_000;
+
+/** What a target file states about how its store recovers. */
+export interface StatedAvailability {
+  readonly electionTimeoutMs?: number | undefined;
 }
 
 /** A target file that lists the members of a running cluster. It is an `ExternalTarget` too. */

@@ -1,6 +1,6 @@
 /** The etcd settings that the harness depends on, as the members see them, wherever they were set. */
 import { parseDurationMs } from "../../base/duration.ts";
-import { isFileTarget, type Plan, type PlanFlags } from "../model/plan.ts";
+import { isExternal, isFileTarget, type Plan, type PlanFlags } from "../model/plan.ts";
 import type { RoleSettings } from "../model/roles.ts";
 
 /** etcd's defaults. */
@@ -13,27 +13,36 @@ export const SETTING_FLAGS = [
   "auto-compaction-retention",
   "backend-batch-interval",
   "client-rate-limit",
+  "compaction-batch-limit",
+  "compaction-sleep-interval",
   "election-timeout",
   "enable-v2",
   "max-client-queue-bytes",
+  "experimental-compaction-batch-limit",
+  "experimental-compaction-sleep-interval",
   "experimental-max-learners",
   "max-learners",
   "quota-backend-bytes",
 ] as const;
 type SettingFlag = (typeof SETTING_FLAGS)[number];
 
+const COMPACTION_PACE = /compaction-(batch-limit|sleep-interval)/;
 /** A retention that turns auto-compaction off, such as "0" or "0h0m". */
 const NO_RETENTION = /^(0[0.hmnsu]*)?$/;
 const GO_TRUE = /^(1|t|true)$/i;
 
 export interface EffectiveSettings {
   readonly electionTimeoutMs: number;
+  /** The cluster is external, and nothing states its election timeout. */
+  readonly isTimingAssumed: boolean;
   /** The longest time between two commits of the backend. */
   readonly batchIntervalMs: number;
   /** The value of `--quota-backend-bytes`, for `quotaBytesOf`. Undefined if nothing sets it. */
   readonly quota: number | undefined;
   /** Auto-compaction is on, or a configuration file may have turned it on. */
   readonly mayAutoCompact: boolean;
+  /** The batches of a compaction may be smaller, or the pauses between them longer, than by default. */
+  readonly mayCompactSlowly: boolean;
   readonly hasRateLimit: boolean;
   /** etcd-ts was given a budget for unread responses, and resets streams above it. */
   readonly hasMemoryBudget: boolean;
@@ -67,20 +76,36 @@ export function effectiveSettings(plan: ConfiguredPlan, laterFlags: PlanFlags = 
     }
     return undefined;
   };
-  const electionTimeoutMs = integerOf(textOf("election-timeout")) ?? 0;
+  const electionTimeoutMs = knownElectionTimeoutMs(plan, integerOf(textOf("election-timeout")) ?? 0);
+  const isRunning = plan.target !== undefined && isExternal(plan.target);
+  const hasConfigFile = roles.some((role) => role.hasConfigFile);
+  // A fault may ask for such a flag under a name that only the target resolves.
+  const isPaced = [...SETTING_FLAGS.filter((name) => textOf(name) !== undefined), ...Object.keys(laterFlags)].some(
+    (name) => COMPACTION_PACE.test(name),
+  );
   const hasRetention = !NO_RETENTION.test(textOf("auto-compaction-retention") ?? "");
   const hasOwnDefaults = plan.target !== undefined && isFileTarget(plan.target);
   const learnersMax = integerOf(textOf("max-learners") ?? textOf("experimental-max-learners"));
   return {
-    electionTimeoutMs: electionTimeoutMs > 0 ? electionTimeoutMs : ELECTION_TIMEOUT_MS,
+    electionTimeoutMs: electionTimeoutMs ?? ELECTION_TIMEOUT_MS,
+    isTimingAssumed: isRunning && electionTimeoutMs === undefined,
     batchIntervalMs: parseDurationMs(textOf("backend-batch-interval") ?? "") || BATCH_INTERVAL_MS,
     quota: integerOf(textOf("quota-backend-bytes")),
-    mayAutoCompact: hasRetention || roles.some(({ hasConfigFile }) => hasConfigFile),
+    mayAutoCompact: hasRetention || hasConfigFile,
+    mayCompactSlowly: isRunning || hasConfigFile || isPaced,
     hasRateLimit: (integerOf(textOf("client-rate-limit")) ?? 0) > 0,
     hasMemoryBudget: (integerOf(textOf("max-client-queue-bytes")) ?? 0) > 0,
     servesV2: GO_TRUE.test(textOf("enable-v2") ?? ""),
     learnersMax: learnersMax ?? (hasOwnDefaults ? undefined : LEARNERS_MAX),
   };
+}
+
+/** A flag configures only the members that faultline launches, so a running cluster's target file overrides it. */
+function knownElectionTimeoutMs({ target }: ConfiguredPlan, flagMs: number): number | undefined {
+  const configuredMs = flagMs > 0 ? flagMs : undefined;
+  if (target === undefined || !isFileTarget(target)) return configuredMs;
+  const statedMs = target.availability?.electionTimeoutMs;
+  return isExternal(target) ? (statedMs ?? configuredMs) : (configuredMs ?? statedMs);
 }
 
 /** The time after which etcd gives up on a request: 5 s for its disks and queues, and two elections. */

@@ -4,6 +4,7 @@
  * Go etcd, and in no other store.
  */
 
+import { unavailable } from "../model/failure.ts";
 import { ANOMALY_CLASSES, type AnomalyClass, METADATA_CLASSES, WRONG_STATE_CLASSES } from "./anomaly-classes.ts";
 import type { FailurePattern } from "./match.ts";
 
@@ -24,6 +25,7 @@ export type KnownIssue =
   | "lease-wall-clock"
   | "permission-holes"
   | "negative-numbers"
+  | "full-store-refuses-txns"
   /** The database has no checksums, so corrupted data is served. */
   | "no-checksums";
 
@@ -100,6 +102,15 @@ export const BUGS: readonly Bug[] = [
     fixedIn: ["3.4.19", "3.5.5", "3.6.0-rc.0"],
     symptoms: [{ kind: "liveness" }],
     plans: ["etcd-13172"],
+  },
+  {
+    id: "13435",
+    summary: "A full store refuses transactions that have no put, such as Kubernetes' deletes.",
+    fixedIn: ["3.4.20", "3.5.7", "3.6.0-alpha.0"],
+    symptoms: ["remove", "read-only-txn"].map(unavailable),
+    consequences: [unavailable("resign")],
+    plans: ["etcd-13435"],
+    trigger: "full-store-refuses-txns",
   },
   {
     id: "13676",

@@ -117,6 +117,16 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs: "A stall of the host was measured, which neither the store's own work nor the plan caused.",
     limit: `After a freeze or a stop, the waiver lasts for the recovery time. After any other stall, it lasts for at most ${WAIVER_LIMITS.stallBacklogFactor} times the stall's length. Errors that no delay can cause still fail the run. On a host that is only slow, so does a shape of request that fails ${WAIVER_LIMITS.hangingShare * 100} % of its requests while another is served.`,
   },
+  "assumed-timing": {
+    shown: "a slow failover of a cluster whose election timeout is not stated",
+    scope: "run",
+    covers: ["liveness"],
+    becomes: "unknown-timing",
+    needs:
+      "A fault took away the leader of a running cluster, no other was elected in the usual time, and the target file has no `availability.electionTimeout`.",
+    limit:
+      "It lasts for the recovery time after the election. Errors that no delay can cause still fail the run, and so do the probes after the load.",
+  },
   "explained-by-fault": {
     shown: "errors that a fault explains",
     scope: "run",
@@ -145,11 +155,12 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "A check that the plan lists in `checks` stays INCONCLUSIVE.",
   },
   "damaged-member": {
-    shown: "a member that refused to start on damaged data",
+    shown: "a member that exited on damaged data",
     scope: "run",
     covers: ["liveness"],
     becomes: "warning",
-    needs: "A member refused to start after a fault had damaged its data.",
+    needs:
+      "A member refused to start, or exited later, after a fault had damaged its data. A later exit also draws a warning.",
     limit: "The other members must go on serving if they are a quorum.",
   },
   "stalled-metric": {

@@ -25,6 +25,23 @@ test("a scan of the store is excused only by a fault or a stall at the same time
   assert.equal(kindOf({ events: [scan], starvation: starved(1, 35) }), "inconclusive");
 });
 
+test("an error of a scan is excused by no delay, but by another fault on its member", () => {
+  const scan = { ...unserved("Defragment"), reason: "boom", isError: true };
+  const [injected, healed] = fault(1, 35);
+  const kindBeside = (other, ...more) => kindOf({ events: [scan, { ...injected, ...other }, healed, ...more] });
+  assert.equal(kindOf({ events: [scan], starvation: starved(1, 35) }), "liveness");
+  assert.equal(kindBeside({ members: ["n1"] }), "liveness");
+  assert.equal(kindBeside({ members: ["n2"], onlyDelays: true }), "liveness");
+  assert.equal(kindBeside({ members: ["n2"] }, { atNs: 2 * S, kind: "calls-started", fault: "cut" }), "liveness");
+  assert.equal(kindBeside({ members: ["n2"] }), "pass,warning");
+});
+
+test("nothing excuses a corrupt backup", () => {
+  const events = [{ ...OF_ADMIN, kind: "backup-corrupt", bytes: 4096 }, ...fault(1, 35)];
+  const [found] = evidenceOf({ events, starvation: starved(1, 35) });
+  assert.deepEqual([found?.kind, found?.stuck], ["liveness", "Snapshot"]);
+});
+
 test("the errors of faults' requests do not count towards the load's error rates", () => {
   const entry = {
     shape: "Auth/UserAdd",

@@ -140,6 +140,11 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
     [{ outage: { ...OUTAGE, stuck: "watch-from-revision", summary: "etcdserver: permission denied" } }],
     [TOKEN_REJECTED],
   ],
+  13435: [
+    "3.5.6",
+    [],
+    [{ outage: { ...OUTAGE, stuck: "remove", summary: "etcdserver: mvcc: database space exceeded" } }],
+  ],
   14370: ["3.5.4", [LOST, ...restart(3)], [{ plan: { members: 1 } }]],
   13676: ["3.5.0", [DIVERGED, ...restart(3)], [{ plan: { api: { edgeValues: true, mix: { lease: 1 } } } }]],
   14571: ["3.5.5", [found(5, "auth"), DIVERGED], [SNAPSHOT]],

@@ -67,6 +67,8 @@ test("every setting has a variable, in Go's syntax", () => {
     hasMemoryBudget: true,
     servesV2: true,
     learnersMax: 2,
+    isTimingAssumed: false,
+    mayCompactSlowly: false,
   });
   assert.deepEqual(effectiveSettings({ env: { ETCD_QUOTA_BACKEND_BYTES: "", ETCD_CLIENT_RATE_LIMIT: 0 } }), DEFAULTS);
 });
@@ -117,6 +119,7 @@ test("a configuration file disables the role's flags, and may turn on auto-compa
   assert.deepEqual(effectiveSettings(storedPlan(t, [own])), {
     ...DEFAULTS,
     mayAutoCompact: true,
+    mayCompactSlowly: true,
     learnersMax: undefined,
   });
 });
@@ -126,4 +129,20 @@ test("a plan can state what a configuration file sets", (t) => {
   const plan = storedPlan(t, [role(["--config-file", "{data}/etcd.yaml"])], fields);
   const { electionTimeoutMs, servesV2, quota } = effectiveSettings(plan);
   assert.deepEqual([electionTimeoutMs, servesV2, quota], [5000, true, 8e9]);
+});
+
+test("a target file's election timeout yields to a flag only if faultline launches the members", () => {
+  const launched = { roles: [{ hasApi: true }], availability: { electionTimeoutMs: 7500 } };
+  const running = { ...launched, endpoints: [] };
+  const flags = { "election-timeout": 2000 };
+  assert.equal(effectiveSettings({ target: launched }).electionTimeoutMs, 7500);
+  assert.equal(effectiveSettings({ target: launched, flags }).electionTimeoutMs, 2000);
+  assert.equal(effectiveSettings({ target: running, flags }).electionTimeoutMs, 7500);
+  assert.equal(effectiveSettings({ target: running }).isTimingAssumed, false);
+  assert.equal(effectiveSettings({ target: { ...running, availability: {} } }).isTimingAssumed, true);
+});
+
+test("a compaction may be slow if the plan or a fault sets its pace", () => {
+  assert.ok(effectiveSettings({ flags: { "experimental-compaction-sleep-interval": "1s" } }).mayCompactSlowly);
+  assert.ok(effectiveSettings({}, { "--compaction-batch-limit?": 10 }).mayCompactSlowly);
 });

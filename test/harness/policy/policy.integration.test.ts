@@ -63,6 +63,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "planned-errors": { from: ["liveness"], to: "warning" },
   "default-check": { from: ["missing-right"], to: "warning" },
   "damaged-member": { from: ["liveness"], to: "warning" },
+  "assumed-timing": { from: ["liveness"], to: "unknown-timing" },
   "stalled-metric": { from: ["threshold", "too-few-samples"], to: "host-stall" },
   "unsettled-cluster": { from: ["liveness"], to: "unsettled" },
   "known-bug": { from: ["violation", "crash", "liveness"], to: "known" },

@@ -1,10 +1,13 @@
-/** Reports the administrative requests that a member did not serve, although it served writes. */
+/** Reports the administrative requests that a member did not serve, although it served writes, and corrupt backups. */
 import { ADMIN_ATTEMPTS, adminFailureText, STORE_SCANS } from "../../model/admin.ts";
+import { explainsNothing } from "../../model/consequence.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Stalls } from "./stalls.ts";
 import { evidence, failure } from "./texts.ts";
+
+type Unserved = Extract<RunEvent, { kind: "admin-unserved" }>;
 
 /**
  * The writes show that neither a fault nor the host kept the member from working. That does not hold for a scan of the
@@ -17,6 +20,7 @@ export function checkAdminRequests(
   const found: Evidence[] = [];
   const notes: Evidence[] = [];
   for (const event of events) {
+    if (event.kind === "backup-corrupt") found.push(corruptBackup(event));
     if (event.kind !== "admin-unserved") continue;
     const wait = { startNs: event.atNs - event.waitedNs, endNs: event.atNs };
     const text = adminFailureText(event);
@@ -24,13 +28,38 @@ export function checkAdminRequests(
     const others = faultSpans(events).filter(
       ({ name, fromNs, toNs }) => name !== event.fault && fromNs <= wait.endNs && wait.startNs <= (toNs ?? Infinity),
     );
-    const other = others.find((span) => isScan || pausesLastAttempt(span, event, events));
-    const excuse = isScan && stalls.explainsWait(wait) ? stalls.excuse : null;
+    const other = others.find((span) => mayExplain(span, event, events));
+    const excuse = isScan && event.isError !== true && stalls.explainsWait(wait) ? stalls.excuse : null;
     const stuck = [{ what: event.method, sinceNs: wait.startNs }];
     if (other !== undefined) notes.push(evidence("warning", `Possibly because of ${other.name}, ${text}`));
     else found.push({ ...failure(stuck, [text], excuse, wait), stuck: event.method });
   }
   return { found, notes };
+}
+
+function corruptBackup(event: Extract<RunEvent, { kind: "backup-corrupt" }>): Evidence {
+  const { atNs } = event;
+  const stuck = "Snapshot";
+  return {
+    ...failure([{ what: stuck, sinceNs: atNs }], [adminFailureText(event)], null, { startNs: atNs, endNs: atNs }),
+    stuck,
+  };
+}
+
+/** Whether another fault that was active at the time can be why the request failed. */
+function mayExplain(other: FaultSpan, unserved: Unserved, events: readonly RunEvent[]): boolean {
+  if (!STORE_SCANS.includes(unserved.method)) return pausesLastAttempt(other, unserved, events);
+  if (unserved.isError !== true) return true;
+  // An error needs more than a delay: a failpoint or a broken disk, on that member.
+  return other.members.includes(unserved.member) && !delaysAtMost(other.name, events);
+}
+
+function delaysAtMost(fault: string, events: readonly RunEvent[]): boolean {
+  return events.some((event) => {
+    if (event.kind === "calls-started") return event.fault === fault;
+    if (event.kind !== "fault-injected" || event.fault !== fault) return false;
+    return event.onlyDelays === true || (event.consequence !== undefined && explainsNothing(event.consequence));
+  });
 }
 
 /**
@@ -39,7 +68,7 @@ export function checkAdminRequests(
  */
 function pausesLastAttempt(
   { name, members, toNs }: FaultSpan,
-  { member, atNs, waitedNs }: Extract<RunEvent, { kind: "admin-unserved" }>,
+  { member, atNs, waitedNs }: Unserved,
   events: readonly RunEvent[],
 ): boolean {
   const isPause = events.some((event) => event.kind === "fault-injected" && event.fault === name && event.pauses);

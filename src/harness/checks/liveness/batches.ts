@@ -35,7 +35,7 @@ const UNSETTLED_SLOT_NS = 1e9;
 const REASONS_MAX = 100;
 /** All streams of a member break when it exits, up to this long before the run records the exit. */
 const EXIT_NOTICE_NS = 2e9;
-/** The shapes that a store over its quota must serve. Go etcd may refuse any transaction, even one that only reads. */
+/** The shapes that a store over its quota must serve. A transaction needs space only if a branch has a put. */
 const NEED_NO_SPACE: ReadonlySet<string> = new Set<KnownShape>([
   "get-linearizable",
   "get-serializable",
@@ -48,10 +48,14 @@ const NEED_NO_SPACE: ReadonlySet<string> = new Set<KnownShape>([
   "range-stream",
   "delete",
   "range-delete",
+  "remove",
+  "read-only-txn",
   "compaction",
   "lease-keepalive",
   "lease-time-to-live",
   "lease-revoke",
+  "unlock",
+  "resign",
   "watch-from-now",
   "watch-from-revision",
 ]);
@@ -322,9 +326,11 @@ class Series {
     if (typeof result === "string") {
       const isExcusable = this.#context.disruptions.explained.get("timeout")?.touches(startNs, endNs) === true;
       this.addChecked(isExcusable ? "excusable" : result, count, startNs, endNs);
-    } else if (!this.#isExplained(result, { startNs, endNs })) this.addChecked(result, count, startNs, endNs);
-    else if (NEED_NO_SPACE.has(this.#source.shape) && classifyError(result.reason) === "no-space")
+    } else if (NEED_NO_SPACE.has(this.#source.shape) && classifyError(result.reason) === "no-space") {
       this.addChecked({ ...result, cause: "defect" }, count, startNs, endNs);
+    } else if (!this.#isExplained(result, { startNs, endNs })) {
+      this.addChecked(result, count, startNs, endNs);
+    }
   }
 
   #isExplained(error: ClassifiedError, span: Span): boolean {

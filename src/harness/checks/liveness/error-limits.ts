@@ -219,13 +219,13 @@ function addSums(earlier: ShapeSum, later: ShapeSum): ShapeSum {
  * Prevents a pass if most of a shape's checked requests failed, even when the errors are too few to fail the run. A
  * hung store gets few requests from a closed loop, which sends the next one only after a timeout.
  */
-export function mostlyFailing({ shapes }: EvaluatedRates): Evidence[] {
+export function mostlyFailing({ shapes }: EvaluatedRates, stalls: Stalls): Evidence[] {
   return shapes.flatMap((sum) => {
     const { workload, requests, suspect, suspectStarved, worst } = sum;
     if (suspect <= Math.max(requests / 2, workload === MIX ? 0 : STRAY_ERRORS_MAX)) return [];
     const failed = `${formatCount(suspect)} of ${plural(requests, `${shapeLabel(sum)} request`)} failed without a fault to explain it`;
     return doubt(
-      suspectStarved === suspect ? "host-stall" : "unresponsive",
+      suspectStarved === suspect ? stalls.cause : "unresponsive",
       `Liveness is inconclusive: ${failed}, but fewer than ${ERRORS_MIN} in any interval; ${reasonText(worst)}`,
     );
   });

@@ -35,6 +35,7 @@ import { checkGenerator, countDrops, type Drops } from "./generator.ts";
 import { earliestOfEach } from "./outages.ts";
 import { type Duties, findWaits, type LivenessHistory } from "./overdue.ts";
 import { checkRecovery } from "./recovery.ts";
+import { slowFailovers } from "./slow-failovers.ts";
 import { Stalls } from "./stalls.ts";
 import { doubt, evidence, failure, oneLine, percent, tolerated } from "./texts.ts";
 import { evaluateWaits, type Wait } from "./waits.ts";
@@ -49,6 +50,8 @@ export interface LivenessOptions extends Allowances {
   readonly intervals: readonly Interval[];
   readonly faults: readonly PlannedFault[];
   readonly electionTimeoutMs: number;
+  /** Whether the cluster's real election timeout may be longer. Default: false. */
+  readonly isTimingAssumed?: boolean | undefined;
   readonly deadlineMs: number;
   /** Whether the plan sets a quota that the store may have reached, so that it may reject writes. */
   readonly hasQuota: boolean;
@@ -100,14 +103,14 @@ export function checkLiveness(
   const { rates } = state;
   const { noSpaceErrors = 0, startNs: probedNs = 0 } = events.find((event) => event.kind === "recovery-probed") ?? {};
   const noSpace = `${plural(noSpaceErrors, "write")} of the recovery probe failed for lack of space`;
-  const inProbe = checkRecovery("recovery-probed", run, disruptions, stalls);
+  const inProbe = checkRecovery("recovery-probed", run, disruptions, stallsOf(options));
   if (noSpaceErrors > 0 && !options.hasQuota)
     inProbe.push(
       failure([{ what: "writes", sinceNs: probedNs }], [`${noSpace}, although the store is far below its quota`], null),
     );
   const admin = checkAdminRequests(events, stalls);
   const found = [
-    ...checkRecovery("converged", run, disruptions, stalls),
+    ...checkRecovery("converged", run, disruptions, stallsOf(options)),
     ...withProbe(checkRates(rates, stalls), inProbe),
     ...late.evidence,
     ...admin.found,
@@ -126,7 +129,7 @@ export function checkLiveness(
   const lacksProbe = options.account !== undefined && has("fault-injected") && !has("recovery-probed");
   if (!has("converged") || lacksProbe)
     return [doubt("no-result", "Liveness is inconclusive: the members were not probed after the load"), ...notes];
-  const doubts = [...mostlyFailing(rates), ...unprovenFailover(coverage)];
+  const doubts = [...mostlyFailing(rates, stalls), ...unprovenFailover(coverage)];
   if (doubts.length > 0) return [...doubts, ...notes];
   const hasLoad = coverage.requests > 0 || state.classes.length > 0;
   return [
@@ -159,7 +162,8 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
     .slice(1)
     .map(({ atNs }) => ({ startNs: atNs - ELECTION_REACH * electionNs, endNs: atNs + ELECTION_REACH * electionNs }));
   const starvation = distinctStalls([...(carried?.starvation ?? []), ...options.starvation]);
-  const stalls = new Stalls(epoch.isLast ? options.starvation : starvation, recoveryNs);
+  const failovers = options.isTimingAssumed === true ? slowFailovers(run, disruptions, electionNs) : [];
+  const stalls = new Stalls(epoch.isLast ? options.starvation : starvation, recoveryNs, failovers);
   const context = {
     ...options,
     allowances: options,
@@ -221,8 +225,11 @@ function plannedErrors({ planned, excesses }: EvaluatedRates, late: readonly str
 }
 
 function refusedMembers(events: readonly RunEvent[]): Evidence[] {
-  const members = new Set(events.flatMap((event) => (event.kind === "member-refused" ? event.member : [])));
-  const symptoms = [...members].map((member) => `${member} refused to start on damaged data, and served no more`);
+  const members = new Map(events.filter((event) => event.kind === "member-refused").map((exit) => [exit.member, exit]));
+  const symptoms = [...members.values()].map(
+    ({ member, uptimeNs }) =>
+      `${member} ${uptimeNs === undefined ? "refused to start" : "crashed"} on damaged data, and served no more`,
+  );
   return tolerated("damaged-member", symptoms, members.size);
 }
 

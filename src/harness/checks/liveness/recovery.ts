@@ -3,7 +3,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import { mostFrequent } from "../../../base/most-frequent.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { RecoveryFailure } from "../../model/account.ts";
-import { isLeaseNotFound, isRefusal } from "../../model/etcd-errors.ts";
+import { isLeaseNotFound, isRefusal, isRefusalMessage } from "../../model/etcd-errors.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { ALL_WRITES, stuckOfShape } from "../../model/failure.ts";
 import { finalMembers } from "../../model/membership.ts";
@@ -36,7 +36,9 @@ export function checkRecovery(
       if (unserved === null) return [];
       const wait = { startNs: atNs - waitedNs, endNs: atNs };
       const stuck = unserved.stuck.map((what) => ({ what, sinceNs: wait.startNs }));
-      return [failure(stuck, [unserved.text], excuse(stalls.explainsWait(wait), progressing), wait)];
+      const wasRefused = event.wasRefused ?? isRefusalMessage(event.frequentReason ?? "");
+      const isStalled = !wasRefused && stalls.explainsWait(wait);
+      return [failure(stuck, [unserved.text], excuse(isStalled, progressing), wait)];
     }
     const { startNs, atNs: endNs } = event;
     const failures = event.failures.filter(({ member }) => !disruptions.lostNs.has(member));
@@ -63,10 +65,13 @@ function errorText(failures: readonly RecoveryFailure[]): string {
 type Probed = Extract<RunEvent, { kind: "recovery-probed" }>;
 
 /** Whether the host can be why this shape failed the probe. */
-function isStalledProbe({ member, reason, successes }: RecoveryFailure, probe: Probed, stalls: Stalls): boolean {
+function isStalledProbe(unserved: RecoveryFailure, probe: Probed, stalls: Stalls): boolean {
+  const { member, reason, frequentReason = reason, successes } = unserved;
+  // The last attempt may have timed out in a stall, although the member refused most of the others.
+  const refusals = [reason, frequentReason].filter(isRefusal);
   const wait: Span = { startNs: probe.startNs, endNs: probe.atNs };
   // The probe's own leases expire during a long halt.
-  if (stalls.interrupts(wait)) return !isRefusal(reason) || isLeaseNotFound(reason);
+  if (stalls.interrupts(wait)) return refusals.every(isLeaseNotFound);
   const hasPassed = (shape: string): boolean =>
     !probe.failures.some((failed) => failed.shape === shape && failed.member === member);
   // Shapes are probed in turn, so those that passed may have done so before a stall that began during the probe.
@@ -74,7 +79,7 @@ function isStalledProbe({ member, reason, successes }: RecoveryFailure, probe: P
     successes === 0 &&
     stalls.touches(wait.startNs, wait.startNs) &&
     probe.shapes.some((shape) => stalls.isRefutedBy(shape, wait) && hasPassed(shape));
-  return !isRefusal(reason) && !hangsAlone && stalls.explainsWait(wait);
+  return refusals.length === 0 && !hangsAlone && stalls.explainsWait(wait);
 }
 
 type Converged = Extract<RunEvent, { kind: "converged" }>;

@@ -6,7 +6,7 @@ import { faultSpans } from "../../model/fault-spans.ts";
 import type { Starvation } from "../../model/samples.ts";
 import { isContention, isHalt, starvationText } from "../../model/starvation.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
-import type { Excuse } from "./texts.ts";
+import { type Excuse, seconds } from "./texts.ts";
 
 const WRITES: readonly string[] = ["put", "delete", "update", "remove"];
 
@@ -18,10 +18,15 @@ export class Stalls {
   /** The stalls that are more than contention, which a store can ride out without a single timeout. */
   readonly severe: SpanSet;
   readonly excuse: Excuse;
+  /** The cause of a doubt that these stalls explain. */
+  readonly cause: "host-stall" | "unknown-timing";
   readonly #ofDisk: SpanSet;
   readonly #measured: SpanSet;
 
-  constructor(starvation: readonly Starvation[], recoveryNs: number) {
+  /** To clients, a failover that may be slow by configuration is like a halt, so `slowFailovers` excuse the same. */
+  constructor(starvation: readonly Starvation[], recoveryNs: number, slowFailovers: readonly Span[] = []) {
+    const failovers = slowFailovers.map(({ startNs, endNs }) => ({ startNs, endNs: endNs + recoveryNs }));
+    const withFailovers = ({ spans }: SpanSet): SpanSet => new SpanSet([...spans, ...failovers]);
     const withAftermath = (stalls: readonly Starvation[]): SpanSet =>
       new SpanSet(
         stalls.map((stall) => {
@@ -29,13 +34,12 @@ export class Stalls {
           return { startNs: stall.startNs, endNs: stall.endNs + (isHalt(stall) ? recoveryNs : backlogNs) };
         }),
       );
-    this.all = withAftermath(starvation);
-    this.halts = withAftermath(starvation.filter(isHalt));
+    this.all = withFailovers(withAftermath(starvation));
+    this.halts = withFailovers(withAftermath(starvation.filter(isHalt)));
     this.#ofDisk = withAftermath(starvation.filter(({ resource }) => resource === "disk"));
-    this.severe = withAftermath(starvation.filter((stall) => !isContention(stall)));
-    // In a long run, the stalls behind an old excuse may no longer be among these.
-    const how = starvation.length === 0 ? "earlier" : `(${starvationText(starvation)})`;
-    this.excuse = { waiver: "stalled-host", fact: `The host starved the run ${how}` };
+    this.severe = withFailovers(withAftermath(starvation.filter((stall) => !isContention(stall))));
+    this.excuse = failovers.length === 0 ? stalledHost(starvation) : assumedTiming(recoveryNs);
+    this.cause = failovers.length === 0 ? "host-stall" : "unknown-timing";
     this.#measured = new SpanSet(starvation);
   }
 
@@ -72,4 +76,16 @@ export class Stalls {
     if (cause === "restart-timeout" || cause === "membership-timeout") return this.explainsWait({ startNs, endNs });
     return cause !== "no-data" && this.halts.touches(startNs, endNs);
   }
+}
+
+function stalledHost(starvation: readonly Starvation[]): Excuse {
+  // In a long run, the stalls behind an old excuse may no longer be among these.
+  const how = starvation.length === 0 ? "earlier" : `(${starvationText(starvation)})`;
+  return { waiver: "stalled-host", fact: `The host starved the run ${how}` };
+}
+
+function assumedTiming(recoveryNs: number): Excuse {
+  const assumed = seconds(recoveryNs / WAIVER_LIMITS.recovery.elections);
+  const fact = `The target file has no \`availability.electionTimeout\`, and the failover was too slow for the assumed ${assumed}`;
+  return { waiver: "assumed-timing", fact };
 }

@@ -11,7 +11,7 @@ import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import type { LaunchedCluster } from "../../cluster/cluster.ts";
 import { ADMIN_ATTEMPTS, STORE_SCANS } from "../../model/admin.ts";
 import { classifyError, isAdminRefusal, isStreamReset, isTimeout } from "../../model/etcd-errors.ts";
-import { requestTimeoutMsOf } from "../../plan/effective-settings.ts";
+import { ELECTION_TIMEOUT_MS, requestTimeoutMsOf } from "../../plan/effective-settings.ts";
 import type { FaultContext } from "../fault.ts";
 import { lockConfiguration } from "../members/membership-lock.ts";
 import type { Operator } from "../members/operator.ts";
@@ -23,6 +23,8 @@ export const BRIEFLY: { readonly timeoutMs: number } = { timeoutMs: 1000 };
 const WRITE_INTERVAL_MS = 250;
 /** A larger store may need more than the request timeout for one of `STORE_SCANS`. */
 const SCANNED_BYTES_MAX = 32 * 2 ** 20;
+/** Go etcd pauses after every 1,000 revisions that a compaction has looked at. */
+const COMPACTED_BYTES_MAX = 8 * 2 ** 20;
 const REASON_MAX_CHARACTERS = 200;
 const CONFIGURATION_CHANGES: readonly string[] = ["MemberAdd", "MemberPromote", "MemberRemove", "MemberUpdate"];
 
@@ -36,6 +38,15 @@ interface SenderOptions {
   /** Cancel a request as soon as it can prove nothing, instead of waiting for its timeout. */
   readonly isImpatient?: boolean;
   readonly clock?: Clock;
+}
+
+interface RequestOptions {
+  /** Default: etcd's request timeout. */
+  readonly timeoutMs?: number;
+  /** A correct store may need more than the timeout, so only errors count. */
+  readonly mayBeSlow?: boolean;
+  /** The target of a leadership transfer, which must be connected and have caught up. */
+  readonly successor?: string;
 }
 
 /** `isSuspect`: no correct store fails like this while it serves writes, unless it has lost a proposal. */
@@ -63,25 +74,40 @@ export class AdminSender {
    * Makes a call of the gRPC `method` through `member`. If it times out or gets an undocumented error while the member
    * serves writes, it is repeated, and the last of `ADMIN_ATTEMPTS` failures fails the run. Rejects with its error.
    */
-  async send<Response>(member: string, method: string, call: AdminCall<Response>): Promise<Response> {
+  async send<Response>(
+    member: string,
+    method: string,
+    call: AdminCall<Response>,
+    options: RequestOptions = {},
+  ): Promise<Response> {
+    const { timeoutMs = this.#timeoutMs, mayBeSlow = false, successor } = options;
     const { cluster, recordAdminFailure } = this.#context;
     const unserved = getOrAdd(UNSERVED, cluster, () => new Set<string>());
-    if (unserved.has(method)) return await call(this.#operator.at(member), this.#isImpatient ? BRIEFLY : {});
+    if (unserved.has(method)) return await call(this.#operator.at(member), this.#isImpatient ? BRIEFLY : { timeoutMs });
     const startMs = this.#clock.monotonicMs();
-    const isServing = this.#servingSinceNow(member);
+    const isServing = this.#servingSinceNow(member, successor);
     for (let attempts = 1; ; attempts++) {
-      const attempt = await this.#attempt(member, call, isServing);
+      const attempt = await this.#attempt(member, call, timeoutMs, isServing);
       if ("response" in attempt) return attempt.response;
       const { error, isSuspect } = attempt;
       if (!isSuspect) throw error;
+      const isLate = hasTimedOut(error as GrpcError);
+      if (isLate && mayBeSlow) throw error;
       // An error may come at once, and its cause may need a moment to pass.
       await new Promise<void>((resolve) => this.#clock.after(WRITE_INTERVAL_MS, resolve));
-      if (!(await isServing()) || !(await this.#mustServe(member, method)) || unserved.has(method)) throw error;
+      if (!(await isServing()) || !(await this.#mustServe(member, method, isLate)) || unserved.has(method)) throw error;
       if (attempts < ADMIN_ATTEMPTS) continue;
       unserved.add(method);
       const waitedNs = Math.round((this.#clock.monotonicMs() - startMs) * 1e6);
       const reason = (error as GrpcError).message.replaceAll(/\s+/g, " ").slice(0, REASON_MAX_CHARACTERS);
-      recordAdminFailure({ kind: "admin-unserved", member, method, waitedNs, reason });
+      recordAdminFailure({
+        kind: "admin-unserved",
+        member,
+        method,
+        waitedNs,
+        reason,
+        ...(!isLate && { isError: true }),
+      });
       throw error;
     }
   }
@@ -101,10 +127,10 @@ export class AdminSender {
   }
 
   /** Whether the member serves a write promptly. If so, it has applied all that was acknowledged before this call. */
-  async servesWrite(member: string): Promise<boolean> {
+  async servesWrite(member: string, options: CallOptions = BRIEFLY): Promise<boolean> {
     const key = (this.#context.cluster.keyPrefix ?? "") + UNUSED_KEY;
     try {
-      this.#noteTerm(await this.#operator.at(member).kv.deleteRange({ key }, BRIEFLY));
+      this.#noteTerm(await this.#operator.at(member).kv.deleteRange({ key }, options));
       return true;
     } catch {
       return false;
@@ -120,12 +146,16 @@ export class AdminSender {
   }
 
   /** Returns a probe that sends a write, and tells whether all so far succeeded, in one term and without a long gap. */
-  #servingSinceNow(member: string): () => Promise<boolean> {
-    let term = this.#term;
+  #servingSinceNow(member: string, successor: string | undefined): () => Promise<boolean> {
+    // The last known term has ended with the previous leadership transfer.
+    let term = successor === undefined ? this.#term : 0;
     let servedMs = this.#clock.monotonicMs();
     let isServing = true;
     return async () => {
-      const isServed = !this.#context.interrupted.aborted && (await this.servesWrite(member));
+      const isServed =
+        !this.#context.interrupted.aborted &&
+        (await this.servesWrite(member)) &&
+        (successor === undefined || (await this.#canTakeOver(successor)));
       // After a freeze of the host, a request times out although no write has failed.
       const hadGap = this.#clock.monotonicMs() - servedMs > this.#timeoutMs / 2;
       servedMs = this.#clock.monotonicMs();
@@ -135,9 +165,16 @@ export class AdminSender {
     };
   }
 
+  /** Raft abandons a transfer after one election timeout, so the successor must keep up with far less delay. */
+  #canTakeOver(successor: string): Promise<boolean> {
+    const electionMs = this.#context.storeSettings?.electionTimeoutMs ?? ELECTION_TIMEOUT_MS;
+    return this.servesWrite(successor, { timeoutMs: Math.min(BRIEFLY.timeoutMs, Math.ceil(electionMs / 2)) });
+  }
+
   async #attempt<Response>(
     member: string,
     call: AdminCall<Response>,
+    timeoutMs: number,
     isServing: () => Promise<boolean>,
   ): Promise<Attempt<Response>> {
     const startMs = this.#clock.monotonicMs();
@@ -151,12 +188,12 @@ export class AdminSender {
     };
     let timer = this.#clock.after(WRITE_INTERVAL_MS, probe);
     try {
-      const response = await call(this.#operator.at(member), { timeoutMs: this.#timeoutMs, signal: cancel.signal });
+      const response = await call(this.#operator.at(member), { timeoutMs, signal: cancel.signal });
       this.#noteTerm(response);
       return { response };
     } catch (error) {
       // A member whose clock runs fast gives up early.
-      const hadItsTime = this.#clock.monotonicMs() - startMs >= 0.9 * this.#timeoutMs;
+      const hadItsTime = this.#clock.monotonicMs() - startMs >= 0.9 * timeoutMs;
       if (!(error instanceof GrpcError) || !error.reached) return { error, isSuspect: false };
       const isBackpressure = this.#context.storeSettings?.hasMemoryBudget === true && isStreamReset(error.message);
       return { error, isSuspect: hasTimedOut(error) ? hadItsTime : !isBackpressure && isUndocumented(error) };
@@ -167,12 +204,12 @@ export class AdminSender {
   }
 
   /** Whether a member that serves writes has all that it needs for this method. */
-  async #mustServe(member: string, method: string): Promise<boolean> {
+  async #mustServe(member: string, method: string, isLate: boolean): Promise<boolean> {
     if (CONFIGURATION_CHANGES.includes(method)) return await this.#leaderServesWrite();
-    if (!STORE_SCANS.includes(method)) return true;
+    if (!isLate || !STORE_SCANS.includes(method)) return true;
     const { maintenance } = this.#operator.at(member);
     const status = await maintenance.status(BRIEFLY).catch(() => null);
-    return status !== null && status.dbSize <= SCANNED_BYTES_MAX;
+    return status !== null && status.dbSize <= (method === "Compact" ? COMPACTED_BYTES_MAX : SCANNED_BYTES_MAX);
   }
 
   #noteTerm(response: unknown): void {

@@ -4,7 +4,7 @@ import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import type { Member } from "../../../proto/gen/etcdserverpb.ts";
 import { ADMIN_RULES, type AdminRule, RULE_METRICS } from "../../model/admin.ts";
 import type { FaultContext } from "../fault.ts";
-import { Operator } from "../members/operator.ts";
+import { isTaskFailure, Operator } from "../members/operator.ts";
 import { type AdminCall, AdminSender, BRIEFLY } from "./sender.ts";
 
 /** Sends one kind of request through `member`, unless the cluster's state rules it out. May reject with its error. */
@@ -19,12 +19,24 @@ export class AdminSession {
   readonly #violations = new Set<string>();
   /** The requests that succeeded, were refused as they must be, or were abandoned on purpose. */
   #completed = 0;
+  #hasBug = false;
 
   constructor(context: FaultContext, abandonAfterMs?: number) {
     this.context = context;
     this.operator = new Operator(context);
     this.#sender = new AdminSender(context, this.operator, { isImpatient: true });
     this.#abandonAfterMs = abandonAfterMs;
+  }
+
+  /** Never rejects: the account has each of the store's errors, and those that fail the run have been recorded. */
+  async run(request: AdminRequest, member: string): Promise<void> {
+    try {
+      await request(this, member);
+    } catch (error) {
+      if (isTaskFailure(error) || this.#hasBug) return;
+      this.#hasBug = true;
+      this.context.recordBug(error);
+    }
   }
 
   /** Makes a call of the gRPC `method`, and resolves or rejects as it does. */

@@ -154,11 +154,10 @@ async function sendAboutLearner(learner: NewLearner, { requests }: Admin, sessio
     await Promise.all(votersOf(session.context.cluster).map(({ name }) => sendIfRunning(request, session, name)));
 }
 
-/** Never rejects: the account has each error, and the session has recorded those that fail the run. */
 async function sendIfRunning(request: AdminRequest, session: AdminSession, member: string): Promise<void> {
   const { cluster, interrupted } = session.context;
   const isRunning = (memberOf(cluster, member)?.pid ?? null) !== null;
-  if (isRunning && !interrupted.aborted) await request(session, member).catch(() => undefined);
+  if (isRunning && !interrupted.aborted) await session.run(request, member);
 }
 
 /** Errors are ignored: the two may not exist, and do no harm if another fault keeps them from being deleted. */

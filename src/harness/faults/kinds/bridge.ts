@@ -24,7 +24,7 @@ export const BRIDGE: FaultKind<PartitionSettings> = {
   minMembers: () => 3,
   async inject(how, context) {
     const { cluster, prng, interrupted } = context;
-    const leader = (await waitForLeader(cluster, interrupted))?.member ?? "";
+    const leader = (await waitForLeader(cluster, interrupted, context.storeSettings))?.member ?? "";
     const names = cluster.members.map(({ name }) => name);
     const later = allMemberNames(cluster).filter((name) => !isMember(cluster, name));
     const isolation = bridge(names, leader, prng, later);

@@ -5,6 +5,7 @@ import { waitFor } from "../../apps/faults/instances.ts";
 import { instanceFault, onUsedLinks } from "../../apps/faults/on-app.ts";
 import { drawSender, hasView, leads, ONCE } from "../../apps/faults/ranges.ts";
 import { memberOf } from "../../cluster/cluster.ts";
+import { Maintenance } from "../admin/maintenance.ts";
 import type { FaultKind } from "../fault.ts";
 import { Operator } from "../members/operator.ts";
 import { Cut } from "../network/cut.ts";
@@ -43,10 +44,11 @@ export const COMPACT_WATCH: FaultKind = instanceFault({
           if (!ended.aborted) await once(ended, "abort");
           if (interrupted.aborted) return;
           // A watch can resume at the compaction revision, so it must be two behind even if nothing else writes.
-          const { kv } = await operator.atLeader();
+          const leader = await operator.leader();
+          const { kv } = operator.at(leader);
           await kv.put({ key: KEY });
           const { header } = await kv.deleteRange({ key: KEY });
-          await kv.compact({ revision: header?.revision ?? 0, physical: true });
+          await new Maintenance(store, operator).compact(leader, header?.revision ?? 0);
           cluster.announceCompaction(instance, context.name);
         },
         verifyAtEnd: async () =>

@@ -3,9 +3,10 @@
 import { z } from "zod";
 import { MAINTENANCE } from "../../model/consequence.ts";
 import { duration } from "../../plan/duration.ts";
+import { Maintenance } from "../admin/maintenance.ts";
 import type { FaultKind } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
-import { Operator } from "../members/operator.ts";
+import { Operator, TaskError } from "../members/operator.ts";
 
 interface Compact {
   readonly everyMs: number;
@@ -44,16 +45,19 @@ export const COMPACT: FaultKind<Compact> = {
   async inject({ everyMs, keep }, context) {
     const { cluster } = context;
     const operator = new Operator(context);
+    const maintenance = new Maintenance(context, operator);
     let compacted = 0;
-    const description = `the store is compacted every ${everyMs} ms, keeping ${keep} revisions`;
-    const effect = operator.repeating("compaction", everyMs, description, async (member) => {
+    const revisionNow = async (): Promise<number> => {
       const revisions = Object.values(await cluster.revisions()).filter((revision) => revision !== null);
       const revision = Math.max(0, ...revisions) - keep;
       if (revision <= compacted)
-        throw new Error(`there was nothing to compact at revision ${revision + keep}, with keep: ${keep}`);
-      // A physical compaction responds only after the old revisions have been deleted from the backend.
-      await context.maintain(() => operator.at(member).kv.compact({ revision, physical: true }));
-      compacted = revision;
+        throw new TaskError(`there was nothing to compact at revision ${revision + keep}, with keep: ${keep}`);
+      return revision;
+    };
+    const description = `the store is compacted every ${everyMs} ms, keeping ${keep} revisions`;
+    const effect = operator.repeating("compaction", everyMs, description, async (member) => {
+      const revision = await revisionNow();
+      compacted = await context.maintain(() => maintenance.compact(member, revision, revisionNow));
       await context.maintain(() => compareHashes(context));
     });
     return { ...effect, consequence: MAINTENANCE };

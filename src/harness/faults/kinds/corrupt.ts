@@ -25,6 +25,11 @@ interface Corrupt extends Corruption {
   readonly member: MemberChoice;
 }
 
+interface Restart {
+  /** When the member was restarted on its damaged data. Null until it has come up. */
+  servedSinceMs: number | null;
+}
+
 const settings: z.ZodType<Corrupt> = z.strictObject({
   member: oneMember,
   file: z
@@ -65,9 +70,12 @@ export const CORRUPT: FaultKind<Corrupt> = {
     const { cluster, prng, undo } = context;
     const member = await chooseMember(choice, context);
     const start = await keepDown(cluster, [member]);
+    const restart: Restart = { servedSinceMs: null };
     undo(async () => {
       await start();
+      const startMs = nodeClock.monotonicMs();
       await waitUntilStarted(member, context);
+      if (!isDown(cluster, member)) restart.servedSinceMs ??= startMs;
     });
     await cluster.terminate(member);
     // No server can tell a lost WAL tail from a crash, so the entries in it must be safe elsewhere first.
@@ -75,7 +83,7 @@ export const CORRUPT: FaultKind<Corrupt> = {
       throw new Error(`the other members do not all hold the entries in the WAL of ${member}`);
     if (!isDown(cluster, member)) throw new Error(`${member} is running`);
     const { path, offset } = await cluster.disks.corrupt(member, { file, damage }, prng);
-    allowRefusal(member, context);
+    allowRefusal(member, restart, context);
     return {
       members: [member],
       description: `${memberText(choice, member)} stopped, ${path}: ${DONE[damage]} at byte ${offset}`,
@@ -93,12 +101,15 @@ async function othersAreCurrent(member: string, { cluster }: FaultContext): Prom
 /**
  * Allows the member to exit for the rest of the run, since a server may notice the damage only when it reads that page.
  */
-function allowRefusal(member: string, { cluster, recordRefusal }: FaultContext): void {
+function allowRefusal(member: string, restart: Restart, { cluster, recordRefusal }: FaultContext): void {
   cluster.allowCrash(member, true);
   cluster.onExit((exit) => {
     if (exit.member !== member || !exit.planned || !isCrash(exit)) return;
     const reason = cluster.builds.initial.crashSignature(readLogEnd(cluster.logFile(member)));
-    if (panickedAt(reason) === undefined) recordRefusal(member, reason);
+    if (panickedAt(reason) !== undefined) return;
+    const { servedSinceMs } = restart;
+    if (servedSinceMs === null) recordRefusal(member, reason);
+    else recordRefusal(member, reason, Math.round((nodeClock.monotonicMs() - servedSinceMs) * 1e6));
   });
 }
 

@@ -4,6 +4,7 @@ import { z } from "zod";
 import { MAINTENANCE } from "../../model/consequence.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
+import { allOf, Maintenance } from "../admin/maintenance.ts";
 import type { FaultKind } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
 import { votersOf } from "../members/learners.ts";
@@ -45,13 +46,11 @@ export const DEFRAGMENT: FaultKind<Defragment> = {
   minMembers: () => 1,
   async inject({ everyMs, together }, context) {
     const operator = new Operator(context);
+    const maintenance = new Maintenance(context, operator);
     let freedBytes = 0;
     const defragment = async (member: string): Promise<void> => {
-      const { maintenance } = operator.at(member);
-      const before = await maintenance.status();
-      await allOf(Array.from({ length: together ?? 1 }, () => maintenance.defragment({ timeoutMs: 60_000 })));
-      const after = await maintenance.status();
-      freedBytes += Math.max(0, Number(before.dbSize) - Number(after.dbSize));
+      const freed = await maintenance.defragment(member, together);
+      freedBytes += Math.max(0, freed);
       context.metric({ name: "freed", value: freedBytes, unit: "bytes" });
     };
     const description =
@@ -66,12 +65,3 @@ export const DEFRAGMENT: FaultKind<Defragment> = {
     return { ...effect, consequence: MAINTENANCE };
   },
 };
-
-/**
- * Like `Promise.all`, but rejects only after all have settled, so that requests do not pile up while one member is
- * down.
- */
-async function allOf(requests: readonly Promise<unknown>[]): Promise<void> {
-  await Promise.allSettled(requests);
-  await Promise.all(requests);
-}

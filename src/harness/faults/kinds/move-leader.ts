@@ -1,8 +1,9 @@
 /** The fault `move-leader`: repeated leadership transfers. */
 
+import { Maintenance } from "../admin/maintenance.ts";
 import type { FaultKind } from "../fault.ts";
 import { votersOf } from "../members/learners.ts";
-import { Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
+import { Operator, type RepeatSettings, repeatRanges, repeatSettings, TaskError } from "../members/operator.ts";
 
 export const MOVE_LEADER: FaultKind<RepeatSettings> = {
   name: "move-leader",
@@ -15,16 +16,15 @@ export const MOVE_LEADER: FaultKind<RepeatSettings> = {
   async inject({ everyMs }, context) {
     const { cluster, prng } = context;
     const operator = new Operator(context);
+    const maintenance = new Maintenance(context, operator);
     return operator.repeating("handover", everyMs, `leadership is transferred every ${everyMs} ms`, async () => {
       const leader = await cluster.leader();
-      if (leader === null) throw new Error("there is no leader");
+      if (leader === null) throw new TaskError("there is no leader");
       const candidates = votersOf(cluster).filter(({ name, pid }) => name !== leader.member && pid !== null);
-      if (candidates.length === 0) throw new Error("no other member is running");
-      const next = prng.pick(candidates);
-      const { header } = await operator.at(next.name).maintenance.status();
-      await operator.at(leader.member).maintenance.moveLeader(header?.memberId ?? 0n);
+      if (candidates.length === 0) throw new TaskError("no other member is running");
+      await maintenance.moveLeader(leader.member, prng.pick(candidates).name);
       const now = await cluster.leader();
-      if (now === null || now.term === leader.term) throw new Error(`${leader.member} is still the leader`);
+      if (now === null || now.term === leader.term) throw new TaskError(`${leader.member} is still the leader`);
     });
   },
 };

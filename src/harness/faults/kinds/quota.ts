@@ -4,8 +4,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { AlarmAction, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
 import { MAINTENANCE } from "../../model/consequence.ts";
-import { isCompacted } from "../../model/etcd-errors.ts";
+import { hasNoSpaceAlarm, isCompacted } from "../../model/etcd-errors.ts";
 import { bytesPerSecond } from "../../plan/ranges.ts";
+import { Maintenance } from "../admin/maintenance.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
 import { Operator } from "../members/operator.ts";
@@ -48,7 +49,10 @@ export const QUOTA: FaultKind<Quota> = {
     repeats: 1,
     claim: () => "free space",
     // The plan's own writes must fit into the quota.
-    settings: (draw) => (bytesPerSecond(draw.plan) > 50_000 ? null : { megabytes: draw.integer(4, 8) }),
+    settings: (draw) =>
+      bytesPerSecond(draw.plan) > 50_000 || draw.excludes("full-store-refuses-txns")
+        ? null
+        : { megabytes: draw.integer(4, 8) },
   },
   compacts: true,
   minMembers: () => 1,
@@ -123,7 +127,7 @@ class QuotaRecovery {
         .maintenance.status()
         .catch(() => null),
     );
-    return (await Promise.all(statuses)).some((status) => status?.errors.some((text) => text.includes("NOSPACE")));
+    return (await Promise.all(statuses)).some((status) => hasNoSpaceAlarm(status?.errors ?? []));
   }
 
   /** Compacts, defragments and disarms the alarm. Rejects if a step fails or the alarm is raised again. */
@@ -134,15 +138,11 @@ class QuotaRecovery {
     const [first = ""] = this.#running();
     const revisions = Object.values(await cluster.revisions()).map((revision) => revision ?? 0);
     const revision = Math.max(...revisions);
-    await this.#operator.at(first).kv.compact({ revision, physical: true }).catch(ignoreCompacted);
+    const maintenance = new Maintenance(this.#context, this.#operator);
+    await maintenance.compact(first, revision).catch(ignoreCompacted);
     await compareHashes(this.#context);
     let freed = 0;
-    for (const { name: member } of cluster.members) {
-      const { maintenance } = this.#operator.at(member);
-      const before = await maintenance.status();
-      await maintenance.defragment({ timeoutMs: 60_000 });
-      freed += Number(before.dbSize) - Number((await maintenance.status()).dbSize);
-    }
+    for (const { name } of cluster.members) freed += await maintenance.defragment(name);
     for (const { memberId, alarm } of await this.#alarms())
       await this.#operator.at(first).maintenance.alarm({ action: AlarmAction.DEACTIVATE, memberId, alarm });
     if (await this.isFull()) throw new Error("a member's store is full again");

@@ -136,7 +136,7 @@ class Sequence {
     if (addsMember(step)) return await this.#add(step === "add-learner");
     if (step === "promote") return await this.#promote(learner as string);
     if (step === "remove-learner") return await this.#remove(learner as string);
-    const leader = await waitForLeader(cluster, this.#context.interrupted);
+    const leader = await waitForLeader(cluster, this.#context.interrupted, this.#context.storeSettings);
     if (leader === null) throw new Error(`cannot ${step}: there is no leader`);
     const followers = voters.filter((name) => name !== leader.member);
     await this.#remove(step === "remove-leader" ? leader.member : this.#context.prng.pick(followers));

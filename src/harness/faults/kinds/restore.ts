@@ -1,6 +1,6 @@
 /** The fault `restore`: loses the cluster, and builds a new one from a backup or from one surviving member. */
 
-import { appendFileSync } from "node:fs";
+import { appendFileSync, ftruncateSync } from "node:fs";
 import { mkdir, open, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -11,6 +11,7 @@ import { type DisasterRecovery, LaunchError } from "../../cluster/cluster.ts";
 import { asksForEpochs, type MemberChoice, type Plan } from "../../model/plan.ts";
 import { durationOrZero } from "../../plan/duration.ts";
 import type { ValidationError } from "../../plan/text.ts";
+import { Maintenance } from "../admin/maintenance.ts";
 import type { FaultContext, FaultKind } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
@@ -207,20 +208,20 @@ class Recovery {
   /** Resolves with a revision that the member had reported before the request. */
   async #saveBackup(): Promise<number> {
     const { backupFile } = this.#hosting;
-    const client = new Operator(this.#context).at(this.#source);
-    const { header } = await client.maintenance.status(RESTORE_CALL);
+    const operator = new Operator(this.#context);
+    const { header } = await operator.at(this.#source).maintenance.status(RESTORE_CALL);
     await mkdir(dirname(backupFile), { recursive: true });
-    const file = await open(backupFile, "w");
-    // A snapshot stream has no deadline of its own.
-    const over = withTimeout(this.#context.interrupted, BACKUP_TIMEOUT_MS);
-    const cancel = (): void => client.close();
-    over.addEventListener("abort", cancel);
+    const file = await open(backupFile, "a");
+    // An asynchronous write would make each small chunk wait for a turn of the load generator's event loop.
+    const write = (bytes: Uint8Array, offset: number): void => {
+      if (offset === 0) ftruncateSync(file.fd);
+      appendFileSync(file.fd, bytes);
+    };
     try {
-      // An asynchronous write would make each small chunk wait for a turn of the load generator's event loop.
-      await client.maintenance.snapshot(async (bytes) => appendFileSync(file.fd, bytes));
-      this.#context.metric({ name: "backup", value: (await file.stat()).size, unit: "bytes" });
+      const maintenance = new Maintenance(this.#context, operator);
+      const value = await operator.untilInterrupted(() => maintenance.backUp(this.#source, write, BACKUP_TIMEOUT_MS));
+      this.#context.metric({ name: "backup", value, unit: "bytes" });
     } finally {
-      over.removeEventListener("abort", cancel);
       await file.close();
     }
     return header?.revision ?? 0;

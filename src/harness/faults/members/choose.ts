@@ -107,7 +107,7 @@ export function membersText(choice: string | SiteChoice, members: readonly strin
 /** Resolves a choice to current members. Rejects as `chooseMember` does, and for an empty site. */
 export async function chooseMembers(
   choice: MembersChoice,
-  context: Pick<FaultContext, "cluster" | "topology" | "prng" | "interrupted" | "triggerMember">,
+  context: Pick<FaultContext, "cluster" | "topology" | "prng" | "interrupted" | "triggerMember" | "storeSettings">,
 ): Promise<readonly string[]> {
   const names = context.cluster.members.map(({ name }) => name);
   if (!isSiteChoice(choice)) return choice === "all" ? names : [await chooseMember(choice, context)];
@@ -127,8 +127,9 @@ export async function chooseMember(
     cluster,
     prng,
     interrupted,
+    storeSettings,
     triggerMember,
-  }: Pick<FaultContext, "cluster" | "prng" | "interrupted" | "triggerMember">,
+  }: Pick<FaultContext, "cluster" | "prng" | "interrupted" | "triggerMember" | "storeSettings">,
   preferred: readonly string[] = [],
 ): Promise<string> {
   if (isAppCluster(cluster)) return await chooseInstance(choice, cluster, prng, interrupted);
@@ -142,7 +143,7 @@ export async function chooseMember(
     cluster.members.map(({ name }) => name),
     prng,
   );
-  const leader = await waitForLeader(cluster, interrupted);
+  const leader = await waitForLeader(cluster, interrupted, storeSettings);
   if (leader === null) throw new Error(`cannot choose the ${choice}: there is no leader`);
   const fitting = order
     .filter((name) => (name === leader.member) === (choice === "leader"))

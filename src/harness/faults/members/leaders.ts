@@ -4,10 +4,11 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { type EffectiveSettings, ELECTION_TIMEOUT_MS } from "../../plan/effective-settings.ts";
 
 const LEADER_INTERVAL_MS = 100;
-/** Maximum wait for a leader. After a split vote, an election takes several election timeouts (1 s each by default). */
-const ELECTION_WAIT_MS = 5000;
+/** The wait for a leader, in election timeouts of at least the default. A split vote takes several. */
+const WAIT_ELECTIONS = 5;
 
 interface LeaderWatchOptions {
   readonly cluster: Pick<Cluster, "leader">;
@@ -51,7 +52,9 @@ export async function watchLeaders({ cluster, nowNs, record, isReplaced, signal 
 export async function waitForLeader(
   cluster: Pick<Cluster, "leader">,
   signal: AbortSignal,
+  settings?: Pick<EffectiveSettings, "electionTimeoutMs">,
 ): Promise<Awaited<ReturnType<Cluster["leader"]>>> {
-  const polling = { clock: nodeClock, intervalMs: LEADER_INTERVAL_MS, timeoutMs: ELECTION_WAIT_MS, signal };
+  const timeoutMs = WAIT_ELECTIONS * Math.max(ELECTION_TIMEOUT_MS, settings?.electionTimeoutMs ?? 0);
+  const polling = { clock: nodeClock, intervalMs: LEADER_INTERVAL_MS, timeoutMs, signal };
   return await pollUntil(() => cluster.leader(), polling);
 }

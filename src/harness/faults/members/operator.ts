@@ -2,18 +2,25 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import { withTimeout } from "../../../base/with-timeout.ts";
 import type { EtcdClient } from "../../../client/client.ts";
+import { GrpcError } from "../../../grpc/status.ts";
 import { clientOf } from "../../cluster/client.ts";
 import { memberOf } from "../../cluster/cluster.ts";
+import { isCompacted } from "../../model/etcd-errors.ts";
+import { clip } from "../../model/format.ts";
 import { duration } from "../../plan/duration.ts";
 import type { FaultRanges } from "../../plan/ranges.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { waitForLeader } from "./leaders.ts";
 import { votersOf } from "./learners.ts";
 
-/** Timeout for one maintenance task, generous enough for a large store. */
-const TASK_TIMEOUT_MS = 120_000;
+/** A task that the state of the cluster rules out, or that did not have its effect. */
+export class TaskError extends Error {}
+
+/** Whether the store or another fault can be why a task failed. Any other exception is a bug in faultline. */
+export function isTaskFailure(error: unknown): error is Error {
+  return error instanceof GrpcError || error instanceof TaskError;
+}
 
 export interface RepeatSettings {
   readonly everyMs: number;
@@ -42,7 +49,7 @@ export class Operator {
   at(member: string): EtcdClient {
     const { cluster, prng } = this.#context;
     const { directClientEndpoint } = memberOf(cluster, member) ?? {};
-    if (directClientEndpoint === undefined) throw new Error(`the cluster has no member ${member}`);
+    if (directClientEndpoint === undefined) throw new TaskError(`the cluster has no member ${member}`);
     const known = this.#clients.get(member);
     if (known !== undefined) return known;
     const client = clientOf([directClientEndpoint], {
@@ -57,20 +64,24 @@ export class Operator {
     return client;
   }
 
-  /** Rejects if no leader emerges. A store that has none is reached through a running member. */
   async atLeader(): Promise<EtcdClient> {
-    const { cluster, interrupted } = this.#context;
+    return this.at(await this.leader());
+  }
+
+  /** Rejects if no leader emerges. A store that has none is reached through a running member. */
+  async leader(): Promise<string> {
+    const { cluster, interrupted, storeSettings } = this.#context;
     const member =
       cluster.builds.initial.role?.hasLeader === false
         ? cluster.members.find(({ pid }) => pid !== null)?.name
-        : (await waitForLeader(cluster, interrupted))?.member;
+        : (await waitForLeader(cluster, interrupted, storeSettings))?.member;
     if (member === undefined) throw new Error("there is no leader");
-    return this.at(member);
+    return member;
   }
 
   /**
    * Returns a fault that runs `work` every `everyMs`, at least once, on the running voters in turn, and reports counts
-   * named after `what`. Other faults may make some attempts fail; the fault is unproven only if all of them fail.
+   * named after `what`. The fault is unproven if all attempts fail. `AdminSender` decides whether one fails the run.
    */
   repeating(what: string, everyMs: number, description: string, work: (member: string) => Promise<void>): ActiveFault {
     const members = this.#context.cluster.members.map(({ name }) => name);
@@ -84,19 +95,28 @@ export class Operator {
     work: (member: string) => Promise<void>,
   ): Promise<void> {
     const { cluster, metric } = this.#context;
-    let [done, failed, slowestMs, reason] = [0, 0, 0, ""];
+    let done = 0;
+    let failed = 0;
+    let slowestMs = 0;
+    let reason = "";
+    const unserved = { count: 0, reason: "" };
     for (let turn = 0; turn === 0 || !ended.aborted; turn++) {
       const running = votersOf(cluster).filter(({ pid }) => pid !== null);
       const { name } = running[turn % running.length] ?? {};
       const startMs = performance.now();
       try {
-        if (name === undefined) throw new Error("no member is running");
-        await this.#withTimeout(name, work);
+        if (name === undefined) throw new TaskError("no member is running");
+        await this.untilInterrupted(() => work(name));
         done++;
         slowestMs = Math.max(slowestMs, performance.now() - startMs);
       } catch (error) {
+        if (!isTaskFailure(error)) return this.#context.recordBug(error);
         failed++;
-        reason = error instanceof Error ? error.message : String(error);
+        reason = error.message;
+        if (error instanceof GrpcError && error.reached && !isCompacted(reason)) {
+          unserved.count++;
+          unserved.reason = reason;
+        }
       }
       await delay(Math.max(0, startMs + everyMs - performance.now()), undefined, { signal: ended }).catch(
         () => undefined,
@@ -104,19 +124,19 @@ export class Operator {
     }
     if (done === 0) throw new Error(`no ${what} succeeded: ${reason}`);
     metric({ name: `${what}s`, value: done, unit: "count" });
-    if (failed > 0) metric({ name: `${what}s that failed`, value: failed, unit: "count" });
+    // Refusals fail no run, but a task that is mostly refused has tested little.
+    const warning = `${unserved.count} of ${done + failed} attempts failed; last error: ${clip(unserved.reason, 200)}`;
+    if (failed > 0)
+      metric({ name: `${what}s that failed`, value: failed, unit: "count", ...(unserved.count > done && { warning }) });
     metric({ name: `slowest ${what}`, value: Math.round(slowestMs * 1e6), unit: "ns" });
   }
 
-  /**
-   * Runs `work`, and closes the clients on timeout or interrupt to cancel it: a snapshot stream has no deadline of its
-   * own.
-   */
-  async #withTimeout(member: string, work: (member: string) => Promise<void>): Promise<void> {
-    const over = withTimeout(this.#context.interrupted, TASK_TIMEOUT_MS);
+  /** Runs `work`, and closes the clients on an interrupt to cancel its requests. */
+  async untilInterrupted<Result>(work: () => Promise<Result>): Promise<Result> {
+    const { interrupted } = this.#context;
     const cancel = (): void => this.#closeClients();
-    over.addEventListener("abort", cancel);
-    await work(member).finally(() => over.removeEventListener("abort", cancel));
+    interrupted.addEventListener("abort", cancel);
+    return await work().finally(() => interrupted.removeEventListener("abort", cancel));
   }
 
   #closeClients(): void {

@@ -2,6 +2,7 @@
 import { adminFailureText } from "../../model/admin.ts";
 
 import type { RunEvent } from "../../model/events.ts";
+import { refusalText, stopTimeoutText } from "../../model/exit-texts.ts";
 import { formatCounts, formatDuration, formatFaultMetric, plural } from "../../model/format.ts";
 import { mismatchText } from "../../model/metadata.ts";
 import type { RestoreCost } from "../../model/restore.ts";
@@ -34,7 +35,9 @@ export function eventText(event: RunEvent): string {
       return `${event.member} ${ended}${event.crashed ? `: crashed${reason}` : event.planned ? reason : " (not planned)"}`;
     }
     case "member-refused":
-      return `${event.member} refused to start${event.reason === undefined ? "" : `: ${event.reason}`}`;
+      return refusalText(event);
+    case "stop-timed-out":
+      return stopTimeoutText(event);
     case "member-added":
       return `${event.member} was added as a ${event.isLearner ? "learner" : "voter"}`;
     case "member-promoted":
@@ -94,6 +97,7 @@ function faultEventText(event: Extract<RunEvent, { fault: string } | { kind: "ca
     case "fault-unproven":
       return `fault ${event.fault} could not be verified: ${event.reason}`;
     case "admin-unserved":
+    case "backup-corrupt":
     case "admin-violation":
       return `fault ${event.fault}: ${adminFailureText(event)}`;
     case "calls-started":

@@ -3,7 +3,7 @@ const LABELS: ReadonlyMap<string, string> = new Map([
   ["a sync took", "mean fsync"],
   ["back after", "serving after"],
   ["both builds together", "mixed versions for"],
-  ["ended after", "exited after"],
+  ["ended after", "down after"],
   ["ended by itself after", "exited after"],
   ["handovers", "leadership transfers"],
   ["handovers that failed", "failed leadership transfers"],

@@ -70,6 +70,7 @@ function livenessOptionsOf(
     thresholds: readThresholds(plan).thresholds,
     hasHealthyInterval: hasHealthyInterval(plan),
     electionTimeoutMs: electionTimeoutMsOf(plan, registry),
+    isTimingAssumed: launchedSettings(plan, registry).isTimingAssumed,
     deadlineMs: plan.clients.deadlineMs,
     mayOverload: plan.clients.mayOverload,
     hasQuota: hasQuota(plan, registry),

@@ -335,7 +335,7 @@ async function afterLoad(
   const endedNs = journal.nowNs();
   if (isExternal(plan.target)) {
     // A write of unknown outcome could still take effect after the cleanup, and would leave a key behind.
-    if (hasUnknownOutcome(driver)) await lateWrites(progress);
+    if (hasUnknownOutcome(driver)) await lateWrites(plan, progress);
     await driver.cleanUp();
   }
   driver.endWorkloads(plan.faults.length > 0 ? timedWatchers(plan) : 0);
@@ -343,7 +343,7 @@ async function afterLoad(
   // The probe comes last, because its writes could refresh a stale cache in a member or an application.
   const isProbed = areStreamsServed && !hasFailedPreload(journal.events);
   const hadErrors = isProbed && (await verifyRecovery(context, driver, members, endedNs));
-  if (isExternal(plan.target) && hadErrors) await lateWrites(progress);
+  if (isExternal(plan.target) && hadErrors) await lateWrites(plan, progress);
   return appRecords;
 }
 

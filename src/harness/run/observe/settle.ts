@@ -3,6 +3,7 @@
  * checks.
  */
 
+import { groupBy } from "../../../base/group-by.ts";
 import { mostFrequent } from "../../../base/most-frequent.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { ProgressDeadline } from "../../../base/progress-deadline.ts";
@@ -11,9 +12,11 @@ import { pollUntil } from "../../../env/poll.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
 import type { LoadDriver } from "../../load/driver.ts";
+import { isRefusedCall } from "../../load/outcomes.ts";
 import type { PhaseRun } from "../../load/phase-runner.ts";
 import type { Plan } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
+import { effectiveSettings, requestTimeoutMsOf } from "../../plan/effective-settings.ts";
 import { exemptMembers, hasQuorumWithout } from "../../policy/exempt.ts";
 import type { Registry } from "../../registry.ts";
 import type { Progress } from "../hooks.ts";
@@ -42,8 +45,6 @@ const FENCE_AFTER_MS = 2000;
 const UNCHECKED_CATCH_UP_IDLE_MS = 1000;
 /** Timeout while the final reads get no response. */
 const FINAL_READS_IDLE_MS = 10_000;
-/** How long etcd keeps working on a request that its client has abandoned: 5 s plus two election timeouts. */
-const LATE_WRITES_MS = 7000;
 
 interface Settling {
   readonly cluster: Cluster;
@@ -111,10 +112,11 @@ function expectedMembers({ cluster, journal }: Settling): readonly string[] {
   return cluster.members.flatMap(({ name, hasCrashed }) => (hasCrashed || exempt.includes(name) ? [] : [name]));
 }
 
-/** Waits until no request of unknown outcome can still take effect. */
-export async function lateWrites(progress: Progress): Promise<void> {
-  progress.log(`waiting ${LATE_WRITES_MS / 1000} s for requests of unknown outcome`);
-  await new Promise<void>((resolve) => nodeClock.after(LATE_WRITES_MS, resolve));
+/** Waits until no request of unknown outcome can still take effect. etcd works on one for its request timeout. */
+export async function lateWrites({ target }: Plan, progress: Progress): Promise<void> {
+  const waitMs = requestTimeoutMsOf(effectiveSettings({ target }));
+  progress.log(`waiting ${waitMs / 1000} s for requests of unknown outcome`);
+  await new Promise<void>((resolve) => nodeClock.after(waitMs, resolve));
 }
 
 /**
@@ -159,15 +161,21 @@ interface Converged {
 
 /** The errors of the reads and writes that probe the members. The polls' interval and timeout limit their number. */
 class ProbeErrors {
-  readonly #errors: { readonly member: string; readonly requests: "reads" | "writes"; readonly reason: string }[] = [];
+  readonly #errors: { readonly member: string; readonly requests: "reads" | "writes"; readonly error: Error }[] = [];
 
   listenerFor(member: string, requests: "reads" | "writes"): (error: Error) => void {
-    return (error) => this.#errors.push({ member, requests, reason: error.message });
+    return (error) => this.#errors.push({ member, requests, error });
   }
 
-  mostFrequentOf(unserved: Converged["unserved"]): string | undefined {
+  /** What the event `converged` records about the errors of these members. */
+  summaryOf(unserved: Converged["unserved"]): { readonly frequentReason?: string; readonly wasRefused?: boolean } {
     const lasting = this.#errors.filter(({ member, requests }) => unserved[member] === requests);
-    return mostFrequent(lasting.map(({ reason }) => reason));
+    const frequentReason = mostFrequent(lasting.map(({ error }) => error.message));
+    if (frequentReason === undefined) return {};
+    const wasRefused = [...groupBy(lasting, ({ member }) => member).values()].some(
+      (own) => own.filter(({ error }) => isRefusedCall(error)).length > own.length / 2,
+    );
+    return { frequentReason, wasRefused };
   }
 }
 
@@ -216,7 +224,6 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
         ...unread.map((name) => [name, "reads"] as const),
         ...unwritten.map((name) => [name, "writes"] as const),
       ]);
-      const frequentReason = errors.mostFrequentOf(unserved);
       const atNs = nowNs();
       record({
         atNs,
@@ -226,7 +233,7 @@ async function converge(context: Settling, needed: number | null): Promise<Conve
         revisions: Object.fromEntries(Object.entries(revisions).map(([name, revision]) => [name, revision ?? -1])),
         ...(needed === null ? {} : { needed }),
         unserved,
-        ...(frequentReason === undefined ? {} : { frequentReason }),
+        ...errors.summaryOf(unserved),
         waitedNs: atNs - startNs,
         ...(!isReady && nowMs - startMs > maxMs ? { progressing: true } : {}),
       });

@@ -49,7 +49,12 @@ const apps = z.union([z.array(app), z.object({})]).nullish();
 export const PLAN_OUTLINE: z.ZodType = z.object({
   name: text,
   description: text.optional(),
-  target: z.object({ kind: text, traits: TRAITS.optional(), endpoints: texts.optional() }),
+  target: z.object({
+    kind: text,
+    traits: TRAITS.optional(),
+    endpoints: texts.optional(),
+    availability: z.object({ electionTimeoutMs: z.number().positive().optional() }).optional(),
+  }),
   members: z.int().nonnegative(),
   plugins: texts.optional(),
   seed: z.number(),

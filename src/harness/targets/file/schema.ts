@@ -1,7 +1,7 @@
 /** The schema of a target file: every key with its limits, default and description. */
 
 import { z } from "zod";
-import { MEMBERS_MAX } from "../../model/plan.ts";
+import { ELECTION_TIMEOUT_MAX_MS, MEMBERS_MAX, type StatedAvailability } from "../../model/plan.ts";
 import type { Action } from "../../model/roles.ts";
 import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits.ts";
 import {
@@ -48,6 +48,7 @@ export interface TargetDescription extends StoreTraits {
   readonly name: string;
   readonly description: string;
   readonly version?: string | undefined;
+  readonly availability?: StatedAvailability | undefined;
   /** Empty if the file lists `members`. */
   readonly roles: readonly RoleDescription[];
   /** The members of a cluster that is already running. The remaining keys apply only to such a cluster. */
@@ -125,6 +126,17 @@ const commands = z
   })
   .partial();
 
+const availability = z
+  .strictObject({
+    electionTimeout: duration
+      .refine((ms) => ms <= ELECTION_TIMEOUT_MAX_MS, `must be at most ${ELECTION_TIMEOUT_MAX_MS / 1000}s`)
+      .describe(
+        "The members' election timeout. The recovery time after a fault is ten times this. For `roles`, the flag `--election-timeout` overrides it. Default: `1s`.",
+      )
+      .optional(),
+  })
+  .transform(({ electionTimeout }) => ({ electionTimeoutMs: electionTimeout }));
+
 export const targetFileSchema: z.ZodType<TargetDescription> = z.strictObject({
   name: roleName.describe("Names the store in reports."),
   description: z.string().max(500).default("").describe("One sentence on the store and its set-up."),
@@ -135,6 +147,7 @@ export const targetFileSchema: z.ZodType<TargetDescription> = z.strictObject({
     .optional(),
   profile: z.enum(PROFILES).default("etcd").describe("The API that the store offers."),
   deviations: z.array(z.enum(DEVIATIONS)).default([]).describe("Where the store differs from etcd by design."),
+  availability: availability.describe("How fast the store recovers from a fault.").optional(),
   roles: z
     .array(role)
     .max(ROLES_MAX)

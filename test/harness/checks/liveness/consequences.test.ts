@@ -140,13 +140,16 @@ test("a quota explains only the lack of space", () => {
 });
 
 test("a quota does not explain the refusal of a request that needs no space", () => {
-  const kindWith = (shape) => {
+  const kindWith = (shape, faults = fault({ errors: ["no-space"] }, 5, 20)) => {
     const refused = { workload: "api", shape, member: "n2", outcome: "failed", reason: NO_SPACE };
     const account = [{ ...refused, count: 50, startNs: 10 * S, endNs: 10 * S }];
-    return kindOf({ events: [...fault({ errors: ["no-space"] }, 5, 20), PROBED], account, hasQuota: true });
+    return kindOf({ events: [...faults, PROBED], account, hasQuota: true });
   };
-  for (const shape of ["put", "lease-grant", "read-only-txn"]) assert.equal(kindWith(shape), "pass", shape);
-  for (const shape of ["range", "delete", "lease-keepalive"]) assert.equal(kindWith(shape), "liveness", shape);
+  for (const shape of ["put", "lease-grant", "update", "nested-txn"]) assert.equal(kindWith(shape), "pass", shape);
+  for (const shape of ["range", "delete", "lease-keepalive", "remove", "read-only-txn"]) {
+    assert.equal(kindWith(shape), "liveness", shape);
+    assert.equal(kindWith(shape, []), "liveness", `${shape} under the quota of a flag`);
+  }
 });
 
 test("a load that may overload the store excuses fewer errors than a threshold of 100 %", () => {

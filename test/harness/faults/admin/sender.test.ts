@@ -21,6 +21,7 @@ interface Scenario {
   readonly write?: (member: string, clock: ManualClock) => number | null;
   readonly dbSize?: number;
   readonly flags?: Readonly<Record<string, number>>;
+  readonly options?: Parameters<AdminSender["send"]>[3];
   readonly isImpatient?: boolean;
 }
 
@@ -44,14 +45,19 @@ function senderOf({ write = () => 2, dbSize = 1000, flags = {}, isImpatient = fa
 async function send(scenario: Scenario) {
   const { clock, failures, sender } = senderOf(scenario);
   let attempts = 0;
-  const sent = sender.send("n2", scenario.method ?? "MemberPromote", async (_, { timeoutMs = 0, signal }) => {
-    if (++attempts === scenario.succeedsAtAttempt) return;
-    if (scenario.error !== undefined) throw scenario.error;
-    await new Promise((_, reject) => {
-      clock.after(timeoutMs, () => reject(TIMEOUT));
-      signal?.addEventListener("abort", () => reject(new GrpcError(StatusCode.CANCELLED, "cancelled", true)));
-    });
-  });
+  const sent = sender.send(
+    "n2",
+    scenario.method ?? "MemberPromote",
+    async (_, { timeoutMs = 0, signal }) => {
+      if (++attempts === scenario.succeedsAtAttempt) return;
+      if (scenario.error !== undefined) throw scenario.error;
+      await new Promise((_, reject) => {
+        clock.after(timeoutMs, () => reject(TIMEOUT));
+        signal?.addEventListener("abort", () => reject(new GrpcError(StatusCode.CANCELLED, "cancelled", true)));
+      });
+    },
+    scenario.options,
+  );
   const ended = sent.catch(() => undefined).then(() => clock.nowMs);
   do await settled();
   while (clock.runNext(Infinity));
@@ -66,12 +72,30 @@ test("three timeouts through a member that serves writes fail the run, at the pl
   ]);
 });
 
+test("a request with a timeout of its own gets three of those", async () => {
+  const { failures } = await send({ method: "MoveLeader", options: { timeoutMs: 5000, successor: "n3" } });
+  assert.equal(failures[0]?.waitedNs, 3 * 5.25e9);
+});
+
+test("neither the size nor the pace of a store excuses the errors of a scan", async () => {
+  const error = new GrpcError(StatusCode.INTERNAL, "boom", true);
+  const { failures } = await send({ method: "Compact", error, dbSize: 2 ** 30, options: { mayBeSlow: true } });
+  assert.equal(failures[0]?.isError, true);
+});
+
 const EXCUSED: Readonly<Record<string, Scenario>> = {
   "the third attempt succeeds": { succeedsAtAttempt: 3 },
   "a single write fails": { write: (_, { nowMs }) => (nowMs === 20_000 ? null : 2) },
   "the term changes": { write: (_, { nowMs }) => (nowMs < 20_000 ? 2 : 3) },
   "the leader applies nothing": { write: (member) => (member === "n1" ? null : 2) },
   "the store is too large to hash in time": { method: "Hash", dbSize: 2 ** 30 },
+  "the store is too large to compact in time": { method: "Compact", dbSize: 2 ** 24 },
+  "the request may be slow": { method: "Compact", options: { mayBeSlow: true } },
+  "the successor is cut off": {
+    method: "MoveLeader",
+    options: { successor: "n3" },
+    write: (member) => (member === "n3" ? null : 2),
+  },
   "the member gives up early": { error: new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: request timed out", true) },
   "the host freezes": {
     write(_, clock) {

@@ -1,0 +1,102 @@
+/** The maintenance requests that faults share. Each gets its verdict from `AdminSender`, and rejects if it fails. */
+import { createHash } from "node:crypto";
+import type { EtcdClient } from "../../../client/client.ts";
+import type { CallOptions } from "../../../client/retry.ts";
+import type { FaultContext } from "../fault.ts";
+import { type Operator, TaskError } from "../members/operator.ts";
+import { AdminSender } from "./sender.ts";
+
+const CALL_TIMEOUT_MS = 5000;
+const DEFRAGMENT_TIMEOUT_MS = 60_000;
+const SNAPSHOT_TIMEOUT_MS = 120_000;
+const SUM_BYTES = 32;
+
+/** Gets each chunk of a backup. The offset is 0 again if the request is repeated. */
+type BackupSink = (bytes: Uint8Array, offset: number) => void;
+
+export class Maintenance {
+  readonly #context: FaultContext;
+  readonly #operator: Operator;
+  readonly #sender: AdminSender;
+  #hasCorruptBackup = false;
+
+  constructor(context: FaultContext, operator: Operator) {
+    this.#context = context;
+    this.#operator = operator;
+    this.#sender = new AdminSender(context, operator);
+  }
+
+  /**
+   * Compacts physically, so the response follows the deletion of the old revisions. A repeated attempt asks for a
+   * `later` revision, because the failed one may have taken effect. Resolves with the compacted revision.
+   */
+  compact(member: string, first: number, later?: () => Promise<number>): Promise<number> {
+    let attempts = 0;
+    const call = async ({ kv }: EtcdClient, options: CallOptions): Promise<number> => {
+      attempts++;
+      const revision = attempts > 1 && later !== undefined ? await later() : first;
+      await kv.compact({ revision, physical: true }, options);
+      return revision;
+    };
+    const mayBeSlow = this.#context.storeSettings?.mayCompactSlowly === true;
+    return this.#sender.send(member, "Compact", call, { timeoutMs: CALL_TIMEOUT_MS, mayBeSlow });
+  }
+
+  /** Sends `concurrency` requests at once, which queue in the member. Resolves with the bytes that they freed. */
+  async defragment(member: string, concurrency = 1): Promise<number> {
+    const call = ({ maintenance }: EtcdClient, options: CallOptions): Promise<void> =>
+      allOf(Array.from({ length: concurrency }, () => maintenance.defragment(options)));
+    const before = await this.#operator.at(member).maintenance.status();
+    await this.#sender.send(member, "Defragment", call, {
+      timeoutMs: DEFRAGMENT_TIMEOUT_MS,
+      mayBeSlow: concurrency > 1,
+    });
+    const after = await this.#operator.at(member).maintenance.status();
+    return Number(before.dbSize) - Number(after.dbSize);
+  }
+
+  async moveLeader(leader: string, successor: string): Promise<void> {
+    const { header } = await this.#operator.at(successor).maintenance.status();
+    const call = ({ maintenance }: EtcdClient, options: CallOptions): Promise<unknown> =>
+      maintenance.moveLeader(header?.memberId ?? 0n, options);
+    await this.#sender.send(leader, "MoveLeader", call, { timeoutMs: CALL_TIMEOUT_MS, successor });
+  }
+
+  /** Streams a backup, and resolves with its size. No fault can explain a wrong checksum, so one fails the run. */
+  async backUp(member: string, sink?: BackupSink, timeoutMs: number = SNAPSHOT_TIMEOUT_MS): Promise<number> {
+    const call = (client: EtcdClient): Promise<Backup> => readBackup(client, timeoutMs, sink);
+    const { bytes, isIntact } = await this.#sender.send(member, "Snapshot", call, { timeoutMs });
+    if (isIntact) return bytes;
+    if (!this.#hasCorruptBackup) this.#context.recordAdminFailure({ kind: "backup-corrupt", member, bytes });
+    this.#hasCorruptBackup = true;
+    throw new TaskError(`the snapshot of ${member} does not match its SHA-256`);
+  }
+}
+
+interface Backup {
+  readonly bytes: number;
+  /** Whether it ends with the SHA-256 of the rest. */
+  readonly isIntact: boolean;
+}
+
+async function readBackup({ maintenance }: EtcdClient, timeoutMs: number, sink?: BackupSink): Promise<Backup> {
+  const hash = createHash("sha256");
+  let tail: Uint8Array = new Uint8Array();
+  let bytes = 0;
+  const take = async (chunk: Uint8Array): Promise<void> => {
+    sink?.(chunk, bytes);
+    bytes += chunk.length;
+    const unhashed = Buffer.concat([tail, chunk]);
+    const end = Math.max(0, unhashed.length - SUM_BYTES);
+    hash.update(unhashed.subarray(0, end));
+    tail = unhashed.subarray(end);
+  };
+  await maintenance.snapshot(take, { timeoutMs });
+  return { bytes, isIntact: hash.digest().equals(tail) };
+}
+
+/** Like `Promise.all`, but rejects only after all have settled, so that requests do not pile up behind a failed one. */
+export async function allOf(requests: readonly Promise<unknown>[]): Promise<void> {
+  await Promise.allSettled(requests);
+  await Promise.all(requests);
+}

@@ -1,0 +1,13 @@
+/** Describes the exits that fail no run but may hide a bug, for the timeline and for warnings. */
+import type { RunEvent } from "./events.ts";
+import { formatRoughDuration } from "./format.ts";
+
+export function stopTimeoutText({ member, afterNs }: Extract<RunEvent, { kind: "stop-timed-out" }>): string {
+  return `${member} had not exited ${formatRoughDuration(afterNs)} after its stop signal, so faultline killed it`;
+}
+
+export function refusalText({ member, reason, uptimeNs }: Extract<RunEvent, { kind: "member-refused" }>): string {
+  const signature = reason === undefined ? "" : `: ${reason}`;
+  if (uptimeNs === undefined) return `${member} refused to start${signature}`;
+  return `${member} started on damaged data, and crashed ${formatRoughDuration(uptimeNs)} later${signature}`;
+}
