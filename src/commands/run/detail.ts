@@ -4,10 +4,9 @@ import { labelledBuildText } from "../../harness/model/build.ts";
 import { formatCount, formatDuration, formatMicros, NO_VALUE, plural } from "../../harness/model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
 import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
-import type { IntervalRow } from "../../harness/model/stored-run.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
-import { classIn, intervalDetails } from "../../harness/report/run/intervals.ts";
+import { classIn, intervalDetails, type LabelledRow, withSides } from "../../harness/report/run/intervals.ts";
 import { classesOf, errorRate } from "../../harness/report/run/periods.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { restoreCostText } from "../../harness/report/text/event.ts";
@@ -49,13 +48,13 @@ function intervalBlocks(samples: Samples): readonly TextBlock[] {
   if (classes.length === 0) return [];
   const isWatched = intervals.some(({ watchDelivery }) => watchDelivery.count > 0);
   const columns = ["", ...classes.map((one) => OPERATIONS[one].label), ...(isWatched ? ["watch delivery"] : [])];
-  const rows = intervals.flatMap((row) =>
+  const rows = intervals.flatMap(withSides).flatMap((row) =>
     row.classes.length + row.watchDelivery.count === 0 ? [] : rowsOf(row, classes, samples),
   );
   return [{ columns, rows }, ...legendFor(rows)];
 }
 
-function rowsOf(row: IntervalRow, classes: readonly OperationClass[], samples: Samples): string[][] {
+function rowsOf(row: LabelledRow, classes: readonly OperationClass[], samples: Samples): string[][] {
   const { watchDelivery: delivery, loop, serverCpuMicrosPerOperation: cpu } = row;
   const line = (label: string, cell: (summary: ClassSummary) => string, watch = ""): string[] => [
     label,
@@ -71,9 +70,10 @@ function rowsOf(row: IntervalRow, classes: readonly OperationClass[], samples: S
       return line(`  ${measure}`, (one) => latencyText(one.latency, measure), watched);
     })
     .filter(([, ...cells]) => cells.some((cell) => cell !== "" && cell !== NO_VALUE));
+  const details = intervalDetails(row);
   return [
     line(
-      `${row.name} (${intervalDetails(row)})`,
+      details === "" ? row.label : `${row.label} (${details})`,
       (one) => rateText(one.perSecond, row, samples),
       delivery.count === 0 ? "" : formatCount(delivery.count),
     ),

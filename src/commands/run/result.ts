@@ -10,7 +10,7 @@ import { formatDuration, plural } from "../../harness/model/format.ts";
 import { ABOUT_RUN, interruptEvidence } from "../../harness/model/outcome.ts";
 import type { Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
-import { detailedOutcome, metricsSections } from "../../harness/report/ci/run-result.ts";
+import { detailedOutcome, metricsSections, sideBlocks } from "../../harness/report/ci/run-result.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { environmentRemarks } from "../../harness/report/text/warnings.ts";
 import type { RunResult } from "../../harness/run/options.ts";
@@ -43,6 +43,7 @@ export function resultOf(
       ...summarySections(samples, verdict),
       ...detailSections(samples, verdict),
       { only: ["terminal"], blocks: leases === null ? [] : leaseLines(leases) },
+      { only: ["markdown"], blocks: sideBlocks(samples, verdict) },
       ...metricsSections(samples),
     ],
     json: { samples, verdict, figures: metricsOf(samples, verdict), ...(leases === null ? {} : { leases }) },

@@ -8,7 +8,7 @@ import { OPERATIONS } from "../../harness/model/operations.ts";
 import type { CapacitySummary, Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
-import { LATENCIES, periodsOf, requestRows, stalenessFacts } from "../../harness/report/run/periods.ts";
+import { COLUMNS, type Period, periodsOf, sideStalenessFacts } from "../../harness/report/run/periods.ts";
 import { checkText } from "../../harness/report/run/verdict-head.ts";
 import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
 import { legendFor, MARK } from "../../harness/report/text/indicative.ts";
@@ -33,7 +33,9 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
     ...named("worst", worstPlaceTexts(samples, faults.length > 0 ? ["p50"] : undefined)),
     ...failoverFacts(samples),
     // Beside any other outcome, allowed staleness and met thresholds could be taken for its cause.
-    ...(verdict.outcome.status === "PASS" ? [...stalenessFacts(verdict), ...metFacts(samples, verdict)] : []),
+    ...(verdict.outcome.status === "PASS"
+      ? [...sideStalenessFacts(samples, verdict), ...metFacts(samples, verdict)]
+      : []),
     ...droppedFacts(samples),
   ];
   // The table says nothing about an application, or about a load outside the operation mix.
@@ -48,18 +50,20 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
 }
 
 function latencyBlocks(samples: Samples): readonly TextBlock[] {
-  const rows = periodsOf(samples).flatMap(([name, summary]) =>
-    (summary === undefined ? [] : requestRows(summary)).map((row, i) => [i === 0 ? name : "", ...row]),
-  );
+  const rows = periodsOf(samples).flatMap(labelledRows);
   if (rows.length === 0) return [];
   const legend = [
     ...(rows.flat().includes(NO_VALUE) ? [`${NO_VALUE} too few samples`] : []),
     ...legendFor(rows).map(() => `${MARK} 10 % or more may be the load generator's own delay`),
   ];
-  return [
-    { columns: ["", { title: "request", kind: "name" }, "ok/s", ...LATENCIES, "errors"], rows },
-    legend.join("; "),
-  ];
+  return [{ columns: ["", { title: "request", kind: "name" }, ...COLUMNS], rows }, legend.join("; ")];
+}
+
+/** A side's label goes below the period's name, because the two would not fit 80 columns side by side. */
+function labelledRows({ name, who, rows }: Period): readonly (readonly string[])[] {
+  const labels = who === undefined ? [name] : [name, `  ${who}`];
+  const length = Math.max(labels.length, rows.length);
+  return Array.from({ length }, (_, i) => [labels[i] ?? "", ...(rows[i] ?? [])]);
 }
 
 function capacityFacts(samples: Samples): readonly Fact[] {

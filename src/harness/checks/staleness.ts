@@ -1,7 +1,9 @@
 /** Measures how stale serializable reads were, in time and in revisions, and which returned outdated values. */
+
 import { partitionPoint } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
+import { type Split, sideOf } from "../model/sides.ts";
 import type { StalenessSummary } from "../model/verdict.ts";
 import { Acknowledgements, type CarriedAcknowledgements } from "./acknowledgements.ts";
 import { type Epoch, WHOLE_HISTORY } from "./epochs/epoch.ts";
@@ -12,6 +14,7 @@ export interface StalenessWindow<Name extends string = string> {
   readonly name: Name;
   readonly startNs: number;
   readonly endNs: number;
+  readonly split?: Split;
 }
 
 /** Serializable reads by start time, and how far each lagged. Both lags are 0 for a fresh read. */
@@ -70,7 +73,7 @@ export function stalenessIn<Name extends string>(
   return windows.flatMap((window) => {
     const rows = new Map<
       number,
-      { -readonly [Field in keyof StalenessSummary<Name>]-?: StalenessSummary<Name>[Field] }
+      { -readonly [Field in keyof Omit<StalenessSummary<Name>, "side">]-?: NonNullable<StalenessSummary<Name>[Field]> }
     >();
     const end = before(window.endNs);
     for (let i = before(window.startNs); i < end; i++) {
@@ -95,6 +98,9 @@ export function stalenessIn<Name extends string>(
       if (agesNs[i] !== 0) row.outdated++;
       row.worstAgeNs = Math.max(row.worstAgeNs, agesNs[i] as number);
     }
-    return [...rows.values()].sort((a, b) => (a.member < b.member ? -1 : 1));
+    const { split } = window;
+    return [...rows.values()]
+      .map((row) => (split === undefined ? row : { ...row, side: sideOf(split, row.member) }))
+      .sort((a, b) => (a.member < b.member ? -1 : 1));
   });
 }

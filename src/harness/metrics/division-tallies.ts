@@ -1,12 +1,14 @@
-/** Counts requests and watch events into the intervals of one division of a run, in total and by place. */
+/** Counts requests and watch events into the intervals of one division of a run, in total, by place and by side. */
+
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { AccountEntry } from "../model/account.ts";
 import type { OperationClass } from "../model/operations.ts";
+import { HEALING_NS, type Side, sideOf } from "../model/sides.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
 import { type Interval, isWithin } from "./intervals.ts";
 import { type Division, Periods } from "./periods.ts";
-import { Place } from "./places.ts";
+import { Place, SidePlace } from "./places.ts";
 import type { MeasuredPut } from "./puts.ts";
 import { SpanSet } from "./span-set.ts";
 import type { MeasuredRequest, PeriodTally } from "./tally.ts";
@@ -19,6 +21,7 @@ import type { MeasuredRequest, PeriodTally } from "./tally.ts";
 export class DivisionTallies {
   readonly total: IntervalTallies = new IntervalTallies();
   readonly places: Map<string, Place> = new Map();
+  readonly sides: Readonly<Record<Side, SidePlace>> = { hit: new SidePlace("hit"), others: new SidePlace("others") };
   readonly #placesOf: (member: string) => readonly string[];
   readonly #talliesByMember = new Map<string, readonly IntervalTallies[]>();
   #division: Division = new Periods([], [], 0);
@@ -47,6 +50,10 @@ export class DivisionTallies {
       tallies.at(this.#division, index).add(request, isStalled);
       if (isOpenLoop) tallies.acknowledged.add(name, phase, outcome === "ok", endNs);
     }
+    const side = this.#sideOf(member, index);
+    side?.at(this.#division, index).add(request, isStalled);
+    // A success ends the outage of the side on which its member is by then, so `addCompleted` adds it.
+    if (isOpenLoop) side?.acknowledged.add(name, phase, false, endNs);
     const tally = this.total.at(this.#division, index);
     if (isOpenLoop) tally.startLags.record(Math.max(0, startNs - intendedNs));
     return tally;
@@ -59,17 +66,28 @@ export class DivisionTallies {
     const index = partitionPoint(intervals, (interval) => interval.endNs < endNs);
     if (endNs < (intervals[index]?.startNs ?? Infinity)) return;
     for (const tallies of this.#talliesOf(member)) tallies.at(this.#division, index).of(name).completed++;
+    const side = this.#sideOf(member, index);
+    if (side === null) return;
+    side.ofGroup(this.#division, index).of(name).completed++;
+    const { phase } = intervals[index] as Interval;
+    if (phase.loop.kind === "open" && (phase.mix[name] ?? 0) > 0) side.acknowledged.add(name, phase, true, endNs);
   }
 
-  /** Counts the event of a put, which a watcher received at `atNs`. */
-  addDelivery({ intendedNs, startNs, fromNs, acknowledgedNs, phase }: MeasuredPut, atNs: number): void {
+  /** Counts the event of a put, which a watcher on `member` received at `atNs`. */
+  addDelivery({ intendedNs, startNs, fromNs, acknowledgedNs, phase }: MeasuredPut, member: string, atNs: number): void {
     const index = this.#division.intervalOf(intendedNs, atNs, phase);
     if (index < 0) return;
-    const { deliveries, lags } = this.total.at(this.#division, index);
+    const tallies = [this.total.at(this.#division, index)];
+    const side = this.#sideOf(member, index);
+    // A put that hung at a member until the heal, or timed out there, says nothing about the watchers of either side.
+    if (side !== null && acknowledgedNs !== null && this.#isStillHit(index, acknowledgedNs + HEALING_NS))
+      tallies.push(side.ofGroup(this.#division, index));
     const isStalled = this.#stalled.touches(intendedNs, atNs);
-    // A faulty server may deliver an event before its put. Reporting that is the watch check's job.
-    deliveries.record(Math.max(0, atNs - fromNs), isStalled, startNs - fromNs);
-    if (acknowledgedNs !== null) lags.record(Math.max(0, atNs - acknowledgedNs), isStalled);
+    for (const { deliveries, lags } of tallies) {
+      // A faulty server may deliver an event before its put. Reporting that is the watch check's job.
+      deliveries.record(Math.max(0, atNs - fromNs), isStalled, startNs - fromNs);
+      if (acknowledgedNs !== null) lags.record(Math.max(0, atNs - acknowledgedNs), isStalled);
+    }
   }
 
   /** Counts operations of the mix that were not sent. Returns whether they are in an interval. */
@@ -78,7 +96,7 @@ export class DivisionTallies {
     const index = this.#division.latestAt(startNs);
     const interval = this.#division.intervals[index];
     if (interval === undefined || !isWithin(startNs, interval)) return false;
-    for (const tallies of this.#talliesOf(member)) {
+    for (const tallies of this.#talliesOf(member).concat(this.#sideOf(member, index) ?? [])) {
       tallies.acknowledged.add(name, interval.phase, false, startNs);
       tallies.at(this.#division, index).of(name).addDropped(count, this.#stalled.touches(startNs, endNs));
     }
@@ -87,7 +105,20 @@ export class DivisionTallies {
 
   /** Finds the outages up to `untilNs`. Every operation that had ended by then must have been added. */
   settle(untilNs: number): void {
-    for (const tallies of [this.total, ...this.places.values()]) tallies.settle(untilNs, this.#division);
+    for (const tallies of [this.total, ...this.places.values(), ...Object.values(this.sides)])
+      tallies.settle(untilNs, this.#division);
+  }
+
+  /** Null if the interval has no sides. */
+  #sideOf(member: string, index: number): SidePlace | null {
+    const { split } = this.#division.intervals[index] as Interval;
+    return split === undefined ? null : this.sides[sideOf(split, member)];
+  }
+
+  /** Whether the members that are hit in an interval all stay so until `atNs`. */
+  #isStillHit(index: number, atNs: number): boolean {
+    const [first, ...later] = this.#division.intervals.slice(index, this.#division.latestAt(atNs) + 1);
+    return later.every(({ split }) => first?.split?.hit.every((member) => split?.hit.includes(member)));
   }
 
   /** Where a request to `member` counts: in the total, and in the member's places. */

@@ -1,8 +1,10 @@
 /** Estimates from a plan alone how many samples a metric will have. In doubt, the estimate is high. */
+
 import { sum } from "../../base/sum.ts";
 import { HEALTHY, type MetricName, WHOLE_RUN } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Phase, Plan } from "../model/plan.ts";
+import { isSide } from "../model/sides.ts";
 import { hasHealthyInterval } from "./healthy.ts";
 import { type Interval, lengthOf } from "./intervals.ts";
 import { intervalsByName } from "./known.ts";
@@ -55,6 +57,6 @@ function samplesPerRequest({ what, place }: MetricName, { mix, ask = "any" }: Ph
   if (weight === 0) return 0;
   const share = weight / sum(Object.values(mix));
   if (isWatch) return share * plan.clients.watchersPerMember * plan.members;
-  const isOneOfEqualMembers = place !== undefined && ask === "any" && plan.topology === undefined;
+  const isOneOfEqualMembers = place !== undefined && !isSide(place) && ask === "any" && plan.topology === undefined;
   return isOneOfEqualMembers ? share / plan.members : share;
 }

@@ -53,11 +53,12 @@ export function withIndicative(
       ...(requests === undefined ? {} : { requests: { ...requests, latency: mark(requests.latency) } }),
     };
   };
-  const { places, watchDelivery } = summary;
+  const { places, sides, watchDelivery } = summary;
   return {
     ...markRequests(summary),
     startLag,
     ...(places === undefined ? {} : { places: places.map(markRequests) }),
+    ...(sides && { sides: sides.map((side) => ({ ...markRequests(side), watchDelivery: mark(side.watchDelivery) })) }),
     watchDelivery: mark(watchDelivery),
   };
 }

@@ -14,16 +14,21 @@ export class IntervalTallies {
   #latest: { readonly interval: Interval; readonly tally: PeriodTally } | null = null;
 
   /** The tally to which the requests of an interval are added. */
-  at({ intervals, groups }: Division, index: number): PeriodTally {
-    const interval = intervals[index] as Interval;
+  at(division: Division, index: number): PeriodTally {
+    const interval = division.intervals[index] as Interval;
     if (this.#latest?.interval !== interval) {
       this.#used.add(interval.startNs);
-      this.#latest = { interval, tally: getOrAdd(this.#byGroup, groups[index] as number, () => new PeriodTally()) };
+      this.#latest = { interval, tally: this.ofGroup(division, index) };
     }
     return this.#latest.tally;
   }
 
-  /** Whether anything was counted in the interval. */
+  /** The tally of an interval, for what does not show that requests were sent in it, such as a watch event. */
+  ofGroup({ groups }: Division, index: number): PeriodTally {
+    return getOrAdd(this.#byGroup, groups[index] as number, () => new PeriodTally());
+  }
+
+  /** Whether any request was counted in the interval. */
   has({ startNs }: Interval): boolean {
     return this.#used.has(startNs);
   }

@@ -1,8 +1,11 @@
 /** Splits a run's phases into named intervals at every fault injection and heal. */
+
 import { phaseGroups } from "../model/alternation.ts";
 import { isSliceEvent, type RunEvent } from "../model/events.ts";
 import type { Phase } from "../model/plan.ts";
 import type { Condition } from "../model/samples.ts";
+import type { Split } from "../model/sides.ts";
+import { SplitTracker } from "./splits.ts";
 
 /** A nemesis names each of its faults. Those beyond this number share one name, and so their metrics. */
 const FAULT_NAMES_MAX = 300;
@@ -28,6 +31,8 @@ export interface Interval extends Span {
   readonly name: string;
   /** The active faults, in order of injection. */
   readonly faults: readonly string[];
+  /** Set if those faults hit some members, but not all. Intervals of one name may differ in it. */
+  readonly split?: Split;
 }
 
 /**
@@ -86,12 +91,21 @@ export function idleNs(phases: readonly Span[], { startNs, endNs }: Span): numbe
   }, 0);
 }
 
-/** Splits phases at every injection and heal. `phases` and `events` must be sorted by time. */
-export function splitIntoIntervals(phases: readonly TimedPhase[], events: readonly RunEvent[]): readonly Interval[] {
+/**
+ * Splits phases at every injection and heal. `phases` and `events` must be sorted by time. The sides of the faults need
+ * the initial `members`.
+ */
+export function splitIntoIntervals(
+  phases: readonly TimedPhase[],
+  events: readonly RunEvent[],
+  members: readonly string[] = [],
+): readonly Interval[] {
+  const tracker = new SplitTracker(members);
   const names = namesOf(phases, events);
   const faults = new Set<string>();
   const nameOf = faultNamer();
   const intervals: Interval[] = [];
+  let split: Split | null = null;
   let next = 0;
   for (const { phase, startNs, endNs } of phases) {
     let name = names.get(phase.name) as string;
@@ -99,14 +113,17 @@ export function splitIntoIntervals(phases: readonly TimedPhase[], events: readon
     const close = (untilNs: number): void => {
       if (untilNs > fromNs) {
         const active = [...faults].map(nameOf);
-        intervals.push({ phase, name: active.join("+") || name, faults: active, startNs: fromNs, endNs: untilNs });
+        const interval = { phase, name: active.join("+") || name, faults: active, startNs: fromNs, endNs: untilNs };
+        intervals.push(split === null ? interval : { ...interval, split });
       }
       fromNs = Math.max(fromNs, untilNs);
     };
     for (; next < events.length && (events[next] as RunEvent).atNs < endNs; next++) {
       const event = events[next] as RunEvent;
+      tracker.onEvent(event);
       if (event.kind !== "fault-injected" && event.kind !== "fault-healed") continue;
       close(event.atNs);
+      split = tracker.split;
       if (event.kind === "fault-injected") faults.add(event.fault);
       else if (faults.delete(event.fault) && event.atNs > startNs) name = `after-${nameOf(event.fault)}`;
     }

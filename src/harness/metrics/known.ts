@@ -14,11 +14,12 @@ import {
   WHOLE_RUN,
 } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
-import { memberCount, memberNames, OCCURRENCES_MAX, occurrencesOf, type Phase, type Plan } from "../model/plan.ts";
+import { OCCURRENCES_MAX, occurrencesOf, type Phase, type Plan } from "../model/plan.ts";
+import { SIDES } from "../model/sides.ts";
 import { hasHealthyInterval } from "./healthy.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
 import { type Measure, measureOf, measuresOf, type PlannedScope } from "./measures.ts";
-import { placesOf } from "./places.ts";
+import { placesOf, plannedMembers } from "./places.ts";
 import { possibleSchedules, type Schedule } from "./possible-schedules.ts";
 
 /** The parts of a plan that decide its metrics. Without a target and members, there are none by member or site. */
@@ -61,16 +62,19 @@ function plannedScopes(
   otherSchedules: readonly Schedule[],
 ): readonly PlannedScope[] {
   const phasesByName = new Map<string, Set<Phase>>();
+  const faulted = new Set<string>();
   // The plan's own times, at which every trigger fires at once, give names that released plans may use.
   for (const faults of [plan.faults, ...otherSchedules]) {
     for (const [where, intervals] of intervalsByName({ phases: plan.phases, faults }, withHealthy)) {
       const phases = phasesByName.get(where) ?? new Set<Phase>();
       for (const { phase } of intervals) phases.add(phase);
       phasesByName.set(where, phases);
+      const isHealthy = where === HEALTHY && hasHealthyInterval(plan);
+      if (!isHealthy && intervals.some((interval) => interval.faults.length > 0)) faulted.add(where);
     }
   }
   return [...phasesByName].flatMap(([where, phases]) =>
-    [...subjectsIn([...phases], plan)].map((subject) => ({ ...subject, where, plan })),
+    [...subjectsIn([...phases], plan)].map((subject) => ({ ...subject, where, plan, hasFaults: faulted.has(where) })),
   );
 }
 
@@ -95,11 +99,11 @@ function* subjectsIn(
 /** The members and sites that the plan's metrics can name. */
 function planPlaces({ target, members, topology }: MeasuredPlan): ReadonlySet<string> {
   if (target === undefined || members === undefined) return new Set();
-  const names = memberNames(memberCount(target, members));
+  const names = plannedMembers({ target, members });
   return new Set(names.flatMap((member) => placesOf({ target, members, topology }, member)));
 }
 
-/** `planMetrics`, their forms for each member and site, and the older spellings: every name that a plan can use. */
+/** `planMetrics`, their forms for each member, site and side, and the older spellings: all that a plan can name. */
 export function knownMetrics(plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {
   return inAllForms(plannedScopes(plan, true, possibleSchedules(plan)), plan);
 }
@@ -114,8 +118,12 @@ function inAllForms(pooled: readonly PlannedScope[], plan: MeasuredPlan): Readon
   const byPlace = pooled
     .filter(({ subject }) => subject !== "watch")
     .flatMap((scope) => places.map((place) => ({ ...scope, place })));
+  const sides = places.length === 0 ? [] : SIDES.filter((side) => !places.includes(side));
+  const bySide = pooled
+    .filter(({ hasFaults }) => hasFaults)
+    .flatMap((scope) => sides.map((place) => ({ ...scope, place })));
   const known = metricsIn(
-    [...pooled, ...byPlace],
+    [...pooled, ...byPlace, ...bySide],
     (row, scope) => row.whyMissing !== undefined || isPlanned(row, scope),
   );
   for (const [name, unit] of [...known]) known.set(aliasName(name) ?? name, unit);

@@ -37,6 +37,8 @@ export interface PlannedScope extends Omit<MetricName, "measure"> {
   readonly plan: Pick<Plan, "phases" | "faults">;
   /** The measured phases of the interval in which the subject occurs. */
   readonly phases: readonly Phase[];
+  /** Whether a fault is active in any part of the interval, so that it may have sides. */
+  readonly hasFaults: boolean;
 }
 
 /** A measure's value in one scope. `samples` is 1 by default. */
@@ -56,7 +58,7 @@ export interface Measure {
   readonly subjects: readonly MeasureSubject[];
   /** Set if only the whole run has the measure, or only a comparison. Default: every interval has it too. */
   readonly only?: "run" | "comparisons";
-  /** Set if it is also measured for the requests to each member and site. */
+  /** Set if it is also measured for the requests to each member and site, and on each side of a fault. */
   readonly byPlace?: true;
   /** Set if it summarizes the latencies of requests or events, so that timeouts count as the slowest ones. */
   readonly isLatency?: true;

@@ -4,7 +4,7 @@ import { partitionPoint } from "../../base/partition-point.ts";
 import { IntColumn } from "../history/numbers.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
-import type { Outage } from "../model/samples.ts";
+import type { Outage, RequestMeasurements } from "../model/samples.ts";
 import { idleNs, lengthOf, type Span } from "./intervals.ts";
 import type { Division, LoadedTime } from "./periods.ts";
 import { SpanSet } from "./span-set.ts";
@@ -62,8 +62,7 @@ export class Acknowledgements {
    * overlaps a span.
    */
   outage(subject: Subject, spans: readonly Span[], phases: readonly LoadedTime[]): Outage | null {
-    const classes = this.#classesOf(subject);
-    const sending = new SpanSet(phases.filter(({ phase }) => classes.some(({ sentIn }) => sentIn.has(phase))));
+    const sending = this.#sendingTime(subject, phases);
     const first = sending.spans[0];
     const last = sending.spans.at(-1);
     if (first === undefined || last === undefined) return null;
@@ -79,6 +78,33 @@ export class Acknowledgements {
       if (lengthNs > longestNs) longest = { startNs, endNs: startNs + lengthNs };
     }
     return longest.endNs === 0 ? null : longest;
+  }
+
+  /**
+   * The longest outages that overlap the spans, for requests that exist only during `times`. An outage ends with its
+   * time, so those of a fault that repeats do not add up.
+   */
+  outagesWithin(
+    spans: readonly Span[],
+    times: readonly LoadedTime[],
+  ): Pick<RequestMeasurements, "outagesNs" | "outageNs"> {
+    const wanted = new SpanSet(spans);
+    const longestNs = (subject: Subject): number => {
+      const sending = this.#sendingTime(subject, times);
+      const gaps = this.#gaps.get(subject)?.between(-Infinity, Infinity) ?? [];
+      return gaps
+        .flatMap((gap) => sending.partsIn(gap))
+        .filter((part) => wanted.overlaps(part))
+        .reduce((mostNs, { startNs, endNs }) => Math.max(mostNs, endNs - startNs), 0);
+    };
+    const byClass = [...this.#byClass.keys()].map((name) => [name, longestNs(name)] as const);
+    const outageNs = longestNs("requests");
+    return { outagesNs: Object.fromEntries(byClass.filter(([, ns]) => ns > 0)), ...(outageNs > 0 && { outageNs }) };
+  }
+
+  #sendingTime(subject: Subject, times: readonly LoadedTime[]): SpanSet {
+    const classes = this.#classesOf(subject);
+    return new SpanSet(times.filter(({ phase }) => classes.some(({ sentIn }) => sentIn.has(phase))));
   }
 
   #classesOf(subject: Subject): readonly ClassAcknowledgements[] {

@@ -39,8 +39,8 @@ export class Periods {
    */
   readonly groups: readonly number[];
 
-  /** `events` must be sorted by time. A phase that is still running ends at `untilNs`. */
-  constructor(phases: readonly Phase[], events: readonly RunEvent[], untilNs: number) {
+  /** `events` must be sorted by time. A phase that is still running ends at `untilNs`. Sides need `members`. */
+  constructor(phases: readonly Phase[], events: readonly RunEvent[], untilNs: number, members: readonly string[] = []) {
     this.timed = timedPhases(phases, events, untilNs);
     this.measured = this.timed.filter(({ phase }) => phase.measured);
     this.open = this.measured.filter(({ phase }) => phase.loop.kind === "open");
@@ -51,7 +51,7 @@ export class Periods {
     this.charted = this.open.length > 0 ? this.open : this.closed;
     this.fault = faultSpan(events, Math.max(0, ...this.open.map(({ endNs }) => endNs)));
     this.windows = windowsAround(this.open, this.fault);
-    this.intervals = splitIntoIntervals(this.measured, events);
+    this.intervals = splitIntoIntervals(this.measured, events, members);
     this.groups = groupsOf(this.intervals, events);
   }
 
@@ -93,10 +93,10 @@ function lostTime(timed: readonly TimedPhase[], events: readonly RunEvent[]): re
 function groupsOf(intervals: readonly Interval[], events: readonly RunEvent[]): readonly number[] {
   const lastHealNs = events.findLast(({ kind }) => kind === "fault-healed")?.atNs ?? Infinity;
   const firstStarts = new Map<string, number>();
-  return intervals.map(({ phase, name, startNs }) => {
+  return intervals.map(({ phase, name, startNs, split }) => {
     // Slices are compared one by one, and the window `after` begins at the last heal.
     if (phase.slices !== undefined || startNs >= lastHealNs) return startNs;
-    return getOrAdd(firstStarts, `${name} ${phase.name}`, () => startNs);
+    return getOrAdd(firstStarts, `${name} ${phase.name} ${split !== undefined}`, () => startNs);
   });
 }
 

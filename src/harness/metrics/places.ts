@@ -1,10 +1,17 @@
-/** Measures the requests to each member and to each site, because pooled metrics hide one that is cut off. */
-import { memberCount, type Plan } from "../model/plan.ts";
-import type { PlaceSummary } from "../model/samples.ts";
+/** Measures the requests to each member, site and side of a fault, because pooled metrics hide one that is cut off. */
+
+import { memberCount, memberNames, type Plan } from "../model/plan.ts";
+import type { PlaceSummary, SideSummary } from "../model/samples.ts";
+import type { Side } from "../model/sides.ts";
 import { siteOf } from "../model/topology.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
 import type { Interval } from "./intervals.ts";
 import type { Division } from "./periods.ts";
+
+/** The members that serve clients when a run begins. */
+export function plannedMembers({ target, members }: Pick<Plan, "target" | "members">): readonly string[] {
+  return memberNames(memberCount(target, members));
+}
 
 /** The places in which a request to `member` counts. A cluster of one member has none, since they would add nothing. */
 export function placesOf(plan: Pick<Plan, "target" | "members" | "topology">, member: string): readonly string[] {
@@ -41,6 +48,32 @@ export class Place extends IntervalTallies {
       ...summaries,
       outagesNs: this.acknowledged.outagesIn(open, loaded),
       ...(outage === null ? {} : { outageNs: outage.endNs - outage.startNs }),
+    };
+  }
+}
+
+/** The requests and watchers on one side of the faults. Unlike a `Place`, it has other members in each interval. */
+export class SidePlace extends IntervalTallies {
+  readonly name: Side;
+
+  constructor(name: Side) {
+    super();
+    this.name = name;
+  }
+
+  /** Covers those of the intervals that have sides. Returns null if none has. */
+  summary(intervals: readonly Interval[], division: Division, percentiles: readonly number[]): SideSummary | null {
+    const own = intervals.filter(({ split }) => split !== undefined);
+    if (own.length === 0) return null;
+    const tally = this.sum(own);
+    const loaded = division.intervals.filter((interval) => this.has(interval));
+    return {
+      name: this.name,
+      members: [...new Set(own.flatMap(({ split }) => split?.[this.name] ?? []))].sort(),
+      ...tally.summariesIn(own, percentiles),
+      ...this.acknowledged.outagesWithin(own, loaded),
+      watchDelivery: tally.deliveries.summary(percentiles),
+      watchLag: tally.lags.summary(percentiles),
     };
   }
 }

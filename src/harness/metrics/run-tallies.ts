@@ -30,6 +30,8 @@ export interface SamplesSettings {
   readonly percentiles?: readonly number[];
   /** The places in which a request to this member counts. Default: none. */
   readonly placesOf?: (member: string) => readonly string[];
+  /** The members that serve clients at the start. Without them, no fault has sides. */
+  readonly members?: readonly string[];
   /** Whether to measure the interval `healthy`. Default: false. */
   readonly hasHealthyInterval?: boolean;
   /** The scheduling delay that latencies leave out. Default: `TIMER_GRANULARITY_NS`. */
@@ -66,7 +68,7 @@ export class RunTallies {
 
   /** Sets the events and disturbances up to `untilNs`, which must cover the records that are added next. */
   cover(run: Disturbances & { readonly events: readonly RunEvent[] }, untilNs: number): void {
-    const periods = new Periods(this.settings.phases, run.events, untilNs);
+    const periods = new Periods(this.settings.phases, run.events, untilNs, this.settings.members);
     const stalled = new SpanSet(run.stalled ?? []);
     this.named.cover(periods, stalled);
     this.healthy.cover(this.healthyTimeIn(periods, run), stalled);
@@ -106,10 +108,11 @@ export class RunTallies {
     for (let row = 0; row < events.length; row++) {
       const atNs = events.atNs.get(row);
       const put = puts.behind(events, row);
-      this.timeline.addEvent(events.texts.members.text(events.member.get(row)), atNs, put);
+      const member = events.texts.members.text(events.member.get(row));
+      this.timeline.addEvent(member, atNs, put);
       if (put === null) continue;
-      this.named.addDelivery(put, atNs);
-      this.healthy.addDelivery(put, atNs);
+      this.named.addDelivery(put, member, atNs);
+      this.healthy.addDelivery(put, member, atNs);
     }
   }
 

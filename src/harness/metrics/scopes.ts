@@ -51,6 +51,7 @@ export function scopesOf(run: Samples, { staleness, stretchStaleness = [] }: Sta
     const subjects = [
       ...(interval === undefined ? [...outagesOfRun(run), requestsIn({})] : subjectsIn(interval)),
       ...readersOf(reads, run),
+      ...sidesIn(interval, where === WHOLE_RUN ? stretchStaleness : reads, run),
     ];
     return [...subjects, ...PROCESSES, ...others].map((data) => ({ ...data, where, run, interval }));
   };
@@ -83,6 +84,26 @@ function subjectsIn(interval: IntervalSummary): SubjectData[] {
       [...classesIn(place), requestsIn(place)].map((data) => ({ ...data, place: place.name })),
     ),
   ];
+}
+
+/** The subjects on each side of the interval's faults. A site that is named like a side keeps the name. */
+function sidesIn(
+  interval: IntervalSummary | undefined,
+  allReads: readonly StalenessSummary<string>[],
+  { total }: Samples,
+): SubjectData[] {
+  const sides = (interval?.sides ?? []).filter((side) => !total?.places?.some(({ name }) => name === side.name));
+  return sides.flatMap((side) => {
+    const subjects = [
+      ...classesIn(side),
+      watchersOf("watch", side.watchDelivery),
+      watchersOf("watch-lag", side.watchLag),
+      requestsIn(side),
+    ];
+    const reads = allReads.filter((row) => row.side === side.name);
+    if (reads.length > 0) subjects.push({ what: "get-serializable", subject: "get-serializable", reads });
+    return subjects.map((data) => ({ ...data, place: side.name }));
+  });
 }
 
 function classesIn({ classes, outagesNs }: RequestMeasurements): SubjectData[] {

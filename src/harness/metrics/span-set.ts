@@ -37,6 +37,15 @@ export class SpanSet {
     return lengthOf(this.gapsIn(span));
   }
 
+  /** The parts of `span` that are in the set. */
+  partsIn({ startNs, endNs }: Span): readonly Span[] {
+    const from = partitionPoint(this.spans, (span) => span.endNs <= startNs);
+    const to = partitionPoint(this.spans, (span) => span.startNs < endNs);
+    return this.spans
+      .slice(from, to)
+      .map((span) => ({ startNs: Math.max(startNs, span.startNs), endNs: Math.min(endNs, span.endNs) }));
+  }
+
   /** The parts of `span` that are not in the set. */
   gapsIn(span: Span): readonly Span[] {
     const gaps: Span[] = [];

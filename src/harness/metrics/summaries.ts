@@ -83,11 +83,11 @@ class Summarizer {
   readonly #cpuSaturated: SpanSet;
 
   constructor(tallies: RunTallies, facts: RunFacts) {
-    const { phases, percentiles = [] } = tallies.settings;
+    const { phases, members, percentiles = [] } = tallies.settings;
     const { events, durationNs, server = { members: [] } } = facts;
     this.#tallies = tallies;
     this.#facts = facts;
-    this.#periods = new Periods(phases, events, durationNs);
+    this.#periods = new Periods(phases, events, durationNs, members);
     this.#acknowledged = tallies.named.total.acknowledged;
     this.#percentiles = [...new Set([...STANDARD_PERCENTILES, ...percentiles])].sort((a, b) => a - b);
     this.#elections = electionsOf(events, this.#periods.timed);
@@ -171,8 +171,11 @@ class Summarizer {
     const byCondition = (conditions.some((name) => name !== "healthy") ? [...new Set(conditions)] : []).map((name) => {
       return [name, this.#summarize(intervals.filter((_, i) => conditions[i] === name))] as const;
     });
+    const unsplit = intervals.filter(({ faults, split }) => faults.length > 0 && split === undefined);
+    const isMixed = unsplit.length > 0 && intervals.some(({ split }) => split !== undefined);
     return {
       loop,
+      ...(isMixed && { faultsWithoutSides: this.#summarize(unsplit) }),
       ...(byCondition.length === 0 ? {} : { conditions: Object.fromEntries(byCondition) }),
       phases: phasesIn(this.#periods.charted).map(({ name }) => name),
       ...this.#summarize(intervals),
@@ -219,6 +222,7 @@ class Summarizer {
     const byPlace = places
       .flatMap((place) => place.summary(spans, division, percentiles) ?? [])
       .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
+    const sides = Object.values(tallies.sides).flatMap((side) => side.summary(spans, division, percentiles) ?? []);
     const cpu = cpuIn(spans, this.#facts.cpu);
     const dbBytes = largest(serverUsageIn(this.#server, spans).map(({ peakDbBytes }) => peakDbBytes ?? undefined));
     const memory = memoryIn(spans, this.#facts.cpu);
@@ -231,6 +235,7 @@ class Summarizer {
       durationNs,
       ...tally.summariesIn(spans, percentiles),
       ...(byPlace.length === 0 ? {} : { places: byPlace }),
+      ...(sides.length === 0 ? {} : { sides }),
       watchDelivery: tally.deliveries.summary(percentiles),
       watchLag: tally.lags.summary(percentiles),
       serverCpuMicrosPerOperation: perOperation(cpu?.serverMicros, tally),

@@ -9,6 +9,7 @@ import {
   isSlopeUnit,
   joinMetricName,
   type Metric,
+  type MetricName,
   type MetricUnit,
   percentileOf,
   SLOPE_UNITS,
@@ -19,6 +20,7 @@ import {
 } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
+import { isSide, SIDES } from "../model/sides.ts";
 import type { Threshold, ThresholdResult } from "../model/threshold.ts";
 import { median } from "../stats/median.ts";
 import { knownMetrics, type MeasuredPlan, planMetrics, unitOf, whyTooShort } from "./known.ts";
@@ -90,12 +92,9 @@ export function unknownMetricText(name: string, known: KnownMetrics): string {
 function hintFor(name: string, known: KnownMetrics): string {
   const parts = splitMetricName(standardName(name));
   if (parts === null) return "; a name is SUBJECT.INTERVAL.MEASURE, such as put.steady.p99";
-  const { place, measure } = parts;
-  const places = new Set([...known.keys()].flatMap((metric) => splitMetricName(metric)?.place ?? []));
-  if (place !== undefined && !places.has(place))
-    return places.size === 0
-      ? "; nothing is measured by member or site here"
-      : `; the members and sites are ${[...places].sort().join(", ")}`;
+  const { measure } = parts;
+  const placeHint = placeHintFor(parts, known);
+  if (placeHint !== null) return placeHint;
   const standard = [...known.keys()].filter((one) => one === standardName(one));
   const prefix = joinMetricName({ ...parts, measure: "" });
   const measures = standard.flatMap((one) => (one.startsWith(prefix) ? [one.slice(prefix.length)] : []));
@@ -112,6 +111,22 @@ function hintFor(name: string, known: KnownMetrics): string {
       : standard.flatMap((one) => (one.endsWith(".p50") ? [one.replace(/p50$/, measure)] : []));
   const close = nearest(name, candidates);
   return close === null ? "" : `; did you mean ${close}?`;
+}
+
+/** Null unless the name's place is what is wrong with it. */
+function placeHintFor({ place, where }: MetricName, known: KnownMetrics): string | null {
+  if (place === undefined) return null;
+  const names = [...known.keys()].flatMap((metric) => splitMetricName(metric) ?? []);
+  const places = [...new Set(names.flatMap((name) => name.place ?? []))].sort();
+  if (places.length === 0) return "; nothing is measured by member or site here";
+  if (isSide(place)) {
+    const ofInterval = names.filter((name) => name.where === where);
+    const lacksSides = ofInterval.length > 0 && ofInterval.every((name) => name.place !== place);
+    return lacksSides ? `; ${where} has no fault, and so no sides` : null;
+  }
+  if (places.includes(place)) return null;
+  const sides = places.some(isSide) ? `; the sides of a fault are ${SIDES.join(" and ")}` : "";
+  return `${sides}; the members and sites are ${places.filter((name) => !isSide(name)).join(", ")}`;
 }
 
 function limitOf(text: string, unit: MetricUnit): number | string {
@@ -203,13 +218,16 @@ function isMissedOnlyInStalls(result: ThresholdResult, { latency: { outsideStall
 
 /** Says if the threshold's interval has less time than its name suggests. */
 function coverageOf(
-  { figure }: Threshold,
-  { stretches = [], healthy }: Samples,
+  { figure, samples }: ThresholdResult,
+  { stretches = [], healthy, total }: Samples,
 ): Pick<ThresholdResult, "partial" | "reason"> {
   const parts = splitMetricName(figure);
   const own = stretches.find(({ name }) => name === parts?.where);
   if (parts?.where === HEALTHY && own === undefined && healthy === undefined)
     return { reason: "no open-loop time was measured outside faults and their recovery" };
+  const interval = parts?.where === WHOLE_RUN ? total : own;
+  if (isSide(parts?.place) && samples === 0 && interval !== undefined && interval.sides === undefined)
+    return { reason: "there were no sides, because the faults hit all members or none" };
   const ofPhase = stretches.filter(({ phase }) => phase === own?.phase);
   if (parts === null || own === undefined || own !== ofPhase[0] || own.faults.length > 0 || ofPhase.length === 1)
     return {};

@@ -62,6 +62,7 @@ export class BucketTallies {
   /** The successes in each row of the heat map. */
   readonly #rows = new Map<number, number>();
   readonly #watch = new Map<string, Tally>();
+  readonly #watchLags = new Map<string, Tally>();
 
   /** Counts a request that was scheduled in the bucket. An error counts under `reason`. */
   scheduled(request: MeasuredRequest, reason: string): void {
@@ -86,11 +87,17 @@ export class BucketTallies {
     tallyOf(this.#watch, member).latency.record(latencyNs);
   }
 
+  /** Records the time from the acknowledgement of such a put to its event. */
+  lagged(member: string, lagNs: number): void {
+    tallyOf(this.#watchLags, member).latency.record(lagNs);
+  }
+
   merge(other: BucketTallies): void {
     this.#scheduled.merge(other.#scheduled);
     this.#completed.merge(other.#completed);
     for (const [row, count] of other.#rows) increase(this.#rows, row, count);
     for (const [member, tally] of other.#watch) tallyOf(this.#watch, member).merge(tally);
+    for (const [member, tally] of other.#watchLags) tallyOf(this.#watchLags, member).merge(tally);
   }
 
   summary(phase: Phase, legend: Legend): Omit<TimeBucket, "startNs" | "endNs"> {
@@ -99,7 +106,7 @@ export class BucketTallies {
     const length = Math.max(-1, ...rows) + 1 - latencyRow;
     const watch = legend.watched.map((member) => {
       const { ok, p50Ns, p99Ns } = summaryOf(this.#watch.get(member));
-      return [member, { ok, p50Ns, p99Ns }];
+      return [member, { ok, p50Ns, p99Ns, lagP99Ns: summaryOf(this.#watchLags.get(member)).p99Ns }];
     });
     return {
       phase: phase.name,

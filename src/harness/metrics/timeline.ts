@@ -52,7 +52,10 @@ export class TimelineTallies {
   addEvent(member: string, atNs: number, put: MeasuredPut | null): void {
     this.#watched.add(member);
     this.#holding(atNs)?.arrived(member);
-    if (put !== null) this.#nearest(put.phase, put.intendedNs)?.delivered(member, Math.max(0, atNs - put.fromNs));
+    if (put === null) return;
+    const bucket = this.#nearest(put.phase, put.intendedNs);
+    bucket?.delivered(member, Math.max(0, atNs - put.fromNs));
+    if (put.acknowledgedNs !== null) bucket?.lagged(member, Math.max(0, atNs - put.acknowledgedNs));
   }
 
   /** `measured` are the covered phases, or their beginning. */

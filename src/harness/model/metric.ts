@@ -6,7 +6,7 @@ export interface Metric {
    * SUBJECT.INTERVAL.MEASURE, such as `put.steady.p99`. The subject is an operation class, `request` (all classes),
    * `watch` (from a put's start to its event), `watch-lag` (from its acknowledgement), `member` or `cluster`. The
    * interval is a phase until its first fault, a fault, `after-` a fault (`NamedIntervalSummary.name`), `healthy` or
-   * `run`. Requests to one member or site have its name after the subject, as in `put@n3.steady.p99`.
+   * `run`. Requests to one member, site or side have its name after the subject, as in `put@n3.steady.p99`.
    */
   readonly name: string;
   readonly value: number;
@@ -58,7 +58,7 @@ const ALIASES: readonly (readonly [string, string])[] = [
 
 export interface MetricName {
   readonly what: string;
-  /** The member or site, if the metric covers only the requests to it. */
+  /** The member, the site or the side of a fault, if the metric covers only the requests to it. */
   readonly place?: string;
   readonly where: string;
   readonly measure: string;

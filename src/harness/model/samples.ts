@@ -1,9 +1,11 @@
 /** The measurements of a run (samples.json): throughput and latency per interval and over time, and the host. */
+
 import type { ShapeTotal } from "./account.ts";
 import type { BuildIdentity } from "./build.ts";
 import type { Growth } from "./growth.ts";
 import type { OperationClass } from "./operations.ts";
 import type { RestoreCost } from "./restore.ts";
+import type { Side } from "./sides.ts";
 
 /**
  * Latencies of successful requests, in nanoseconds from `latencyStartNs`; null if there are too few samples
@@ -110,6 +112,8 @@ export interface IntervalSummary {
   readonly cpuSaturatedNs?: number;
   /** Each member and site that got requests. Absent with one member, in an overview, and in earlier versions. */
   readonly places?: readonly PlaceSummary[];
+  /** Both sides, over the time in which faults hit only some members. Absent without such time, and up to 0.4.0. */
+  readonly sides?: readonly SideSummary[];
 }
 
 /** The measurements of a set of requests. */
@@ -119,6 +123,14 @@ export type RequestMeasurements = Pick<IntervalSummary, "classes" | "requests" |
 export interface PlaceSummary extends RequestMeasurements {
   readonly name: string;
   readonly members: readonly string[];
+}
+
+/** One side of the faults. If they hit different members in turn, both sides list those among their `members`. */
+export interface SideSummary extends PlaceSummary {
+  readonly name: Side;
+  /** Both cover the watchers on this side, and the puts that any member acknowledged before the fault healed. */
+  readonly watchDelivery: LatencySummary;
+  readonly watchLag: LatencySummary;
 }
 
 /**
@@ -214,7 +226,12 @@ export interface TimeBucket {
    * By the watchers' member: the events that arrived in the slice, and the delivery latency of the open-loop puts that
    * were scheduled in it. Absent without watch events, and in runs of earlier versions.
    */
-  readonly watch?: Readonly<Record<string, Omit<BucketSummary, "errors">>>;
+  readonly watch?: Readonly<Record<string, WatchBucket>>;
+}
+
+interface WatchBucket extends Omit<BucketSummary, "errors"> {
+  /** The p99 from a put's acknowledgement to its event; null without an acknowledged put. Absent up to 0.4.0. */
+  readonly lagP99Ns?: number | null;
 }
 
 /** Counts by class, by member and by reason, which are arranged as in `TimeBucket`. */
@@ -246,6 +263,8 @@ export interface Overview extends IntervalSummary {
   readonly faultOutages: readonly (Outage & { readonly fault: string })[];
   /** The same intervals by condition. Absent without faults, and in runs of earlier versions. */
   readonly conditions?: Readonly<Partial<Record<Condition, IntervalSummary>>>;
+  /** The time in faults that `sides` leaves out, since all members or none were hit. Absent unless both exist. */
+  readonly faultsWithoutSides?: IntervalSummary;
 }
 
 /** Before the first fault, while any is active, and while none is active any more. */

@@ -6,6 +6,7 @@ import type { KnownBug } from "./known-bug.ts";
 import type { Evidence, Outcome, Status, WaiverName } from "./outcome.ts";
 import type { CheckName } from "./plan.ts";
 import type { WindowSummary } from "./samples.ts";
+import type { Side } from "./sides.ts";
 import type { HasTraits } from "./store-traits.ts";
 import type { ThresholdResult } from "./threshold.ts";
 
@@ -152,6 +153,8 @@ export interface UnresponsivePhase {
 export interface StalenessSummary<Window extends string = WindowSummary["name"]> {
   readonly window: Window;
   readonly member: string;
+  /** The member's side during these reads, if the window is an interval that has sides. Absent up to 0.4.0. */
+  readonly side?: Side;
   readonly reads: number;
   /** The reads whose revision was behind the store's, whether or not their key had changed. */
   readonly stale: number;

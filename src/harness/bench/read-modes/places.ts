@@ -2,6 +2,7 @@
 import type { RunHistory } from "../../history/run-history.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { faultSpans } from "../../model/fault-spans.ts";
+import { HEALING_NS } from "../../model/sides.ts";
 import { membersAt } from "../../model/topology.ts";
 import { greatest, type Observation, observationsOf, type Service, serviceOf } from "./observations.ts";
 import { ACCESS_MODES, type AccessMode, type ClusterSetup, ownTopology } from "./options.ts";
@@ -39,8 +40,6 @@ interface Interval {
 const AGE_BUCKETS = 50;
 /** The time for all links to be cut and to drain. A side without a quorum is measured only after it. */
 const CUTTING_NS = 1e9;
-/** The margin before the end of a partition, whose links also heal one after the other. */
-const HEALING_NS = 200e6;
 
 export function placesOf(setup: ClusterSetup, history: RunHistory): Places {
   const { events, header } = history;

@@ -117,7 +117,7 @@ function mergeStaleness<Name extends string>(rows: readonly StalenessSummary<Nam
     worstAgeNs: Math.max(a.worstAgeNs ?? 0, b.worstAgeNs ?? 0),
   });
   return [...groupBy(rows, ({ window }) => window).values()].flatMap((ofWindow) =>
-    [...groupBy(ofWindow, ({ member }) => member).values()]
+    [...groupBy(ofWindow, ({ member, side }) => `${member} ${side}`).values()]
       .map((own) => own.reduce(add))
       .sort((a, b) => (a.member < b.member ? -1 : 1)),
   );

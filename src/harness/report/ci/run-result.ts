@@ -1,4 +1,5 @@
 /** Adds the details of a single run that JUnit, Markdown and annotations show beyond the outcome in verdict.json. */
+
 import { findingLines } from "../../checks/findings.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { formatShare } from "../../model/format.ts";
@@ -6,9 +7,12 @@ import { OPERATIONS } from "../../model/operations.ts";
 import { type Evidence, mapEvidence, type Outcome, sourceName } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import type { ResultSection } from "../document/result.ts";
+import type { ResultSection, TextBlock } from "../document/result.ts";
+import { withSides } from "../run/intervals.ts";
+import { periodTitle, widePeriods } from "../run/periods.ts";
 import { latencyText, legendFor } from "../text/indicative.ts";
 import { limitText, rateText } from "../text/limit.ts";
+import { SIDES_LEGEND } from "../text/sides.ts";
 import { formatTarget } from "../text/target.ts";
 
 /** The run's outcome with each check's findings and duration, and the duration of the load. */
@@ -25,9 +29,9 @@ export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Sa
 
 /** The target and a collapsed table of metrics, for Markdown. */
 export function metricsSections(samples: Samples): readonly ResultSection[] {
-  const rows = (samples.stretches ?? []).flatMap(({ name, loop, classes }) =>
+  const rows = (samples.stretches ?? []).flatMap(withSides).flatMap(({ name, label, loop, classes }) =>
     classes.map((one) => [
-      name,
+      label,
       OPERATIONS[one.class].label,
       rateText(one.perSecond, { name, loop }, samples),
       latencyText(one.latency, "p50"),
@@ -41,5 +45,17 @@ export function metricsSections(samples: Samples): readonly ResultSection[] {
   return [
     { only: ["markdown"], blocks: [`${target}, run ${samples.run}`, limitText(samples)] },
     { title: "Metrics", only: ["markdown"], folded: true, blocks: [{ columns, rows }, ...legendFor(rows)] },
+  ];
+}
+
+/** The terminal's table for Markdown, if it has sides. As there, the speed of a broken store would only distract. */
+export function sideBlocks(samples: Samples, verdict: Verdict): readonly TextBlock[] {
+  if (verdict.outcome.reasons.some(({ kind }) => kind === "violation" || kind === "crash")) return [];
+  const { columns, periods } = widePeriods(samples, verdict);
+  if (periods.every(({ side }) => side === undefined)) return [];
+  const rows = periods.flatMap((period) => period.rows.map((row, i) => [i === 0 ? periodTitle(period) : "", ...row]));
+  return [
+    { columns: ["period", { title: "request", kind: "name" }, ...columns], rows },
+    `${[SIDES_LEGEND, ...legendFor(rows)].join(". ")}.`,
   ];
 }

@@ -9,6 +9,7 @@ import { type Html, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
 import { latencyText, MARK_LEGEND } from "../text/indicative.ts";
 import { rateText } from "../text/limit.ts";
+import { sideLabel } from "../text/sides.ts";
 import { storeTexts } from "../text/store.ts";
 
 /** The loop type and duration: "closed loop, 2.00 s". */
@@ -17,18 +18,37 @@ export function intervalDetails({ loop, durationNs }: IntervalRow): string {
   return [...(loop === "closed" ? ["closed loop"] : []), ...duration].join(", ");
 }
 
+/** An interval, or one side of it. */
+export interface LabelledRow extends IntervalRow {
+  readonly label: string;
+}
+
+/** The interval, followed by each side of its faults. */
+export function withSides(row: IntervalRow): readonly LabelledRow[] {
+  const { name, loop, sides = [] } = row;
+  const ofSides = sides.map((side) => ({
+    ...side,
+    name,
+label: `${name}, ${sideLabel(side.name, sides)}`,
+    loop,
+    serverCpuMicrosPerOperation: null,
+    clientCpuMicrosPerOperation: null,
+  }));
+  return [{ ...row, label: name }, ...ofSides.filter(({ classes, watchDelivery }) => classes.length + watchDelivery.count > 0)];
+}
+
 export function classIn({ classes }: IntervalRow, name: OperationClass): ClassSummary | undefined {
   return classes.find((summary) => summary.class === name);
 }
 
-function heading(row: IntervalRow): Row {
+function heading(row: LabelledRow): Row {
   const cpu = row.serverCpuMicrosPerOperation;
   const details = [
     intervalDetails(row),
     cpu === null ? "" : `server CPU per request ${formatMicros(cpu)}`,
     ...storeTexts(row),
   ];
-  return { heading: html`${row.name} <span class="soft">${details.filter((text) => text !== "").join(", ")}</span>` };
+  return { heading: html`${row.label} <span class="soft">${details.filter((text) => text !== "").join(", ")}</span>` };
 }
 
 /** The dot that shows a class's colour in the charts. */
@@ -55,13 +75,13 @@ export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
         "max",
         "longest gap",
       ],
-      some.flatMap((row) => [
+      some.flatMap(withSides).flatMap((row) => [
         heading(row),
         ...row.classes.map((summary) => classRow(row, summary, samples)),
         ...watchRow(row),
       ]),
     );
-  return html`<p class="soft after">A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>.
+  return html`<p class="soft after">A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>, and may name a side of its faults, as in <code>put@others.FAULT.p99</code>.
 The longest gap (the metric <code>outage</code>) is between two successes of that request type, and may extend beyond the interval.
 CPU is summed over all members. A dash (–) means too few samples, ≥ a rate that the load generator limited, and ${MARK_LEGEND}.</p>
 ${folded(rows, 6, "intervals", table)}`;
@@ -72,7 +92,7 @@ function sumRow({ overview, stretches = [] }: Samples): readonly IntervalRow[] {
   const parts = stretches.filter(({ loop }) => loop === overview?.loop);
   if (overview === undefined || parts.length < 2) return [];
   const name = parts.length === stretches.length ? WHOLE_RUN : "all open-loop intervals";
-  return [{ ...overview, name }];
+  return [{ ...overview, name, sides: [] }];
 }
 
 /** None unless it has time after a fault, since the other rows already show the time before the first. */

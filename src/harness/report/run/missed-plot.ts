@@ -26,13 +26,18 @@ const PLOT_IDS: ReadonlyMap<string, string> = new Map([
 export function missedPlot({ outcome, thresholds = [] }: Verdict, plots: readonly Plot[]): Plot | undefined {
   const [reason] = outcome.reasons;
   const missed = reason && thresholds.find(({ text }) => text === sourceName(reason, "threshold"));
-  const id = missed && plotIdOf(standardName(missed.figure));
-  return plots.find((plot) => plot.id === id && keysOf(plot).length > 0);
+  if (missed === undefined) return undefined;
+  const find = (id: string | undefined): Plot | undefined =>
+    plots.find((plot) => plot.id === id && keysOf(plot).length > 0);
+  const id = plotIdOf(standardName(missed.figure));
+  // Runs of releases up to 0.4.0 have no chart of the lag.
+  return find(id) ?? (id === "watch-lag" ? find("watch-latency") : undefined);
 }
 
 function plotIdOf(metric: string): string | undefined {
-  const { what, measure = "" } = splitMetricName(metric) ?? {};
+  const { what, place, measure = "" } = splitMetricName(metric) ?? {};
   if (what === "harness") return "harness-memory";
-  if (what === "watch" || what === "watch-lag") return measureOf(metric)?.isLatency ? "watch-latency" : "watch-events";
+  if (what === "watch-lag" || (what === "watch" && place === "hit")) return "watch-lag";
+  if (what === "watch") return measureOf(metric)?.isLatency ? "watch-latency" : "watch-events";
   return PLOT_IDS.get(measure.replace(/-(growth|rise)$/, "")) ?? (measureOf(metric)?.isLatency ? "latency" : undefined);
 }

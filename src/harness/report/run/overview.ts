@@ -21,9 +21,10 @@ import { indicativeText, latencyText, MARK, MARK_LEGEND } from "../text/indicati
 import { limitText, peakText, rateText } from "../text/limit.ts";
 import { worstPlaceTexts } from "../text/places.ts";
 import { itemized } from "../text/policy.ts";
+import { SIDES_LEGEND } from "../text/sides.ts";
 import { environmentRemarks } from "../text/warnings.ts";
 import { classDot } from "./intervals.ts";
-import { LATENCIES, periodsOf, requestRows, stalenessFacts } from "./periods.ts";
+import { COLUMNS, type Period, periodTitle, stalenessFacts, widePeriods } from "./periods.ts";
 
 const READ_MODES = ["get-linearizable", "get-serializable"] as const;
 
@@ -49,7 +50,7 @@ function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
   // A plan that only runs applications has no requests to summarize.
   if (ok + failed + unknown === 0 && samples.unsent === 0)
     return html`<div class="overview"><div class="tiles">${restoreTiles(samples)}${failoverTiles(samples)}</div></div>`;
-  const tables = periodTables(samples) ?? readModes(samples, verdict, scope);
+  const tables = periodTables(samples, verdict) ?? readModes(samples, verdict, scope);
   const limit = limitText(samples);
   const sentences = [
     ...(limit === null ? [] : [limit]),
@@ -66,17 +67,28 @@ ${sentences.map((text) => html`<p class="after">${text}.</p>`)}
   // The marks already say which latencies are in doubt.
   const indicative = mark === "" ? indicativeText(samples) : null;
   const doubt = indicative === null ? "" : ` Some are ${indicative}. That does not affect the checks.`;
-  return html`${figures}<p class="soft after">${scopeText(scope)}${dash}${mark}${doubt}</p>`;
+  const sides = scope.loop === "open" && samples.overview?.sides !== undefined ? ` ${SIDES_LEGEND}.` : "";
+  return html`${figures}<p class="soft after">${scopeText(scope)}${sides}${dash}${mark}${doubt}</p>`;
 }
 
 /** The terminal's table, with its periods side by side; null without an open loop, and for the earliest releases. */
-export function periodTables(samples: Samples): Html | null {
-  const head = ["ok/s", ...LATENCIES, "errors"].map((title) => html`${title}`);
-  const tables = periodsOf(samples).flatMap(([name, summary]) => {
-    const rows = summary === undefined ? [] : requestRows(summary);
-    return sideBySide(name, head, Object.fromEntries(rows.map(([label, ...cells]) => [label, cells]))) ?? [];
-  });
+function periodTables(samples: Samples, verdict: Verdict): Html | null {
+  const { columns, periods } = widePeriods(samples, verdict);
+  if (periods.some(({ side }) => side !== undefined))
+    return html`<table class="modes sides">${periods.map((period) => periodRows(period, columns))}</table>`;
+  const head = columns.map((title) => html`${title}`);
+  const tables = periods.flatMap(
+    ({ name, rows }) => sideBySide(name, head, Object.fromEntries(rows.map(([label, ...cells]) => [label, cells]))) ?? [],
+  );
   return tables.length === 0 ? null : html`${tables}`;
+}
+
+/** With sides, the periods are too many and too wide for one line, so they share the columns of one table. */
+function periodRows(period: Period, columns: readonly string[]): Html {
+  const titles = columns.map((title) => (period.side !== undefined || COLUMNS.includes(title) ? title : ""));
+  const head = [periodTitle(period), ...titles].map((title) => html`<th scope="col">${title}</th>`);
+  const rows = period.rows.map((cells) => html`<tr>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>\n`);
+  return html`<tbody><tr>${head}</tr>\n${rows}</tbody>`;
 }
 
 function scopeText({ loop, pooled, isMerged }: Scope): string {

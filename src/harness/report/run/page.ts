@@ -6,6 +6,7 @@ import type { Verdict } from "../../model/verdict.ts";
 import type { OptionalServer } from "../../stored/run-files.ts";
 import { reportPage, type Section } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
+import { keysOf } from "../plot/draw.ts";
 import { plotGroup } from "../plot/figure.ts";
 import type { Lane } from "../plot/model.ts";
 import { applicationOutput, applicationSituations } from "./applications.ts";
@@ -21,7 +22,8 @@ import { intervalsTable } from "./intervals.ts";
 import type { LeaseEvidence } from "./lease-evidence.ts";
 import { leaseSection } from "./lease-section.ts";
 import { missedPlot } from "./missed-plot.ts";
-import { conditionsTable, overview, periodTables, readModes } from "./overview.ts";
+import { conditionsTable, overview, readModes } from "./overview.ts";
+import { periodsOf } from "./periods.ts";
 import { memberPlots, requestPlots, watchPlots } from "./request-plots.ts";
 import { roundTrips } from "./round-trips.ts";
 import { RUN_STYLE } from "./run-style.ts";
@@ -60,6 +62,7 @@ export function page(run: RunFiles): string {
     ...requests.main,
     ...requests.latency,
     watches.latency,
+    watches.lag,
     watches.rate,
     ...serverCharts,
   ]);
@@ -72,10 +75,11 @@ export function page(run: RunFiles): string {
   const { header, rest } = firstScreen(run, answer);
   const unlessFirst = (figure: Html | null): Html | null => (figure === answer.figure ? null : figure);
   // Without periods, the overview has this table.
-  const modes = scope === null || periodTables(samples) === null ? null : readModes(samples, verdict, scope);
-  const requestCharts = [...requests.main, watches.latency].filter(
-    (plot) => plot !== missed || chart !== answer.figure,
-  );
+  const modes = scope === null || periodsOf(samples).length === 0 ? null : readModes(samples, verdict, scope);
+  // Releases up to 0.4.0 did not record the lag over time.
+  const [watchChart, ...foldedWatchCharts] =
+    keysOf(watches.lag).length > 0 ? [watches.lag, watches.latency] : [watches.latency];
+  const requestCharts = [...requests.main, watchChart].filter((plot) => plot !== missed || chart !== answer.figure);
   const isSettled = hasNoCaveat(verdict);
   const checks = { id: "checks", title: "Checks", body: checksSection(verdict, incidents.all) };
   const shown: readonly Section[] = [
@@ -91,7 +95,10 @@ export function page(run: RunFiles): string {
     { id: "faults", title: "Faults", body: joined(faultEffects(run), roundTrips(run.events)) },
   ];
   const memberCharts = plotGroup(axis, [...memberPlots(run.charted), watches.rate]);
-  const latencyCharts = joined(plotGroup(axis, requests.latency), distributionPlots(samples));
+  const latencyCharts = joined(
+    plotGroup(axis, [...requests.latency, ...foldedWatchCharts]),
+    distributionPlots(samples),
+  );
   const output = joined(applicationSituations(verdict), applicationOutput(run.appRecords ?? [], verdict));
   const intervals = joined(scope && conditionsTable(scope), intervalsTable(run), account(samples));
   const folded = [

@@ -1,41 +1,132 @@
 /** Compares the read modes, writes and watches in each period of a run, for its summary and for its page. */
+import type { Staleness } from "../../metrics/scopes.ts";
 import { formatCount, formatDuration, formatRate, formatShare, plural } from "../../model/format.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
-import type { ClassSummary, IntervalSummary, LatencySummary, Samples } from "../../model/samples.ts";
+import type { ClassSummary, IntervalSummary, LatencySummary, Samples, SideSummary } from "../../model/samples.ts";
+import type { Side } from "../../model/sides.ts";
 import type { IntervalRow } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Fact } from "../document/result.ts";
 import { latencyText } from "../text/indicative.ts";
+import { hitMembersText, SIDE_NAMES, sideLabel } from "../text/sides.ts";
 
 /** More phases than this are shown together. */
 const PHASES_MAX = 4;
-export const LATENCIES = ["p50", "p99", "max"] as const;
+const LATENCIES = ["p50", "p99", "max"] as const;
+/** The titles of a row's cells after the first. */
+export const COLUMNS: readonly string[] = ["ok/s", ...LATENCIES, "errors"];
+const SERIALIZABLE_LABELS: readonly string[] = Object.values(OPERATIONS).flatMap(({ serializable, label }) =>
+  serializable ? label : [],
+);
+const NOT_STALE = "none";
 
-type Period = readonly [name: string, summary: IntervalSummary | undefined];
+/** One part of the table. */
+export interface Period {
+  readonly name: string;
+  /** Whose requests it covers. Absent unless the faults had sides. */
+  readonly who?: string;
+  readonly side?: Side;
+  /** For each class of `classesOf` and for watches: its name, successes per second, `LATENCIES` and error rate. */
+  readonly rows: readonly (readonly string[])[];
+}
 
-/** The open-loop time: healthy and during faults, or else by phase. */
+/** The open-loop time: healthy and on each side of the faults, or else by phase. */
 export function periodsOf({ overview, healthy, stretches = [] }: Samples): readonly Period[] {
   if (overview?.loop === "open" && overview.conditions !== undefined) {
     const { healthy: before, faults, recovery } = overview.conditions;
-    const during: Period = ["during faults", faults];
-    if (healthy !== undefined) return [["healthy", healthy], during];
-    return before === undefined ? [during, ["after faults", recovery]] : [["before faults", before], during];
+    const during = faultPeriods(faults, overview.faultsWithoutSides);
+    if (healthy !== undefined) return [...pooled("healthy", healthy), ...during];
+    if (before !== undefined) return [...pooled("before faults", before), ...during];
+    return [...during, ...pooled("after faults", recovery)];
   }
   const open = stretches.filter(({ loop, classes }) => loop === "open" && classes.length > 0);
-  if (open.length > PHASES_MAX && overview !== undefined) return [[plural(open.length, "phase"), overview]];
-  return open.map((interval) => [interval.name, interval]);
+  if (open.length > PHASES_MAX && overview !== undefined) return pooled(plural(open.length, "phase"), overview);
+  return open.flatMap((interval) => pooled(interval.name, interval));
 }
 
-/** A row for each class of `classesOf` and for watches: its name, successes per second, `LATENCIES` and error rate. */
-export function requestRows(summary: IntervalSummary): readonly (readonly string[])[] {
-  const { classes, watchDelivery } = summary;
+/** The period of all members; none if nothing was measured in it. */
+function pooled(name: string, summary: IntervalSummary | undefined): readonly Period[] {
+  const rows = summary === undefined ? [] : requestRows(summary, summary);
+  return rows.length === 0 ? [] : [{ name, rows }];
+}
+
+function faultPeriods(
+  faults: IntervalSummary | undefined,
+  withoutSides: IntervalSummary | undefined,
+): readonly Period[] {
+  const name = "during faults";
+  if (faults?.sides === undefined) return pooled(name, faults);
+  const { sides } = faults;
+  return [
+    ...sides.map((side) => ({
+      name,
+      who: sideLabel(side.name, sides),
+      side: side.name,
+      rows: requestRows(side, faults),
+    })),
+    ...pooled(name, withoutSides).map((period) => ({ ...period, who: "all or none hit" })),
+  ].filter(({ rows }) => rows.length > 0);
+}
+
+/** `whole` chooses the rows, so that a side whose watchers never got an event still has theirs. */
+function requestRows(
+  { classes, watchDelivery }: IntervalSummary | SideSummary,
+  whole: IntervalSummary,
+): Period["rows"] {
   const times = (latency: LatencySummary): string[] => LATENCIES.map((measure) => latencyText(latency, measure));
-  const shown = classesOf([summary]);
+  const shown = classesOf([whole]);
   return [
     ...classes
       .filter((one) => shown.includes(one.class))
       .map((one) => [OPERATIONS[one.class].label, perSecond(one.perSecond), ...times(one.latency), errorRate(one)]),
-    ...(watchDelivery.count === 0 ? [] : [["watch delivery", "", ...times(watchDelivery), ""]]),
+    ...(whole.watchDelivery.count === 0 ? [] : [["watch delivery", "", ...times(watchDelivery), ""]]),
+  ];
+}
+
+/** Such as "during faults, hit: n1". */
+export function periodTitle({ name, who }: Period): string {
+  return who === undefined ? name : `${name}, ${who}`;
+}
+
+/** The table for a page or Markdown, which have room for each side's staleness in a further column. */
+export function widePeriods(
+  samples: Samples,
+  verdict: Staleness,
+): { readonly columns: readonly string[]; readonly periods: readonly Period[] } {
+  const periods = periodsOf(samples);
+  const stalenessOf = ({ side }: Period): string | null =>
+    side === undefined ? null : sideStaleness(side, samples, verdict);
+  if (periods.every((period) => stalenessOf(period) === null)) return { columns: COLUMNS, periods };
+  const withStaleness = (period: Period): Period => {
+    const stale = stalenessOf(period) ?? "";
+    const rows = period.rows.map((row) => [...row, SERIALIZABLE_LABELS.includes(row[0] ?? "") ? stale : ""]);
+    return { ...period, rows };
+  };
+  return { columns: [...COLUMNS, "stale"], periods: periods.map(withStaleness) };
+}
+
+/** The measure `staleness` over the table's time on one side. Null if no serializable read succeeded there. */
+function sideStaleness(side: Side, { stretches = [] }: Samples, { stretchStaleness = [] }: Staleness): string | null {
+  const shown = new Set(
+    stretches.flatMap(({ name, loop, sides }) => (loop === "open" && sides !== undefined ? name : [])),
+  );
+  const rows = stretchStaleness.filter((row) => row.side === side && shown.has(row.window));
+  if (rows.length === 0) return null;
+  const worstNs = rows.reduce((ns, row) => Math.max(ns, row.worstNs), 0);
+  return worstNs === 0 ? NOT_STALE : formatDuration(worstNs);
+}
+
+/** How stale each side was, in one line. Where the sides do not cover all faults, the most stale member follows. */
+export function sideStalenessFacts(samples: Samples, verdict: Verdict): readonly Fact[] {
+  const { sides, faultsWithoutSides } = samples.overview ?? {};
+  const hit = sideStaleness("hit", samples, verdict);
+  const others = sideStaleness("others", samples, verdict);
+  if (sides === undefined || hit === null || others === null) return stalenessFacts(verdict);
+  const members = hitMembersText(sides) ?? SIDE_NAMES.hit;
+  const most = hit === NOT_STALE ? hit : `up to ${hit}`;
+  return [
+    ["stale", `serializable reads may lag: ${most} on ${members}, ${others} on ${SIDE_NAMES.others}`],
+    ...(faultsWithoutSides === undefined ? [] : stalenessFacts(verdict)),
   ];
 }
 

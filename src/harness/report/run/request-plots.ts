@@ -126,8 +126,8 @@ export function memberPlots({ members, buckets }: Timeline): readonly Plot[] {
   ];
 }
 
-/** The latency and the rate of watch events, with a line for each member that has watchers. */
-export function watchPlots({ buckets }: Timeline): Record<"latency" | "rate", Plot> {
+/** The lag, the latency and the rate of watch events, with a line for each member that has watchers. */
+export function watchPlots({ buckets }: Timeline): Record<"lag" | "latency" | "rate", Plot> {
   const members = Object.keys(buckets[0]?.watch ?? {}).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
   const sources = members.map(
     (label, i): ChartLine => ({
@@ -136,12 +136,33 @@ export function watchPlots({ buckets }: Timeline): Record<"latency" | "rate", Pl
       summaryIn: ({ watch }) => watch?.[label] && { ...watch[label], errors: 0 },
     }),
   );
+  const lagSources = sources.map(
+    (source): ChartLine => ({
+      ...source,
+      summaryIn: ({ watch }) => {
+        const p99Ns = watch?.[source.label]?.lagP99Ns;
+        return p99Ns === undefined ? undefined : { ok: 0, errors: 0, p50Ns: null, p99Ns };
+      },
+    }),
+  );
   const open = inLoop(buckets, "open");
   return {
+    // The scale is linear, because an event that overtakes its put's response has a lag of 0.
+    lag: {
+      id: "watch-lag",
+      title: "Watch lag",
+      caption:
+        "How far each member's watchers were behind: the p99 from a put's acknowledgement until they had its event.",
+      kind: "lines",
+      unit: "ns",
+      height: 120,
+      series: seriesOf(open, lagSources, ({ p99Ns }) => p99Ns),
+    },
     latency: {
       id: "watch-latency",
       title: "Watch delivery",
-      caption: "The p99 from a put's scheduled start until a watcher has its event, by the watcher's member.",
+      caption:
+        "The p99 from a put's scheduled start until a watcher has its event, by the watcher's member. A put that hangs at one member raises every line.",
       kind: "lines",
       unit: "ns",
       log: true,

@@ -10,6 +10,8 @@ header, main p, main h3 { overflow-wrap: anywhere; } pre { white-space: pre-wrap
 header .badge + .soft { font-size: 14px; margin-left: 4px; } .cause { max-width: none; margin: 6px 0; } header .warning { max-width: none; padding: 5px 12px; margin: 6px 0; font-size: 14px; }
 .after { margin: 8px 0; max-width: none; } .soft.after { font-size: 13px; }
 .overview { display: flex; flex-wrap: wrap; gap: 12px; margin-top: 16px; }
+.sides { overflow: hidden; } .sides th { background: color-mix(in srgb, var(--line) 40%, transparent); } .modes.sides td { padding-block: 2px; }
+@media screen and (max-width: 820px) { .sides th, .sides td { white-space: normal; } }
 .overview .tiles { flex: 1; margin: 0; grid-template-columns: repeat(auto-fit, minmax(160px, 1fr)); }
 .wordy h1 { font-size: 19px; } header p { margin-bottom: 6px; } header .next { margin-top: 10px; } header pre.command { margin: 0; padding: 6px 12px; }
 header .incident { padding-block: 10px 4px; margin: 10px 0; } .incident pre.log { max-height: 260px; white-space: pre; margin: 8px 0; background: var(--page); }

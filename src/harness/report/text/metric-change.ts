@@ -1,8 +1,11 @@
 /** Puts a metric and its change into words, for a reader who does not know the grammar of metrics' names. */
+
 import { measureOf } from "../../metrics/measures.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { HEALTHY, type MetricUnit, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
+import { isSide } from "../../model/sides.ts";
+import { SIDE_NAMES } from "./sides.ts";
 
 /** The subjects that are neither an operation class nor an application. Most go without saying. */
 const SUBJECTS: ReadonlyMap<string, string> = new Map([
@@ -24,7 +27,8 @@ export function metricWords(name: string): string {
   const words = row.isLatency
     ? [measure === "p50" ? "median" : measure, subject, what === "watch-lag" ? "" : "latency"]
     : [subject, row.label.replace("/", " per ")];
-  return [...words, place === undefined ? "" : `through ${place}`].filter((word) => word !== "").join(" ");
+  const members = isSide(place) ? SIDE_NAMES[place] : place;
+  return [...words, members === undefined ? "" : `through ${members}`].filter((word) => word !== "").join(" ");
 }
 
 /**

@@ -20,11 +20,14 @@ export function worstPlaceTexts(
 ): readonly string[] {
   const metrics = metricsOf(samples, { staleness: [] });
   const byName = new Map(metrics.map((metric) => [metric.name, metric]));
-  const sites = (samples.total?.places ?? []).flatMap(({ name, members }) => (members.includes(name) ? [] : name));
+  const places = samples.total?.places ?? [];
+  const sites = places.flatMap(({ name, members }) => (members.includes(name) ? [] : name));
   return measures.flatMap((measure) => {
     const outliers = metrics.flatMap((metric) => {
       const parts = splitMetricName(metric.name);
       if (parts?.place === undefined || parts.where !== WHOLE_RUN || parts.measure !== measure) return [];
+      // The sides of the faults cover only a part of the run.
+      if (!places.some(({ name }) => name === parts.place)) return [];
       // A place that is cut off serves only the fast classes, which would make a healthy one look slow.
       if (measure === "p50" && parts.what === "request") return [];
       const pooled = byName.get(joinMetricName({ what: parts.what, where: WHOLE_RUN, measure }));

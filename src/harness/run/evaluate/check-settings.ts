@@ -6,6 +6,7 @@ import { clockRatesOf } from "../../faults/kinds/clock.ts";
 import { LEASES } from "../../load/kinds/leases/kind.ts";
 import { hasHealthyInterval } from "../../metrics/healthy.ts";
 import { Periods } from "../../metrics/periods.ts";
+import { plannedMembers } from "../../metrics/places.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { isIdle, occurrencesOf, type Plan, type PlannedFault } from "../../model/plan.ts";
@@ -29,7 +30,7 @@ interface Measured extends Pick<LivenessOptions, "starvation" | "cpuSaturation" 
 
 export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measured): CheckSettings {
   const { events, durationNs, starvation, cpuSaturation, account, dbBytes } = measured;
-  const { windows, intervals, open } = new Periods(plan.phases, events, durationNs);
+  const { windows, intervals, open } = new Periods(plan.phases, events, durationNs, plannedMembers(plan));
   const compacting = compactingFaults(plan, registry);
   const compactsAgain = plan.faults.some(
     (fault) => compacting.includes(fault.name) && mayBeRepeating(fault, plan, measured),

@@ -7,7 +7,7 @@ import { Stalls } from "../../checks/liveness/stalls.ts";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import type { LoadDriver } from "../../load/driver.ts";
 import { hasHealthyInterval } from "../../metrics/healthy.ts";
-import { placesOf } from "../../metrics/places.ts";
+import { placesOf, plannedMembers } from "../../metrics/places.ts";
 import type { SamplesSettings } from "../../metrics/run-tallies.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import type { RunFacts } from "../../metrics/summaries.ts";
@@ -88,6 +88,7 @@ export function samplesSettingsOf(plan: Plan): SamplesSettings {
   return {
     phases: plan.phases,
     keysPerRange: keysPerRange(plan.keys),
+    members: plannedMembers(plan),
     placesOf: (member) => placesOf(plan, member),
     hasHealthyInterval: hasHealthyInterval(plan),
     percentiles: percentilesIn(readThresholds(plan).thresholds),

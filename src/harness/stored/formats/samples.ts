@@ -7,6 +7,7 @@ import { GROWTH_MEASURES } from "../../model/growth.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { CONDITIONS, type Samples, STARVATION_CAUSES } from "../../model/samples.ts";
 import { COUNTERS, type ServerSamples } from "../../model/server.ts";
+import { SIDES } from "../../model/sides.ts";
 import { type Format, format, number, numbers, text, texts, timestamp } from "./format.ts";
 import { BUILD, WINDOW } from "./shared.ts";
 
@@ -47,10 +48,13 @@ const requestMeasurements = {
   outageNs: number.optional(),
 };
 
+const place = z.object({ name: text, members: texts, ...requestMeasurements });
+
 const interval = z.object({
   durationNs: number,
   ...requestMeasurements,
-  places: z.array(z.object({ name: text, members: texts, ...requestMeasurements })).optional(),
+  places: z.array(place).optional(),
+  sides: z.array(place.extend({ name: z.enum(SIDES), watchDelivery: latency, watchLag: latency })).optional(),
   watchDelivery: latency,
   watchLag: latency.optional(),
   ...cpu,
@@ -71,6 +75,7 @@ const overview = interval.extend({
   writeOutage: span.nullable(),
   faultOutages: z.array(span.extend({ fault: text })),
   conditions: z.partialRecord(z.enum(CONDITIONS), interval).optional(),
+  faultsWithoutSides: interval.optional(),
 });
 
 const counts = z.object({ ok: number, errors: number });
@@ -91,7 +96,7 @@ const bucket = span.extend({
   latencies: numbers,
   latencyRow: number,
   completed: completions.optional(),
-  watch: z.record(text, z.object({ ok: number, ...percentiles })).optional(),
+  watch: z.record(text, z.object({ ok: number, ...percentiles, lagP99Ns: number.nullish() })).optional(),
 });
 
 const comparison = z.object({

@@ -4,6 +4,7 @@ import { z } from "zod";
 import { DOUBT_CAUSES } from "../../model/doubts.ts";
 import type { StoredEpochResult } from "../../model/epochs.ts";
 import { STRENGTHS } from "../../model/known-bug.ts";
+import { SIDES } from "../../model/sides.ts";
 import { WAIVER_NAMES } from "../../policy/waivers.ts";
 import type { StoredVerdict } from "../upgrade/causes.ts";
 import { type Format, format, number, numbers, text, texts } from "./format.ts";
@@ -94,6 +95,7 @@ const knownBug = z.object({
 });
 
 const staleness = {
+  side: z.enum(SIDES).optional(),
   member: text,
   reads: number,
   stale: number,

@@ -1,0 +1,215 @@
+/** Holds the two sides of a fault, and the outputs that show them, against a history whose values are known. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { observationsOf, serviceOf } from "../../../src/harness/bench/read-modes/observations.ts";
+import { mergeEpochs } from "../../../src/harness/checks/epochs/merge.ts";
+import { staleness, stalenessIn } from "../../../src/harness/checks/staleness.ts";
+import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
+import { SamplesAccumulator } from "../../../src/harness/metrics/samples.ts";
+import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { periodsOf, periodTitle } from "../../../src/harness/report/run/periods.ts";
+import { watchPlots } from "../../../src/harness/report/run/request-plots.ts";
+import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
+import { samplesSettingsOf } from "../../../src/harness/run/evaluate/samples.ts";
+import { runDocument } from "../../commands/golden/screens.ts";
+import { verdictOf } from "../reproduce/failures.ts";
+import { type Cut, DEADLINE_NS, END_NS, MEMBERS, MS, SECOND, SplitStore } from "./split-store.ts";
+
+const PLAN_TEXT = `name: p
+phases:
+  - name: steady
+    open: { ratePerSecond: 180 }
+    duration: 60s
+    mix: { put: 1, get-linearizable: 1, get-serializable: 1 }
+faults: [{ name: cut, partition: { isolate: leader }, at: 10s, duration: 8s }]`;
+const PLAN = parsePlan(PLAN_TEXT, "p", () => 1, BUILT_IN);
+const ONCE: readonly Cut[] = [["cut", ["n2"], 10, 18]];
+const TWICE: readonly Cut[] = [...ONCE, ["cut", ["n3"], 30, 34]];
+/** A histogram is exact to 0.4 %, and requests are 50 ms apart. */
+const TOLERANCE = 0.02;
+
+function measure(
+  cuts: readonly Cut[],
+  { epochNs = END_NS, settings = samplesSettingsOf(PLAN), otherEvents = [] } = {},
+) {
+  const store = new SplitStore(cuts, otherEvents);
+  const accumulator = new SamplesAccumulator(settings);
+  let checked = null;
+  let carried: unknown;
+  for (let untilNs = epochNs; untilNs <= END_NS; untilNs += epochNs) {
+    const segment = store.segment(untilNs - epochNs, untilNs);
+    accumulator.add(segment);
+    const { intervals } = checkSettingsOf(PLAN, BUILT_IN, { events: segment.events, durationNs: untilNs });
+    const carry = (state: unknown): void => {
+      carried = state;
+    };
+    const lags = staleness(segment.operations, { isLast: untilNs === END_NS, untilNs, carried, carry });
+    const stretchStaleness = stalenessIn(lags, intervals);
+    checked = mergeEpochs(checked, { checks: [], staleness: [], stretchStaleness, readsVerdict: "valid" });
+  }
+  const facts = {
+    run: "r",
+    command: "faultline run p",
+    environment: { warnings: [], target: "ts" },
+    unsent: 0,
+    cpu: [],
+  };
+  const samples = accumulator.samples({ ...facts, events: store.events, durationNs: END_NS });
+  const verdict = { ...verdictOf({}), stretchStaleness: checked.stretchStaleness };
+  const values = new Map(metricsOf(samples, verdict).map(({ name, value }) => [name, value]));
+  return { samples, verdict, values, titles: periodsOf(samples).map(periodTitle).slice(1) };
+}
+
+function assertValues({ values }, truths: Readonly<Record<string, number>>): void {
+  for (const [name, truth] of Object.entries(truths)) {
+    const value = values.get(name);
+    assert.ok(Math.abs(value - truth) <= TOLERANCE * truth, `${name} is ${value}, and the truth ${truth}`);
+  }
+}
+
+function resultsOf({ samples, verdict }, texts: readonly string[]) {
+  const { thresholds, errors } = readThresholds({ ...PLAN, thresholds: texts });
+  assert.deepEqual(errors, []);
+  return evaluateRunThresholds(thresholds, samples, verdict);
+}
+
+const PARTITIONED = measure(ONCE);
+
+test("each side has its own throughput, errors, latency, outage and staleness", () => {
+  assertValues(PARTITIONED, {
+    "put@hit.cut.throughput": 0,
+    "put@hit.cut.errors": 6 / 8,
+    "put@hit.cut.outage": 8 * SECOND,
+    "get-serializable@hit.cut.throughput": 20,
+    "get-serializable@hit.cut.staleness": 8 * SECOND,
+    "put@others.cut.throughput": 40,
+    "put@others.cut.outage": 50 * MS,
+    "request@others.cut.errors": 0,
+    "request@others.cut.max": 2 * MS,
+    "get-serializable@others.cut.staleness": 0,
+  });
+});
+
+test("a put that hung at the isolated member counts against neither side's watchers, even if the heal saved it", () => {
+  assertValues(PARTITIONED, {
+    "watch.cut.max": 8 * SECOND,
+    "watch@others.cut.max": 5 * MS,
+    "watch-lag@others.cut.max": 3 * MS,
+    // The puts that count waited between 0.2 s and 8 s.
+    "watch@hit.cut.p50": 4.1 * SECOND,
+  });
+  const { series } = watchPlots(PARTITIONED.samples.timeline).lag;
+  const values = new Map(series.map(({ label, points }) => [label, Math.max(...points.map(([, ns]) => ns))]));
+  assertValues({ values }, { n1: 3 * MS, n2: 8 * SECOND, n3: 3 * MS });
+});
+
+test("nor does such a put count if the heal is recorded a little after it took effect", () => {
+  const run = measure([["nemesis", ["n2"], 10, 18.1], ...ONCE]);
+  assertValues(run, { "put@hit.run.max": 1.95 * SECOND, "watch@others.run.max": 5 * MS });
+});
+
+test("bench read-modes finds the same watch latency and staleness in the same history", () => {
+  const history = { ...new SplitStore(ONCE).segment(0, END_NS), header: { members: MEMBERS, initialRevision: 1 } };
+  const healNs = 18 * SECOND;
+  const during = observationsOf(history, 10 * SECOND, DEADLINE_NS).filter(({ atNs }) => atNs < healNs);
+  const service = (mode: string, members: readonly string[]) => {
+    const own = during.filter((one) => one.mode === mode && members.includes(one.member));
+    return serviceOf(own, healNs - DEADLINE_NS, healNs);
+  };
+  assertValues(PARTITIONED, {
+    "watch@others.cut.p50": service("watch", ["n1", "n3"]).p50Ns,
+    "get-serializable@hit.cut.staleness": service("serializable", ["n2"]).staleNs,
+  });
+});
+
+test("a member changes sides when a fault repeats, and the outages do not add up", () => {
+  const run = measure(TWICE);
+  assertValues(run, {
+    "put@hit.cut.errors": (6 + 2) / 12,
+    "put@hit.cut.outage": 8 * SECOND,
+    "put@others.run.throughput": 40,
+    "put@others.run.errors": 0,
+    "put@others.run.outage": 50 * MS,
+    "watch@others.run.max": 5 * MS,
+    "get-serializable@others.run.staleness": 0,
+  });
+  assert.deepEqual(run.titles, ["during faults, hit members", "during faults, the others"]);
+});
+
+test("overlapping faults hit the members of both, and a fault on all members hides no side", () => {
+  const run = measure([["nemesis", MEMBERS, 5, 30], ...ONCE, ["kill", ["n3"], 14, 22]]);
+  assertValues(run, {
+    "put@others.nemesis+cut.throughput": 40,
+    "put@others.nemesis+cut+kill.throughput": 20,
+    "get-serializable@hit.nemesis+cut+kill.throughput": 40,
+    "put@others.run.errors": 0,
+    "put@hit.run.outage": 12 * SECOND,
+    "watch@others.run.max": 5 * MS,
+  });
+  assert.equal(run.titles.at(-1), "during faults, all or none hit");
+  assert.equal(run.samples.overview.faultsWithoutSides.durationNs, 13 * SECOND);
+});
+
+test("faults that hit all members or none have one row, and a threshold on a side cannot pass", () => {
+  const removed = [{ atNs: SECOND, kind: "member-removed", member: "n3" }];
+  for (const run of [
+    measure([["cut", MEMBERS, 10, 18]]),
+    measure([["cut", ["app-n1", "n4"], 10, 18]]),
+    measure([...ONCE, ["kill", ["n1", "n3"], 10, 18]]),
+    measure([["cut", ["n1", "n2"], 10, 18]], { otherEvents: removed }),
+  ]) {
+    assert.deepEqual(run.titles, ["during faults"]);
+    const [{ verdict, reason }] = resultsOf(run, ["put@others.run.errors < 1%"]);
+    assert.equal(verdict, "inconclusive");
+    assert.match(reason, /hit all members or none/);
+  }
+});
+
+test("epochs give the same metrics, every request is in one part of the table, and pooled metrics stay the same", () => {
+  const cuts: readonly Cut[] = [["cut", [], 2, 4], ...TWICE, ["kill", ["n1"], 32, 37], ["cut", MEMBERS, 45, 48]];
+  const whole = measure(cuts);
+  const inEpochs = measure(cuts, { epochNs: 3 * SECOND });
+  assert.deepEqual(inEpochs.values, whole.values);
+  assert.deepEqual(inEpochs.samples.overview, whole.samples.overview);
+
+  const { sides, faultsWithoutSides, conditions } = whole.samples.overview;
+  const [hit, others] = sides;
+  assert.equal(hit.requests.ok + others.requests.ok + faultsWithoutSides.requests.ok, conditions.faults.requests.ok);
+
+  const withoutSides = measure(cuts, { settings: { ...samplesSettingsOf(PLAN), members: [] } });
+  assert.deepEqual(new Map([...whole.values].filter(([name]) => !/@(hit|others)/.test(name))), withoutSides.values);
+});
+
+test("a threshold can name a side of an interval that has faults, and counts its timeouts", () => {
+  const texts = [
+    "put@others.cut.p50 < 3s",
+    "put@hit.cut.p50 < 3s",
+    "watch@others.run.max < 1s",
+    "watch@hit.cut.p50 < 1s",
+  ];
+  assert.deepEqual(
+    resultsOf(PARTITIONED, texts).map(({ verdict }) => verdict),
+    ["met", "missed", "met", "missed"],
+  );
+  const errorOf = (text: string): string => readThresholds({ ...PLAN, thresholds: [text] }).errors[0].message;
+  assert.match(errorOf("put@hit.healthy.p50 < 1s"), /healthy has no fault, and so no sides$/);
+  assert.match(errorOf("put@majority.cut.p50 < 1s"), /the sides of a fault are hit and others/);
+});
+
+test("a site that is named like a side keeps its metrics", () => {
+  const settings = samplesSettingsOf({ ...PLAN, topology: { sites: ["main", "others"], rttMs: 0 } });
+  assertValues(measure(ONCE, { settings }), { "put@others.cut.errors": 6 / 8 });
+});
+
+test("the terminal shows who kept serving, how fast and how stale", () => {
+  const text = terminalText(runDocument(PARTITIONED.verdict, PARTITIONED.samples), { width: 80 }).replaceAll(
+    / +/g,
+    " ",
+  );
+  assert.match(text, /^during faults linearizable get 0 .* 75.0 %\n hit: n2 serializable get 20 2.00 ms .* 0 %$/m);
+  assert.match(text, /^during faults linearizable get 40 .* 0 %\n the others .*\n put .*\n watch delivery 5.00 ms/m);
+  assert.match(text, /^stale serializable reads may lag: up to 7.95 s on n2, none on the others$/m);
+});
