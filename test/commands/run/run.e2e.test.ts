@@ -67,6 +67,38 @@ test("two concurrent runs each verify the partition, write all their files and r
   assert.equal((await faultline("report", run)).stdout, `${join(run, "report.html")}\n`);
 });
 
+for (const [layout, settings] of [
+  ["whole", ""],
+  ["in epochs", "epochs: { every: 1s }"],
+])
+  test(`a run that is checked ${layout} shows both sides of its partition, and has thresholds on them`, async () => {
+    const plan = `${STALE_PLAN}${settings}
+thresholds:
+  - get-linearizable@hit.run.errors > 0%
+  - get-serializable@hit.run.staleness > 1ms
+  - watch@others.run.max < 1m`;
+    const place = newWorkspace(plan);
+    const markdown = join(place.folder, "summary.md");
+    const { code, stdout, stderr } = await place.run("--markdown", markdown).ended;
+    assert.equal(code, 0, stderr + stdout);
+    const [run] = place.runs() as [string];
+    const [member] = readEvents(run).find(({ kind }) => kind === "fault-injected").members;
+    assert.match(stdout, new RegExp(`^during faults .*\n  hit: ${member} .*^during faults .*\n  the others `, "ms"));
+    assert.match(stdout, new RegExp(`^stale .* up to .* on ${member}, .* on the others$`, "m"));
+    assert.match(stdout, /3 of 3 thresholds met/);
+    const page = readFileSync(join(run, "report.html"), "utf8");
+    assert.ok(page.includes("Watch lag"));
+    for (const output of [page, readFileSync(markdown, "utf8")])
+      for (const text of [`during faults, hit: ${member}`, "during faults, the others", "max stale"])
+        assert.ok(output.includes(text), text);
+
+    const { sides, places } = readSamples(run).stretches.find(({ faults }) => faults.length > 0);
+    assert.deepEqual(sides[0].classes, places.find(({ name }) => name === member).classes);
+    const { thresholds } = readVerdict(run);
+    assert.equal((await faultline("check", run)).code, 0);
+    assert.deepEqual(readVerdict(run).thresholds, thresholds);
+  });
+
 test("Go etcd passes the same plan, the partition takes effect, and the report names its version", async (t) => {
   const unavailable = whyUnavailable("etcd");
   if (unavailable !== null) return t.skip(unavailable);

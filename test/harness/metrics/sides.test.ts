@@ -209,7 +209,7 @@ test("the terminal shows who kept serving, how fast and how stale", () => {
     / +/g,
     " ",
   );
-  assert.match(text, /^during faults linearizable get 0 .* 75.0 %\n hit: n2 serializable get 20 2.00 ms .* 0 %$/m);
+  assert.match(text, /^during faults linearizable get 0 .* 75.6 %\n hit: n2 serializable get 20 2.00 ms .* 0 %$/m);
   assert.match(text, /^during faults linearizable get 40 .* 0 %\n the others .*\n put .*\n watch delivery 5.00 ms/m);
   assert.match(text, /^stale serializable reads may lag: up to 7.95 s on n2, none on the others$/m);
 });

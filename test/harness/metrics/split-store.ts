@@ -15,7 +15,7 @@ export const DEADLINE_NS = 2 * SECOND;
 const TICK_NS = 50 * MS;
 const CLASSES = ["put", "get-linearizable", "get-serializable"] as const;
 
-/** The times are in seconds. A fault named "nemesis" cuts nobody off. */
+/** The times are in seconds. A fault named "nemesis" cuts off no member. */
 export type Cut = readonly [fault: string, members: readonly string[], from: number, to: number];
 
 /**

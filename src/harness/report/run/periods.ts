@@ -102,7 +102,7 @@ export function widePeriods(
     const rows = period.rows.map((row) => [...row, SERIALIZABLE_LABELS.includes(row[0] ?? "") ? stale : ""]);
     return { ...period, rows };
   };
-  return { columns: [...COLUMNS, "stale"], periods: periods.map(withStaleness) };
+  return { columns: [...COLUMNS, "max stale"], periods: periods.map(withStaleness) };
 }
 
 /** The measure `staleness` over the table's time on one side. Null if no serializable read succeeded there. */
