@@ -48,9 +48,9 @@ function intervalBlocks(samples: Samples): readonly TextBlock[] {
   if (classes.length === 0) return [];
   const isWatched = intervals.some(({ watchDelivery }) => watchDelivery.count > 0);
   const columns = ["", ...classes.map((one) => OPERATIONS[one].label), ...(isWatched ? ["watch delivery"] : [])];
-  const rows = intervals.flatMap(withSides).flatMap((row) =>
-    row.classes.length + row.watchDelivery.count === 0 ? [] : rowsOf(row, classes, samples),
-  );
+  const rows = intervals
+    .flatMap(withSides)
+    .flatMap((row) => (row.classes.length + row.watchDelivery.count === 0 ? [] : rowsOf(row, classes, samples)));
   return [{ columns, rows }, ...legendFor(rows)];
 }
 

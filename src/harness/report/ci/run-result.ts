@@ -29,16 +29,18 @@ export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Sa
 
 /** The target and a collapsed table of metrics, for Markdown. */
 export function metricsSections(samples: Samples): readonly ResultSection[] {
-  const rows = (samples.stretches ?? []).flatMap(withSides).flatMap(({ name, label, loop, classes }) =>
-    classes.map((one) => [
-      label,
-      OPERATIONS[one.class].label,
-      rateText(one.perSecond, { name, loop }, samples),
-      latencyText(one.latency, "p50"),
-      latencyText(one.latency, "p99"),
-      formatShare(one.failed + one.unknown, one.ok + one.failed + one.unknown),
-    ]),
-  );
+  const rows = (samples.stretches ?? [])
+    .flatMap(withSides)
+    .flatMap(({ name, label, loop, classes }) =>
+      classes.map((one) => [
+        label,
+        OPERATIONS[one.class].label,
+        rateText(one.perSecond, { name, loop }, samples),
+        latencyText(one.latency, "p50"),
+        latencyText(one.latency, "p99"),
+        formatShare(one.failed + one.unknown, one.ok + one.failed + one.unknown),
+      ]),
+    );
   const build = labelledBuildText(samples.environment);
   const columns = ["interval", "request", "ok/s", "p50", "p99", "error rate"];
   const target = `${formatTarget(samples.environment.target)}${build === null ? "" : `, build ${build}`}`;

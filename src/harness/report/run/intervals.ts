@@ -29,12 +29,15 @@ export function withSides(row: IntervalRow): readonly LabelledRow[] {
   const ofSides = sides.map((side) => ({
     ...side,
     name,
-label: `${name}, ${sideLabel(side.name, sides)}`,
+    label: `${name}, ${sideLabel(side.name, sides)}`,
     loop,
     serverCpuMicrosPerOperation: null,
     clientCpuMicrosPerOperation: null,
   }));
-  return [{ ...row, label: name }, ...ofSides.filter(({ classes, watchDelivery }) => classes.length + watchDelivery.count > 0)];
+  return [
+    { ...row, label: name },
+    ...ofSides.filter(({ classes, watchDelivery }) => classes.length + watchDelivery.count > 0),
+  ];
 }
 
 export function classIn({ classes }: IntervalRow, name: OperationClass): ClassSummary | undefined {
@@ -75,11 +78,13 @@ export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
         "max",
         "longest gap",
       ],
-      some.flatMap(withSides).flatMap((row) => [
-        heading(row),
-        ...row.classes.map((summary) => classRow(row, summary, samples)),
-        ...watchRow(row),
-      ]),
+      some
+        .flatMap(withSides)
+        .flatMap((row) => [
+          heading(row),
+          ...row.classes.map((summary) => classRow(row, summary, samples)),
+          ...watchRow(row),
+        ]),
     );
   return html`<p class="soft after">A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>, and may name a side of its faults, as in <code>put@others.FAULT.p99</code>.
 The longest gap (the metric <code>outage</code>) is between two successes of that request type, and may extend beyond the interval.

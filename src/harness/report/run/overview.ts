@@ -78,7 +78,8 @@ function periodTables(samples: Samples, verdict: Verdict): Html | null {
     return html`<table class="modes sides">${periods.map((period) => periodRows(period, columns))}</table>`;
   const head = columns.map((title) => html`${title}`);
   const tables = periods.flatMap(
-    ({ name, rows }) => sideBySide(name, head, Object.fromEntries(rows.map(([label, ...cells]) => [label, cells]))) ?? [],
+    ({ name, rows }) =>
+      sideBySide(name, head, Object.fromEntries(rows.map(([label, ...cells]) => [label, cells]))) ?? [],
   );
   return tables.length === 0 ? null : html`${tables}`;
 }
