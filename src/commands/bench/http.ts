@@ -3,6 +3,7 @@
 import { benchmarkHttp, type HttpMeasurement, type HttpResult } from "../../harness/bench/http/benchmark.ts";
 import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
 import { headlineOf } from "../../harness/model/outcome.ts";
+import { hasProxies } from "../../harness/model/proxies.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
 import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument } from "../../harness/report/document/result.ts";
@@ -69,7 +70,8 @@ async function http(options: Options, line: CommandLine<typeof OPTIONS>): Promis
   const command = line.repeat();
   return await withSeriesContext("stopping, and printing the results so far", async (context) => {
     const result = await benchmarkHttp({ targets, connections, valueBytes, prefix, durationMs, reportsDir }, context);
-    return httpResult(result, { command, connections, valueBytes });
+    const hasPeerProxies = targets.some(({ plan }) => hasProxies(plan));
+    return httpResult(result, { command, connections, valueBytes, hasPeerProxies });
   });
 }
 
@@ -87,7 +89,12 @@ function rowOf(measurement: HttpMeasurement): readonly string[] {
 
 export function httpResult(
   result: HttpResult,
-  request: { readonly command: string; readonly connections: number; readonly valueBytes: number },
+  request: {
+    readonly command: string;
+    readonly connections: number;
+    readonly valueBytes: number;
+    readonly hasPeerProxies: boolean;
+  },
 ): ResultDocument {
   const { command } = request;
   const { outcome, measurements } = result;
@@ -96,7 +103,8 @@ export function httpResult(
   const legend = measurements.some(({ generatorWasLimit }) => generatorWasLimit)
     ? "≥: limited by the load generator"
     : null;
-  const blocks = [{ columns: COLUMNS, rows: measurements.map(rowOf) }, legend];
+  const path = request.hasPeerProxies ? "Launched members had proxies between them." : "Measured without proxies.";
+  const blocks = [{ columns: COLUMNS, rows: measurements.map(rowOf) }, legend, measurements.length === 0 ? null : path];
   return {
     name: "bench http",
     outcome,

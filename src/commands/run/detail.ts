@@ -28,6 +28,7 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
     ...named("stale", stalenessTexts(verdict)),
     ...named("note", [...environmentRemarks(samples).notes, indicativeText(samples)]),
     ...droppedFacts(samples),
+    ...named("proxy", [samples.environment.proxy]),
     ...named("build", [labelledBuildText(samples.environment)]),
   ];
   return [[...intervalBlocks(samples), limitText(samples)], [{ facts }]].map((blocks) => ({

@@ -8,10 +8,12 @@ import { metricsOf } from "../../harness/metrics/metrics.ts";
 import type { StopSignal } from "../../harness/model/events.ts";
 import { formatDuration, plural } from "../../harness/model/format.ts";
 import { ABOUT_RUN, interruptEvidence } from "../../harness/model/outcome.ts";
+import { NO_PROXY } from "../../harness/model/proxies.ts";
 import type { Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import { detailedOutcome, metricsSections, sideBlocks } from "../../harness/report/ci/run-result.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { PATH_TEXTS } from "../../harness/report/text/method.ts";
 import { environmentRemarks } from "../../harness/report/text/warnings.ts";
 import type { RunResult } from "../../harness/run/options.ts";
 import { detailSections } from "./detail.ts";
@@ -54,8 +56,9 @@ export function resultOf(
 function extentText({ durationNs, total, environment }: Samples, { outcome }: Verdict): string {
   const requests = sum((total?.classes ?? []).map(({ ok, failed, unknown }) => ok + failed + unknown));
   const load = requests === 0 ? "" : ` and ${plural(requests, "measured request")}`;
+  const path = environment.proxy === NO_PROXY ? `, ${PATH_TEXTS.direct}` : "";
   const isAnyWaived = outcome.notes.some(({ waived }) => waived?.kind === "violation");
-  return `${isAnyWaived ? "Only waived violations" : "No violation"} in ${formatDuration(durationNs)}${load} on ${environment.buildName ?? "the cluster"}`;
+  return `${isAnyWaived ? "Only waived violations" : "No violation"} in ${formatDuration(durationNs)}${load} on ${environment.buildName ?? "the cluster"}${path}`;
 }
 
 /** The `--plugin` and `--trust` options of a run's command, without which its folder's plan is refused. */

@@ -43,7 +43,7 @@ export function imposedRuntime({ runtime }: { readonly runtime?: Runtime }): "do
 
 export const PROXY: Option<ProxyChoice | undefined> = choice(
   "<proxy>",
-  "proxy for network faults: Shopify's Toxiproxy or the embedded one",
+  "proxy on every link; auto is the embedded one, or none if the run needs none",
   ["auto", "toxiproxy", "embedded"],
 );
 

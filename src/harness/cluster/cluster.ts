@@ -195,7 +195,7 @@ export interface DisasterRecovery {
 
 /** A launched or disposable cluster, into which faults can be injected. Methods fail for an unknown member name. */
 export interface LaunchedCluster extends Cluster {
-  /** The HTTP API of the Toxiproxy, or empty without one. `clientProxy` and `peerProxy` (proxies.ts) name its proxies. */
+  /** Toxiproxy's HTTP API; empty if there is none. `clientProxy` and `peerProxy` (proxies.ts) name its proxies. */
   readonly proxyUrl: string;
   /** The proxy and the other helpers that run as processes on this host, if any do. */
   readonly helperPids?: readonly number[] | undefined;

@@ -325,6 +325,8 @@ export interface Environment extends MachineEnvironment {
   /** The user's name for the build, from `--label`. */
   readonly label?: string;
   readonly proxy: string;
+  /** The revision of the definition of open-loop latencies. Absent up to release 0.4.0, which had the first. */
+  readonly latencyRevision?: number;
 }
 
 export interface Samples {

@@ -5,6 +5,7 @@
 import { type BuildIdentity, buildText } from "./build.ts";
 import type { MetricUnit } from "./metric.ts";
 import type { Evidence, Outcome } from "./outcome.ts";
+import type { NetworkPath } from "./proxies.ts";
 import type { Threshold } from "./threshold.ts";
 
 /**
@@ -196,6 +197,8 @@ export interface SuiteMetric {
   readonly better: "lower" | "higher";
   /** The revision of the measure's definition; absent for the first. Each revision has a series of its own. */
   readonly revision?: number;
+  /** The run's path, if it affects the value and may differ from that of release 0.4.0. It too has its own series. */
+  readonly path?: NetworkPath;
   /** As `Metric.caveat`. */
   readonly caveat?: string;
 }

@@ -1,4 +1,6 @@
 /** Evidence from a suite's history: confirmed regressions, and thresholds that refer to the baseline. */
+
+import { groupBy } from "../../base/group-by.ts";
 import { BASELINE_MIN } from "../metrics/trends/baseline.ts";
 import {
   evaluateAgainstBaseline,
@@ -9,7 +11,7 @@ import {
   type SeriesStanding,
   standingsOf,
 } from "../metrics/trends/standing.ts";
-import { formatChange, formatMetric } from "../model/format.ts";
+import { formatChange, formatMetric, plural } from "../model/format.ts";
 import type { Evidence } from "../model/outcome.ts";
 import {
   type BaselineThreshold,
@@ -19,6 +21,7 @@ import {
   type SuiteRun,
 } from "../model/suite-run.ts";
 import { waive } from "../policy/waivers.ts";
+import { methodChangeText } from "../report/text/method.ts";
 import {
   acceptanceText,
   doubtText,
@@ -26,7 +29,6 @@ import {
   levelText,
   onsetText,
   planChangeText,
-  REDEFINED,
   regressionSize,
   UNCHECKED_SUBJECT,
   unmeasuredText,
@@ -63,7 +65,7 @@ export function historyEvidence(
     ...thresholds,
     ...targetChangeWarnings(tracked),
     ...planChangeWarnings(tracked),
-    ...redefinitionWarnings(tracked),
+    ...methodChangeWarnings(tracked),
     ...(gate.failsOnRegression ? uncheckedWarning(unchecked, tracked.length) : []),
   ];
 }
@@ -132,13 +134,22 @@ function planChangeWarnings(tracked: readonly SeriesStanding[]): readonly Eviden
   });
 }
 
-function redefinitionWarnings(tracked: readonly SeriesStanding[]): readonly Evidence[] {
-  const metrics = new Set(tracked.flatMap(({ series, isRedefined }) => (isRedefined ? series.metric : [])));
-  return [...metrics].map((metric) => ({
-    subject: `${SERIES_OF} ${metric}`,
-    kind: "warning",
-    summary: `${metric}: ${REDEFINED}, so it starts a new series`,
-  }));
+/** One warning for each reason, because an upgrade changes the method of many metrics at once. */
+function methodChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evidence[] {
+  const changes = tracked.flatMap(({ series: { plan, metric }, methodChange, planChange }) => {
+    if (methodChange === null || planChange?.revertsTo === null) return [];
+    const { before, after, isRevert } = methodChange;
+    const effect = isRevert ? "continues its earlier series" : "starts a new series";
+    return { name: `${metric} of ${plan}`, reason: methodChangeText(metric, before, after), effect };
+  });
+  return [...groupBy(changes, ({ reason, effect }) => `${reason} ${effect}`).values()].map((same) => {
+    const { name, reason, effect } = same[0] as (typeof changes)[number];
+    const names = [...new Set(same.map((change) => change.name))];
+    const warning = { subject: `${SERIES_OF} ${name}`, kind: "warning" } as const;
+    if (names.length === 1) return { ...warning, summary: `${name}: ${reason}, so it ${effect}` };
+    const summary = `${name} and ${plural(names.length - 1, "other metric")}: ${reason}, so each ${effect}`;
+    return { ...warning, summary, details: names };
+  });
 }
 
 function dateOf({ startedAt }: SeriesRun): string {
@@ -176,7 +187,7 @@ function regressionEvidence(
 
 function thresholdEvidence(
   threshold: BaselineThreshold,
-  { run, baseline: earlier, planChange, isRedefined }: SeriesStanding,
+  { run, baseline: earlier, planChange, methodChange }: SeriesStanding,
   current: SeriesRun,
 ): Evidence {
   const { text, metric } = threshold;
@@ -193,7 +204,10 @@ function thresholdEvidence(
     };
   const result = evaluateAgainstBaseline(threshold, measured, earlier);
   if (result === null) {
-    const withSamePlan = isRedefined ? `, because ${REDEFINED}` : " on this kind of host";
+    const withSamePlan =
+      methodChange === null
+        ? " on this kind of host"
+        : `, because ${methodChangeText(metric, methodChange.before, methodChange.after)}`;
     const why = planChange === null ? withSamePlan : `, because ${planChangeText(planChange.keys)}`;
     const summary = `${subject}: no baseline yet${why}; this run starts one`;
     return { subject, kind: "inconclusive", cause: "not-comparable", summary };

@@ -1,10 +1,7 @@
 /** Selects and aggregates the metrics that a suite's history tracks. */
 
-import { MEASURES, measureOf } from "../metrics/measures.ts";
+import { methodOf } from "../metrics/method.ts";
 import { withTimeouts } from "../metrics/metrics.ts";
-import { splitMetricName } from "../model/metric.ts";
-import type { Plan } from "../model/plan.ts";
-import type { Samples } from "../model/samples.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { RunReport } from "./child.ts";
@@ -39,18 +36,9 @@ export function trackedValues(
       value,
       unit,
       better,
-      ...revisionField(name, entry.plan, samples),
+      ...methodOf(name, { plan: entry.plan, samples }),
       ...(caveat === undefined ? {} : { caveat }),
     }));
-}
-
-function revisionField(metric: string, { phases }: Plan, { stretches = [] }: Samples): Pick<SuiteMetric, "revision"> {
-  const measure = measureOf(metric);
-  if (measure?.revision === undefined) return {};
-  const interval = stretches.find(({ name }) => name === splitMetricName(metric)?.where);
-  // A slice lasts until its last response, so counting by completion time has not changed its throughput.
-  const isSliced = phases.some(({ name, slices }) => name === interval?.phase && slices !== undefined);
-  return measure === MEASURES.throughput && isSliced ? {} : { revision: measure.revision };
 }
 
 /**

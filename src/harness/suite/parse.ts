@@ -31,8 +31,16 @@ interface SuiteSource {
   readonly trust: boolean;
 }
 
-/** The reference run tracks CPU per request, which depends on the build and the host but not on time spent waiting. */
-const REFERENCE = { plan: "steady", duration: "4s", metrics: ["request.steady.cpu"] } as const;
+/**
+ * The reference run tracks CPU per request, which depends on the build and the host but not on time spent waiting. It
+ * keeps the proxies that it had in earlier releases, or the host would seem to have changed its speed.
+ */
+const REFERENCE = {
+  plan: "steady",
+  duration: "4s",
+  set: { proxy: "embedded" },
+  metrics: ["request.steady.cpu"],
+} as const;
 
 /**
  * Parses a suite's YAML. `file` is used only in messages. Rejects with `PlanError`, with one line for each validation

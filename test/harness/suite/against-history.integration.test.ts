@@ -267,7 +267,7 @@ test("a corrected measure starts a new series, which is no regression and closes
   assert.deepEqual(exitCodes(healthy), [0, 0, 0]);
   assert.match(JSON.stringify(healthy[0]?.outcome.notes), /definition changed .* starts a new series/);
   const regressed = await afterCorrection([...GOOD, 1, 1, 1]);
-  assert.match(regressed[2]?.headline ?? "", /Regression in .* it was open when the measure's definition changed/);
+  assert.match(regressed[2]?.headline ?? "", /Regression in .* it was open when the method of measurement changed/);
 });
 
 test("the throughput of a phase in slices keeps its series, because its values have not changed", async () => {
@@ -275,6 +275,7 @@ test("the throughput of a phase in slices keeps its series, because its values h
   const entry = (await suiteOf(HEAD)).entries.find(({ part }) => part === "plans") as SuitePlan;
   const sliced = entry.plan.phases.find(({ slices }) => slices !== undefined);
   const samples = {
+    environment: { proxy: "embedded toxiproxy 2" },
     stretches: [
       { name: "steady", phase: "steady", classes: [], outagesNs: {} },
       { name: "sliced", phase: sliced?.name, classes: [], outagesNs: {} },

@@ -8,6 +8,7 @@ import { preloadMs } from "../../model/data-set.ts";
 import type { Metric, MetricUnit } from "../../model/metric.ts";
 import { type Evidence, interruptEvidence, isFailure } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import { plannedPath } from "../../model/proxies.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { mergeEvidence, type SeriesRun } from "../../policy/series.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
@@ -234,6 +235,7 @@ class ComparisonRunner {
       ...(label === undefined ? {} : { label }),
       ratePerSecond,
       ...(plan.faults.length === 0 ? {} : { keptFaults: plan.faults.map(({ name }) => name) }),
+      path: plannedPath(plan),
       looks: this.#looks,
       pairs: this.#pairs,
       ...conclude(this.#findings()),

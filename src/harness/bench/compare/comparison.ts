@@ -6,6 +6,7 @@ import type { ServerDifference } from "../../metrics/difference/server.ts";
 import type { BuildIdentity } from "../../model/build.ts";
 import type { Metric } from "../../model/metric.ts";
 import type { Outcome } from "../../model/outcome.ts";
+import type { NetworkPath } from "../../model/proxies.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 
 /** How much worse B may be than A in one metric. */
@@ -112,6 +113,8 @@ export interface Comparison {
   readonly ratePerSecond: number;
   /** The names of the delays that applied to those runs. Absent if there were none. */
   readonly keptFaults?: readonly string[];
+  /** What the traffic of those runs passed through. Absent up to release 0.4.0. */
+  readonly path?: NetworkPath;
   /** The numbers of pairs after which the results are tested (the interim analyses). */
   readonly looks: readonly number[];
   readonly pairs: readonly Pair[];

@@ -15,6 +15,7 @@ import {
   statusText,
   type Text,
 } from "../../report/document/result.ts";
+import { PATH_TEXTS } from "../../report/text/method.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import { redact } from "../../secrets/known.ts";
@@ -68,10 +69,11 @@ export function comparisonDocument(comparison: Comparison, bisect?: BisectComman
       statusText(THRESHOLD_STATUS[one.verdict]),
     ]),
   };
+  const path = comparison.path === undefined ? "" : `, ${PATH_TEXTS[comparison.path]}`;
   const method =
     pairs.length === 0
       ? "Performance was not compared."
-      : `${pairs.length} pairs of runs, both builds at the same time, each on a new cluster, at ${loadText(comparison)}. The change is the Hodges-Lehmann median of the pairs' ratios; its interval is that of Wilcoxon's signed-rank test, on logarithms. Interim analyses were planned after ${comparison.looks.join(", ")} pairs.`;
+      : `${pairs.length} pairs of runs, both builds at the same time, each on a new cluster, at ${loadText(comparison)}${path}. The change is the Hodges-Lehmann median of the pairs' ratios; its interval is that of Wilcoxon's signed-rank test, on logarithms. Interim analyses were planned after ${comparison.looks.join(", ")} pairs.`;
   const chance =
     "These do not affect the outcome. About one in fifty unchanged metrics appears to have changed by chance.";
   return {

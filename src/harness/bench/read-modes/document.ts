@@ -7,6 +7,7 @@ import { headlineOf } from "../../model/outcome.ts";
 import type { Chart } from "../../report/document/chart.ts";
 import type { Block, Fact, ResultDocument, ResultSection, Text } from "../../report/document/result.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
+import { PATH_TEXTS } from "../../report/text/method.ts";
 import { TargetNames } from "../../report/text/target-names.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import { ANSWER_STYLE, answerHtml, answerTables } from "./answer.ts";
@@ -35,7 +36,6 @@ const METHOD: readonly Fact[] = [
     "The share of reads that were served, or of acknowledged puts that were delivered, within the timeout. A pause is the longest wait for any success. It comes from one partition, and election timeouts are random.",
   ],
   ["staleness", MEASURES.staleness.definition],
-  ["network", "Proxies add the round trips, plus up to 2 ms for their timers."],
   ["CPU", "Summed over all members, at the highest throughput."],
 ];
 
@@ -138,7 +138,9 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
       {
         title: "Method",
         only: ["page"],
-        blocks: [{ facts: [...METHOD, ...(host === null ? [] : [["host", host] as const]), repeat] }],
+        blocks: [
+          { facts: [...METHOD, networkFact(clusters), ...(host === null ? [] : [["host", host] as const]), repeat] },
+        ],
       },
     ],
   };
@@ -175,10 +177,19 @@ function textSections(cluster: ClusterResult, result: ReadModesResult, summary: 
   ];
 }
 
-function conditionsText({ target, members, delayMs, sites }: ClusterResult, { load }: ReadModesResult): string {
+function networkFact(clusters: readonly ClusterResult[]): Fact {
+  const paths = clusters.some(({ path }) => path === "direct")
+    ? "A healthy cluster without a round trip has no proxies. In all other rows, every link has one."
+    : "Every link has a proxy.";
+  return ["network", `${paths} Proxies add the round trips, plus up to 2 ms for their timers.`];
+}
+
+function conditionsText(cluster: ClusterResult, { load }: ReadModesResult): string {
+  const { target, members, delayMs, sites, path, partitions } = cluster;
+  const proxies = path === "direct" && partitions.length > 0 ? "proxies only for partitions" : PATH_TEXTS[path];
   const distance = members === 1 ? "" : `, ${2 * delayMs} ms round trip between them`;
   const requests = `${formatCount(load.ratePerSecond)} requests/s, ${load.writePercent} % puts, ${load.deadlineMs / 1000} s timeout`;
-  return `${target}, ${plural(members, "member")}${sites === undefined ? distance : ` in ${sites}`}; ${requests}`;
+  return `${target}, ${plural(members, "member")}${sites === undefined ? distance : ` in ${sites}`}; ${requests}; ${proxies}`;
 }
 
 function chartSection(title: string, introduction: string, charts: readonly (Chart | null)[]): ResultSection {

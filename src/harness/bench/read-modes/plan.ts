@@ -28,6 +28,8 @@ export const BEFORE_PARTITION_MS = 500;
 export const AFTER_PARTITION_MS = 2500;
 /** The estimated time for launching, settling, checking and writing the report. */
 const RUN_OVERHEAD_MS = 8000;
+/** What a second run adds to that: a launch and a report. The history to check is only divided between the two. */
+const SECOND_RUN_OVERHEAD_MS = 3000;
 
 /** A phase in plan-file syntax, except for its duration. */
 type TimedPhase = WrittenPlan & { readonly ms: number };
@@ -36,8 +38,24 @@ export function capacityPhase(role: Role, mode: ReadMode, factor: number): strin
   return `${role}, ${mode}, readers x${factor}`;
 }
 
-/** The plan that measures a healthy cluster at a fixed rate and at its limit, and then partitions it. */
+/** The plan that measures a healthy cluster at a fixed rate and at its limit, and partitions it unless `isSplit`. */
 export function planOf(setup: ClusterSetup): WrittenPlan {
+  return isSplit(setup) ? planWith(setup, healthyPhases(setup)) : partitionedPlan(setup, healthyPhases(setup));
+}
+
+/** The plan of a second run for the partitions. Null if `planOf` has them, or there are none. */
+export function partitionPlanOf(setup: ClusterSetup): WrittenPlan | null {
+  return isSplit(setup) ? partitionedPlan(setup, [{ name: STEADY_PHASE, ms: STEADY_MS.min, ...loadOf(setup) }]) : null;
+}
+
+/** Whether only the partitions need proxies. They then get a run of their own, so that the healthy one has none. */
+function isSplit(setup: ClusterSetup): boolean {
+  const { runtime = "process", proxy = "auto" } = setup.workload.settings;
+  const hasTopology = setup.cluster.delayMs > 0 || setup.cluster.sites !== undefined;
+  return runtime === "process" && proxy === "auto" && !hasTopology && partitionsOf(setup).length > 0;
+}
+
+function partitionedPlan(setup: ClusterSetup, before: readonly TimedPhase[]): WrittenPlan {
   const faults = partitionsOf(setup).map(({ name, isolate }) => ({
     name: `cut-${name}`,
     partition: { isolate },
@@ -45,7 +63,7 @@ export function planOf(setup: ClusterSetup): WrittenPlan {
     at: `${BEFORE_PARTITION_MS}ms`,
     duration: `${partitionMs(setup)}ms`,
   }));
-  return { ...planWith(setup, phasesOf(setup)), faults };
+  return { ...planWith(setup, [...before, ...partitionPhases(setup)]), faults };
 }
 
 export interface SweepStep {
@@ -79,7 +97,13 @@ export function sweepPlanOf(setup: ClusterSetup, steps: readonly SweepStep[]): W
 export function expectedMs(setup: ClusterSetup): number {
   const fixedMs = RUN_OVERHEAD_MS + setup.workload.preloadMs + WARM_UP_MS;
   const sweepMs = fixedMs + READ_MODES.length * SWEEP_PERCENTS.length * SWEEP_STEP_MS * setup.pace;
-  return phasesOf(setup).reduce((sum, { ms }) => sum + ms, fixedMs) + (setup.isDetailed ? sweepMs : 0);
+  const phases = [...healthyPhases(setup), ...partitionPhases(setup)];
+  return phases.reduce((sum, { ms }) => sum + ms, fixedMs) + secondRunMs(setup) + (setup.isDetailed ? sweepMs : 0);
+}
+
+/** The estimated time that a run of their own adds to the partitions. */
+export function secondRunMs(setup: ClusterSetup): number {
+  return isSplit(setup) ? SECOND_RUN_OVERHEAD_MS + setup.workload.preloadMs + WARM_UP_MS + STEADY_MS.min : 0;
 }
 
 function planWith(setup: ClusterSetup, phases: readonly TimedPhase[]): WrittenPlan {
@@ -100,18 +124,24 @@ function planWith(setup: ClusterSetup, phases: readonly TimedPhase[]): WrittenPl
   };
 }
 
-function phasesOf(setup: ClusterSetup): readonly TimedPhase[] {
+function healthyPhases(setup: ClusterSetup): readonly TimedPhase[] {
   const { cluster, workload, pace } = setup;
   const { ratePerSecond, writePercent } = workload;
-  const load = { open: { ratePerSecond }, mix: mixOf(setup) };
   const readsPerSecond = (ratePerSecond * (1 - writePercent / 100)) / READ_MODES.length / cluster.members;
   const steadyMs = Math.min(STEADY_MS.max, Math.max(STEADY_MS.min, (1000 * STEADY_READS) / readsPerSecond));
-  const partitionPhaseMs = BEFORE_PARTITION_MS + partitionMs(setup) + AFTER_PARTITION_MS;
   return [
     ...rolesOf(cluster).flatMap((role) => capacityPhases(setup, role)),
-    { name: STEADY_PHASE, ms: steadyMs * pace, ...load },
-    ...partitionsOf(setup).map(({ name }) => ({ name: `without ${name}`, ms: partitionPhaseMs, ...load })),
+    { name: STEADY_PHASE, ms: steadyMs * pace, ...loadOf(setup) },
   ];
+}
+
+function partitionPhases(setup: ClusterSetup): readonly TimedPhase[] {
+  const ms = BEFORE_PARTITION_MS + partitionMs(setup) + AFTER_PARTITION_MS;
+  return partitionsOf(setup).map(({ name }) => ({ name: `without ${name}`, ms, ...loadOf(setup) }));
+}
+
+function loadOf(setup: ClusterSetup): WrittenPlan {
+  return { open: { ratePerSecond: setup.workload.ratePerSecond }, mix: mixOf(setup) };
 }
 
 function capacityPhases(setup: ClusterSetup, role: Role): readonly TimedPhase[] {

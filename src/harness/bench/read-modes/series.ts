@@ -3,6 +3,7 @@
 import type { RunHistory } from "../../history/run-history.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
+import { type NetworkPath, pathOf } from "../../model/proxies.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
@@ -10,13 +11,13 @@ import { evidenceOfRun, Series, type SeriesContext } from "../../run/series/seri
 import { type ModeMetrics, metricsOfRun, type RatePoint, ratePointsOf } from "./metrics.ts";
 import { type BenchmarkConfig, type Cluster, type ClusterSetup, clusterText, commonRole, setupsOf } from "./options.ts";
 import { type Places, placesOf } from "./places.ts";
-import { planOf, sweepPlanOf, sweepSteps } from "./plan.ts";
+import { partitionPlanOf, planOf, sweepPlanOf, sweepSteps } from "./plan.ts";
 import { totalMs } from "./time.ts";
 import type { Workload, WrittenPlan } from "./workload.ts";
 
 /** How the run of one cluster ended. */
 interface RunOutcome extends Cluster {
-  /** The cluster, and whether this is its sweep of rates. */
+  /** The cluster, and whether this is a further run of it. */
   readonly subject: string;
   readonly exitCode: number;
   /** The verdict's headline, or the error if there is no verdict. */
@@ -27,6 +28,8 @@ interface RunOutcome extends Cluster {
 }
 
 export interface ClusterResult extends Cluster, Places {
+  /** What the traffic of the healthy cluster passed through. Partitions always have proxies. */
+  readonly path: NetworkPath;
   /** Empty if the cluster had no sweep of rates. */
   readonly rates: readonly RatePoint[];
 }
@@ -88,20 +91,6 @@ export async function measureReadModes(
     return exitCode === EXIT.safety ? null : end.result;
   }
 
-  async function sweep(
-    label: string,
-    setup: ClusterSetup,
-    metrics: readonly ModeMetrics[],
-  ): Promise<readonly RatePoint[]> {
-    const { cluster } = setup;
-    const steps = metrics.flatMap(({ asked, mode, mostPerSecond }) =>
-      asked === commonRole(cluster) && mostPerSecond !== null ? sweepSteps(mode, mostPerSecond) : [],
-    );
-    if (steps.length === 0 || series.isInterrupted) return [];
-    const result = await attempt(label, cluster, `${clusterText(cluster)}, rising rates`, sweepPlanOf(setup, steps));
-    return result === null ? [] : ratePointsOf(steps, result.samples);
-  }
-
   for (const index of series.steps(setups.length)) {
     const setup = setups[index] as ClusterSetup;
     const { cluster } = setup;
@@ -113,11 +102,21 @@ export async function measureReadModes(
     const label = `${index + 1}/${setups.length}`;
     const result = await attempt(label, cluster, subject, planOf(setup));
     if (result === null) continue;
-    const places = placesOf(setup, result.history);
+    const runAgain: FurtherRun = async (purpose, plan) =>
+      series.isInterrupted ? null : await attempt(label, cluster, `${subject}, ${purpose}`, plan);
+    const places = await withPartitions(setup, placesOf(setup, result.history), runAgain);
+    // A violation under a partition also discredits the speed of the healthy run.
+    if (runs.at(-1)?.exitCode === EXIT.safety) continue;
+    const path = pathOf(result.samples.environment.proxy);
     const metrics = metricsOfRun(cluster, places, result.samples, result.history.operations);
     figures.push(...metrics);
     if (metrics.length > 0)
-      clusters.push({ ...cluster, ...places, rates: setup.isDetailed ? await sweep(label, setup, metrics) : [] });
+      clusters.push({
+        ...cluster,
+        ...places,
+        path,
+        rates: setup.isDetailed ? await sweep(setup, metrics, runAgain) : [],
+      });
     else if (result.verdict.exitCode === EXIT.pass)
       evidence.push({
         subject,
@@ -135,6 +134,28 @@ export async function measureReadModes(
   const { ratePerSecond, writePercent, deadlineMs } = config.workload;
   const load = { ratePerSecond, writePercent, deadlineMs };
   return { outcome, figures, clusters, load, runs, interrupted: series.isInterrupted, machine, indicativeOnly };
+}
+
+/** Runs another plan for the same cluster. Resolves with null if it has no usable measurements. */
+type FurtherRun = (purpose: string, plan: WrittenPlan) => Promise<RecordedRun | null>;
+
+/** Adds the partitions to the places of the first run, if they have a run of their own. */
+async function withPartitions(setup: ClusterSetup, places: Places, run: FurtherRun): Promise<Places> {
+  const plan = partitionPlanOf(setup);
+  const result = plan === null || places.byRole.length === 0 ? null : await run("partitions", plan);
+  return result === null ? places : { ...places, partitions: placesOf(setup, result.history).partitions };
+}
+
+async function sweep(
+  setup: ClusterSetup,
+  metrics: readonly ModeMetrics[],
+  run: FurtherRun,
+): Promise<readonly RatePoint[]> {
+  const steps = metrics.flatMap(({ asked, mode, mostPerSecond }) =>
+    asked === commonRole(setup.cluster) && mostPerSecond !== null ? sweepSteps(mode, mostPerSecond) : [],
+  );
+  const result = steps.length === 0 ? null : await run("rising rates", sweepPlanOf(setup, steps));
+  return result === null ? [] : ratePointsOf(steps, result.samples);
 }
 
 function timeText(ms: number): string {

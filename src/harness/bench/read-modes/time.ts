@@ -1,7 +1,7 @@
 /** Fits the read-modes benchmark into a time budget. */
 import { RunError } from "../../run/error.ts";
 import { type BenchmarkConfig, type ClusterSetup, setupsOf } from "./options.ts";
-import { expectedMs } from "./plan.ts";
+import { expectedMs, secondRunMs } from "./plan.ts";
 
 /** Shorter measurements would last only a few round trips. */
 const PACE_MIN = 0.25;
@@ -24,7 +24,10 @@ export function withinBudget(
   const msAt = (pace: number, isBrief: boolean): number => totalMs(setupsOf({ ...parameters, pace, isBrief }));
   const isBrief = budgetMs < msAt(DETAILED_PACE_MIN, false);
   const pace = 1 + (budgetMs - msAt(1, isBrief)) / (msAt(2, isBrief) - msAt(1, isBrief));
-  const neededSeconds = Math.ceil(msAt(PACE_MIN, true) / OVERRUN_MAX / 1000);
+  // Release 0.4.0 had no second runs, and its budgets stay valid too.
+  const shortest = setupsOf({ ...parameters, pace: PACE_MIN, isBrief: true });
+  const shortestMs = shortest.reduce((sum, setup) => sum + expectedMs(setup) - secondRunMs(setup), 0);
+  const neededSeconds = Math.ceil(shortestMs / OVERRUN_MAX / 1000);
   if (budgetMs >= neededSeconds * 1000) return { ...parameters, pace: Math.max(PACE_MIN, pace), isBrief };
   throw new RunError(
     `this benchmark needs at least ${neededSeconds}s: raise --budget, or use fewer targets, members or delays`,

@@ -2,6 +2,7 @@
 import type { Cell } from "../../model/capacity.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome, statusOf } from "../../model/outcome.ts";
+import { type NetworkPath, onSamePath, plannedPath } from "../../model/proxies.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { waive } from "../../policy/waivers.ts";
 import { type MetricSummary, summarize } from "./metrics.ts";
@@ -23,6 +24,8 @@ export interface Combination {
 export interface VaryResult {
   readonly outcome: Outcome;
   readonly combinations: readonly Combination[];
+  /** What the runs' traffic passed through. There are several only if the proxy or the kind of target was varied. */
+  readonly networkPaths: readonly NetworkPath[];
   /** Each has an estimate for each combination. */
   readonly metrics: readonly MetricSummary[];
   /** The chosen metrics that no run has measured. */
@@ -42,6 +45,8 @@ export function conclude(
     names,
     runs.map((own) => own.map((run) => run.metrics)),
   );
+  const plans = variants.map(({ plan }) => plan);
+  const networkPaths = [...new Set(plans.map((plan) => plannedPath(onSamePath(plan, plans))))];
   const unmeasured = names.filter((name) => !metrics.some((one) => one.name === name));
   const short = variants.flatMap((variant, i): readonly Evidence[] => {
     const [subject, own = []] = [variantName(variant), runs[i]];
@@ -75,6 +80,7 @@ export function conclude(
     combinations,
     metrics,
     unmeasured,
+    networkPaths,
   };
 }
 

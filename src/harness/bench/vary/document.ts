@@ -13,6 +13,7 @@ import {
   type TextBlock,
 } from "../../report/document/result.ts";
 import { MARK } from "../../report/text/indicative.ts";
+import { PATH_TEXTS } from "../../report/text/method.ts";
 import { metricPhrase } from "../../report/text/metric-change.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
@@ -65,6 +66,7 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
   const { outcome, combinations } = result;
   const paths = Object.keys(combinations[0]?.settings ?? {});
   const runs = plural(combinations.flatMap((one) => one.runs).length, "run");
+  const measured = result.networkPaths.map((path) => PATH_TEXTS[path]).join(" or ");
   const note = hasIntervals(result) ? (combinations.length > 1 ? NOISE_NOTE : null) : FEW_RUNS_NOTE;
   return {
     name: plan,
@@ -83,7 +85,7 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
       { title: "Charts", blocks: varyCharts(result) },
       { title: "Runs", only: ["page"], blocks: [runsTable(combinations)] },
     ],
-    page: { about: `${plan}: ${runs} over ${paths.join(", ")}`, style: STYLE },
+    page: { about: `${plan}: ${runs} over ${paths.join(", ")}, ${measured}`, style: STYLE },
   };
 }
 

@@ -67,6 +67,8 @@ export interface ConfirmedRegression {
   /** `before` is the baseline and `after` the current level, in the metric's unit. */
   readonly before: number;
   readonly after: number;
+  /** The worst value at which it counts as fixed. */
+  readonly fixedAt: number;
   /** For a drift, the number of values over which it was confirmed; null for a step. */
   readonly driftRuns: number | null;
 }
@@ -125,8 +127,14 @@ export class BaselineTracker {
   get regression(): ConfirmedRegression | null {
     const episode = this.#episode;
     if (episode === null || episode.fixed.length > 0) return null;
-    const { since, driftRuns, baseline, worse } = episode;
-    return { since, driftRuns, before: this.#valueOf(baseline), after: this.#valueOf(median(worse)) };
+    const { since, driftRuns, baseline, worse, fixedAt } = episode;
+    return {
+      since,
+      driftRuns,
+      before: this.#valueOf(baseline),
+      after: this.#valueOf(median(worse)),
+      fixedAt: this.#valueOf(fixedAt),
+    };
   }
 
   /** Discards the baseline, so that the next value begins a new one. This accepts a regression. */

@@ -11,6 +11,7 @@ import type {
   SuiteRun,
 } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
+import { type Method, methodKey } from "../method.ts";
 import { meetsThreshold } from "../thresholds.ts";
 import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS } from "./baseline.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
@@ -37,7 +38,6 @@ interface SeriesEntry {
 
 export interface MetricPoint extends SeriesEntry {
   readonly measured: SuiteMetric;
-  readonly revision?: number | undefined;
 }
 
 export interface Regression {
@@ -51,10 +51,12 @@ export interface Regression {
   /** `before` is the baseline and `after` the current level, in the metric's unit. */
   readonly before: number;
   readonly after: number;
+  /** The worst value at which it counts as fixed. */
+  readonly fixedAt: number;
   /** How the host's probes changed at the same time; null if they did not. */
   readonly host: HostChange | null;
   /** What separates this suite run from the series in which the regression is open; null if it is its own. */
-  readonly inheritedAcross: "host" | "plan" | "measure" | null;
+  readonly inheritedAcross: "host" | "plan" | "method" | null;
 }
 
 /** A plan that is not the one with which its metrics were last measured. */
@@ -65,6 +67,14 @@ interface PlanChange {
   readonly after: SeriesRun;
   /** If the edit was a revert, the last suite run with the present version; otherwise null. */
   readonly revertsTo: SeriesRun | null;
+}
+
+/** A method that is not the one with which a metric was last measured. */
+interface MethodChange {
+  readonly before: Method;
+  readonly after: Method;
+  /** Whether the history has earlier values of the present method. */
+  readonly isRevert: boolean;
 }
 
 interface Standing {
@@ -87,8 +97,8 @@ export interface SeriesStanding extends Standing {
   readonly planChange: PlanChange | null;
   /** Null unless the target has taken the place of others of its kind. */
   readonly targetChange: TargetChange | null;
-  /** Whether the measure's definition changed since the metric's last value. */
-  readonly isRedefined: boolean;
+  /** Null unless the method changed since the metric's last value. */
+  readonly methodChange: MethodChange | null;
 }
 
 /** The standing of every metric that `current` tracks. `history` holds every suite run of the reports directory. */
@@ -121,16 +131,13 @@ export function standingsOf(
       const points = pointsOf(earlierEntries, metric);
       const [point] = pointsOf(currentEntries, metric);
       const restartsMs = ofTarget.filter((one) => covers(one, series)).map(({ since }) => Date.parse(since));
-      const revision = (point ?? points.at(-1))?.revision;
-      const isRedefined = points.length > 0 && points.at(-1)?.revision !== revision;
-      const groups = comparableGroups(points);
-      const own = groups.get(conditionsOf({ suiteRun: current, version, revision })) ?? [];
-      const { baseline, regression: found } = replay(own, point, current, restartsMs);
-      const others = [...groups.values()].filter((group) => group !== own);
-      const regression = found ?? inheritedRegression(others, own, current, version, restartsMs);
+      const measured: Method = (point ?? points.at(-1))?.measured ?? {};
+      const conditions = { suiteRun: current, version, measured };
+      const { baseline, regression } = standingAcross(points, point, conditions, restartsMs);
+      const methodChange = methodChangeOf(points, measured);
       const isChecked = regression !== null || (baseline.length >= BASELINE_MIN && !run.unmeasured?.includes(metric));
       const planChange = planChangeOf(points, version);
-      return { run, series, baseline, regression, isChecked, isRedefined, planChange, targetChange };
+      return { run, series, baseline, regression, isChecked, methodChange, planChange, targetChange };
     });
   });
 }
@@ -139,7 +146,7 @@ function pointsOf(entries: readonly SeriesEntry[], metric: string): readonly Met
   const points: MetricPoint[] = [];
   for (const { suiteRun, run, version } of entries) {
     const measured = findMetric(run.figures, metric);
-    if (measured !== undefined) points.push({ suiteRun, run, measured, version, revision: measured.revision });
+    if (measured !== undefined) points.push({ suiteRun, run, measured, version });
   }
   return points;
 }
@@ -158,26 +165,71 @@ function planChangeOf(earlier: readonly MetricPoint[], version: PlanFingerprint)
   return { keys: changedKeys(last.version, version), after: last.suiteRun, revertsTo };
 }
 
+function methodChangeOf(earlier: readonly MetricPoint[], after: Method): MethodChange | null {
+  const before = earlier.at(-1)?.measured;
+  if (before === undefined || methodKey(before) === methodKey(after)) return null;
+  return { before, after, isRevert: earlier.some(({ measured }) => methodKey(measured) === methodKey(after)) };
+}
+
 /**
- * A regression that is still open on another kind of host, or with another plan or definition, and that the `own`
- * series cannot detect because it has no baseline from before it. Returns null if there is none.
+ * The standing in the series of the present conditions. That series inherits a regression that is open on another kind
+ * of host, or with another plan or method, if it cannot detect it for lack of a baseline from before it.
  */
-function inheritedRegression(
-  others: readonly (readonly MetricPoint[])[],
-  own: readonly MetricPoint[],
-  current: SeriesRun,
-  version: PlanFingerprint,
+function standingAcross(
+  earlier: readonly MetricPoint[],
+  point: MetricPoint | undefined,
+  conditions: Pick<MetricPoint, "suiteRun" | "version"> & { readonly measured: Method },
   restartsMs: readonly number[],
-): Regression | null {
+): Standing {
+  const { suiteRun: current, version } = conditions;
+  const groups = comparableGroups(earlier);
+  const own = groups.get(conditionsOf(conditions)) ?? [];
+  const others = [...groups.values()].filter((group) => group !== own);
+  const open: Regression[] = [];
+  const fixesMs: number[] = [];
   for (const points of others) {
     const { regression } = replay(points, undefined, current, restartsMs);
     if (regression === null) continue;
-    const { startedAt, machine } = regression.first.suiteRun;
+    const { startedAt } = regression.first.suiteRun;
     if (own.filter((one) => one.suiteRun.startedAt < startedAt).length >= BASELINE_MIN) continue;
-    if (hostKind(machine) !== hostKind(current.machine)) return { ...regression, inheritedAcross: "host" };
-    return { ...regression, inheritedAcross: regression.first.version.id === version.id ? "measure" : "plan" };
+    const fix = fixOf(regression, point === undefined ? own : [...own, point]);
+    // The series began at the regressed level. With that as its baseline, a relapse would pass.
+    if (fix !== null) fixesMs.push(Date.parse(fix.suiteRun.startedAt));
+    else if (others.every((series) => fixOf(regression, series) === null)) open.push(regression);
   }
+  const standing = replay(own, point, current, [...restartsMs, ...fixesMs]);
+  const [inherited] = open;
+  if (standing.regression !== null || inherited === undefined) return standing;
+  const { first } = inherited;
+  const onSameHost = first.version.id === version.id ? "method" : "plan";
+  const inheritedAcross = hostKind(first.suiteRun.machine) === hostKind(current.machine) ? onSameHost : "host";
+  return { ...standing, regression: { ...inherited, inheritedAcross } };
+}
+
+/**
+ * The first of the values with which a later series on the same kind of host shows a regression to be fixed, or null.
+ * Reaching the old baseline is not enough, because another plan or method may do that with the regressed build. The
+ * series must also improve on its own first values by as much as a fix takes.
+ */
+function fixOf({ latest, after, fixedAt }: Regression, series: readonly MetricPoint[]): MetricPoint | null {
+  const { startedAt, machine } = latest.suiteRun;
+  const later = distinct(series).filter(
+    ({ suiteRun }) => suiteRun.startedAt > startedAt && hostKind(suiteRun.machine) === hostKind(machine),
+  );
+  if (later.length < BASELINE_MIN + CONFIRMING_RUNS) return null;
+  const values = later.map(({ measured }) => flooredValue(measured));
+  const regressed = median(values.slice(0, BASELINE_MIN));
+  const limits = [fixedAt, regressed * (fixedAt / after)];
+  const isFixed = (value: number): boolean =>
+    latest.measured.better === "lower" ? value <= Math.min(...limits) : value >= Math.max(...limits);
+  for (let start = BASELINE_MIN; start + CONFIRMING_RUNS <= values.length; start++)
+    if (values.slice(start, start + CONFIRMING_RUNS).every(isFixed)) return later[start] as MetricPoint;
   return null;
+}
+
+/** A shard result that was merged twice counts as one measurement. */
+function distinct(points: readonly MetricPoint[]): MetricPoint[] {
+  return [...new Map(points.map((one) => [one.suiteRun.startedAt, one])).values()];
 }
 
 /** Replays the `earlier` values and then `own`, that of `suiteRun`. The baseline restarts at each of `restartsMs`. */
@@ -187,8 +239,7 @@ function replay(
   suiteRun: SeriesRun,
   restartsMs: readonly number[],
 ): Standing {
-  // A shard result that was merged twice counts as one measurement.
-  const points = [...new Map(earlier.map((one) => [one.suiteRun.startedAt, one])).values()];
+  const points = distinct(earlier);
   const measured = (own ?? points[0])?.measured;
   if (measured === undefined) return { baseline: [], regression: null };
   const tracker = new BaselineTracker(measured.better);
@@ -209,7 +260,7 @@ function replay(
     tracker.add(flooredValue(own.measured));
   }
   if (tracker.regression === null) return { baseline, regression: null };
-  const { since, before, after, driftRuns } = tracker.regression;
+  const { since, before, after, fixedAt, driftRuns } = tracker.regression;
   const hosts = (from: number, to: number): SeriesRun["machine"][] =>
     points.slice(Math.max(0, from), to).map((one) => one.suiteRun.machine);
   const slower = measured.better === "lower" ? after / before : before / after;
@@ -219,7 +270,10 @@ function replay(
   const [last, first] = points.slice(since - 1) as [MetricPoint, MetricPoint];
   const latest = points.at(-1) as MetricPoint;
   const driftedTo = driftRuns === null ? null : latest;
-  return { baseline, regression: { last, first, latest, driftedTo, before, after, host, inheritedAcross: null } };
+  return {
+    baseline,
+    regression: { last, first, latest, driftedTo, before, after, fixedAt, host, inheritedAcross: null },
+  };
 }
 
 /** The result of a threshold that refers to the baseline, in the metric's unit. */

@@ -11,6 +11,7 @@ import {
 } from "../../model/suite-run.ts";
 import { type ChangePoint, changePoints } from "../../stats/change-points.ts";
 import { measureOf } from "../measures.ts";
+import { type Method, methodKey } from "../method.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
 import { planVersionsOf } from "./plan-versions.ts";
 import { Successions } from "./successions.ts";
@@ -35,7 +36,7 @@ export interface TrendPoint {
   readonly suiteRun: SuiteRun;
   readonly run: SuiteEntry;
   readonly value: number;
-  readonly revision?: number | undefined;
+  readonly measured: Method;
   readonly caveat?: string | undefined;
   readonly version: PlanFingerprint;
 }
@@ -85,7 +86,8 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
   for (const suiteRun of suiteRuns)
     for (const run of suiteRun.runs) {
       const target = successions.latestTarget(suiteRun.suite, run);
-      for (const { name, unit, better, value, revision, caveat } of run.figures) {
+      for (const measured of run.figures) {
+        const { name, unit, better, value, caveat } = measured;
         const key = JSON.stringify([suiteRun.suite, name, run.plan]);
         const trend = trends.get(key) ?? {
           suite: suiteRun.suite,
@@ -96,7 +98,7 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
         trends.set(key, trend);
         const points = trend.lines.get(target) ?? [];
         trend.lines.set(target, points);
-        points.push({ suiteRun, run, value, revision, caveat, version: versionOf(run) });
+        points.push({ suiteRun, run, value, measured, caveat, version: versionOf(run) });
       }
     }
   return [...trends.values()].map((trend) => ({
@@ -111,13 +113,13 @@ function stepsOf(points: readonly TrendPoint[], metric: Trend["metric"]): readon
 
 interface Measured {
   readonly suiteRun: Pick<SuiteRun, "machine">;
-  readonly revision?: number | undefined;
+  readonly measured: Method;
   readonly version: PlanFingerprint;
 }
 
-/** The kind of host, the plan's version and the measure's revision. Values are compared only if all are the same. */
-export function conditionsOf({ suiteRun, version, revision = 1 }: Measured): string {
-  return `${hostKind(suiteRun.machine)} ${version.id} ${revision}`;
+/** The kind of host, the plan's version and the method. Values are compared only if all are the same. */
+export function conditionsOf({ suiteRun, version, measured }: Measured): string {
+  return `${hostKind(suiteRun.machine)} ${version.id} ${methodKey(measured)}`;
 }
 
 /** Groups values by `conditionsOf`. A host that returns, or an edit that is reverted, thus continues its own series. */

@@ -1,5 +1,6 @@
 /** The dashboard's trend charts. */
 
+import { methodKey } from "../../metrics/method.ts";
 import { changedKeys } from "../../metrics/trends/plan-versions.ts";
 import type { MetricPoint } from "../../metrics/trends/standing.ts";
 import { conditionsOf, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
@@ -9,7 +10,8 @@ import { plotGroup } from "../plot/figure.ts";
 import { type Axis, type LinePlot, type Mark, type PlotSeries, seriesColour } from "../plot/model.ts";
 import { DAY_MS } from "../plot/scale.ts";
 import { withCaveat } from "../text/indicative.ts";
-import { planChangeText, REDEFINED } from "../text/regression.ts";
+import { methodChangeText } from "../text/method.ts";
+import { planChangeText } from "../text/regression.ts";
 import { stepKind } from "./change-points.ts";
 import type { OpenRegression } from "./regressions.ts";
 import { noiseOf, shortLabel } from "./text.ts";
@@ -62,7 +64,7 @@ function trendChart(trend: Trend, id: string, targets: readonly string[], ownMar
   const steps = new Map(
     lines.flatMap((line) => stepMarks(trend, line)).map((mark) => [`${mark.at} ${mark.label}`, mark]),
   );
-  const marks = [...editMarks(lines), ...steps.values(), ...ownMarks];
+  const marks = [...editMarks(trend.metric.name, lines), ...steps.values(), ...ownMarks];
   const labels = new Map<number, string>();
   for (const point of points)
     if (point.suiteRun.label !== undefined) labels.set(dayOf(point), shortLabel(point.suiteRun.label));
@@ -100,7 +102,7 @@ function trendChart(trend: Trend, id: string, targets: readonly string[], ownMar
   return plotGroup(axis, [plot], { compact: true });
 }
 
-/** The line is broken wherever the plan or the kind of host changed: those values are not comparable. */
+/** The line is broken wherever the plan, the method or the kind of host changed: those values are not comparable. */
 function pointsOf({ points }: TrendLine): PlotSeries["points"] {
   return points.flatMap((point, i) => {
     const last = points[i - 1] ?? point;
@@ -114,15 +116,16 @@ function placeOf(point: TrendPoint): readonly [number, number] {
   return [dayOf(point), Number(point.value.toPrecision(3))];
 }
 
-/** A note wherever the plan was edited, or the measure redefined. */
-function editMarks(lines: readonly TrendLine[]): readonly Mark[] {
+/** A note wherever the plan was edited, or the method changed. */
+function editMarks(metric: string, lines: readonly TrendLine[]): readonly Mark[] {
   const edits = new Map<number, string>();
   for (const { points } of lines)
     points.slice(1).forEach((point, i) => {
       const last = points[i] as TrendPoint;
       if (last.version.id !== point.version.id)
         edits.set(between(last, point), planChangeText(changedKeys(last.version, point.version)));
-      else if (last.revision !== point.revision) edits.set(between(last, point), REDEFINED);
+      else if (methodKey(last.measured) !== methodKey(point.measured))
+        edits.set(between(last, point), methodChangeText(metric, last.measured, point.measured));
     });
   return [...edits].map(([at, label]) => ({ at, kind: "note", label }));
 }

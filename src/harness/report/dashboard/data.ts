@@ -1,5 +1,6 @@
 /** Collects the data of the dashboard's script. */
 
+import { methodKey } from "../../metrics/method.ts";
 import { type PlanVersions, planVersionsOf } from "../../metrics/trends/plan-versions.ts";
 import { Successions } from "../../metrics/trends/successions.ts";
 import { type SuiteEntry, type SuiteMetric, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
@@ -57,6 +58,7 @@ function rowData(
       unit,
       better,
       values,
+      methods: all(({ figures }) => methodKey(figures.find((metric) => metric.name === name) ?? {})),
       noise: noiseOf(values),
     })),
   };

@@ -6,6 +6,7 @@
 import { sum } from "../../../base/sum.ts";
 import { busyHost } from "../../metrics/indicative.ts";
 import { overlapNs } from "../../metrics/intervals.ts";
+import { isMeasuredAlike } from "../../metrics/method.ts";
 import { largest } from "../../metrics/server.ts";
 import { FLOORS, floorOf } from "../../metrics/trends/trends.ts";
 import { type Metric, type MetricName, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
@@ -43,7 +44,9 @@ export interface RunDifference {
 /** Compares one metric of run A with the same metric of run B. */
 export function differenceOf(pair: RunPair, a: Metric, b: Metric): RunDifference {
   const name = splitMetricName(a.name) as MetricName;
-  const [ratio, noise] = [b.value / a.value, noiseOf(pair, name)];
+  const ratio = b.value / a.value;
+  // Nothing in the runs tells how much of a difference their methods make.
+  const noise = isMeasuredAlike(a.name, ...pair) ? noiseOf(pair, name) : null;
   const floored = Math.max(b.value, floorOf(b)) / Math.max(a.value, floorOf(a));
   const factor = Math.max(floored, 1 / floored);
   const direction = floored > 1 === (a.better === "lower") ? "worse" : "better";

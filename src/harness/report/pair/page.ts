@@ -1,8 +1,10 @@
 /** Assembles the pair report, which compares two runs. */
 
 import { busyHost } from "../../metrics/indicative.ts";
+import { hasOpenLoop } from "../../metrics/method.ts";
 import { commitText, labelledBuildText } from "../../model/build.ts";
 import { formatDuration } from "../../model/format.ts";
+import { pathOf } from "../../model/proxies.ts";
 import { FLAME_STYLE } from "../difference/flame.ts";
 import { statusBadge } from "../document/badge.ts";
 import { reportPage } from "../document/frame.ts";
@@ -10,6 +12,7 @@ import { type Html, html } from "../document/html.ts";
 import { stepHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import { indicativeText } from "../text/indicative.ts";
+import { pathText } from "../text/method.ts";
 import { formatTarget } from "../text/target.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";
 import { changesTable, comparedRows, largestChanges, metricsTable, relationOf } from "./metrics.ts";
@@ -43,7 +46,7 @@ body { max-width: 1320px; } header { overflow-wrap: anywhere; } .warning { max-w
 export function pairPage(pair: RunPair): string {
   const [a, b] = pair;
   const rows = comparedRows(pair);
-  const isComparable = hostOf(a) === hostOf(b) && !isTooBusyToCompare(pair);
+  const isComparable = hostOf(a) === hostOf(b) && !isTooBusyToCompare(pair) && methodWarnings(pair).length === 0;
   const changes = isComparable ? largestChanges(rows) : [];
   return reportPage({
     title: `${a.samples.run} and ${b.samples.run}`,
@@ -78,6 +81,10 @@ function nextStep(pair: RunPair, isComparable: boolean): NextStep {
   const unsound = pair.findLast(({ verdict }) => verdict.outcome.status !== "PASS");
   if (unsound !== undefined)
     return { text: `Read the report of run ${unsound.letter} first, because it did not pass.` };
+  if (methodWarnings(pair).length > 0)
+    return {
+      text: "Repeat both runs with this version of faultline and on the same path, or run `faultline compare`.",
+    };
   return isComparable
     ? { text: "Before you decide, run `faultline compare`, which measures both builds in many pairs of runs." }
     : { text: "Repeat both runs on one idle host, or run `faultline compare`." };
@@ -98,7 +105,7 @@ function runCard({ letter, verdict, samples }: PairedRun): Html {
 `;
 }
 
-/** Warnings about differences in host or plan, which can change the metrics regardless of the target. */
+/** Warnings about differences in host, plan or method, which can change the metrics regardless of the target. */
 function differences([a, b]: RunPair): readonly string[] {
   const setting = (plan: PairedRun["plan"], name: string): string => JSON.stringify(plan[name] ?? null);
   const parts = [...new Set([...Object.keys(a.plan), ...Object.keys(b.plan)])].filter(
@@ -107,9 +114,27 @@ function differences([a, b]: RunPair): readonly string[] {
   return [
     ...(hostOf(a) === hostOf(b) ? [] : ["The runs were made on different hosts, so their metrics are not comparable."]),
     ...(parts.length === 0 ? [] : [`The plans differ in: ${parts.join(", ")}.`]),
+    ...methodWarnings([a, b]),
     ...busyHostWarning([a, b]),
     ...[a, b].flatMap(({ serverProblem }) => serverProblem ?? []),
   ];
+}
+
+function methodWarnings(pair: RunPair): readonly string[] {
+  const a = pair[0].samples.environment;
+  const b = pair[1].samples.environment;
+  const warnings: string[] = [];
+  if (pathOf(a.proxy) !== pathOf(b.proxy))
+    warnings.push(
+      `A ran ${pathText(a)} and B ${pathText(b)}, so their latency, throughput and CPU time are not comparable.`,
+    );
+  if (a.latencyRevision !== b.latencyRevision && pair.some(({ plan }) => hasOpenLoop(plan.phases))) {
+    const older = (a.latencyRevision ?? 1) < (b.latencyRevision ?? 1) ? "A" : "B";
+    warnings.push(
+      `${older} is from an earlier faultline, whose open-loop latencies include up to 1 ms of its timer, so they are not comparable.`,
+    );
+  }
+  return warnings;
 }
 
 function busyHostWarning(pair: RunPair): readonly string[] {

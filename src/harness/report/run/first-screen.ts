@@ -9,6 +9,7 @@ import { evidenceText, headOf, nextStepsOf } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
+import { pathText } from "../text/method.ts";
 import { besideStatus } from "../text/status.ts";
 import { formatTarget } from "../text/target.ts";
 import { environmentRemarks } from "../text/warnings.ts";
@@ -48,7 +49,9 @@ export function firstScreen(run: HeadedRun, { figure, replacesProof = false, shr
     proof: replacesProof ? [] : [...description, ...shared.proof, ...unverifiedTexts(run)],
     warnings: [...progressTexts(run), ...shared.warnings, ...environmentRemarks(samples).warnings],
     next: run.isRunning ? [] : [...fixSteps(verdict), ...stepsOf(verdict, shrink)],
-    page: { about: `${samples.run} · ${formatTarget(samples.environment.target)} · ${samples.startedAt}` },
+    page: {
+      about: `${samples.run} · ${formatTarget(samples.environment.target)}, ${pathText(samples.environment)} · ${samples.startedAt}`,
+    },
   };
   const { reasons, rest: omitted } = headOf(head);
   const said = [head.headline, ...head.proof, ...reasons.map(({ text }) => text)].join("\n");

@@ -6,8 +6,6 @@ import { formatChange, formatMetric } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import { runSubject, type SuiteEntry, testedBuild } from "../../model/suite-run.ts";
 
-export const REDEFINED = "the measure's definition changed with this version of faultline";
-
 /** The logarithmic size, for sorting. */
 export function regressionSize({ before, after }: Pick<Regression, "before" | "after">): number {
   return Math.abs(Math.log(after / before));
@@ -40,8 +38,8 @@ export function doubtText({ first, host, inheritedAcross }: Regression): string 
   const foundOn = hostKind(first.suiteRun.machine);
   if (inheritedAcross === "plan")
     return "; it was open when the plan changed, and the present plan has no baseline from before the regression";
-  if (inheritedAcross === "measure")
-    return "; it was open when the measure's definition changed, and the present one has no baseline from before the regression";
+  if (inheritedAcross === "method")
+    return "; it was open when the method of measurement changed, and the present one has no baseline from before the regression";
   if (inheritedAcross === "host")
     return `; it is open on another kind of host (${foundOn}), and this host has no baseline from before the regression`;
   return host?.isCause === true ? `; the host's ${host.probe} probe changed too, ${formatChange(host.ratio)}` : "";

@@ -7,6 +7,7 @@ import { Stalls } from "../../checks/liveness/stalls.ts";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import type { LoadDriver } from "../../load/driver.ts";
 import { hasHealthyInterval } from "../../metrics/healthy.ts";
+import { LATENCY_REVISION } from "../../metrics/method.ts";
 import { placesOf, plannedMembers } from "../../metrics/places.ts";
 import type { SamplesSettings } from "../../metrics/run-tallies.ts";
 import { samplesOf } from "../../metrics/samples.ts";
@@ -81,6 +82,7 @@ export function environmentOf(
     ...(buildName === undefined ? {} : { buildName }),
     ...(label === undefined ? {} : { label }),
     proxy: cluster.proxyVersion,
+    latencyRevision: LATENCY_REVISION,
   };
 }
 

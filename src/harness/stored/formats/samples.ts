@@ -123,6 +123,7 @@ const environment = z.object({
   buildName: text.optional(),
   label: text.optional(),
   proxy: text,
+  latencyRevision: number.optional(),
 });
 
 /** The first line of unfinished.jsonl. */

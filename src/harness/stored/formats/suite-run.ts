@@ -16,6 +16,7 @@ export const SUITE_METRIC: Format<SuiteMetric> = format(
     unit: UNIT,
     better: z.enum(["lower", "higher"]),
     revision: number.optional(),
+    path: z.enum(["direct", "embedded", "toxiproxy"]).optional(),
     caveat: text.optional(),
   }),
 );

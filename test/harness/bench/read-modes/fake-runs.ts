@@ -12,6 +12,7 @@ import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type { OperationRecord } from "../../../../src/harness/model/history.ts";
 import { classified, decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
 import { memberNames, type Phase, type Plan } from "../../../../src/harness/model/plan.ts";
+import { hasProxies, NO_PROXY } from "../../../../src/harness/model/proxies.ts";
 import { isSiteChoice, membersAt } from "../../../../src/harness/model/topology.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
@@ -157,7 +158,8 @@ export function runOf(
     requests: { latency: { percentilesNs: { p50: MS } } },
   }));
   const machine = { cpu: "c", cores: 2, filesystem: "ext4", fsyncP99Ns: MS, node: "20", faultlineVersion: "1" };
-  const environment = { ...machine, saturated: saturatesGenerator ? capacity : [] };
+  const proxy = hasProxies(plan) ? "embedded toxiproxy 2" : NO_PROXY;
+  const environment = { ...machine, proxy, saturated: saturatesGenerator ? capacity : [] };
   const outcome = decideOutcome(
     ["run"],
     [

@@ -9,7 +9,7 @@ import { answerTables } from "../../../../src/harness/bench/read-modes/answer.ts
 import { conclusionsOf } from "../../../../src/harness/bench/read-modes/conclusions.ts";
 import { readModesDocument, saveReadModes } from "../../../../src/harness/bench/read-modes/document.ts";
 import { setupsOf } from "../../../../src/harness/bench/read-modes/options.ts";
-import { planOf } from "../../../../src/harness/bench/read-modes/plan.ts";
+import { partitionPlanOf, planOf } from "../../../../src/harness/bench/read-modes/plan.ts";
 import type { ReadModesResult } from "../../../../src/harness/bench/read-modes/series.ts";
 import { throughputTable } from "../../../../src/harness/bench/read-modes/table.ts";
 import { totalMs, withinBudget } from "../../../../src/harness/bench/read-modes/time.ts";
@@ -36,7 +36,7 @@ test("the generated plan is valid for every cluster size, delay and pace", () =>
     for (const setup of setupsOf({ ...CONFIG, members: [1, 2, 3, 7], delaysMs: [0, 100], pace })) {
       const { members, delayMs } = setup.cluster;
       const plan = parsed(planOf(setup));
-      assert.equal(plan.faults.length > 0, members >= 3);
+      assert.equal(parsed(partitionPlanOf(setup) ?? planOf(setup)).faults.length > 0, members >= 3);
       assert.equal(plan.topology?.rttMs ?? 0, 2 * delayMs);
     }
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setupsOf } from "../../../../src/harness/bench/read-modes/options.ts";
 import { capacityPhase, planOf, READER_FACTORS, STEADY_PHASE } from "../../../../src/harness/bench/read-modes/plan.ts";
-import { workloadOf } from "../../../../src/harness/bench/read-modes/workload.ts";
+import { defaultWorkloadIn, workloadOf } from "../../../../src/harness/bench/read-modes/workload.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { CONFIG, measured, parsed } from "./fake-runs.ts";
 
@@ -26,4 +26,17 @@ test("each site is cut off in turn, but two sites are parted only once", () => {
   };
   assert.deepEqual(faultsOf("east", "west"), ["cut-east"]);
   assert.deepEqual(faultsOf("east", "west", "north"), ["cut-east", "cut-west", "cut-north"]);
+});
+
+test("without a round trip, only the partitions have proxies, and their run counts towards the outcome", async () => {
+  const config = { delaysMs: [0], isBrief: true };
+  const both = await measured({ ...config, delaysMs: [0, 5] });
+  assert.deepEqual(
+    both.clusters.map(({ path, partitions }) => `${path} ${partitions.length}`),
+    ["direct 1", "embedded 1"],
+  );
+  assert.equal(both.runs.length, 3);
+  assert.equal((await measured({ ...config, workload: defaultWorkloadIn("docker") })).runs.length, 1);
+  const violated = await measured(config, [0, 2]);
+  assert.deepEqual([violated.outcome.exitCode, violated.figures], [2, []]);
 });

@@ -60,6 +60,25 @@ test("clicking two runs compares them, with the change of each metric", { skip }
   });
 });
 
+test("a metric whose method changed between two runs is neither better nor worse", { skip }, async () => {
+  const upgraded = HISTORY.map((suiteRun, i) => ({
+    ...suiteRun,
+    runs: suiteRun.runs.map((run) => ({
+      ...run,
+      figures: run.figures.map((metric) => (i < 20 ? metric : { ...metric, path: "direct" as const })),
+    })),
+  }));
+  const compare = async (page: Page): Promise<void> => {
+    await page.evaluate(`${CELL(0, 30)}.click()`);
+    await page.until(`!${PANEL}.hidden`);
+    await page.evaluate(`${CELL(0, 1)}.click()`);
+    await page.until(`${PANEL}.querySelector("h2")?.textContent === "Two runs side by side"`);
+    assert.match((await page.evaluate(`${PANEL}.textContent`)) as string, /method of measurement differs .*p50/);
+    assert.equal(await page.evaluate(`${PANEL}.querySelectorAll(".worse, .better").length`), 0);
+  };
+  await withDashboard({ width: 1280, dark: false }, compare, upgraded);
+});
+
 test("runs on either side of an edit of their plan are not comparable", { skip }, async () => {
   const edited = HISTORY.map((suiteRun, i) => ({
     ...suiteRun,

@@ -9,6 +9,8 @@ import { differenceOf, isTooBusyToCompare } from "../../../../src/harness/report
 import type { PairedRun } from "../../../../src/harness/report/pair/runs.ts";
 import { normal } from "../../metrics/trends/noise.ts";
 
+const ENVIRONMENT = { proxy: "embedded toxiproxy 2" };
+
 const BUCKETS = 80;
 const BUCKET_NS = 250e6;
 
@@ -38,7 +40,7 @@ function simulated(rng: Prng, shape: Shape): { run: PairedRun; metric: (measure:
     classes: { put: { ok: 100 - errors(i), errors: errors(i), p50Ns: ns, p99Ns: 3 * ns } },
   }));
   const run = {
-    samples: { startLag: { p50Ns: lagNs / 4, p99Ns: lagNs } },
+    samples: { environment: ENVIRONMENT, startLag: { p50Ns: lagNs / 4, p99Ns: lagNs } },
     intervals: [{ name: "steady", startNs: 0, endNs: buckets * BUCKET_NS }],
     timeline: { buckets: timeline },
     server: null,
@@ -118,7 +120,8 @@ test("a large difference without a usable noise estimate is listed", () => {
 });
 
 test("a busy host is measured at a percentile that both runs have, and can make them not comparable", () => {
-  const lag = (p50Ns: number | null, p99Ns: number | null) => ({ startLag: { p50Ns, p99Ns } }) as PairedRun["samples"];
+  const lag = (p50Ns: number | null, p99Ns: number | null) =>
+    ({ environment: ENVIRONMENT, startLag: { p50Ns, p99Ns } }) as PairedRun["samples"];
   assert.deepEqual(busyHost(lag(30e6, 200e6), lag(3e6, 40e6)), { ratio: 10, percentile: "p50", lagsNs: [30e6, 3e6] });
   assert.equal(busyHost(lag(30e6, 820e6), lag(30e6, null))?.ratio, 1);
   assert.equal(busyHost(lag(30e6, 820e6), lag(null, null)), null);

@@ -121,6 +121,23 @@ test("the report warns if the hosts or the plans differ", () => {
   assert.match(page, /The plans differ in: members\./);
 });
 
+test("runs on different paths, or with different definitions of latency, cannot be compared", () => {
+  const runWith = (proxy: string, latencyRevision?: number): typeof example => ({
+    ...example,
+    samples: { ...example.samples, environment: { ...example.samples.environment, proxy, latencyRevision } },
+  });
+  const pageWith = (b: typeof example): string => readFileSync(beside(runWith("embedded toxiproxy 2"), b), "utf8");
+  assert.match(
+    pageWith(runWith("none (direct connections)")),
+    /cannot be compared with.*A ran through the embedded proxy and B without proxies/s,
+  );
+  assert.match(
+    pageWith(runWith("embedded toxiproxy 2", 2)),
+    /cannot be compared with.*A is from an earlier faultline/s,
+  );
+  assert.match(pageWith(runWith("embedded toxiproxy 3, peers dialled through SOCKS5")), /is within the noise of/);
+});
+
 test("thresholds come first, and one that a run lacks is shown as not set", () => {
   const threshold = { text: "put.steady.p99 < 50ms", figure: "put.steady.p99", comparison: "<", limit: 5e7 } as const;
   const missed = { ...threshold, verdict: "missed", value: 6e7, unit: "ns", samples: 2000 } as const;

@@ -7,6 +7,7 @@ import { type Html, html } from "../../../report/document/html.ts";
 import type { Block, Fact, ResultDocument, ResultSection } from "../../../report/document/result.ts";
 import { type Column, dataTable, factTable } from "../../../report/document/table.ts";
 import { latencyText, MARK_LEGEND } from "../../../report/text/indicative.ts";
+import { pathText } from "../../../report/text/method.ts";
 import { formatTarget } from "../../../report/text/target.ts";
 import { TargetNames } from "../../../report/text/target-names.ts";
 import { latencyCurves } from "./curves.ts";
@@ -223,7 +224,11 @@ function setup({ plan, phase, leftOut, tookMs, searches }: CapacityResult): Bloc
   const lengths = new Set([Math.min(...durationsMs), Math.max(...durationsMs)].map((ms) => formatDuration(ms * 1e6)));
   const targets = groups(searches, ({ target }) => target).map(([name, own]) => {
     // A grid can vary the cluster itself, such as its size.
-    const clusters = new Set(own.flatMap(({ environment }) => (environment ? formatTarget(environment.target) : [])));
+    const clusters = new Set(
+      own.flatMap(({ environment }) =>
+        environment ? `${formatTarget(environment.target)}, ${pathText(environment)}` : [],
+      ),
+    );
     return [name, [...clusters].join("; ") || "not started"] as const;
   });
   const host = searches.find(({ environment }) => environment !== null)?.environment;

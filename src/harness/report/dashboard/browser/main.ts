@@ -69,6 +69,12 @@ function metricRow(name: string, runs: readonly ChosenRun[], isComparable: boole
   return html`<tr><th scope="row">${breakable}</th>${values.map((one) => html`<td>${one === undefined ? NO_VALUE : formatMetric(one)}</td>`)}${change}</tr>`;
 }
 
+/** Whether both runs have the metric, and measured it differently. */
+function differsInMethod(name: string, runs: readonly ChosenRun[]): boolean {
+  const methods = runs.flatMap((run) => metricsOf(run).find((metric) => metric.name === name)?.methods[run.at] ?? []);
+  return new Set(methods).size > 1;
+}
+
 function advice(folder: string, runs: readonly ChosenRun[]): Html | string {
   if (runs.length === 1) return "Select a second run to compare it with this one.";
   const reports = runs.flatMap(({ row, at }) => row.reports[at] ?? []);
@@ -84,6 +90,8 @@ function details(folder: string, runs: readonly ChosenRun[]): Html {
     html`<tr><th scope="row">${name}</th>${runs.map((run) => html`<td class="text">${of(run)}</td>`)}${b === undefined ? null : html`<td></td>`}</tr>`;
   const link = (report: string | null = null): Html | string =>
     report === null ? "not kept" : html`<a href="${hrefOf(report)}">open</a>`;
+  const names = [...new Set(runs.flatMap(metricsOf).map(({ name }) => name))];
+  const unlike = names.filter((name) => differsInMethod(name, runs));
   const rows = [
     line("run", ({ row }) => html`<b>${row.label}</b>`),
     line("suite run", ({ suiteRun }) => suiteRun),
@@ -91,10 +99,14 @@ function details(folder: string, runs: readonly ChosenRun[]): Html {
     line("build", ({ row, at }) => row.versions[at] ?? "unknown"),
     line("reproduce", ({ row, at }) => html`<code>${row.commands[at] ?? null}</code>`),
     line("report", ({ row, at }) => link(row.reports[at])),
-    ...[...new Set(runs.flatMap(metricsOf).map(({ name }) => name))].map((name) => metricRow(name, runs, !isEdited)),
+    ...names.map((name) => metricRow(name, runs, !isEdited && !unlike.includes(name))),
   ];
   const warning = html`<p class="warning">The plan changed between these runs, so their metrics are not comparable.</p>`;
-  return html`<p class="soft">${advice(folder, runs)}</p>${isEdited ? warning : null}<div class="scroll"><table><tbody>${rows}</tbody></table></div>`;
+  const ofMethod =
+    unlike.length === 0
+      ? null
+      : html`<p class="warning">The method of measurement differs between these runs, so these metrics are not comparable: ${unlike.join(", ")}.</p>`;
+  return html`<p class="soft">${advice(folder, runs)}</p>${isEdited ? warning : ofMethod}<div class="scroll"><table><tbody>${rows}</tbody></table></div>`;
 }
 
 function select(cells: readonly Cell[]): void {

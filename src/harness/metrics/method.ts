@@ -1,0 +1,88 @@
+/** Tells which metrics a change in the method of measurement affects. Values of two methods are never compared. */
+import { splitMetricName } from "../model/metric.ts";
+import type { Phase, Plan } from "../model/plan.ts";
+import { IN_CONTAINER, NO_PROXY, pathOf } from "../model/proxies.ts";
+import type { Samples } from "../model/samples.ts";
+import type { SuiteMetric } from "../model/suite-run.ts";
+import { MEASURES, type Measure, measureOf } from "./measures.ts";
+
+/** Since revision 2, an open loop's latencies leave out the granularity of the load generator's timer. */
+export const LATENCY_REVISION = 2;
+
+/** What a healthy store has none of, on any path. */
+const INCIDENTS: readonly Measure[] = [MEASURES.errors, MEASURES.elections, MEASURES["elections-without-fault"]];
+
+/** How a value in a suite's history was measured. */
+export type Method = Pick<SuiteMetric, "revision" | "path">;
+
+interface MeasuredRun {
+  readonly plan: Plan;
+  readonly samples: Samples;
+}
+
+/** Equal for values that were measured alike. */
+export function methodKey({ revision = 1, path }: Method): string {
+  return path === undefined ? `${revision}` : `${revision} ${path}`;
+}
+
+/** The method of one metric of a new run. What has not changed for it stays absent, so that its series continues. */
+export function methodOf(metric: string, run: MeasuredRun): Method {
+  const revision = revisionOf(metric, run);
+  const hasOwnPath = dependsOnPath(metric, run.plan) && hasNewPath(run);
+  return {
+    ...(revision !== undefined && { revision }),
+    ...(hasOwnPath && { path: pathOf(run.samples.environment.proxy) }),
+  };
+}
+
+/** Whether two stored runs, of any releases, measured the metric on the same path and with the same timing. */
+export function isMeasuredAlike(metric: string, a: MeasuredRun, b: MeasuredRun): boolean {
+  const first = a.samples.environment;
+  const second = b.samples.environment;
+  const runs = [a, b];
+  if (pathOf(first.proxy) !== pathOf(second.proxy) && runs.some(({ plan }) => dependsOnPath(metric, plan)))
+    return false;
+  return first.latencyRevision === second.latencyRevision || !runs.some((run) => isOpenLoopLatency(metric, run));
+}
+
+function revisionOf(metric: string, run: MeasuredRun): number | undefined {
+  if (isOpenLoopLatency(metric, run)) return run.samples.environment.latencyRevision;
+  const measure = measureOf(metric);
+  // A slice lasts until its last response, so counting by completion time has not changed its throughput.
+  const isSliced = phaseOf(metric, run)?.slices !== undefined;
+  return measure === MEASURES.throughput && isSliced ? undefined : measure?.revision;
+}
+
+/** No timer starts a request of a closed loop, and a watch's lag counts from the put's response. */
+function isOpenLoopLatency(metric: string, run: MeasuredRun): boolean {
+  if (measureOf(metric)?.isLatency !== true || splitMetricName(metric)?.what === "watch-lag") return false;
+  const phase = phaseOf(metric, run);
+  return hasOpenLoop(phase === undefined ? run.plan.phases : [phase]);
+}
+
+/** Whether one of the measured phases is an open loop. */
+export function hasOpenLoop(phases: readonly Phase[]): boolean {
+  return phases.some(({ measured, loop }) => measured && loop.kind === "open");
+}
+
+/** The phase of the metric's interval. Undefined for an interval that spans phases, such as the whole run. */
+function phaseOf(metric: string, { plan, samples }: MeasuredRun): Phase | undefined {
+  const interval = samples.stretches?.find(({ name }) => name === splitMetricName(metric)?.where);
+  return plan.phases.find(({ name }) => name === interval?.phase);
+}
+
+function dependsOnPath(metric: string, { phases }: Plan): boolean {
+  const measure = measureOf(metric);
+  if (measure === undefined || INCIDENTS.includes(measure)) return false;
+  // A closed loop sends more requests on a faster path, so even the store's size depends on it.
+  return measure.isTimed === true || phases.some(({ loop }) => loop.kind === "closed");
+}
+
+/**
+ * Up to release 0.4.0, every launched cluster had proxies. Containers without faults got Shopify's if it could be
+ * pulled, and a suite's history does not say whether it could.
+ */
+function hasNewPath({ plan, samples: { environment } }: MeasuredRun): boolean {
+  if (environment.proxy === NO_PROXY) return true;
+  return environment.proxy.endsWith(IN_CONTAINER) && plan.proxy === "auto" && plan.faults.length === 0;
+}

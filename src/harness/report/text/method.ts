@@ -1,0 +1,29 @@
+/** Words how a run was measured, and how two methods differ. */
+import { measureOf } from "../../metrics/measures.ts";
+import type { Method } from "../../metrics/method.ts";
+import { type NetworkPath, pathOf } from "../../model/proxies.ts";
+import type { Environment } from "../../model/samples.ts";
+
+export const PATH_TEXTS: Readonly<Record<NetworkPath, string>> = {
+  direct: "without proxies",
+  embedded: "through the embedded proxy",
+  toxiproxy: "through Shopify's proxy",
+};
+
+const REDEFINED = "the measure's definition changed with this version of faultline";
+const RETIMED = "latencies no longer include up to 1 ms of faultline's timer";
+
+/** For example "without proxies". */
+export function pathText({ proxy }: Pick<Environment, "proxy">): string {
+  return PATH_TEXTS[pathOf(proxy)];
+}
+
+/** Why a metric's values cannot be compared across a change between two different methods. */
+export function methodChangeText(metric: string, before: Method, after: Method): string {
+  const reasons: string[] = [];
+  if (before.path !== after.path)
+    reasons.push(`the plan now runs ${after.path === undefined ? "through proxies" : PATH_TEXTS[after.path]}`);
+  if (before.revision !== after.revision)
+    reasons.push(measureOf(metric)?.isLatency === true && before.revision === undefined ? RETIMED : REDEFINED);
+  return reasons.join(", and ");
+}

@@ -1,0 +1,73 @@
+/** Which runs have proxies, and which of their metrics start a new series because of the method. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { isMeasuredAlike, methodKey, methodOf } from "../../../src/harness/metrics/method.ts";
+import type { Plan } from "../../../src/harness/model/plan.ts";
+import { NO_PROXY, onSamePath, plannedPath } from "../../../src/harness/model/proxies.ts";
+import type { Samples } from "../../../src/harness/model/samples.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+
+const STEADY = { name: "steady", open: { ratePerSecond: 100 }, duration: "5s", mix: { put: 1 } };
+const PEAK = { name: "peak", closed: { concurrency: 2 }, duration: "5s", mix: { put: 1 } };
+const FAULTS = { faults: [{ phase: "steady", at: "1s", duration: "1s", pause: { member: "n1" } }] };
+const EXTERNAL = { target: "endpoints=127.0.0.1:1" };
+const EMBEDDED = "embedded toxiproxy 2";
+
+function planWith(settings: object = {}): Plan {
+  return parsePlan(JSON.stringify({ name: "a", phases: [STEADY, PEAK], ...settings }), "plan", () => 1, BUILT_IN);
+}
+
+function runOf(proxy: string, settings: object = {}, latencyRevision = 2) {
+  const plan = planWith(settings);
+  const stretches = plan.phases.map(({ name }) => ({ name, phase: name }));
+  return { plan, samples: { stretches, environment: { proxy, latencyRevision } } as unknown as Samples };
+}
+
+test("only processes that nothing can disturb have no proxies", () => {
+  assert.equal(plannedPath(planWith()), "direct");
+  const topology = { sites: ["east", "west"], rtt: "2ms" };
+  for (const settings of [
+    FAULTS,
+    { topology },
+    { runtime: "docker" },
+    { runtime: "kubernetes" },
+    { proxy: "embedded" },
+  ])
+    assert.equal(plannedPath(planWith(settings)), "embedded", JSON.stringify(settings));
+  for (const added of [{ plugins: ["a.js"] }, { apps: [{ name: "a" }] }])
+    assert.equal(plannedPath({ ...planWith(), ...added } as Plan), "embedded");
+});
+
+test("compared plans share a path, unless the proxy is what they compare", () => {
+  assert.equal(onSamePath(planWith(), [planWith(FAULTS)]).proxy, "embedded");
+  assert.equal(onSamePath(planWith(), [planWith({ proxy: "embedded" }), planWith(EXTERNAL)]).proxy, "auto");
+  assert.equal(onSamePath(planWith(EXTERNAL), [planWith(FAULTS)]).proxy, "auto");
+});
+
+test("a metric starts a new series only if the timer or the path can have changed it", () => {
+  const container = `${EMBEDDED}, in a container`;
+  for (const [metric, run, expected] of [
+    ["put.steady.p50", runOf(EMBEDDED, FAULTS), "2"],
+    ["watch.run.max", runOf(EMBEDDED, FAULTS), "2"],
+    ["watch-lag.steady.p50", runOf(EMBEDDED, FAULTS), "1"],
+    ["put.peak.p50", runOf(EMBEDDED, FAULTS), "1"],
+    ["put.run.p50", runOf(NO_PROXY, { phases: [PEAK] }), "1 direct"],
+    ["put.steady.errors", runOf(NO_PROXY), "1"],
+    ["member.run.db-size", runOf(NO_PROXY), "1 direct"],
+    ["member.run.db-size", runOf(NO_PROXY, { phases: [STEADY] }), "1"],
+    ["request.steady.cpu", runOf("none (external cluster)", EXTERNAL), "1"],
+    ["request.steady.cpu", runOf(container), "1 embedded"],
+    ["request.steady.cpu", runOf(container, FAULTS), "1"],
+    ["request.steady.cpu", runOf(container, { proxy: "embedded" }), "1"],
+  ] as const)
+    assert.equal(methodKey(methodOf(metric, run)), expected, `${metric}, ${run.samples.environment.proxy}`);
+});
+
+test("two stored runs are alike in the metrics that their difference in method does not affect", () => {
+  const metrics = ["put.steady.p50", "put.peak.p50", "put.steady.errors"];
+  const alike = (b: ReturnType<typeof runOf>) => metrics.filter((name) => isMeasuredAlike(name, runOf(NO_PROXY), b));
+  assert.deepEqual(alike(runOf("none (external cluster)")), metrics);
+  assert.deepEqual(alike(runOf(NO_PROXY, {}, 1)), metrics.slice(1));
+  assert.deepEqual(alike(runOf(EMBEDDED)), metrics.slice(2));
+});
