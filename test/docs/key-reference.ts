@@ -122,11 +122,11 @@ function keyLine({ name, fallback, meaning }: Key): string {
 
 /** A section for each kind. Settings that an earlier kind has too are a link to that kind. */
 export function kindSections(
-  kinds: readonly { readonly name: string; readonly description: string }[],
+  kinds: readonly { readonly name: string; readonly description: string; readonly explains?: string }[],
   parent: Schema,
 ): string {
   const firstKindWith = new Map<string, string>();
-  const sections = kinds.map(({ name, description }) => {
+  const sections = kinds.map(({ name, description, explains }) => {
     const lines: string[] = [];
     const borrowed = new Map<string, string[]>();
     for (const key of keysOf(under(parent, name))) {
@@ -135,7 +135,8 @@ export function kindSections(
       else getOrAdd(borrowed, first, () => []).push(key.name);
     }
     for (const [first, names] of borrowed) lines.push(`- ${codeList(names)}: as for [${first}](#${first}).`);
-    return `### ${name}\n\n${description}\n\n${lines.join("\n") || `It has no settings: \`${name}: {}\`.`}`;
+    const consequence = explains === undefined ? "" : `\n\n**Explains:** ${explains}`;
+    return `### ${name}\n\n${description}\n\n${lines.join("\n") || `It has no settings: \`${name}: {}\`.`}${consequence}`;
   });
   return sections.join("\n\n");
 }

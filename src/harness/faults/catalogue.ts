@@ -3,7 +3,7 @@
 import { alsoOnApps } from "../apps/faults/on-app.ts";
 import { CAPABILITIES } from "../model/capabilities.ts";
 import { traitsOf } from "../model/store-traits.ts";
-import type { FaultKind } from "./fault.ts";
+import type { BuiltInFault, FaultKind } from "./fault.ts";
 import { ADMIN } from "./kinds/admin.ts";
 import { BRIDGE } from "./kinds/bridge.ts";
 import { CHANGE_USERS } from "./kinds/change-users.ts";
@@ -43,7 +43,7 @@ import { KILL_AT_LOCK, PAUSE_AT_LOCK } from "./kinds/stop-at-lock.ts";
 import { UPGRADE } from "./kinds/upgrade.ts";
 
 /** Makes a fault that needs the profile `etcd` refuse the builds of any other. */
-export function withProfileCheck(kind: FaultKind): FaultKind {
+export function withProfileCheck<Kind extends FaultKind>(kind: Kind): Kind {
   if (kind.clusterNeeds?.includes("etcd-profile") !== true) return kind;
   return {
     ...kind,
@@ -55,7 +55,7 @@ export function withProfileCheck(kind: FaultKind): FaultKind {
   };
 }
 
-const KINDS: readonly FaultKind[] = [
+const KINDS: readonly BuiltInFault[] = [
   alsoOnApps(PARTITION, "links", "isolate"),
   BRIDGE,
   RING,
@@ -86,7 +86,7 @@ const KINDS: readonly FaultKind[] = [
  * The kinds that release e8000bac lacks. A nemesis injects one only if its `kinds` names it, so that released seeds
  * keep their faults.
  */
-const LATER_KINDS: readonly FaultKind[] = [
+const LATER_KINDS: readonly BuiltInFault[] = [
   REVOKE_LEASE,
   COMPACT_WATCH,
   RESET_CONNECTIONS,

@@ -8,7 +8,7 @@ import type { Applications } from "../apps/cluster/applications.ts";
 import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import type { AdminFailure } from "../model/admin.ts";
-import type { Consequence } from "../model/consequence.ts";
+import type { Standing, StatedConsequence } from "../model/consequence.ts";
 import type { FaultMetric, MembershipChange, RunEvent, Unverified } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
@@ -60,6 +60,18 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   inject(settings: Settings, context: FaultContext): Promise<ActiveFault>;
 }
 
+/** @internal A built-in fault must state its consequence, so that none excuses everything by omission. */
+export interface BuiltInFault<Settings = unknown> extends FaultKind<Settings> {
+  /** The consequence for the reference, as Markdown. It gives the reason wherever that is "everything". */
+  readonly explains: string;
+  inject(settings: Settings, context: FaultContext): Promise<StatedFault>;
+}
+
+/** @internal */
+export interface StatedFault extends ActiveFault {
+  readonly consequence: StatedConsequence;
+}
+
 /** What `inject` may use. */
 export interface FaultContext {
   /** The name of this fault in the plan, unique in the run. */
@@ -107,6 +119,8 @@ export interface FaultContext {
   recordRefusal(member: string, reason: string | null, uptimeNs?: number): void;
   /** Records that members reported different hashes, for the `hashes` check. */
   recordDivergence(members: MemberHashes, text: string): void;
+  /** @internal Records a step of a restart or a membership change, from which the floor knows the majority. */
+  recordStanding(member: string, standing: Standing): void;
   /** @internal Records a lasting change of the members, which clients and checks then follow. */
   recordMembership(change: MembershipChange): void;
   /** @internal Records that an administrative request was not served, or got a wrong response. */
@@ -152,7 +166,7 @@ export interface ActiveFault {
   /** One line for the terminal and the report. */
   readonly description: string;
   /** @internal What it can explain, if its members are the voters that the clients talk to. Default: every error. */
-  readonly consequence?: Consequence | undefined;
+  readonly consequence?: StatedConsequence | undefined;
   /**
    * Verifies that the fault took effect. Resolves with null if it did, or with what was observed instead, which makes
    * the run inconclusive. `ended` aborts when the fault's time is over. It must not rely on a guarantee under test.

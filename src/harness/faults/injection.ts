@@ -5,7 +5,7 @@ import { assert } from "../../base/assert.ts";
 import { namedPrng } from "../../base/named-prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { clientsTalkToVoters } from "../cluster/cluster.ts";
-import { type Consequence, explainsNothing } from "../model/consequence.ts";
+import { type Consequence, explainsNothing, OUTAGE } from "../model/consequence.ts";
 import { NEW_LEADER_METRIC } from "../model/election-cause.ts";
 import type { FaultMetric, RunEvent, Unverified } from "../model/events.ts";
 import type { PlannedFault, ProxyChoice } from "../model/plan.ts";
@@ -203,6 +203,8 @@ export class Injection {
           }),
         recordDivergence: (members, text) =>
           record({ atNs: nowNs(), kind: "observed", check: "hashes", members, text }),
+        recordStanding: (member, standing) =>
+          record({ atNs: nowNs(), kind: "fault-stepped", fault: name, member, standing }),
         recordMembership: (change) => record({ atNs: nowNs(), ...change }),
         recordAdminFailure: (failure) => record({ atNs: nowNs(), fault: name, ...failure }),
         recordBug: (error) => record({ atNs: nowNs(), kind: "harness-broke", reason: `fault ${name}: ${error}` }),
@@ -235,8 +237,11 @@ export class Injection {
 
   /** Behind a proxy or on a shared database, faultline cannot tell which clients depend on which process. */
   #consequenceOf({ consequence }: ActiveFault): Consequence | undefined {
-    if (consequence === undefined || explainsNothing(consequence)) return consequence;
-    return clientsTalkToVoters(this.#options.cluster) ? consequence : undefined;
+    const { cluster } = this.#options;
+    if (consequence === undefined || consequence === "everything") return undefined;
+    if (explainsNothing(consequence) || clientsTalkToVoters(cluster)) return consequence;
+    const takesOutRole = cluster.members.every(({ name }) => consequence.members?.includes(name));
+    return takesOutRole ? OUTAGE : undefined;
   }
 
   async #injectNested(planned: Injected, ended: AbortSignal): Promise<void> {

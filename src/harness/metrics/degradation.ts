@@ -4,6 +4,7 @@ import type { Recorder } from "../history/recorder.ts";
 import type { Slowdown } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { Phase, Plan } from "../model/plan.ts";
+import { longestRttMs } from "../model/topology.ts";
 import { median } from "../stats/median.ts";
 import { type Latency, latenciesOf, latestRows, recordedDeliveries, timedWatchers } from "./latest-latencies.ts";
 
@@ -49,7 +50,7 @@ export function healthyPeriodOf(
   plan: Pick<Plan, "phases" | "topology" | "members" | "clients">,
 ): HealthyPeriod | null {
   const { endNs } = operations;
-  const rttMs = Math.max(plan.topology?.rttMs ?? 0, ...Object.values(plan.topology?.links ?? {}));
+  const rttMs = longestRttMs(plan.topology);
   for (const phase of plan.phases.toReversed()) {
     const rows = latestRows(
       operations,

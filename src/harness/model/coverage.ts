@@ -1,6 +1,6 @@
 /** How much of a run with faults was held to the limit on errors, and so how much its verdict says of availability. */
 
-/** Every field is a count, so that the coverage of several runs is their sum. */
+/** The coverage of several runs is the sum of their counts. */
 export interface AvailabilityCoverage {
   readonly runs: number;
   /** The requests of the measured phases, and those of them that neither a fault nor the plan allowed to time out. */
@@ -10,6 +10,16 @@ export interface AvailabilityCoverage {
   readonly runsWithFailover: number;
   /** The runs with checked requests after their last fault. */
   readonly runsWithLoadAfterFaults: number;
+  /** Absent for several runs, and if only the recovery time and the absence of a minority excused requests. */
+  readonly excusedBy?: ExcusingFaults;
+}
+
+export interface ExcusingFaults {
+  /** The one that excused timeouts for the longest time. */
+  readonly fault: string;
+  readonly otherFaults: number;
+  /** Whether the floor applied for long enough that an outage would have missed it. */
+  readonly isFloorChecked: boolean;
 }
 
 export function addCoverage(a: AvailabilityCoverage, b: AvailabilityCoverage): AvailabilityCoverage {

@@ -49,6 +49,8 @@ export type ErrorClass =
   | "not-election-leader"
   /** A request without credentials, while authentication is enabled. */
   | "no-user"
+  /** The token has expired, or is older than a change of users or roles. */
+  | "expired-login"
   /** The member has no Raft leader, or the leader changed during the request. */
   | "lost-leader"
   | "dropped-proposal"
@@ -74,6 +76,7 @@ const PATTERNS: readonly (readonly [ErrorClass, RegExp])[] = [
   ["no-election-leader", /election: no leader/],
   ["not-election-leader", /election: not leader/],
   ["no-user", /user name is empty/],
+  ["expired-login", /invalid auth token|revision (of auth store|in header) is old/],
   // The Lock and Election services pass etcd's errors on with the status Unknown.
   ["lost-leader", /etcdserver: (no leader|leader changed)|not a primary lessor|^unavailable:.*(leader|lessor)/],
   ["dropped-proposal", /raft proposal dropped/],

@@ -2,7 +2,7 @@
 
 import type { LatencyAfterFaults, RecoveryFailure } from "./account.ts";
 import type { AdminFailure } from "./admin.ts";
-import type { Consequence } from "./consequence.ts";
+import type { Consequence, Standing } from "./consequence.ts";
 import type { MetadataComparison, MetadataSection } from "./metadata.ts";
 import type { RestoreCost } from "./restore.ts";
 
@@ -108,6 +108,8 @@ export type RunEvent = { readonly atNs: number } & (
   /** A period of a fault's maintenance calls. If one has failed or was abandoned, the member `mayContinue` its work. */
   | { readonly kind: "calls-started"; readonly fault: string }
   | { readonly kind: "calls-ended"; readonly fault: string; readonly mayContinue?: true }
+  /** A fault that restarts, adds or removes members one by one has taken a step. */
+  | { readonly kind: "fault-stepped"; readonly fault: string; readonly member: string; readonly standing: Standing }
   /** After a fault, these members have applied what the others had. */
   | { readonly kind: "caught-up"; readonly members: readonly string[] }
   | { readonly kind: "fault-healed"; readonly fault: string }
@@ -229,7 +231,7 @@ export function isSliceEvent({ kind }: RunEvent): boolean {
 /** Whether only the checks and the metrics need the event. There are too many of those to list for a reader. */
 export function isBookkeeping(event: RunEvent): boolean {
   if (event.kind === "metadata-compared") return event.mismatches.length === 0;
-  return isSliceEvent(event) || ["calls-started", "calls-ended", "caught-up"].includes(event.kind);
+  return isSliceEvent(event) || ["calls-started", "calls-ended", "caught-up", "fault-stepped"].includes(event.kind);
 }
 
 /** How the description of an injected fault says that its members lost their unsynced data. */

@@ -46,6 +46,11 @@ export function rttMsBetween(topology: Topology, one: string, other: string): nu
   return topology.links?.[`${a}/${b}`] ?? topology.links?.[`${b}/${a}`] ?? topology.rttMs;
 }
 
+/** In milliseconds; 0 without a topology. */
+export function longestRttMs(topology: Topology | undefined): number {
+  return Math.max(topology?.rttMs ?? 0, ...Object.values(topology?.links ?? {}));
+}
+
 /** One line for the terminal and the report: "east (n1, clients), west (n2, n3); round trips of 40 ms". */
 export function topologyText(topology: Topology, members: readonly string[]): string {
   const { sites, clients, rttMs, links = {} } = topology;

@@ -2,10 +2,12 @@
  * Follows a run's events, and tells from the consequences of its active faults who must serve. Recovery times are not
  * its concern: checks/liveness/disruptions.ts adds them.
  */
-import { type Consequence, type ExplainableError, explainsNothing } from "../model/consequence.ts";
+import { type Consequence, type ExplainableError, explainsNothing, type Standing } from "../model/consequence.ts";
 import type { RunEvent } from "../model/events.ts";
 import { membersAfter } from "../model/membership.ts";
 import { hasQuorumWithout } from "./exempt.ts";
+import { type ClusterView, delayedMembers, lacksQuorum, workingMajority } from "./majority.ts";
+import { Network, type Timing } from "./network.ts";
 
 export class Availability {
   #voters: readonly string[];
@@ -16,10 +18,15 @@ export class Availability {
   readonly #down = new Set<string>();
   readonly #lostNs = new Map<string, number>();
   readonly #behind = new Set<string>();
+  /** Unlike `#voters`, these follow the membership changes that a fault undoes again. */
+  readonly #standings = new Map<string, Standing>();
+  readonly #timing: Timing | null;
+  #leader: string | null = null;
 
-  /** `voters` are those at the start of the run. */
-  constructor(voters: readonly string[]) {
+  /** `voters` are those at the start of the run. Without a `timing`, every delay explains errors on every member. */
+  constructor(voters: readonly string[], timing: Timing | null = null) {
     this.#voters = voters;
+    this.#timing = timing;
   }
 
   /** The active faults by name, each with its consequence if it states one. */
@@ -55,9 +62,9 @@ export class Availability {
     return [...new Set([...this.#away, ...this.#consequences().flatMap(({ clients = [] }) => clients)])];
   }
 
-  /** Whether no member has to serve: there is no quorum, or the effect of a fault is unknown. */
+  /** Whether any single request may fail: there is no quorum, or a fault demands no more than the floor. */
   get isExempt(): boolean {
-    if (this.#down.size > 0 || [...this.#faults.values()].includes(undefined)) return true;
+    if (this.#down.size > 0 || [...this.#faults.values()].some(excusesAnyError)) return true;
     const away = this.#away;
     const absent = this.#voters.filter((member) => away.includes(member) || this.#lostNs.has(member));
     return absent.length > 0 && !hasQuorumWithout(absent.length, this.#voters.length);
@@ -70,10 +77,41 @@ export class Availability {
 
   /** The errors that any member may return because of an active fault, and because of a maintenance call. */
   get explained(): Record<"errors" | "errorsDuringCalls", readonly ExplainableError[]> {
+    const areAllDelayed = this.delayed === "all";
     return {
-      errors: this.#consequences().flatMap(({ errors = [] }) => errors),
+      errors: this.#consequences().flatMap(({ errors = [], links }) =>
+        links === undefined || areAllDelayed ? errors : [],
+      ),
       errorsDuringCalls: [...this.#calling].flatMap((fault) => this.#faults.get(fault)?.errorsDuringCalls ?? []),
     };
+  }
+
+  /** The members on which the faults that slow links down explain their errors. */
+  get delayed(): readonly string[] | "all" {
+    if (!this.#consequences().some(slowsLinks)) return [];
+    return this.#timing === null ? "all" : delayedMembers(this.#view());
+  }
+
+  /**
+   * The members whose writes the floor covers. Null if it does not apply: a correct cluster may commit nothing, or no
+   * fault has lifted the limit on errors, which demands more.
+   */
+  get floorMembers(): readonly string[] | null {
+    const consequences = this.#consequences();
+    if (consequences.length < this.#faults.size) return null;
+    if (consequences.some(({ demands }) => demands === "nothing")) return null;
+    if (!consequences.some(({ demands, links }) => demands === "floor" || links !== undefined)) return null;
+
+    const view = this.#view();
+    const majority = workingMajority(view);
+    if (majority === null) return null;
+    const withoutClients = consequences.flatMap(({ clients = [] }) => clients);
+    return view.network.withSoundClients(majority).filter((member) => !withoutClients.includes(member));
+  }
+
+  /** Whether the store is known to be down by design. */
+  get lacksQuorum(): boolean {
+    return this.#consequences().some(({ demands }) => demands === "nothing") || lacksQuorum(this.#view());
   }
 
   /** Whether no fault excuses any member or any error. */
@@ -100,12 +138,19 @@ export class Availability {
       case "calls-ended":
         this.#calling.delete(event.fault);
         return false;
+      case "fault-stepped":
+        this.#standings.set(event.member, event.standing);
+        return true;
+      case "leader":
+        this.#leader = event.member;
+        return false;
       case "caught-up":
         return this.#catchUp(event.members);
       case "member-started":
         // A fault that restarts several members heals only with the last, which may take seconds more.
         return this.#down.delete(event.member) || this.takenOut.includes(event.member);
       case "member-removed":
+        this.#standings.delete(event.member);
         return this.#down.delete(event.member);
       case "member-refused":
         this.#lose(event);
@@ -123,8 +168,8 @@ export class Availability {
     const consequence = this.#faults.get(fault);
     if (!this.#faults.delete(fault)) return false;
     // A slow link leaves a member behind too.
-    const isUnknown = consequence === undefined || consequence.errors !== undefined;
-    for (const member of isUnknown ? this.#voters : (consequence.members ?? [])) this.#behind.add(member);
+    const isUnknown = excusesAnyError(consequence) || consequence?.errors !== undefined;
+    for (const member of isUnknown ? this.#voters : (consequence?.members ?? [])) this.#behind.add(member);
     return takesOut(consequence);
   }
 
@@ -136,7 +181,35 @@ export class Availability {
 
   #lose({ member, atNs }: { readonly member: string; readonly atNs: number }): void {
     this.#down.delete(member);
+    // A spare that crashes still counts towards the size of the quorum.
+    if (this.#standings.get(member) === "voting") this.#standings.set(member, "changing");
     if (this.#voters.includes(member) && !this.#lostNs.has(member)) this.#lostNs.set(member, atNs);
+  }
+
+  #view(): ClusterView {
+    const consequences = this.#consequences();
+    const { takenOut } = this;
+    const outThroughout = consequences.flatMap(({ demands, members = [] }) => (demands === undefined ? members : []));
+    const impaired = consequences.flatMap((consequence) => consequence.impaired ?? []);
+    const known = [...new Set([...this.#voters, ...this.#standings.keys()])];
+
+    const voters = known.filter((name) => this.#standings.get(name) !== "outside");
+    const running = voters.filter(
+      (name) => !outThroughout.includes(name) && !this.#down.has(name) && !this.#lostNs.has(name),
+    );
+    const present = running.filter((name) => !takenOut.includes(name) && this.#standings.get(name) !== "changing");
+    const fit = present.filter((name) => !impaired.includes(name) && !this.#behind.has(name));
+    const hasImpaired = running.some((name) => impaired.includes(name));
+    const linkFaults = consequences.flatMap(({ links }) => links ?? []);
+    return {
+      voters,
+      running,
+      present,
+      fit,
+      hasImpaired,
+      leader: this.#leader,
+      network: new Network(linkFaults, this.#timing),
+    };
   }
 
   #consequences(): readonly Consequence[] {
@@ -145,5 +218,13 @@ export class Availability {
 }
 
 function takesOut(consequence: Consequence | undefined): boolean {
-  return consequence === undefined || consequence.members !== undefined || consequence.clients !== undefined;
+  return excusesAnyError(consequence) || consequence?.members !== undefined || consequence?.clients !== undefined;
+}
+
+export function excusesAnyError(consequence: Consequence | undefined): boolean {
+  return consequence === undefined || consequence.demands !== undefined;
+}
+
+export function slowsLinks(consequence: Consequence | undefined): boolean {
+  return consequence?.links !== undefined && consequence.errors !== undefined;
 }

@@ -41,6 +41,8 @@ export const WAIVER_LIMITS = {
    * forwards a keepalive to a silent leader, and waits for it for a whole request timeout after the election.
    */
   recovery: { elections: 10, whileAway: { seconds: 5, elections: 4 } },
+  /** A delay explains nothing if this many round trips fit into both the deadline and the election timeout. */
+  harmlessRoundTrips: 10,
   /** A backlog may outlast the stall that caused it by this multiple of its length, up to the recovery time. */
   stallBacklogFactor: 5,
   /** The share of failed requests from which a shape counts as hanging. */
@@ -134,7 +136,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     becomes: "pass",
     needs:
       "A recorded fault [explains](checks.md#what-a-fault-explains) the request's error or the absence of its member. Outputs show this waiver as the share of the requests that were checked.",
-    limit: `A connected quorum must serve ${WAIVER_LIMITS.recovery.elections} election timeouts after the last change, even if the fault lasts. While a member is away, it has at least ${WAIVER_LIMITS.recovery.whileAway.seconds} s plus ${WAIVER_LIMITS.recovery.whileAway.elections} election timeouts.`,
+    limit: `A connected quorum must serve ${WAIVER_LIMITS.recovery.elections} election timeouts after the last change, even if the fault lasts. While a member is away, it has at least ${WAIVER_LIMITS.recovery.whileAway.seconds} s plus ${WAIVER_LIMITS.recovery.whileAway.elections} election timeouts. A fault that excuses any single error still leaves [the floor](checks.md#the-floor).`,
   },
   "planned-errors": {
     shown: "errors that the plan provokes or allows",

@@ -157,6 +157,7 @@ export function begin(
     recordRefusal: (member) => refusals.push(member),
     recordDivergence: (_, text) => divergences.push(text),
     recordAdminFailure: (failure) => assert.fail(JSON.stringify(failure)),
+    recordStanding: () => undefined,
     recordMembership: () => undefined,
     recordSites: (reached) => sites.push(...reached),
     injectNested: async () => undefined,

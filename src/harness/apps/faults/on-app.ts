@@ -1,7 +1,7 @@
 /** Directs faults at an application, whose instances are a cluster of their own with their own proxies. */
 import { assert } from "../../../base/assert.ts";
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
-import type { ActiveFault, FaultContext, FaultKind } from "../../faults/fault.ts";
+import type { BuiltInFault, FaultContext, StatedFault } from "../../faults/fault.ts";
 import { memberText } from "../../faults/members/choose.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ValidationError } from "../../plan/text.ts";
@@ -30,7 +30,7 @@ function appContext(context: FaultContext, app: string): AppContext {
 }
 
 /** Makes a fault of members, whose setting `key` selects them, act on instances if its settings have `app`. */
-export function alsoOnApps(kind: FaultKind, affects: "process" | "links", key = "member"): FaultKind<Settings> {
+export function alsoOnApps(kind: BuiltInFault, affects: "process" | "links", key = "member"): BuiltInFault<Settings> {
   const errorsOf = (settings: Settings, plan: Plan): readonly ValidationError[] => {
     // `latency` stores its `member` under the released key `of`.
     const { app, [key]: choice = settings["of"] } = settings;
@@ -43,7 +43,7 @@ export function alsoOnApps(kind: FaultKind, affects: "process" | "links", key = 
     return instanceErrors(app, key, choice === "all" || choice === null ? [] : [choice].flat(), plan);
   };
   return {
-    ...(kind as FaultKind<Settings>),
+    ...(kind as BuiltInFault<Settings>),
     minMembers: (settings) => (settings.app === undefined ? (kind.minMembers?.(settings) ?? 1) : 1),
     validate: errorsOf,
     async inject(settings, outer) {
@@ -52,10 +52,10 @@ export function alsoOnApps(kind: FaultKind, affects: "process" | "links", key = 
       const { cluster, prng, interrupted } = context;
       // Killing all instances has no effect unless one is running.
       if (settings[key] === "all") await chooseInstance("random", cluster, prng, interrupted);
-      const inject = (): Promise<ActiveFault> => kind.inject(settings, context);
+      const inject = (): Promise<StatedFault> => kind.inject(settings, context);
       const effect = await (affects === "links" ? onUsedLinks(cluster, inject) : inject());
-      // The kind's consequence is that for members of the store.
-      return { ...effect, consequence: undefined };
+      // The kind's consequence is that for members of the store, which this fault leaves alone.
+      return { ...effect, consequence: {} };
     },
   };
 }
@@ -64,7 +64,7 @@ export function alsoOnApps(kind: FaultKind, affects: "process" | "links", key = 
  * Adds to the verification of a network fault. The proxies show that the links were affected, but not that the instance
  * depended on them.
  */
-export async function onUsedLinks(cluster: AppCluster, inject: () => Promise<ActiveFault>): Promise<ActiveFault> {
+export async function onUsedLinks(cluster: AppCluster, inject: () => Promise<StatedFault>): Promise<StatedFault> {
   // The instance is chosen during the injection, which may already close its connections.
   const closedBefore = new Map(
     cluster.members.map(({ name }) => [name, cluster.trafficOf(name).opened - cluster.trafficOf(name).open]),
@@ -85,13 +85,16 @@ export async function onUsedLinks(cluster: AppCluster, inject: () => Promise<Act
 }
 
 interface InstanceFault
-  extends Pick<FaultKind, "name" | "description" | "compacts" | "clusterNeeds" | "endsLeases" | "appRanges"> {
+  extends Pick<
+    BuiltInFault,
+    "name" | "description" | "explains" | "compacts" | "clusterNeeds" | "endsLeases" | "appRanges"
+  > {
   /** `store` is the context in which the members are the cluster. */
-  inject(instance: string, context: AppContext, store: FaultContext): Promise<Omit<ActiveFault, "members">>;
+  inject(instance: string, context: AppContext, store: FaultContext): Promise<Omit<StatedFault, "members">>;
 }
 
 /** Completes a fault that exists only for applications. Its description gets the instance as its subject. */
-export function instanceFault({ inject, ...kind }: InstanceFault): FaultKind<InstanceSettings> {
+export function instanceFault({ inject, ...kind }: InstanceFault): BuiltInFault<InstanceSettings> {
   return {
     ...kind,
     needsApp: true,

@@ -22,7 +22,7 @@ import {
 } from "../../model/etcd-errors.ts";
 import { CANCELLED_REASON } from "../../model/history.ts";
 import type { EpochTimes } from "../epochs/epoch.ts";
-import { type Disruptions, isExcused } from "./disruptions.ts";
+import { type Disruptions, explainsError, isExcused } from "./disruptions.ts";
 import type { Stalls } from "./stalls.ts";
 
 /** The windows of a gap begin and end at multiples of this from its start, and no batch that they need crosses one. */
@@ -211,12 +211,19 @@ function causeOf(reason: string, isLost: boolean, { hasQuota, hasMemoryBudget, m
 }
 
 /** Whether a fault explains this error of a member that had to serve. */
-function isExplained({ reason, cause }: ClassifiedError, span: Span, disruptions: Disruptions): boolean {
-  // The requests that hang on an absent member fill the generator's limit, which then drops those to the others.
-  if (cause === "drop" && [...disruptions.excused.keys()].some((member) => isExcused(disruptions, member, span)))
-    return true;
+function isExplained(
+  { reason, cause }: ClassifiedError,
+  member: string,
+  span: Span,
+  disruptions: Disruptions,
+): boolean {
+  if (cause === "drop") {
+    // The requests that hang on an absent or delayed member fill the generator's limit, which then drops all others.
+    const hanging = [...disruptions.excused.values(), ...disruptions.delayed.values()];
+    if (hanging.some((spans) => spans.touches(span.startNs, span.endNs))) return true;
+  }
   const error = cause === "drop" ? "timeout" : explainableOf(reason);
-  return error !== null && disruptions.explained.get(error)?.touches(span.startNs, span.endNs) === true;
+  return error !== null && explainsError(disruptions, error, member, span);
 }
 
 /** Whether an election or an exit can have ended the watch streams that broke in this span. */
@@ -324,7 +331,7 @@ class Series {
   /** Adds requests, unless a fault explains their error. A quota explains it only if they need space. */
   add(result: Result, count: number, startNs: number, endNs: number): void {
     if (typeof result === "string") {
-      const isExcusable = this.#context.disruptions.explained.get("timeout")?.touches(startNs, endNs) === true;
+      const isExcusable = explainsError(this.#context.disruptions, "timeout", this.#source.member, { startNs, endNs });
       this.addChecked(isExcusable ? "excusable" : result, count, startNs, endNs);
     } else if (NEED_NO_SPACE.has(this.#source.shape) && classifyError(result.reason) === "no-space") {
       this.addChecked({ ...result, cause: "defect" }, count, startNs, endNs);
@@ -335,7 +342,7 @@ class Series {
 
   #isExplained(error: ClassifiedError, span: Span): boolean {
     if (this.#source.shape === WATCH_STREAM && endsStreams(span, this.#context)) return true;
-    return isExplained(error, span, this.#context.disruptions);
+    return isExplained(error, this.#source.member, span, this.#context.disruptions);
   }
 
   addChecked(exact: Result, count: number, startNs: number, endNs: number): void {

@@ -1,6 +1,7 @@
 /** Counts how much of a run's load the liveness check has examined, and how much its faults have excused. */
 
 import { sum } from "../../../base/sum.ts";
+import { lengthOf } from "../../metrics/intervals.ts";
 import { WATCH_STREAM } from "../../model/account.ts";
 import { coverageText } from "../../model/coverage.ts";
 import { formatCount, plural } from "../../model/format.ts";
@@ -81,16 +82,22 @@ export function unprovenFailover({ failedFailover }: Coverage): Evidence[] {
 }
 
 /** The note on what the faults have excused. A run without faults or without load has none. */
-export function coverageEvidence(counted: Coverage, { spans }: Disruptions): Evidence[] {
+export function coverageEvidence(
+  counted: Coverage,
+  { spans, excusing }: Disruptions,
+  isFloorChecked: boolean,
+): Evidence[] {
   const { requests, unexcused, checked, lastCheckedNs, failoverRequests } = counted;
   const last = spans.spans.at(-1);
   if (last === undefined || requests === 0) return [];
+  const [longest, ...others] = [...excusing].sort(([, a], [, b]) => lengthOf(b.spans) - lengthOf(a.spans));
   const coverage = {
     runs: 1,
     requests,
     checkedRequests: checked,
     runsWithFailover: Number(failoverRequests >= ERRORS_MIN),
     runsWithLoadAfterFaults: Number(lastCheckedNs >= last.endNs),
+    ...(longest && { excusedBy: { fault: longest[0], otherFaults: others.length, isFloorChecked } }),
   };
   const note: Evidence = { subject: "liveness", kind: "liveness", summary: coverageText(coverage), coverage };
   return [waive("explained-by-fault", note, requests - unexcused)];

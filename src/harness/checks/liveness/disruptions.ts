@@ -1,11 +1,13 @@
 /** Derives from a run's events who must serve, and when: what its faults explain, and the recovery time after them. */
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
-import type { ExplainableError } from "../../model/consequence.ts";
+import { DELAY, type ExplainableError } from "../../model/consequence.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { PlannedFault } from "../../model/plan.ts";
-import { Availability } from "../../policy/availability.ts";
+import { Availability, excusesAnyError, slowsLinks } from "../../policy/availability.ts";
+import type { Timing } from "../../policy/network.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
+import { type FloorPeriods, FloorTimeline } from "./floor-periods.ts";
 import { SpansByKey } from "./spans-by-key.ts";
 
 const FOREVER = Number.POSITIVE_INFINITY;
@@ -17,12 +19,19 @@ const HEALING_NS = 1e9;
 export interface Disruptions {
   /** All time in faults that can explain anything, and in the recovery from them. */
   readonly spans: SpanSet;
-  /** The periods in which no member has to serve. */
+  /** The periods in which any single request may fail. */
   readonly exempt: SpanSet;
   /** For each member, when a fault had taken it or its clients out. */
   readonly excused: ReadonlyMap<string, SpanSet>;
   /** For each class of error, when any member may return it. */
   readonly explained: ReadonlyMap<ExplainableError, SpanSet>;
+  /** For each member, when a delay explained errors on it but not on all others. */
+  readonly delayed: ReadonlyMap<string, SpanSet>;
+  /** When a maintenance call may have blocked requests. */
+  readonly calls: SpanSet;
+  readonly floor: FloorPeriods;
+  /** For each fault, when it excused timeouts. Empty if the faults only took out a minority. */
+  readonly excusing: ReadonlyMap<string, SpanSet>;
   /** The periods in which a member was away that had led until then. */
   readonly failovers: SpanSet;
   /** When each member crashed or refused to start. Its clients' errors are ignored from then on. */
@@ -31,14 +40,15 @@ export interface Disruptions {
   readonly unhealed: readonly string[];
 }
 
-/** `events` must be sorted by time. `initial` are the members at the start. */
+/** `events` must be sorted by time. `initial` are the members at the start. `timing` is as for `Availability`. */
 export function disruptionsOf(
   events: readonly RunEvent[],
   initial: readonly string[],
   faults: readonly PlannedFault[],
   recoveryNs: number,
+  timing: Timing | null = null,
 ): Disruptions {
-  const timeline = new Timeline(initial, faults, recoveryNs);
+  const timeline = new Timeline(new Availability(initial, timing), faults, recoveryNs);
   for (const event of events) timeline.advance(event);
   return timeline.disruptions();
 }
@@ -46,6 +56,17 @@ export function disruptionsOf(
 /** Whether a fault had taken out the member or its clients at any instant of the span. */
 export function isExcused({ excused }: Pick<Disruptions, "excused">, member: string, span: Span): boolean {
   return excused.get(member)?.touches(span.startNs, span.endNs) ?? false;
+}
+
+/** Whether a fault explains this class of error from the member at any instant of the span. */
+export function explainsError(
+  { explained, delayed }: Disruptions,
+  error: ExplainableError,
+  member: string,
+  { startNs, endNs }: Span,
+): boolean {
+  if (explained.get(error)?.touches(startNs, endNs) === true) return true;
+  return delayed.get(member)?.touches(startNs, endNs) === true && DELAY.errors?.includes(error) === true;
 }
 
 /** The members that were excused for a part of the span. */
@@ -58,48 +79,68 @@ class Timeline {
   readonly #planned: readonly PlannedFault[];
   readonly #recoveryNs: number;
   readonly #electionNs: number;
+  /** The recovery time while a member is away. */
+  readonly #longRecoveryNs: number;
+  readonly #floor: FloorTimeline;
   readonly #phaseStarts = new Map<string, number>();
   readonly #cluster = new SpansByKey<"exempt" | "fault">();
   readonly #excused = new SpansByKey<string>();
   readonly #explained = new SpansByKey<ExplainableError>();
   readonly #explainedByCalls = new SpansByKey<ExplainableError>();
+  readonly #delayed = new SpansByKey<string>();
+  readonly #excusing = new SpansByKey<string>();
   readonly #awayLeaders = new SpansByKey<string>();
   /** The recovery after the latest change. The next change replaces what is left of it. */
   #recovery: Span | null = null;
   /** When the faults so far were in place. A graceful stop hands over the leadership seconds after its signal. */
   #placedNs = Number.NEGATIVE_INFINITY;
+  #hasExcusedQuorum = false;
   #leader: string | null = null;
   /** Until when a new term may be the result of a maintenance call. */
   #callsReachNs = Number.NEGATIVE_INFINITY;
 
-  constructor(initial: readonly string[], planned: readonly PlannedFault[], recoveryNs: number) {
-    this.#state = new Availability(initial);
+  constructor(state: Availability, planned: readonly PlannedFault[], recoveryNs: number) {
+    this.#state = state;
     this.#planned = planned;
     this.#recoveryNs = recoveryNs;
     this.#electionNs = recoveryNs / WAIVER_LIMITS.recovery.elections;
+    const { seconds, elections } = WAIVER_LIMITS.recovery.whileAway;
+    this.#longRecoveryNs = Math.max(recoveryNs, seconds * 1e9 + elections * this.#electionNs);
+    this.#floor = new FloorTimeline(this.#longRecoveryNs);
   }
 
   advance(event: RunEvent): void {
     const state = this.#state;
+    const healsLinks = event.kind === "fault-healed" && slowsLinks(state.faults.get(event.fault));
+    const changesLinks = healsLinks || (event.kind === "fault-injected" && slowsLinks(event.consequence));
     const isChange = state.advance(event);
     if (event.kind === "fault-injected") this.#placedNs = Math.max(this.#placedNs, event.placedNs ?? event.atNs);
     if (isChange) this.#recover(this.#startOfChange(event), event.atNs);
+    else if (changesLinks) this.#floor.recordChange({ startNs: event.atNs, endNs: event.atNs });
     if (event.kind === "phase-started") this.#phaseStarts.set(event.phase, event.atNs);
     else if (event.kind === "leader" || event.kind === "election") this.#newTerm(event);
     else if (event.kind === "fault-unproven" && !state.faults.has(event.fault)) this.#failedInjection(event);
     this.#recordCalls(event);
     this.#recordState(event.atNs);
+    this.#recordExcusing(event.atNs);
+    this.#floor.recordState(state, event.atNs);
   }
 
   disruptions(): Disruptions {
     const exempt = new SpanSet([...this.#cluster.spansOf("exempt"), ...(this.#recovery ? [this.#recovery] : [])]);
     const explained = SpansByKey.union(this.#explained, this.#explainedByCalls);
-    const slow = [...explained.values()].flatMap(({ spans }) => spans);
+    const delayed = SpansByKey.union(this.#delayed);
+    const slow = [...explained.values(), ...delayed.values()].flatMap(({ spans }) => spans);
+    const disrupted = new SpanSet([...exempt.spans, ...this.#cluster.spansOf("fault"), ...slow]);
     return {
-      spans: new SpanSet([...exempt.spans, ...this.#cluster.spansOf("fault"), ...slow]),
+      spans: disrupted,
       exempt,
       excused: SpansByKey.union(this.#excused),
       explained,
+      delayed,
+      calls: new SpanSet(this.#explainedByCalls.spansOf("timeout")),
+      floor: this.#floor.periods(disrupted),
+      excusing: this.#hasExcusedQuorum ? SpansByKey.union(this.#excusing) : new Map(),
       failovers: new SpanSet([...SpansByKey.union(this.#awayLeaders).values()].flatMap(({ spans }) => spans)),
       lostNs: this.#state.lostNs,
       unhealed: [...this.#state.faults.keys()],
@@ -107,13 +148,29 @@ class Timeline {
   }
 
   #recordState(atNs: number): void {
-    const { isExempt, hasFault, excused, explained, takenOut } = this.#state;
+    const { isExempt, hasFault, excused, explained, delayed, takenOut } = this.#state;
     this.#cluster.set("exempt", isExempt, atNs);
     this.#cluster.set("fault", hasFault, atNs);
     this.#excused.setAll(excused, atNs);
     this.#explained.setAll(explained.errors, atNs, this.#recoveryNs);
+    this.#delayed.setAll(delayed === "all" ? [] : delayed, atNs, this.#recoveryNs);
     const leaders = takenOut.filter((member) => member === this.#leader || this.#awayLeaders.isOpen(member));
     this.#awayLeaders.setAll(leaders, atNs);
+  }
+
+  #recordExcusing(atNs: number): void {
+    const { faults, isExempt, delayed, explained } = this.#state;
+    const hasDelays = delayed === "all" || delayed.length > 0 || explained.errors.includes("timeout");
+    const hasCalls = explained.errorsDuringCalls.length > 0;
+    this.#hasExcusedQuorum ||= isExempt || hasDelays || hasCalls;
+    const excusing = [...faults].filter(([, consequence]) => {
+      if (consequence === undefined || excusesAnyError(consequence)) return true;
+      if (consequence.members !== undefined || consequence.clients !== undefined) return true;
+      if (consequence.errorsDuringCalls !== undefined) return hasCalls;
+      return hasDelays && consequence.errors?.includes("timeout") === true;
+    });
+    const names = excusing.map(([name]) => name);
+    this.#excusing.setAll(names, atNs);
   }
 
   #recordCalls(event: RunEvent): void {
@@ -133,14 +190,20 @@ class Timeline {
   #recover(startNs: number, endNs: number): void {
     const earlier = this.#recovery;
     if (earlier !== null) this.#cluster.add("exempt", { ...earlier, endNs: Math.min(earlier.endNs, endNs) });
-    const { seconds, elections } = WAIVER_LIMITS.recovery.whileAway;
-    const leastNs = this.#state.excused.length > 0 ? seconds * 1e9 + elections * this.#electionNs : 0;
-    this.#recovery = { startNs, endNs: Math.max(endNs, this.#placedNs) + Math.max(this.#recoveryNs, leastNs) };
+    const changedNs = Math.max(endNs, this.#placedNs);
+    const recoveryNs = this.#state.excused.length > 0 ? this.#longRecoveryNs : this.#recoveryNs;
+    this.#recovery = { startNs, endNs: changedNs + recoveryNs };
+    this.#floor.recordChange({ startNs, endNs: changedNs });
   }
 
   #newTerm({ kind, member, atNs }: Extract<RunEvent, { kind: "leader" | "election" }>): void {
     if (this.#leader !== null && atNs <= this.#callsReachNs)
       this.#recover(atNs - ELECTION_REACH * this.#electionNs, atNs);
+    // The start of a delay leaves a hole in the heartbeats, so a delayed member may depose the leader of all.
+    if (this.#delayed.isAnyOpen) {
+      const election = { startNs: atNs - ELECTION_REACH * this.#electionNs, endNs: atNs + this.#recoveryNs };
+      for (const error of DELAY.errors ?? []) this.#explained.add(error, election);
+    }
     if (kind === "leader") this.#leader = member;
   }
 

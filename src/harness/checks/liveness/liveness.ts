@@ -31,6 +31,7 @@ import {
   troubledSpans,
 } from "./error-limits.ts";
 import { type ClassTotal, classTotals, gapRates } from "./error-rates.ts";
+import { checkFloor, excusedOutages, type FloorState, followWrites } from "./floor.ts";
 import { checkGenerator, countDrops, type Drops } from "./generator.ts";
 import { earliestOfEach } from "./outages.ts";
 import { type Duties, findWaits, type LivenessHistory } from "./overdue.ts";
@@ -53,6 +54,8 @@ export interface LivenessOptions extends Allowances {
   /** Whether the cluster's real election timeout may be longer. Default: false. */
   readonly isTimingAssumed?: boolean | undefined;
   readonly deadlineMs: number;
+  /** The longest round trip of the plan's topology. Default: 0. */
+  readonly topologyRttMs?: number | undefined;
   /** Whether the plan sets a quota that the store may have reached, so that it may reject writes. */
   readonly hasQuota: boolean;
   /** Whether the plan sets a memory budget, under which a reset stream is backpressure. */
@@ -73,6 +76,7 @@ interface LivenessState {
   readonly classes: readonly ClassTotal[];
   /** Of the closed gaps. Absent if the earlier epochs did not count it. */
   readonly coverage?: Coverage | undefined;
+  readonly floor: FloorState;
   readonly drops: Drops;
   readonly duties: Duties;
   readonly waits: readonly Wait[];
@@ -112,6 +116,7 @@ export function checkLiveness(
   const found = [
     ...checkRecovery("converged", run, disruptions, stallsOf(options)),
     ...withProbe(checkRates(rates, stalls), inProbe),
+    ...checkFloor(state.floor, disruptions.floor.recoveryNs, stalls),
     ...late.evidence,
     ...admin.found,
     ...checkGenerator(state.drops, stalls),
@@ -119,7 +124,8 @@ export function checkLiveness(
   const notes = [...plannedErrors(rates, late.whileOverloaded), ...refusedMembers(events), ...admin.notes];
   if (noSpaceErrors > 0 && options.hasQuota)
     notes.push(...tolerated("planned-errors", [`${noSpace}, which the plan's quota allows`], noSpaceErrors));
-  if (!wasCutShort(events)) notes.push(...coverageEvidence(coverage, disruptions));
+  notes.push(...excusedOutages(state.floor, found));
+  if (!wasCutShort(events)) notes.push(...coverageEvidence(coverage, disruptions, state.floor.isChecked));
   if (found.length > 0 || wasCutShort(events)) return [...found, ...notes];
   const preload = events.find((event) => event.kind === "preloaded");
   if (preload?.failure !== undefined) {
@@ -149,11 +155,12 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
   const carried = epoch.carried as LivenessState | undefined;
   const electionNs = options.electionTimeoutMs * 1e6;
   const recoveryNs = RECOVERY_ELECTIONS * electionNs;
+  const timing = { ...options, topologyRttMs: options.topologyRttMs ?? 0 };
   const clocks = new MemberClocks(run);
   const disruptionsBeside = (isHarmless: (rate: number) => boolean): Disruptions => {
     const harmless = [...(options.clockRates ?? [])].flatMap(([name, rate]) => (isHarmless(rate) ? name : []));
     const others = events.filter((event) => !("fault" in event && harmless.some((name) => name === event.fault)));
-    return disruptionsOf(others, header.members, options.faults, recoveryNs);
+    return disruptionsOf(others, header.members, options.faults, recoveryNs, timing);
   };
   // A jump of the wall clock excuses nothing. A slow clock excuses errors, but only stretches deadlines.
   const disruptions = disruptionsBeside((rate) => rate === 1);
@@ -180,7 +187,10 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
   const earlier = carried === undefined ? NO_COVERAGE : carried.coverage;
   const closed = gaps.filter((gap) => isClosed(gap, epoch.settledNs));
   const coverage = earlier && withGaps({ ...earlier, requests: earlier.requests + requests }, closed, context);
-  const slow = disruptions.explained.get("timeout")?.spans ?? [];
+  // A client of one delayed member can hold up a lock that the others wait for.
+  const slow = [disruptions.explained.get("timeout"), ...disruptions.delayed.values()].flatMap(
+    (set) => set?.spans ?? [],
+  );
   const unhealthy = new SpanSet([...withoutDeadlines.exempt.spans, ...slow, ...elections]);
   const health = { unhealthy, disruptions, clocks, graceNs: GRACE_NS + 2 * electionNs, epoch };
   const { waits, duties } = findWaits(run, health, carried?.duties);
@@ -192,6 +202,7 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
     rates,
     classes: classTotals(operations, options.intervals, carried?.classes),
     coverage,
+    floor: followWrites(operations, account, context, carried?.floor),
     drops: countDrops(account, context, carried?.drops),
     duties,
     waits: late.kept,

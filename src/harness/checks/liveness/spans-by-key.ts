@@ -12,6 +12,10 @@ export class SpansByKey<Key> {
     return new Map([...keys].map((key) => [key, new SpanSet(all.flatMap((one) => one.spansOf(key)))]));
   }
 
+  get isAnyOpen(): boolean {
+    return this.#openSinceNs.size > 0;
+  }
+
   isOpen(key: Key): boolean {
     return this.#openSinceNs.has(key);
   }

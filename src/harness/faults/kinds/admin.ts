@@ -10,7 +10,8 @@ import { grantInvertedRange, invalidBeforeStart, invalidRequestsOf } from "../ad
 import { BRIEFLY } from "../admin/sender.ts";
 import { type AdminRequest, AdminSession } from "../admin/session.ts";
 import { ADD_ROLE, updateMember, VALID_GROUPS, VALID_REQUESTS } from "../admin/valid.ts";
-import type { FaultContext, FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { changesOf, type NewLearner } from "../members/changes.ts";
 import { votersOf } from "../members/learners.ts";
 
@@ -51,10 +52,11 @@ const settings: z.ZodType<Admin> = z
   }));
 
 /** Besides their own verdict, these requests expose crashes, and damage that the load then sees. */
-export const ADMIN: FaultKind<Admin> = {
+export const ADMIN: BuiltInFault<Admin> = {
   name: "admin",
   description:
     "Sends every member the requests of monitors and administrators. A temporary user and role are deleted when the fault ends.",
+  explains: `${EXPLAINS.calls} With \`auth\` and users, also expired logins. \`status\` and \`lists\` explain nothing.`,
   settings,
   clusterNeeds: ["api", "etcd-profile"],
   ranges: {
@@ -90,9 +92,9 @@ function drawSettings(draw: Draw): Readonly<Record<string, unknown>> {
   };
 }
 
-function consequenceOf({ requests }: Admin, { cluster }: FaultContext): Consequence | undefined {
+function consequenceOf({ requests }: Admin, { cluster }: FaultContext): Consequence {
   // After a change of users or roles, etcd rejects the requests that were authorized before it.
-  if (requests.includes("auth") && cluster.logins !== undefined) return undefined;
+  if (requests.includes("auth") && cluster.logins !== undefined) return { ...MAINTENANCE, errors: ["expired-login"] };
   return requests.every((group) => CHEAP.includes(group)) ? {} : MAINTENANCE;
 }
 

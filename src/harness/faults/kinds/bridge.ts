@@ -2,7 +2,8 @@
 
 import { z } from "zod";
 import { allMemberNames, isMember } from "../../cluster/cluster.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { waitForLeader } from "../members/leaders.ts";
 import { cutMode } from "../network/cut.ts";
 import { drawCut, every, withEvery } from "../network/flap.ts";
@@ -15,9 +16,10 @@ const settings: z.ZodType<PartitionSettings> = z.strictObject({ as: cutMode, eve
  * Two halves that are connected only through one follower. The half without the leader can start elections that disrupt
  * the other half through that follower.
  */
-export const BRIDGE: FaultKind<PartitionSettings> = {
+export const BRIDGE: BuiltInFault<PartitionSettings> = {
   name: "bridge",
   description: "Partitions the members into two halves that are connected only through one follower, the bridge.",
+  explains: EXPLAINS.links,
   settings,
   clusterNeeds: ["leader", "peers"],
   ranges: { weight: 2.5, settings: drawCut },

@@ -1,7 +1,8 @@
 /** The fault `change-users`: keeps changing the auth store under load. */
 
 import { AdminSender } from "../admin/sender.ts";
-import type { FaultKind } from "../fault.ts";
+import { FLOOR_TEXT } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
 
 /** The temporary user has no role, so its password protects nothing. */
@@ -11,10 +12,11 @@ const PASSWORD = "faultline";
  * Each change raises the auth revision, which every request carries, and so has the requests in flight rejected.
  * Members that disagree on the auth revision apply different requests (etcd-io/etcd 11651).
  */
-export const CHANGE_USERS: FaultKind<RepeatSettings> = {
+export const CHANGE_USERS: BuiltInFault<RepeatSettings> = {
   name: "change-users",
   description:
     "Repeatedly adds and deletes a user, through each member in turn, which invalidates every JWT and the requests in flight.",
+  explains: `${FLOOR_TEXT}, and expired logins.`,
   settings: repeatSettings,
   clusterNeeds: ["api", "etcd-profile"],
   ranges: repeatRanges(1.5, 50, 2000),
@@ -24,10 +26,11 @@ export const CHANGE_USERS: FaultKind<RepeatSettings> = {
     const sender = new AdminSender(context, operator);
     let added = 0;
     const description = `a user is added and deleted every ${everyMs} ms`;
-    return operator.repeating("change", everyMs, description, async (member) => {
+    const effect = operator.repeating("change", everyMs, description, async (member) => {
       const name = `${context.name}-${added++}`;
       await sender.send(member, "UserAdd", ({ auth }, options) => auth.addUser({ name, password: PASSWORD }, options));
       await sender.send(member, "UserDelete", ({ auth }, options) => auth.deleteUser(name, options));
     });
+    return { ...effect, consequence: { demands: "floor", errors: ["expired-login"] } };
   },
 };

@@ -2,14 +2,17 @@
 
 import { z } from "zod";
 import { CLOCK_RATE_ENTRY, type ClockRate, RATE_MAX, RATE_MIN } from "../../model/clock.ts";
+import type { StatedConsequence } from "../../model/consequence.ts";
 import { formatRoughDuration } from "../../model/format.ts";
 import type { PlannedFault } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
-import type { FaultKind } from "../fault.ts";
+import type { BuiltInFault, FaultKind } from "../fault.ts";
 import { type MembersChoice, someMembers, validateMember } from "../members/choose.ts";
 import { chooseInstrumented, whyNotInstrumented } from "../members/instrumented.ts";
 
 const DIRECTIONS = ["forward", "backward"] as const;
+/** Above this rate, a follower's election timeout may come close to the time between two heartbeats. */
+const DISRUPTIVE_RATE = 2;
 
 interface Settings {
   readonly member: MembersChoice;
@@ -37,9 +40,10 @@ const settings: z.ZodType<Settings> = z
   .refine(({ rate = 1, jump }) => rate !== 1 || jump !== undefined, "requires `jump`, or a `rate` other than 1")
   .refine(({ jump, direction }) => jump !== undefined || direction === undefined, "`direction` requires `jump`");
 
-export const CLOCK: FaultKind<Settings> = {
+export const CLOCK: BuiltInFault<Settings> = {
   name: "clock",
   description: "Changes a member's [clocks](#clocks-and-lock-sites), also across its restarts.",
+  explains: `A jump explains nothing. A rate of up to ${DISRUPTIVE_RATE} leaves [the floor](checks.md#the-floor) while another member leads. Otherwise everything: a leader's clock times its heartbeats, and a fast follower can campaign between any two.`,
   settings,
   ranges: {
     needsRunning: "at-start",
@@ -82,11 +86,17 @@ export const CLOCK: FaultKind<Settings> = {
     ];
     return {
       members,
+      consequence: consequenceOf(rate, members),
       description: `the clock of ${who} ${effects.join(" and ")}`,
       verifyAtEnd: async () => (readings.some((hasRead) => hasRead()) ? null : `${who} did not read the changed clock`),
     };
   },
 };
+
+function consequenceOf(rate: number, members: readonly string[]): StatedConsequence {
+  if (rate === 1) return {};
+  return rate > DISRUPTIVE_RATE ? "everything" : { demands: "floor", impaired: members };
+}
 
 /** The rate of each of these faults that is a `CLOCK`, by its name. A plugin may have replaced that kind. */
 export function clockRatesOf(

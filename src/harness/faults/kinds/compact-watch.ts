@@ -6,17 +6,20 @@ import { instanceFault, onUsedLinks } from "../../apps/faults/on-app.ts";
 import { drawSender, hasView, leads, ONCE } from "../../apps/faults/ranges.ts";
 import { memberOf } from "../../cluster/cluster.ts";
 import { Maintenance } from "../admin/maintenance.ts";
-import type { FaultKind } from "../fault.ts";
+import { FLOOR } from "../../model/consequence.ts";
+import { FLOOR_TEXT } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { Operator } from "../members/operator.ts";
 import { Cut } from "../network/cut.ts";
 import { peerLinks } from "../network/links.ts";
 
 const KEY = new TextEncoder().encode("faultline-compact-watch");
 
-export const COMPACT_WATCH: FaultKind = instanceFault({
+export const COMPACT_WATCH: BuiltInFault = instanceFault({
   name: "compact-watch",
   description:
     "Cuts off an application's instance that has a watch, and compacts the whole history just before it reconnects.",
+  explains: `${FLOOR_TEXT}, since it compacts the whole history.`,
   compacts: true,
   clusterNeeds: ["etcd-profile"],
   appRanges: {
@@ -39,6 +42,7 @@ export const COMPACT_WATCH: FaultKind = instanceFault({
       await cut.place();
       return {
         members: [instance],
+        consequence: FLOOR,
         description: "cut off, and the history compacted past its watch",
         async sustain(ended) {
           if (!ended.aborted) await once(ended, "abort");

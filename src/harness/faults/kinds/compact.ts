@@ -4,7 +4,8 @@ import { z } from "zod";
 import { MAINTENANCE } from "../../model/consequence.ts";
 import { duration } from "../../plan/duration.ts";
 import { Maintenance } from "../admin/maintenance.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
 import { Operator, TaskError } from "../members/operator.ts";
 
@@ -29,9 +30,10 @@ const settings: z.ZodType<Compact> = z
   .transform(({ every, keep }) => ({ everyMs: every, keep }));
 
 /** A watch that lags behind the compaction revision is cancelled, which is correct behaviour. */
-export const COMPACT: FaultKind<Compact> = {
+export const COMPACT: BuiltInFault<Compact> = {
   name: "compact",
   description: "Compacts the store repeatedly, and compares the members' hashes after each compaction.",
+  explains: EXPLAINS.calls,
   settings,
   clusterNeeds: ["api", "etcd-profile"],
   targetCommands: [],

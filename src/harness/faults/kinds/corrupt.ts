@@ -9,7 +9,8 @@ import { panickedAt } from "../../cluster/failpoints.ts";
 import { isCrash } from "../../cluster/supervisor.ts";
 import { readLogEnd } from "../../host/managed-process.ts";
 import type { MemberChoice } from "../../model/plan.ts";
-import type { FaultContext, FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { isDown, keepDown, waitUntilStarted } from "../members/down.ts";
 
@@ -42,10 +43,11 @@ const settings: z.ZodType<Corrupt> = z.strictObject({
 
 const DONE = { "bit-flip": "a bit flipped", "zero-page": "a page zeroed", truncate: "truncated" } as const;
 
-export const CORRUPT: FaultKind<Corrupt> = {
+export const CORRUPT: BuiltInFault<Corrupt> = {
   name: "corrupt",
   description:
     "Stops a member, damages one of its files, and restarts it when the fault ends. The member may refuse to start.",
+  explains: EXPLAINS.steps,
   settings,
   clusterNeeds: ["etcd-server"],
   ranges: {
@@ -86,6 +88,7 @@ export const CORRUPT: FaultKind<Corrupt> = {
     allowRefusal(member, restart, context);
     return {
       members: [member],
+      consequence: { demands: "floor", members: [member] },
       description: `${memberText(choice, member)} stopped, ${path}: ${DONE[damage]} at byte ${offset}`,
     };
   },

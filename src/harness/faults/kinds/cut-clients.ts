@@ -3,7 +3,7 @@
 import { z } from "zod";
 import type { MemberChoice } from "../../model/plan.ts";
 import { enumWithAliases } from "../../plan/aliases.ts";
-import type { FaultKind } from "../fault.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { CUT_MODES, CUT_MODES_TEXT, Cut, type CutMode, cutModeText } from "../network/cut.ts";
 import { drawCut, every, flapText, withEvery } from "../network/flap.ts";
@@ -24,9 +24,10 @@ const settings: z.ZodType<CutClients> = z
   .transform(withEvery);
 
 /** Peer traffic is unaffected, so a leader stays leader and only the member's clients notice. */
-export const CUT_CLIENTS: FaultKind<CutClients> = {
+export const CUT_CLIENTS: BuiltInFault<CutClients> = {
   name: "cut-clients",
   description: "Partitions a member from its clients. Its peer links stay up.",
+  explains: "The errors and waits of that member's clients.",
   settings,
   ranges: {
     weight: 2,

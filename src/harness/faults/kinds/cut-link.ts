@@ -3,7 +3,8 @@
 import { z } from "zod";
 import { endsOf } from "../../model/topology.ts";
 import { linkName } from "../../plan/topology.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { cutMode } from "../network/cut.ts";
 import { drawCut, every, withEvery } from "../network/flap.ts";
 import { namedLink, selectionErrors } from "../network/selection.ts";
@@ -26,9 +27,10 @@ const settings: z.ZodType<CutLink> = z
   .transform(withEvery);
 
 /** A partial partition: Raft does not route around it, so an end that loses its leader keeps campaigning. */
-export const CUT_LINK: FaultKind<CutLink> = {
+export const CUT_LINK: BuiltInFault<CutLink> = {
   name: "cut-link",
   description: "Cuts one link. Both ends still reach all other members.",
+  explains: EXPLAINS.links,
   settings,
   clusterNeeds: ["peers"],
   ranges: {

@@ -5,7 +5,8 @@ import { MAINTENANCE } from "../../model/consequence.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import { allOf, Maintenance } from "../admin/maintenance.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
 import { votersOf } from "../members/learners.ts";
 import { Operator, type RepeatSettings } from "../members/operator.ts";
@@ -32,9 +33,10 @@ const settings: z.ZodType<Defragment> = withKeyAliases(
 ).transform(({ every, ...rest }) => ({ everyMs: every, ...rest }));
 
 /** Go etcd blocks all requests while it rewrites its database file. */
-export const DEFRAGMENT: FaultKind<Defragment> = {
+export const DEFRAGMENT: BuiltInFault<Defragment> = {
   name: "defragment",
   description: "Defragments each member in turn, and compares the members' hashes after each defragmentation.",
+  explains: EXPLAINS.calls,
   settings,
   clusterNeeds: ["api", "etcd-profile"],
   targetCommands: [],

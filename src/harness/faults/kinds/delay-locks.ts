@@ -3,7 +3,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { plural } from "../../model/format.ts";
 import { duration } from "../../plan/duration.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { type MembersChoice, someMembers, validateMember } from "../members/choose.ts";
 import { chooseInstrumented, lockSites, recordedSites, whyNotInstrumented } from "../members/instrumented.ts";
 
@@ -35,9 +36,10 @@ const settings: z.ZodType<Settings> = z.strictObject({
   sites: lockSites.describe(`Only these sites sleep, at least ${LISTED_PER_TURN} at a time. Default: all.`).optional(),
 });
 
-export const DELAY_LOCKS: FaultKind<Settings> = {
+export const DELAY_LOCKS: BuiltInFault<Settings> = {
   name: "delay-locks",
   description: "Makes goroutines sleep at random [lock sites](#clocks-and-lock-sites), which exposes races.",
+  explains: EXPLAINS.impairment,
   settings,
   ranges: {
     weight: 8,
@@ -64,6 +66,7 @@ export const DELAY_LOCKS: FaultKind<Settings> = {
     const where = sites === undefined ? "random lock sites" : plural(sites.length, "lock site");
     return {
       members,
+      consequence: { demands: "floor", impaired: members },
       description: `sleeps of up to ${sleepMs} ms at ${where} of ${who}`,
       async sustain(ended) {
         while (!ended.aborted) {

@@ -7,10 +7,12 @@ import { readMetrics } from "../../../client/metrics.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { clientsTalkToVoters, isMember, memberOf } from "../../cluster/cluster.ts";
+import { FLOOR } from "../../model/consequence.ts";
 import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import { bytesPerSecond } from "../../plan/ranges.ts";
-import type { ActiveFault, FaultContext, FaultKind } from "../fault.ts";
+import { FLOOR_TEXT } from "../explanations.ts";
+import type { BuiltInFault, FaultContext, StatedFault } from "../fault.ts";
 import { hold, isHeld } from "../holds.ts";
 import { chooseMembers, type MembersChoice, membersText, someMembers, validateMember } from "../members/choose.ts";
 import { whyNoData } from "../members/data.ts";
@@ -60,10 +62,11 @@ const settings: z.ZodType<DiskFault> = z
   .transform(({ sync, ...rest }) => ({ ...rest, ...(sync === undefined ? {} : { syncMs: sync }) }));
 
 /** Members get dedicated disks only if the plan has this fault; otherwise they use the host's file system. */
-export const DISK: FaultKind<DiskFault> = {
+export const DISK: BuiltInFault<DiskFault> = {
   name: "disk",
   description:
     "Makes a member's disk full, slow to fsync, or lossy (it drops unsynced writes when the member is killed).",
+  explains: `${FLOOR_TEXT}. Everything while the leader's disk is slow or full, because it can stay in office and commit nothing. A full disk also explains an exit whose message names the lack of space.`,
   settings,
   ranges: {
     needsRunning: "at-start-and-end",
@@ -104,7 +107,7 @@ type InjectMode = (
   diskName: string,
   context: FaultContext,
   syncMs: number,
-) => Promise<Omit<ActiveFault, "members">>;
+) => Promise<Omit<StatedFault, "members">>;
 
 /**
  * Fills the members' disks. A member that cannot write its WAL must exit, so an exit that names the lack of
@@ -129,8 +132,8 @@ const full: InjectMode = async (members, diskName, { cluster, undo, metric }) =>
   const startMs = performance.now();
   return {
     description: `${diskName} is full`,
-    // A member may linger with a full disk, even as the leader, so the errors of all members are explained.
-    consequence: { members: cluster.members.map(({ name }) => name), exits: ["no-space"] },
+    // A member may linger with a full disk, even as the leader.
+    consequence: { demands: "floor", impaired: members, exits: ["no-space"] },
     async sustain(ended) {
       let ends = 0;
       while (!ended.aborted) {
@@ -180,6 +183,7 @@ const slow: InjectMode = async (members, diskName, { cluster, undo, metric }, sy
   for (const member of members) await cluster.disks.slow(member, syncMs);
   return {
     description: `each fsync on ${diskName} takes about ${syncMs} ms longer`,
+    consequence: { demands: "floor", impaired: members },
     async verifyAtEnd() {
       // A target file's store need not have etcd's metrics, so the kernel is asked instead.
       if (cluster.builds.initial.role !== undefined) {
@@ -218,6 +222,7 @@ const lossy: InjectMode = async (members, diskName, { cluster, undo, metric }) =
   for (const member of members) await disks.dropUnsyncedWrites(member, true);
   return {
     description: `${diskName} drops unsynced writes; the member is killed when the fault ends`,
+    consequence: FLOOR,
     async sustain(ended) {
       if (!ended.aborted) await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
       start = await keepDown(cluster, members);

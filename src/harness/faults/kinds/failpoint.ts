@@ -7,7 +7,8 @@ import { lastingMemberNames } from "../../cluster/cluster.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
-import type { FaultKind } from "../fault.ts";
+import { FLOOR_TEXT } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { chooseMember, memberText, oneMember, unknownMember } from "../members/choose.ts";
 import { keepDown, waitUntilStarted } from "../members/down.ts";
 import { TRIGGERS, type Trigger, type TriggerContext } from "../members/failpoint-triggers.ts";
@@ -48,10 +49,11 @@ const settings: z.ZodType<Settings> = z
       context.addIssue({ code: "custom", path: ["member"], message: `only a ${role} reaches ${point}` });
   });
 
-export const FAILPOINT: FaultKind<Settings> = {
+export const FAILPOINT: BuiltInFault<Settings> = {
   name: "failpoint",
   description:
     "Arms a [failpoint](#failpoints) and triggers it. A member that panics there is restarted on its data directory when the fault ends. This can outlast the fault's duration.",
+  explains: `${FLOOR_TEXT}. With \`sleep\`, everything while that member leads, because it can stay in office and commit nothing.`,
   settings,
   clusterNeeds: ["etcd-server"],
   ranges: {
@@ -92,6 +94,8 @@ export const FAILPOINT: FaultKind<Settings> = {
     const action = sleepMs === null ? "panics" : `sleeps for ${sleepMs} ms`;
     return {
       members: [member],
+      consequence:
+        sleepMs === null ? { demands: "floor", members: [member] } : { demands: "floor", impaired: [member] },
       description: `${memberText(choice, member)} ${action} at ${point}`,
       sustain: (ended) => (sleepMs === null ? panic(point, context, ended) : sleep(point, sleepMs, context, ended)),
     };

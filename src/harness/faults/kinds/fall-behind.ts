@@ -6,7 +6,8 @@ import { readMetrics } from "../../../client/metrics.ts";
 import { allMemberNames, isMember, lastingMemberNames, memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
-import type { FaultContext, FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { appendEntries, entriesToFallBehind, FALL_BEHIND_TIMEOUT_MS, SHORT_LOG_FLAGS } from "../members/behind.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
@@ -39,10 +40,11 @@ const settings: z.ZodType<FallBehind> = z
   .transform(({ member, transfer }) => ({ member, transferMs: transfer }));
 
 /** Models a member that returns after hours: the entries it lacks have been compacted from every log. */
-export const FALL_BEHIND: FaultKind<FallBehind> = {
+export const FALL_BEHIND: BuiltInFault<FallBehind> = {
   name: "fall-behind",
   description:
     "Stops a member until the others have compacted the log entries it lacks, then restarts it, so that it needs a snapshot. This can outlast the fault's duration.",
+  explains: EXPLAINS.steps,
   settings,
   clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
@@ -65,6 +67,7 @@ export const FALL_BEHIND: FaultKind<FallBehind> = {
     const member = await chooseMember(choice, context, lastingMemberNames(cluster));
     return {
       members: [member],
+      consequence: { demands: "floor", members: [member] },
       description: `${memberText(choice, member)} stopped until it needs a snapshot`,
       sustain: () => forceSnapshot(member, transferMs, operator, context),
     };

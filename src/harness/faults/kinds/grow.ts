@@ -3,7 +3,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { whyNoMembershipChange } from "../../cluster/cluster.ts";
-import type { FaultKind } from "../fault.ts";
+import { FLOOR } from "../../model/consequence.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { compareBeforeRemoval } from "../members/hashes.ts";
 import { Membership } from "../members/membership.ts";
 
@@ -28,9 +30,10 @@ const settings: z.ZodType<Grow> = z.strictObject({
 /**
  * Exercises single-server changes (Ongaro's thesis, section 4.1) and the removal of a running member or leader (4.2.2).
  */
-export const GROW: FaultKind<Grow> = {
+export const GROW: BuiltInFault<Grow> = {
   name: "grow",
   description: "Adds members with empty disks one by one, and removes them, still running, when the fault ends.",
+  explains: EXPLAINS.steps,
   settings,
   clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
@@ -57,6 +60,7 @@ export const GROW: FaultKind<Grow> = {
     };
     return {
       members,
+      consequence: FLOOR,
       description: `the cluster grows by ${members.join(", ")}${learner ? ", each added as a learner" : ""}, and shrinks again`,
       async sustain(ended) {
         await timed("grown after", async () => {

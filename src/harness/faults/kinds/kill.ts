@@ -4,15 +4,17 @@ import { z } from "zod";
 import { optionalApp } from "../../apps/faults/instances.ts";
 import { drawInstance } from "../../apps/faults/ranges.ts";
 import { MEMBER_ROLES } from "../../model/plan.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { someMembers, validateMember, wordMemberOrSite } from "../members/choose.ts";
 import { type TakeDownSettings, takeDown } from "../members/down.ts";
 
 /** Sends SIGKILL. The process's memory is lost, but the OS page cache survives: `power-loss` discards that too. */
-export const KILL: FaultKind<TakeDownSettings> = {
+export const KILL: BuiltInFault<TakeDownSettings> = {
   name: "kill",
   description:
     "Kills a member, or all members, with SIGKILL, and restarts it on its data directory when the fault ends.",
+  explains: EXPLAINS.absence,
   settings: z.strictObject({
     app: optionalApp,
     member: wordMemberOrSite([...MEMBER_ROLES, "all"], true).describe(someMembers.description ?? ""),

@@ -5,18 +5,19 @@ import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import { isAppCluster } from "../../apps/cluster/applications.ts";
 import { optionalApp } from "../../apps/faults/instances.ts";
 import { drawInstance, withSettings } from "../../apps/faults/ranges.ts";
-import { DELAY } from "../../model/consequence.ts";
+import { DELAY, type LinkFault } from "../../model/consequence.ts";
 import { MEMBER_ROLES } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { isSiteChoice } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { durationOrZero } from "../../plan/duration.ts";
 import { bytesPerSecond } from "../../plan/ranges.ts";
-import type { FaultContext, FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { wordMemberOrSite } from "../members/choose.ts";
 import { every, flap, flapText } from "../network/flap.ts";
 import { watchLinkUse } from "../network/link-use.ts";
-import type { DirectedLink } from "../network/links.ts";
+import { type DirectedLink, receiversOn } from "../network/links.ts";
 import { watchTraffic } from "../network/probe-link.ts";
 import { measureRoundTrips, type RoundTripProbe, type RoundTrips } from "../network/round-trips.ts";
 import {
@@ -96,9 +97,10 @@ const settings: z.ZodType<Latency> = withKeyAliases(
 });
 
 /** Delays data on the links. Connections stay open and nothing is lost. */
-export const LATENCY: FaultKind<Latency> = {
+export const LATENCY: BuiltInFault<Latency> = {
   name: "latency",
   description: "Adds delay, jitter or a bandwidth limit to the links between members, or between clients and members.",
+  explains: EXPLAINS.links,
   settings,
   onlyDelays: true,
   refuseRole(latency, role) {
@@ -161,7 +163,7 @@ export const LATENCY: FaultKind<Latency> = {
     });
     return {
       members,
-      consequence: DELAY,
+      consequence: { ...DELAY, links: linkFaultOf(latency, links) },
       description: `${text}: ${effectText(latency)}${flapText(everyMs)}`,
       async verify(ended) {
         const trips = await measure(ended).finally(seen);
@@ -177,6 +179,16 @@ export const LATENCY: FaultKind<Latency> = {
     };
   },
 };
+
+/** A bandwidth limit delays data for as long as its queue is, which depends on the load. */
+function linkFaultOf(
+  { delayMs, jitterMs, kilobytesPerSecond, everyMs }: Latency,
+  links: readonly DirectedLink[],
+): LinkFault {
+  const receivers = receiversOn(links);
+  if (kilobytesPerSecond !== null || everyMs !== undefined) return { effect: "unreliable", receivers };
+  return { effect: "delay", receivers, delayMs: delayMs + jitterMs };
+}
 
 /**
  * The Toxiproxy toxics for these settings. Their order matters: a latency toxic placed after the bandwidth toxic would

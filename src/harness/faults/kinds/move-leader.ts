@@ -1,13 +1,17 @@
 /** The fault `move-leader`: repeated leadership transfers. */
 
 import { Maintenance } from "../admin/maintenance.ts";
-import type { FaultKind } from "../fault.ts";
+import { FLOOR } from "../../model/consequence.ts";
+import { ELECTION_TIMEOUT_MS } from "../../plan/effective-settings.ts";
+import { FLOOR_TEXT } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { votersOf } from "../members/learners.ts";
 import { Operator, type RepeatSettings, repeatRanges, repeatSettings, TaskError } from "../members/operator.ts";
 
-export const MOVE_LEADER: FaultKind<RepeatSettings> = {
+export const MOVE_LEADER: BuiltInFault<RepeatSettings> = {
   name: "move-leader",
   description: "Repeatedly transfers leadership to a random other member.",
+  explains: `${FLOOR_TEXT}. Everything if \`every\` is below half the election timeout, because a leader drops proposals during a transfer, and those may then leave no pause.`,
   settings: repeatSettings,
   clusterNeeds: ["leader", "etcd-profile"],
   targetCommands: [],
@@ -17,7 +21,8 @@ export const MOVE_LEADER: FaultKind<RepeatSettings> = {
     const { cluster, prng } = context;
     const operator = new Operator(context);
     const maintenance = new Maintenance(context, operator);
-    return operator.repeating("handover", everyMs, `leadership is transferred every ${everyMs} ms`, async () => {
+    const description = `leadership is transferred every ${everyMs} ms`;
+    const effect = operator.repeating("handover", everyMs, description, async () => {
       const leader = await cluster.leader();
       if (leader === null) throw new TaskError("there is no leader");
       const candidates = votersOf(cluster).filter(({ name, pid }) => name !== leader.member && pid !== null);
@@ -26,5 +31,7 @@ export const MOVE_LEADER: FaultKind<RepeatSettings> = {
       const now = await cluster.leader();
       if (now === null || now.term === leader.term) throw new TaskError(`${leader.member} is still the leader`);
     });
+    const leavesPauses = everyMs >= (context.storeSettings?.electionTimeoutMs ?? ELECTION_TIMEOUT_MS) / 2;
+    return { ...effect, consequence: leavesPauses ? FLOOR : "everything" };
   },
 };

@@ -9,7 +9,7 @@ import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration, durationOrZero } from "../../plan/duration.ts";
 import { fewestMembers } from "../../plan/faults.ts";
 import { whyNotOnRole } from "../../plan/roles.ts";
-import type { FaultKind } from "../fault.ts";
+import type { BuiltInFault, FaultKind } from "../fault.ts";
 import { mergeDiskNeeds, mergeFlags } from "../members/requirements.ts";
 import { byName, randomSettings } from "../random-settings.ts";
 
@@ -24,7 +24,7 @@ interface Nemesis {
 }
 
 /** A nemesis that chooses among `all`, except for kinds that need another build, which a plan must name itself. */
-export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind[]): FaultKind<Nemesis> {
+export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind[]): BuiltInFault<Nemesis> {
   const eligible = all.filter(
     ({ programs, addsMembers, restoresFrom, needsApp }) =>
       programs === undefined && addsMembers === undefined && restoresFrom === undefined && needsApp !== true,
@@ -61,6 +61,7 @@ export function nemesisOf(all: readonly FaultKind[], builtIn: readonly FaultKind
     name: NEMESIS,
     description:
       "Injects random faults with random settings, one at a time, among the kinds that the cluster is large enough for. The seed determines the sequence.",
+    explains: "Only what the faults that it injects explain.",
     settings,
     targetCommands: [],
     // A hunt repeats and overlaps faults itself.

@@ -4,9 +4,11 @@ import { z } from "zod";
 import { sum } from "../../../base/sum.ts";
 import { DELAY } from "../../model/consequence.ts";
 import { rttMsBetween } from "../../model/topology.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { congestionWarning } from "../network/cubic.ts";
 import { watchLinkUse } from "../network/link-use.ts";
+import { receiversOn } from "../network/links.ts";
 import {
   type LinkSelection,
   membersNeeded,
@@ -44,10 +46,11 @@ const settings: z.ZodType<PacketLoss> = z
   })
   .superRefine((loss, context) => refineSelection(selectionOf(loss), context));
 
-export const PACKET_LOSS: FaultKind<PacketLoss> = {
+export const PACKET_LOSS: BuiltInFault<PacketLoss> = {
   name: "packet-loss",
   description:
     "Imitates [packet loss](#latency-and-loss): a connection stalls until TCP would have sent the data again.",
+  explains: EXPLAINS.links,
   settings,
   onlyDelays: true,
   usesEmbeddedProxy: () => true,
@@ -72,7 +75,7 @@ export const PACKET_LOSS: FaultKind<PacketLoss> = {
     const whyUnused = await watchLinkUse(links, context);
     return {
       members,
-      consequence: DELAY,
+      consequence: { ...DELAY, links: { effect: "unreliable", receivers: receiversOn(links) } },
       description: `${text}: ${loss.percent} % packet loss`,
       async verifyAtEnd() {
         const unused = await whyUnused();

@@ -8,7 +8,7 @@ import type { Role } from "../../model/roles.ts";
 import { isSiteChoice, membersAt } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { whyNoLinks } from "../../plan/roles.ts";
-import type { FaultKind } from "../fault.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { conditionsWithout, membersText, unknownMember, wordMemberOrSite } from "../members/choose.ts";
 import { cutMode } from "../network/cut.ts";
 import { drawCut, every, withEvery } from "../network/flap.ts";
@@ -52,9 +52,11 @@ const settings: z.ZodType<Partition> = withKeyAliases(
  * Cuts members off from their peers. By default connections stay open and all data on them is dropped, as when a cable
  * is pulled.
  */
-export const PARTITION: FaultKind<Partition> = {
+export const PARTITION: BuiltInFault<Partition> = {
   name: "partition",
   description: "Partitions members from their peers. Clients still reach all members.",
+  explains:
+    "If it is steady and cuts both directions, the errors and waits of the smaller side, and everything if no quorum remains. Otherwise, what [its links](checks.md#network-faults) explain. A target file's `isolate` command leaves the floor.",
   settings,
   targetCommands: ["isolate"],
   refuseRole,

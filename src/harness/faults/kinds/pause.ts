@@ -5,7 +5,8 @@ import { optionalApp } from "../../apps/faults/instances.ts";
 import { drawInstance, PAST_A_LEASE } from "../../apps/faults/ranges.ts";
 import { type Cluster, memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { hold } from "../holds.ts";
 import { chooseMember, conditionsWithout, memberText, oneMemberOrInstance, validateMember } from "../members/choose.ts";
 
@@ -13,9 +14,10 @@ import { chooseMember, conditionsWithout, memberText, oneMemberOrInstance, valid
  * Uses SIGSTOP or the container's freezer. The kernel still accepts connections, and the member's clocks jump on
  * resume.
  */
-export const PAUSE: FaultKind<{ readonly member: MemberChoice }> = {
+export const PAUSE: BuiltInFault<{ readonly member: MemberChoice }> = {
   name: "pause",
   description: "Freezes a member's process (SIGSTOP). Its connections stay open and its clock keeps running.",
+  explains: EXPLAINS.absence,
   settings: z.strictObject({ app: optionalApp, member: oneMemberOrInstance }),
   targetCommands: ["pause"],
   endsLeases: true,

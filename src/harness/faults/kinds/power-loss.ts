@@ -1,16 +1,18 @@
 /** The fault `power-loss`: kills members and discards what their file systems had not synced. */
 
 import { LOST_POWER } from "../../model/events.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { validateMember } from "../members/choose.ts";
 import { whyNoData } from "../members/data.ts";
 import { type TakeDownSettings, takeDown, takeDownSettings } from "../members/down.ts";
 
 /** Unlike `kill` it also drops the page cache, which exposes missing fsyncs of the WAL, the backend and directories. */
-export const POWER_LOSS: FaultKind<TakeDownSettings> = {
+export const POWER_LOSS: BuiltInFault<TakeDownSettings> = {
   name: "power-loss",
   description:
     "Kills a member, or all members, and discards everything that its file system had not synced. It restarts on the remaining data when the fault ends.",
+  explains: EXPLAINS.absence,
   settings: takeDownSettings,
   ranges: {
     takesDown: true,

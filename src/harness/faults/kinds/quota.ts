@@ -7,7 +7,7 @@ import { MAINTENANCE } from "../../model/consequence.ts";
 import { hasNoSpaceAlarm, isCompacted } from "../../model/etcd-errors.ts";
 import { bytesPerSecond } from "../../plan/ranges.ts";
 import { Maintenance } from "../admin/maintenance.ts";
-import type { FaultContext, FaultKind } from "../fault.ts";
+import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
 import { Operator } from "../members/operator.ts";
 
@@ -38,10 +38,11 @@ const settings: z.ZodType<Quota> = z.strictObject({
  * Fills the backend, then recovers as etcd's maintenance guide ("Space quota") prescribes: compact, defragment every
  * member, disarm the alarm.
  */
-export const QUOTA: FaultKind<Quota> = {
+export const QUOTA: BuiltInFault<Quota> = {
   name: "quota",
   description:
     "Fills the store up to its quota, so that writes fail with NOSPACE. When the fault ends, it compacts, defragments and disarms the alarm.",
+  explains: '"Database space exceeded" for requests that need space, and timeouts while it frees the space again.',
   settings,
   clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {

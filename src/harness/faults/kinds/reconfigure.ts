@@ -3,9 +3,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { lastingMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
+import { FLOOR } from "../../model/consequence.ts";
 import { MEMBER_ADDED, MEMBERS_MAX, type Plan } from "../../model/plan.ts";
 import type { ValidationError } from "../../plan/text.ts";
-import type { FaultContext, FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { compareBeforeRemoval } from "../members/hashes.ts";
 import { waitForLeader } from "../members/leaders.ts";
 import { Membership } from "../members/membership.ts";
@@ -40,9 +42,10 @@ const settings: z.ZodType<Reconfigure> = z.strictObject({
 });
 
 /** Reaches states that a restored membership never has, such as a restart without any of the initial members. */
-export const RECONFIGURE: FaultKind<Reconfigure> = {
+export const RECONFIGURE: BuiltInFault<Reconfigure> = {
   name: "reconfigure",
   description: "Adds, promotes and removes members one by one, and leaves the cluster that way.",
+  explains: EXPLAINS.steps,
   settings,
   clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
@@ -64,6 +67,7 @@ export const RECONFIGURE: FaultKind<Reconfigure> = {
     const sequence = new Sequence(context, stopFirst);
     return {
       members: lastingMemberNames(context.cluster),
+      consequence: FLOOR,
       description: `the members change for good: ${steps.join(", ")}`,
       sustain: (ended) => sequence.run(steps, ended),
     };

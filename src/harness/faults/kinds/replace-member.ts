@@ -2,8 +2,10 @@
 
 import { z } from "zod";
 import { lastingMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
+import { FLOOR } from "../../model/consequence.ts";
 import { MEMBER_ROLES, type MemberChoice } from "../../model/plan.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { chooseMember, memberText, shuffled, validateMember, wordOrMember } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
 
@@ -22,9 +24,10 @@ const settings: z.ZodType<ReplaceMember> = z.strictObject({
     .describe("Add the new member as a learner, and promote it once it has caught up."),
 });
 
-export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
+export const REPLACE_MEMBER: BuiltInFault<ReplaceMember> = {
   name: "replace-member",
   description: "Removes a member from the cluster and adds another in its place, with an empty disk.",
+  explains: EXPLAINS.steps,
   settings,
   clusterNeeds: ["etcd-server", "etcd-profile"],
   ranges: {
@@ -48,6 +51,7 @@ export const REPLACE_MEMBER: FaultKind<ReplaceMember> = {
         : `${memberText(choice, members[0])} replaced`;
     return {
       members,
+      consequence: FLOOR,
       description: `${replaced} by a new member with an empty disk${learner ? ", added as a learner" : ""}`,
       async sustain() {
         let longestMs = 0;

@@ -8,11 +8,12 @@ import { z } from "zod";
 import { assert } from "../../../base/assert.ts";
 import { withTimeout } from "../../../base/with-timeout.ts";
 import { type DisasterRecovery, LaunchError } from "../../cluster/cluster.ts";
+import { OUTAGE } from "../../model/consequence.ts";
 import { asksForEpochs, type MemberChoice, type Plan } from "../../model/plan.ts";
 import { durationOrZero } from "../../plan/duration.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { Maintenance } from "../admin/maintenance.ts";
-import type { FaultContext, FaultKind } from "../fault.ts";
+import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
 import { Operator } from "../members/operator.ts";
@@ -62,10 +63,11 @@ const settings: z.ZodType<RestoreSettings> = z
   })
   .transform(({ age, ...rest }) => ({ ...rest, ...(age === undefined ? {} : { ageMs: age }) }));
 
-export const RESTORE: FaultKind<RestoreSettings> = {
+export const RESTORE: BuiltInFault<RestoreSettings> = {
   name: "restore",
   description:
     "Loses the cluster, and restores it from a backup taken under load or from one surviving member. It lasts until every member is back, and must be the plan's only fault on members.",
+  explains: "Everything, because it stops every member.",
   settings,
   clusterNeeds: ["etcd-server", "etcd-profile"],
   // A restore loses writes by design, which most applications cannot be expected to survive unprepared.
@@ -94,6 +96,7 @@ export const RESTORE: FaultKind<RestoreSettings> = {
     const backup = `a backup of ${source} that is ${ageMs} ms old, ${bump ? "with" : "without"} a revision bump`;
     return {
       members: context.cluster.members.map(({ name }) => name),
+      consequence: OUTAGE,
       description: `the cluster is lost, and restored from ${from === "backup" ? backup : source}`,
       async sustain() {
         await (from === "backup" ? recovery.fromBackup() : recovery.fromMember());

@@ -6,13 +6,15 @@ import { instanceFault } from "../../apps/faults/on-app.ts";
 import { drawSender, hasView, leads, PAST_A_LEASE } from "../../apps/faults/ranges.ts";
 import { isLeaseNotFound } from "../../model/etcd-errors.ts";
 import { plural } from "../../model/format.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { Operator } from "../members/operator.ts";
 
-export const REVOKE_LEASE: FaultKind = instanceFault({
+export const REVOKE_LEASE: BuiltInFault = instanceFault({
   name: "revoke-lease",
   description:
     "Revokes the leases that an application's instance has granted or renewed. It notices at its next keepalive.",
+  explains: EXPLAINS.nothing,
   clusterNeeds: ["etcd-profile"],
   endsLeases: true,
   appRanges: {
@@ -39,6 +41,6 @@ export const REVOKE_LEASE: FaultKind = instanceFault({
     };
     const value = await waitFor(revokeAll, `${instance} has no lease`, interrupted);
     metric({ name: "leases revoked", value, unit: "count" });
-    return { description: `had ${plural(value, "lease")} revoked` };
+    return { consequence: {}, description: `had ${plural(value, "lease")} revoked` };
   },
 });

@@ -1,7 +1,8 @@
 /** The fault `ring`: Jepsen's majorities-ring partition. */
 
 import { z } from "zod";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { cutMode } from "../network/cut.ts";
 import { drawCut, every, withEvery } from "../network/flap.ts";
 import { ring } from "../network/isolate.ts";
@@ -9,9 +10,10 @@ import { injectPartition, type PartitionSettings } from "../network/separation.t
 
 const settings: z.ZodType<PartitionSettings> = z.strictObject({ as: cutMode, every }).transform(withEvery);
 
-export const RING: FaultKind<PartitionSettings> = {
+export const RING: BuiltInFault<PartitionSettings> = {
   name: "ring",
   description: "Each member reaches only its neighbours in a ring, so that every member sees a different majority.",
+  explains: EXPLAINS.links,
   settings,
   clusterNeeds: ["peers"],
   // Only one plan in ten has enough members.

@@ -1,13 +1,16 @@
 /** The fault `rolling-restart`: restarts every member gracefully, one at a time. */
 import { z } from "zod";
-import type { FaultKind } from "../fault.ts";
+import { FLOOR } from "../../model/consequence.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { rollingRestart } from "../members/rolling.ts";
 
-export const ROLLING_RESTART: FaultKind<object> = {
+export const ROLLING_RESTART: BuiltInFault<object> = {
   name: "rolling-restart",
   description:
     "Restarts all members one by one, spread evenly over the fault's duration. Each restart waits until the previous member serves again.",
+  explains: EXPLAINS.steps,
   settings: z.strictObject({}),
   targetCommands: ["stop"],
   ranges: {
@@ -25,6 +28,7 @@ export const ROLLING_RESTART: FaultKind<object> = {
     );
     return {
       members,
+      consequence: FLOOR,
       description: `members restarted one by one: ${members.join(", ")}`,
       async sustain(ended) {
         const turns = members.map((member) => ({ member }));

@@ -2,12 +2,14 @@
 
 import { MAINTENANCE } from "../../model/consequence.ts";
 import { Maintenance } from "../admin/maintenance.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
 
-export const SAVE_SNAPSHOTS: FaultKind<RepeatSettings> = {
+export const SAVE_SNAPSHOTS: BuiltInFault<RepeatSettings> = {
   name: "save-snapshots",
   description: "Repeatedly streams a snapshot of the store, as a backup job does, from each member in turn.",
+  explains: EXPLAINS.calls,
   settings: repeatSettings,
   clusterNeeds: ["api", "etcd-profile"],
   targetCommands: [],

@@ -3,14 +3,17 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { lastingMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
-import type { FaultKind } from "../fault.ts";
+import { FLOOR } from "../../model/consequence.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { Membership } from "../members/membership.ts";
 
 /** Changes the quorum size while clients write, for example from five members to three and back. */
-export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
+export const SHRINK: BuiltInFault<{ readonly to?: number | undefined }> = {
   name: "shrink",
   description: "Removes members one by one, and adds as many new ones with empty disks when the fault ends.",
+  explains: EXPLAINS.steps,
   settings: z.strictObject({
     to: z
       .int()
@@ -35,6 +38,7 @@ export const SHRINK: FaultKind<{ readonly to?: number | undefined }> = {
     const membership = new Membership(context);
     return {
       members: leaving,
+      consequence: FLOOR,
       description: `the cluster shrinks from ${all.length} members to ${to} by removing ${leaving.join(", ")}, and grows again`,
       async sustain(ended) {
         for (const member of leaving) await membership.remove(member);

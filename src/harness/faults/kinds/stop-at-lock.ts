@@ -6,7 +6,8 @@ import { pollUntil } from "../../../env/poll.ts";
 import type { SiteSelection, SiteStop } from "../../cluster/instruments.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { Draw } from "../../plan/ranges.ts";
-import type { ActiveFault, FaultContext, FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault, FaultContext, StatedFault } from "../fault.ts";
 import { oneMember, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
 import { chooseInstrumented, lockSite, lockSites, recordedSites, whyNotInstrumented } from "../members/instrumented.ts";
@@ -47,7 +48,7 @@ const settings: z.ZodType<Settings> = z.strictObject({
     .meta({ examples: [1, 2, 5] }),
 });
 
-const SHARED: Omit<FaultKind<Settings>, "name" | "description" | "inject"> = {
+const SHARED: Omit<BuiltInFault<Settings>, "name" | "description" | "explains" | "inject"> = {
   settings,
   usesInstruments: () => true,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
@@ -59,11 +60,12 @@ const SHARED: Omit<FaultKind<Settings>, "name" | "description" | "inject"> = {
   },
 };
 
-export const KILL_AT_LOCK: FaultKind<Settings> = {
+export const KILL_AT_LOCK: BuiltInFault<Settings> = {
   ...SHARED,
   name: "kill-at-lock",
   description:
     "Kills a member with SIGKILL at a [lock site](#clocks-and-lock-sites), and restarts it when the fault ends.",
+  explains: EXPLAINS.steps,
   ranges: {
     weight: 7,
     takesDown: true,
@@ -76,10 +78,11 @@ export const KILL_AT_LOCK: FaultKind<Settings> = {
   inject: (fault, context) => stopAtLock("process", fault, context),
 };
 
-export const PAUSE_AT_LOCK: FaultKind<Settings> = {
+export const PAUSE_AT_LOCK: BuiltInFault<Settings> = {
   ...SHARED,
   name: "pause-at-lock",
   description: "Makes one goroutine sleep at a [lock site](#clocks-and-lock-sites) until the fault ends.",
+  explains: EXPLAINS.impairment,
   pauses: true,
   ranges: { weight: 10, needsRunning: "at-start", durationMs: [1500, 5000], settings: drawSettings, sweep },
   onStock: ({ member }) => ({ kind: PAUSE.name, member }),
@@ -95,7 +98,7 @@ function sweep(untried: readonly string[]): Partial<Settings> {
   return { prefer: untried, visit: 1 };
 }
 
-async function stopAtLock(stop: SiteStop, fault: Settings, context: FaultContext): Promise<ActiveFault> {
+async function stopAtLock(stop: SiteStop, fault: Settings, context: FaultContext): Promise<StatedFault> {
   const { member: choice, site, prefer, visit } = fault;
   const { cluster, prng, durationMs, undo, recordSites } = context;
   const { members, who, files } = await chooseInstrumented(choice, context);
@@ -115,6 +118,7 @@ async function stopAtLock(stop: SiteStop, fault: Settings, context: FaultContext
   };
   return {
     members,
+    consequence: stop === "process" ? { demands: "floor", members } : { demands: "floor", impaired: members },
     description: stop === "process" ? `${who} is killed at ${where}` : `a goroutine of ${who} is paused at ${where}`,
     async sustain(ended) {
       await pollUntil(selectUntilStopped, { ...POLLING, signal: ended });

@@ -4,15 +4,17 @@ import { z } from "zod";
 import { optionalApp } from "../../apps/faults/instances.ts";
 import { drawInstance, ONCE } from "../../apps/faults/ranges.ts";
 import type { MemberChoice } from "../../model/plan.ts";
-import type { FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault } from "../fault.ts";
 import { chooseMember, memberText, oneMemberOrInstance, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
 
 /** Uses SIGTERM, so a leader can transfer leadership first and the member flushes its state. */
-export const STOP: FaultKind<{ readonly member: MemberChoice }> = {
+export const STOP: BuiltInFault<{ readonly member: MemberChoice }> = {
   name: "stop",
   description:
     "Stops a member gracefully (SIGTERM), as for host maintenance, and restarts it on its data directory when the fault ends.",
+  explains: EXPLAINS.absence,
   settings: z.strictObject({ app: optionalApp, member: oneMemberOrInstance }),
   targetCommands: ["stop"],
   endsLeases: true,

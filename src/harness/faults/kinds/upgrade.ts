@@ -3,11 +3,13 @@
 import { z } from "zod";
 import { lastingMemberNames, memberOf } from "../../cluster/cluster.ts";
 import { MemberProbe } from "../../cluster/probe.ts";
+import { FLOOR } from "../../model/consequence.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { UPGRADE_KIND } from "../../plan/faults.ts";
 import type { ServerBuild } from "../../targets/target.ts";
-import type { FaultContext, FaultKind } from "../fault.ts";
+import { EXPLAINS } from "../explanations.ts";
+import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { enableDowngrade } from "../members/downgrade.ts";
 import { type Restart, rollingRestart } from "../members/rolling.ts";
@@ -35,10 +37,11 @@ const settings: z.ZodType<Upgrade> = withKeyAliases(
 );
 
 /** The cluster runs mixed versions from the first restart to the last, and an older member may lead newer ones. */
-export const UPGRADE: FaultKind<Upgrade> = {
+export const UPGRADE: BuiltInFault<Upgrade> = {
   name: UPGRADE_KIND,
   description:
     "Rolling upgrade: restarts the members one by one with another build, spread evenly over the fault's duration.",
+  explains: EXPLAINS.steps,
   settings,
   clusterNeeds: ["etcd-server"],
   minMembers: () => 1,
@@ -52,6 +55,7 @@ export const UPGRADE: FaultKind<Upgrade> = {
     const other = others.get(to) as ServerBuild;
     return {
       members,
+      consequence: FLOOR,
       description: `members restarted one by one with ${to}${back ? ", then rolled back" : ""}: ${members.join(", ")}`,
       async sustain(ended) {
         const durationMs = back ? context.durationMs / 2 : context.durationMs;

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { isMember, type LaunchedCluster } from "../../cluster/cluster.ts";
-import type { ActiveFault, FaultContext } from "../fault.ts";
+import type { FaultContext, StatedFault } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
 import { chooseMembers, type MembersChoice, membersText, someMembers } from "./choose.ts";
 
@@ -28,7 +28,7 @@ export async function takeDown(
   how: string,
   context: FaultContext,
   end: (members: readonly string[]) => Promise<unknown>,
-): Promise<ActiveFault> {
+): Promise<StatedFault> {
   const { cluster, undo } = context;
   const members = await chooseMembers(choice, context);
   undo(await keepDown(cluster, members));

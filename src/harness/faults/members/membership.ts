@@ -72,8 +72,10 @@ export class Membership {
     const { id, peerUrls } = await this.#find(member);
     const joiner: Joiner = { peerUrls, oldId: id, newId: null, start: await keepDown(cluster, [member]) };
     this.#removed.set(member, joiner);
+    this.#context.recordStanding(member, "changing");
     await cluster.terminate(member);
     await this.#retry(member, "removed", (through) => this.#removeId(through, id));
+    this.#context.recordStanding(member, "outside");
     joiner.oldId = null;
   }
 
@@ -137,6 +139,7 @@ export class Membership {
     undo(await keepDown(cluster, [member]));
     undo(async () => this.#reconfiguration.setLeaving(member, false));
     this.#reconfiguration.setLeaving(member, true);
+    this.#context.recordStanding(member, "changing");
     if (stopFirst) await cluster.terminate(member);
     await this.#retry(member, "removed", (through) => this.#removeId(through, id));
     this.#added.delete(member);
@@ -166,6 +169,7 @@ export class Membership {
   async removeSpares(): Promise<void> {
     const { cluster } = this.#context;
     for (const [member, joiner] of [...this.#added].reverse()) {
+      this.#context.recordStanding(member, "changing");
       cluster.expectRemoval(member);
       await this.#retry(member, "removed", async (through) => {
         // The MemberAdd may have succeeded although its response was lost.
@@ -174,6 +178,7 @@ export class Membership {
       });
       const release = await keepDown(cluster, [member]);
       await cluster.removeSpare(member);
+      this.#context.recordStanding(member, "outside");
       await Promise.all([release(), joiner.start()]);
       this.#added.delete(member);
     }
@@ -214,6 +219,7 @@ export class Membership {
     if (joiner.newId === null) await this.#add(member, joiner, asLearner);
     await joiner.start();
     if (joiner.newId === null) return;
+    this.#context.recordStanding(member, "changing");
     await this.#retry(member, "promoted", async (through) => {
       const found = (await this.#membersAt(through)).find(({ id }) => id === joiner.newId);
       if (found === undefined) throw new Error("the responding member does not list it yet");
@@ -226,6 +232,7 @@ export class Membership {
 
   async #add(member: string, joiner: Joiner, isLearner: boolean): Promise<void> {
     const { peerUrls } = joiner;
+    this.#context.recordStanding(member, isLearner ? "outside" : "changing");
     const members = await this.#retry(member, "added", async (through) => {
       const members = await this.#membersAt(through);
       const found = members.find((each) => hasPeerUrls(joiner, each));

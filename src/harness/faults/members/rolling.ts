@@ -27,9 +27,10 @@ export interface Restart {
  */
 export async function rollingRestart(
   turns: readonly Restart[],
-  { cluster, durationMs, interrupted, undo }: Pick<FaultContext, "cluster" | "durationMs" | "interrupted" | "undo">,
+  context: Pick<FaultContext, "cluster" | "durationMs" | "interrupted" | "undo" | "recordStanding">,
   ended: AbortSignal,
 ): Promise<number> {
+  const { cluster, durationMs, interrupted, undo, recordStanding } = context;
   const beganMs = performance.now();
   let longestMs = 0;
   for (const [i, { member, between, after }] of turns.entries()) {
@@ -39,10 +40,11 @@ export async function rollingRestart(
     const downMs = performance.now();
     const start = await keepDown(cluster, [member]);
     undo(start);
+    if (isMember(cluster, member)) recordStanding(member, "changing");
     await cluster.terminate(member);
     await between?.();
     await start();
-    await waitUntilServing(member, { cluster, interrupted });
+    await waitUntilServing(member, context);
     longestMs = Math.max(longestMs, performance.now() - downMs);
     if (!interrupted.aborted && isMember(cluster, member)) await after?.();
   }
@@ -55,12 +57,15 @@ export async function rollingRestart(
  */
 export async function waitUntilServing(
   member: string,
-  { cluster, interrupted }: Pick<FaultContext, "cluster" | "interrupted">,
+  { cluster, interrupted, recordStanding }: Pick<FaultContext, "cluster" | "interrupted" | "recordStanding">,
 ): Promise<void> {
   const beganMs = performance.now();
   let startedMs = beganMs;
   const isBack = async (): Promise<boolean> => {
-    if (await cluster.servesLinearizable(member, SERVES_TIMEOUT_MS)) return true;
+    if (await cluster.servesLinearizable(member, SERVES_TIMEOUT_MS)) {
+      recordStanding(member, "voting");
+      return true;
+    }
     if (interrupted.aborted || !isMember(cluster, member)) return true;
     if (isHeld(cluster, member, "down")) startedMs = performance.now();
     else if (cluster.members.some(({ name, hasCrashed }) => name === member && hasCrashed))

@@ -2,7 +2,7 @@
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { Isolator } from "../../cluster/cluster.ts";
-import type { ActiveFault, FaultContext } from "../fault.ts";
+import type { FaultContext, StatedFault } from "../fault.ts";
 import { hold, isHeld } from "../holds.ts";
 
 const POLL_MS = 100;
@@ -13,7 +13,7 @@ export async function isolateByCommand(
   members: readonly string[],
   description: string,
   { cluster, undo }: FaultContext,
-): Promise<ActiveFault> {
+): Promise<StatedFault> {
   for (const member of members) {
     // A firewall rule that is added twice would have to be removed twice.
     const isIsolated = isHeld(cluster, member, "closed");
@@ -25,6 +25,8 @@ export async function isolateByCommand(
   return {
     members,
     description: `${description}, by the target file's command`,
+    // The command may leave a direction open, or cut off the clients too.
+    consequence: { demands: "floor", members },
     async sustain(signal) {
       wasSeen = (await pollUntil(areCutOff, { clock: nodeClock, intervalMs: POLL_MS, signal })) === true;
     },

@@ -1,6 +1,7 @@
 /** Maps the traffic between two parties to the proxies and streams that carry it. */
 import { allMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
 import { clientProxy, peerProxy } from "../../cluster/proxies.ts";
+import { CLIENTS, type LinkFault, receiversOf } from "../../model/consequence.ts";
 
 /** One direction of the connections through one proxy. */
 export interface DirectedLink {
@@ -22,8 +23,8 @@ export function peerLinks(from: string, to: string): readonly DirectedLink[] {
 export function clientLinks(member: string): readonly DirectedLink[] {
   const proxy = clientProxy(member);
   return [
-    { proxy, stream: "upstream", from: "clients", to: member },
-    { proxy, stream: "downstream", from: member, to: "clients" },
+    { proxy, stream: "upstream", from: CLIENTS, to: member },
+    { proxy, stream: "downstream", from: member, to: CLIENTS },
   ];
 }
 
@@ -42,4 +43,9 @@ export function reachableNames(cluster: LaunchedCluster): readonly string[] {
 /** The distinct proxies of these links. */
 export function proxiesOf(links: readonly DirectedLink[]): readonly string[] {
   return [...new Set(links.map(({ proxy }) => proxy))];
+}
+
+/** The ends of these links, as a consequence states them. */
+export function receiversOn(links: readonly DirectedLink[]): LinkFault["receivers"] {
+  return receiversOf(links.map(({ from, to }) => [from, to]));
 }

@@ -1,6 +1,7 @@
 /** Injects a partition between members, for `partition`, `bridge` and `ring`. */
 import { isAppCluster } from "../../apps/cluster/applications.ts";
-import type { ActiveFault, FaultContext } from "../fault.ts";
+import { receiversOf } from "../../model/consequence.ts";
+import type { FaultContext, StatedFault } from "../fault.ts";
 import { Cut, type CutMode, cutModeText } from "./cut.ts";
 import { flapText } from "./flap.ts";
 import { type Isolation, linksOf } from "./isolate.ts";
@@ -20,12 +21,14 @@ export async function injectPartition(
   { as = "silence", way, everyMs }: PartitionSettings,
   description: string,
   context: FaultContext,
-): Promise<ActiveFault> {
+): Promise<StatedFault> {
   const open = way === undefined ? [] : linksOf(pairs.map(([from, to]) => [to, from] as const));
   const cut = new Cut(context, as, linksOf(pairs), open);
   await cut.place();
+  const effect = as === "break" || everyMs !== undefined ? "unreliable" : "cut";
   return {
     members,
+    consequence: { demands: "floor", links: { effect, receivers: receiversOf(pairs) } },
     description: `${description}${as === "silence" ? "" : cutModeText(as)}${flapText(everyMs)}${isAppCluster(context.cluster) ? "" : "; clients still reach all members"}`,
     ...cut.effect(everyMs),
   };

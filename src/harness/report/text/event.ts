@@ -104,6 +104,8 @@ function faultEventText(event: Extract<RunEvent, { fault: string } | { kind: "ca
       return `fault ${event.fault} begins maintenance calls`;
     case "calls-ended":
       return `fault ${event.fault} has no maintenance call under way`;
+    case "fault-stepped":
+      return `${event.fault}: ${event.member} is ${event.standing}`;
     case "caught-up":
       return `${event.members.join(", ")} caught up`;
     case "fault-healed":

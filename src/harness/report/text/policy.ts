@@ -1,8 +1,8 @@
 /** Puts an outcome's doubts and waivers into sentences. Every output shows them. */
 
-import { addCoverage, coverageText } from "../../model/coverage.ts";
+import { addCoverage, coverageText, type ExcusingFaults } from "../../model/coverage.ts";
 import { DOUBTS, type DoubtCause } from "../../model/doubts.ts";
-import { clip, formatCount } from "../../model/format.ts";
+import { clip, formatCount, plural } from "../../model/format.ts";
 import type { Evidence, Outcome } from "../../model/outcome.ts";
 import { WAIVERS } from "../../policy/waivers.ts";
 import { redact } from "../../secrets/known.ts";
@@ -54,8 +54,15 @@ function availabilityText({ notes, reasons }: Outcome): string | null {
   const all = notes.flatMap(({ coverage }) => coverage ?? []);
   if (all.length === 0 || reasons.some(({ kind }) => kind === "violation" || kind === "crash")) return null;
   const total = all.reduce(addCoverage);
+  if (total.excusedBy !== undefined && total.checkedRequests < total.requests)
+    return `${coverageText(total)}; ${excusedText(total.excusedBy)}`;
   const isShort = total.runs === 1 && total.runsWithFailover + total.runsWithLoadAfterFaults === 0;
   return coverageText(total) + (isShort ? "; that needs a long leader fault and a longer load" : "");
+}
+
+function excusedText({ fault, otherFaults, isFloorChecked }: ExcusingFaults): string {
+  const faults = otherFaults === 0 ? fault : `${fault} and ${plural(otherFaults, "other fault")}`;
+  return `${faults} excused the rest${isFloorChecked ? ", but a connected majority had to commit" : ""}`;
 }
 
 /**

@@ -10,6 +10,7 @@ import { plannedMembers } from "../../metrics/places.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { isIdle, occurrencesOf, type Plan, type PlannedFault } from "../../model/plan.ts";
+import { longestRttMs } from "../../model/topology.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
 import { launchedSettings } from "../launch/extra-targets.ts";
@@ -73,6 +74,7 @@ function livenessOptionsOf(
     electionTimeoutMs: electionTimeoutMsOf(plan, registry),
     isTimingAssumed: launchedSettings(plan, registry).isTimingAssumed,
     deadlineMs: plan.clients.deadlineMs,
+    topologyRttMs: longestRttMs(plan.topology),
     mayOverload: plan.clients.mayOverload,
     hasQuota: hasQuota(plan, registry),
     hasMemoryBudget: launchedSettings(plan, registry).hasMemoryBudget,

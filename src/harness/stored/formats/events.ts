@@ -4,7 +4,7 @@ import { z } from "zod";
 import type { AppRecord } from "../../apps/model/checks.ts";
 import { END_CAUSES, TRAFFIC_KINDS } from "../../apps/model/traffic.ts";
 import { ADMIN_RULES } from "../../model/admin.ts";
-import { EXPLAINABLE_ERRORS, EXPLAINABLE_EXITS } from "../../model/consequence.ts";
+import { EXPLAINABLE_ERRORS, EXPLAINABLE_EXITS, LINK_EFFECTS, STANDINGS } from "../../model/consequence.ts";
 import type { FaultMetric } from "../../model/events.ts";
 import { STOP_CAUSES } from "../../model/events.ts";
 import { METADATA_SECTIONS } from "../../model/metadata.ts";
@@ -23,7 +23,19 @@ const anyValue: z.ZodType = z.unknown().optional();
 const progressing = z.literal(true).optional();
 const errors = z.array(z.enum(EXPLAINABLE_ERRORS));
 const exits = z.array(z.enum(EXPLAINABLE_EXITS));
-const consequence = z.object({ members: texts, clients: texts, errors, errorsDuringCalls: errors, exits }).partial();
+const links = z.object({ effect: z.enum(LINK_EFFECTS), receivers: z.record(text, texts), delayMs: number.optional() });
+const consequence = z
+  .object({
+    demands: z.enum(["floor", "nothing"]),
+    members: texts,
+    impaired: texts,
+    links,
+    clients: texts,
+    errors,
+    errorsDuringCalls: errors,
+    exits,
+  })
+  .partial();
 const ofSection = z.object({ section: z.enum(METADATA_SECTIONS) });
 const expected = z.object({ values: texts, grantedNs: number.optional() });
 
@@ -55,6 +67,7 @@ export const EVENT: Format<StoredEvent> = format(
     }),
     ofFault.extend({ kind: z.literal("calls-started") }),
     ofFault.extend({ kind: z.literal("calls-ended"), mayContinue: z.literal(true).optional() }),
+    ofFault.extend({ kind: z.literal("fault-stepped"), member: text, standing: z.enum(STANDINGS) }),
     event.extend({ kind: z.literal("caught-up"), members: texts }),
     ofFault.extend({
       kind: z.literal("fault-unproven"),

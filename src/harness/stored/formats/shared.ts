@@ -56,6 +56,7 @@ const coverage = z.object({
   checkedRequests: number,
   runsWithFailover: number,
   runsWithLoadAfterFaults: number,
+  excusedBy: z.object({ fault: text, otherFaults: number, isFloorChecked: z.boolean() }).optional(),
 });
 const evidence = z.object({
   subject: text,

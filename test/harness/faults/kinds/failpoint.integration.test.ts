@@ -52,7 +52,7 @@ async function inject(settings: object, ended: AbortSignal = new AbortController
   const error = await sustain?.(ended).catch(({ message }: Error) => message);
   const wasDown = cluster.members.some(({ name, pid }) => name === member && pid === null);
   await fault.heal();
-  await waitUntilServing(member, { cluster, interrupted: new AbortController().signal });
+  await waitUntilServing(member, { cluster, recordStanding() {}, interrupted: new AbortController().signal });
   assert.deepEqual(
     exits.filter(({ planned }) => !planned),
     [],

@@ -1,0 +1,252 @@
+/**
+ * The floor: while a majority can talk, some write must succeed, even under a fault that excuses any single error. Where
+ * not even that is demanded, a long outage gets a warning.
+ */
+import { assert } from "../../../base/assert.ts";
+import { partitionPoint } from "../../../base/partition-point.ts";
+import { sum } from "../../../base/sum.ts";
+import type { Operations } from "../../history/operations.ts";
+import type { Interval, Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
+import { type AccountEntry, MIX } from "../../model/account.ts";
+import { classifyError, isRefusal, isStreamReset } from "../../model/etcd-errors.ts";
+import { ALL_WRITES } from "../../model/failure.ts";
+import { plural } from "../../model/format.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import { settlesIn } from "../epochs/epoch.ts";
+import { type Allowances, ERROR_RATE_MAX, limitOf } from "./allowances.ts";
+import type { ErrorContext } from "./batches.ts";
+import { ERRORS_MIN } from "./error-limits.ts";
+import { seeksCapacity } from "./error-rates.ts";
+import type { Stalls } from "./stalls.ts";
+import { doubt, evidence, failure, oneLine, SYMPTOMS_MAX, seconds } from "./texts.ts";
+import { type WriteSlot, type Writes, writeSlots } from "./write-slots.ts";
+
+/** A longer outage below the floor is judged in parts, so that a run in epochs can stop before it has ended. */
+const PART_RECOVERIES = 18;
+
+interface FloorContext extends ErrorContext {
+  readonly allowances: Allowances;
+}
+
+/** A time in which writes were sent, and no member acknowledged any. */
+interface WriteOutage extends Span {
+  /** The name of the interval in which it began. */
+  readonly interval: string;
+  readonly writes: number;
+  /** The members that they went to. */
+  readonly members: readonly string[];
+  /** The latest error. */
+  readonly reason: string;
+  /** How much of it a stall of the host can explain. */
+  readonly stalledNs: number;
+}
+
+interface Outages {
+  /** The one that has not ended yet, however short. */
+  readonly current: WriteOutage | null;
+  /** Those that lasted for the recovery time, the gravest first. */
+  readonly long: readonly WriteOutage[];
+}
+
+/** What the floor carries from one epoch to the next. */
+export interface FloorState {
+  readonly unsettled: readonly WriteSlot[];
+  /** The outages of the writes that the floor covers, and of all writes while a quorum may exist. */
+  readonly belowFloor: Outages;
+  readonly excused: Outages;
+  /** Whether the latest acknowledged writes had waited in a queue. */
+  readonly isQueueing: boolean;
+  /** Whether a write succeeded in a period in which the floor could have been missed. */
+  readonly isChecked: boolean;
+}
+
+const NO_OUTAGES: Outages = { current: null, long: [] };
+const INITIAL: FloorState = {
+  unsettled: [],
+  belowFloor: NO_OUTAGES,
+  excused: NO_OUTAGES,
+  isQueueing: false,
+  isChecked: false,
+};
+
+/** Adds a segment's writes to the `earlier` state, and follows those that have settled in order of time. */
+export function followWrites(
+  operations: Operations,
+  account: readonly AccountEntry[],
+  context: FloorContext,
+  earlier: FloorState = INITIAL,
+): FloorState {
+  const { disruptions, intervals, deadlineNs, epoch } = context;
+  if (disruptions.spans.spans.length === 0) return earlier;
+  const slots = writeSlots(operations, account, earlier.unsettled, deadlineNs);
+  const belowFloor = new OutageFinder(disruptions.floor.periods, earlier.belowFloor, context, PART_RECOVERIES);
+  const excused = new OutageFinder(disruptions.floor.warnedPeriods, earlier.excused, context);
+  let { isQueueing, isChecked } = earlier;
+  for (const { startNs, acknowledged, sent = [] } of slots.filter((slot) => settlesIn(epoch, slot.startNs))) {
+    const interval = spanAt(intervals, startNs);
+    if (acknowledged !== undefined) {
+      belowFloor.endAt(startNs);
+      excused.endAt(startNs);
+      isQueueing = acknowledged === "queued";
+      isChecked ||= interval !== undefined && couldBeMissed(startNs, interval, context);
+    } else if (interval !== undefined) {
+      // A full store works as it should when it refuses writes.
+      const unserved = sent.filter((writes) => !isOverQuota(writes, startNs, context));
+      const covered = unserved.filter((writes) => isCovered(writes, { startNs, interval, isQueueing }, context));
+      excused.add(unserved, startNs, interval);
+      belowFloor.add(covered, startNs, interval);
+    }
+  }
+  const unsettled = slots.filter(({ startNs }) => startNs >= epoch.settledNs);
+  return { unsettled, belowFloor: belowFloor.settle(), excused: excused.settle(), isQueueing, isChecked };
+}
+
+function couldBeMissed(atNs: number, interval: Interval, context: FloorContext): boolean {
+  const { periods, recoveryNs } = context.disruptions.floor;
+  const period = spanAt(periods.spans, atNs);
+  if (period === undefined || atNs < period.startNs + recoveryNs || context.mayOverload === true) return false;
+  return limitOf({ workload: MIX, shape: "put", interval }, context.allowances) === ERROR_RATE_MAX;
+}
+
+function isOverQuota({ reason, endNs }: Writes, startNs: number, { hasQuota, disruptions }: FloorContext): boolean {
+  if (classifyError(reason) !== "no-space") return false;
+  return hasQuota || disruptions.explained.get("no-space")?.touches(startNs, endNs) === true;
+}
+
+/** Whether these writes went to a member of the majority, and nothing else allows their error. */
+function isCovered(
+  { workload, shape, member, reason, endNs }: Writes,
+  { startNs, interval, isQueueing }: { startNs: number; interval: Interval; isQueueing: boolean },
+  { disruptions, allowances, mayOverload, hasMemoryBudget }: FloorContext,
+): boolean {
+  if (disruptions.floor.members.get(member)?.touches(startNs, startNs) !== true) return false;
+  // A threshold bounds the errors of a whole interval, and lets one outage have them all.
+  if (limitOf({ workload, shape, interval }, allowances) > ERROR_RATE_MAX) return false;
+  if (classifyError(reason) === "expired-login")
+    return disruptions.explained.get("expired-login")?.touches(startNs, endNs) !== true;
+
+  const followsLoad = !isRefusal(reason) || (hasMemoryBudget === true && isStreamReset(reason));
+  if (!followsLoad) return true;
+  if (mayOverload === true) return false;
+  if (seeksCapacity(interval.phase) && isQueueing) return false;
+  return !disruptions.calls.touches(startNs, endNs);
+}
+
+/** Finds the outages that lie within one of some periods, from writes and acknowledgements in order of time. */
+class OutageFinder {
+  readonly #periods: SpanSet;
+  readonly #context: FloorContext;
+  readonly #recoveryNs: number;
+  readonly #partNs: number;
+  #current: WriteOutage | null;
+  #long: readonly WriteOutage[];
+
+  constructor(periods: SpanSet, earlier: Outages, context: FloorContext, partRecoveries = Number.POSITIVE_INFINITY) {
+    this.#periods = periods;
+    this.#context = context;
+    this.#recoveryNs = context.disruptions.floor.recoveryNs;
+    this.#partNs = partRecoveries * this.#recoveryNs;
+    this.#current = earlier.current;
+    this.#long = earlier.long;
+  }
+
+  add(sent: readonly Writes[], atNs: number, { name }: Interval): void {
+    const period = spanAt(this.#periods.spans, atNs);
+    const [reason] = sent.map((writes) => writes.reason).sort();
+    if (period === undefined || reason === undefined) return;
+    const isPartComplete = this.#current !== null && atNs - this.#current.startNs >= this.#partNs;
+    if (isPartComplete || this.#isOver(atNs)) this.endAt(atNs);
+
+    const soFar = this.#current ?? { startNs: atNs, endNs: atNs, interval: name, writes: 0, members: [], stalledNs: 0 };
+    assert(soFar.startNs <= atNs, "writes are followed in order of time", { startNs: soFar.startNs, atNs });
+    const lastEndNs = Math.min(period.endNs, Math.max(...sent.map(({ endNs }) => endNs)));
+    const added = { startNs: soFar.endNs, endNs: Math.max(soFar.endNs, lastEndNs) };
+    const canBeStalled = sent.some((writes) => !isRefusal(writes.reason));
+    this.#current = {
+      ...soFar,
+      endNs: added.endNs,
+      writes: soFar.writes + sum(sent.map(({ count }) => count)),
+      members: [...new Set([...soFar.members, ...sent.map(({ member }) => member)])].sort(),
+      reason,
+      stalledNs: soFar.stalledNs + (canBeStalled ? this.#context.stalls.all.sharedNs(added) : 0),
+    };
+  }
+
+  /** Ends the current outage at this time, or when its last write ended if that was earlier. */
+  endAt(atNs: number): void {
+    if (this.#current === null) return;
+    const outage = { ...this.#current, endNs: Math.min(this.#current.endNs, atNs) };
+    this.#current = null;
+    if (durationOf(outage) < this.#recoveryNs) return;
+    // Failures come first, so that the others never displace them.
+    const fails = (one: WriteOutage): number => Number(verdictOf(one, this.#recoveryNs) === "missed");
+    this.#long = [...this.#long, outage]
+      .sort((a, b) => fails(b) - fails(a) || durationOf(b) - durationOf(a))
+      .slice(0, SYMPTOMS_MAX);
+  }
+
+  settle(): Outages {
+    const { settledNs } = this.#context.epoch;
+    if (this.#isOver(settledNs)) this.endAt(settledNs);
+    return { current: this.#current, long: this.#long };
+  }
+
+  /** An outage ends with its period, and does not reach across a time without writes, which is unchecked. */
+  #isOver(atNs: number): boolean {
+    if (this.#current === null) return false;
+    const period = spanAt(this.#periods.spans, this.#current.startNs);
+    return period === undefined || atNs >= period.endNs || atNs > this.#current.endNs + this.#recoveryNs;
+  }
+}
+
+function verdictOf(outage: WriteOutage, recoveryNs: number): "missed" | "stalled" | "too-few-writes" {
+  assert(outage.writes > 0, "a time without writes is no outage");
+  assert(durationOf(outage) >= recoveryNs, "an outage is judged only if it lasted for the recovery time");
+  if (durationOf(outage) - outage.stalledNs < recoveryNs) return "stalled";
+  return outage.writes >= ERRORS_MIN ? "missed" : "too-few-writes";
+}
+
+/** A failure or a doubt if the floor was missed. */
+export function checkFloor({ belowFloor }: FloorState, recoveryNs: number, stalls: Stalls): Evidence[] {
+  const [worst] = belowFloor.long;
+  if (worst === undefined) return [];
+  const verdict = verdictOf(worst, recoveryNs);
+  if (verdict === "too-few-writes")
+    return [doubt("unresponsive", `Liveness is inconclusive with fewer than ${ERRORS_MIN} writes: ${missText(worst)}`)];
+  const stuck = [{ what: ALL_WRITES, sinceNs: worst.startNs }];
+  const excuse = verdict === "stalled" ? stalls.excuse : null;
+  return [{ ...failure(stuck, belowFloor.long.map(missText), excuse, worst), stuck: ALL_WRITES }];
+}
+
+/** A warning of the long outages that neither the floor nor the evidence in `found` reports. */
+export function excusedOutages({ belowFloor, excused }: FloorState, found: readonly Evidence[]): Evidence[] {
+  const reported = new SpanSet([...belowFloor.long, ...found.flatMap(({ window }) => window ?? [])]);
+  const [longest, ...others] = excused.long
+    .filter((outage) => !reported.overlaps(outage))
+    .sort((a, b) => durationOf(b) - durationOf(a));
+  if (longest === undefined) return [];
+  const more = others.length === 0 ? "" : ", the longest of several outages";
+  const summary = `No write succeeded ${periodText(longest)}${more}. The faults excuse that; a threshold on errors would limit it`;
+  const details = others.map((outage) => `No write succeeded ${periodText(outage)}`);
+  return [{ ...evidence("warning", summary), subject: "outage", details }];
+}
+
+function missText(outage: WriteOutage): string {
+  const sent = `${plural(outage.writes, "write")} to ${outage.members.join(", ")}`;
+  return `no write succeeded ${periodText(outage)}, although a majority was connected and the recovery time had passed (${sent}); last error: ${oneLine(outage.reason)}`;
+}
+
+function periodText(outage: WriteOutage): string {
+  return `for ${seconds(durationOf(outage))} in ${outage.interval} (${seconds(outage.startNs)} to ${seconds(outage.endNs)})`;
+}
+
+function durationOf({ startNs, endNs }: Span): number {
+  return endNs - startNs;
+}
+
+/** `spans` must be disjoint and sorted. */
+function spanAt<Found extends Span>(spans: readonly Found[], atNs: number): Found | undefined {
+  const next = spans[partitionPoint(spans, ({ endNs }) => endNs <= atNs)];
+  return next !== undefined && next.startNs <= atNs ? next : undefined;
+}

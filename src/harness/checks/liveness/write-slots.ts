@@ -1,0 +1,126 @@
+/**
+ * Reduces a run's writes to what the floor needs: for each tenth of a second, whether any member acknowledged one, and
+ * otherwise which were sent. The slots are the same however the history is cut into epochs.
+ */
+import { getOrAdd } from "../../../base/get-or-add.ts";
+import type { Operations } from "../../history/operations.ts";
+import type { Span } from "../../metrics/intervals.ts";
+import { classesOf } from "../../metrics/tally.ts";
+import { type AccountEntry, type KnownShape, MIX } from "../../model/account.ts";
+import { classifyError, isRefusal } from "../../model/etcd-errors.ts";
+import { CANCELLED_REASON, DEADLINE_REASON } from "../../model/history.ts";
+import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
+
+const SLOT_NS = 100e6;
+
+/** The shapes whose response needs a commit, and nothing else that could keep it waiting. */
+const WRITE_SHAPES: ReadonlySet<string> = new Set<KnownShape>([
+  ...OPERATION_CLASSES.filter((name) => OPERATIONS[name].request !== "get"),
+  "put-with-lease",
+  "range-delete",
+  "multi-write-txn",
+  "lease-grant",
+  "lease-revoke",
+]);
+
+/** Writes that failed, or that succeeded only in a later slot. */
+export interface Writes extends Pick<AccountEntry, "workload" | "shape" | "member"> {
+  /** A late success counts as a timeout, so that a long deadline hides no outage. */
+  readonly reason: string;
+  count: number;
+  /** When the last of them ended. */
+  endNs: number;
+}
+
+export interface WriteSlot {
+  readonly startNs: number;
+  /** Set if a write was acknowledged. `queued`: one took over half the deadline. */
+  acknowledged?: "promptly" | "queued";
+  /** The writes sent since the start of the previous slot. Absent if one was acknowledged. */
+  sent?: Writes[];
+}
+
+/** Adds a segment's writes to copies of the `carried` slots. Returns the slots that have any, sorted by time. */
+export function writeSlots(
+  operations: Operations,
+  account: readonly AccountEntry[],
+  carried: readonly WriteSlot[],
+  deadlineNs: number,
+): readonly WriteSlot[] {
+  const slots = new Slots(carried, deadlineNs);
+  const classOf = classesOf(operations);
+  for (let row = 0; row < operations.length; row++) {
+    const shape = classOf(row);
+    if (!WRITE_SHAPES.has(shape)) continue;
+    const member = operations.texts.members.text(operations.member.get(row));
+    const startNs = operations.startNs.get(row);
+    const endNs = operations.endNs.get(row);
+    const error = operations.isOk(row) ? null : operations.reason(row);
+    slots.add({ workload: MIX, shape, member, count: 1, startNs, endNs }, error);
+  }
+  for (const entry of account) {
+    const { shape, outcome, reason = "" } = entry;
+    if (!WRITE_SHAPES.has(shape) || outcome === "not-sent" || outcome === "expected") continue;
+    slots.add(entry, outcome === "ok" ? null : reason);
+  }
+  return slots.sorted();
+}
+
+class Slots {
+  readonly #byStart: Map<number, WriteSlot>;
+  readonly #deadlineNs: number;
+
+  constructor(carried: readonly WriteSlot[], deadlineNs: number) {
+    this.#byStart = new Map(structuredClone(carried).map((slot) => [slot.startNs, slot]));
+    this.#deadlineNs = deadlineNs;
+  }
+
+  add(writes: Omit<Writes, "reason"> & Span, error: string | null): void {
+    const { workload, shape, member, count, startNs, endNs } = writes;
+    if (error === null) this.#acknowledge(writes);
+    // Writes belong to the next slot, or those that hang from the start of an outage would vanish with the last success.
+    const nextNs = slotStartOf(startNs) + SLOT_NS;
+    if (error === null && slotStartOf(endNs) <= nextNs) return;
+    const slot = this.#at(nextNs);
+    if (slot.acknowledged !== undefined) return;
+
+    const reason = error === null || error === CANCELLED_REASON ? DEADLINE_REASON : error;
+    slot.sent ??= [];
+    const alike = slot.sent.find(
+      (other) =>
+        other.workload === workload &&
+        other.shape === shape &&
+        other.member === member &&
+        isAlike(other.reason, reason),
+    );
+    if (alike === undefined) slot.sent.push({ workload, shape, member, reason, count, endNs: Math.max(endNs, nextNs) });
+    else {
+      alike.count += count;
+      alike.endNs = Math.max(alike.endNs, endNs);
+    }
+  }
+
+  sorted(): readonly WriteSlot[] {
+    return [...this.#byStart.values()].sort((a, b) => a.startNs - b.startNs);
+  }
+
+  #acknowledge({ startNs, endNs }: Span): void {
+    const slot = this.#at(slotStartOf(endNs));
+    if (slot.acknowledged === undefined) delete slot.sent;
+    if (endNs - startNs > this.#deadlineNs / 2) slot.acknowledged = "queued";
+    else slot.acknowledged ??= "promptly";
+  }
+
+  #at(startNs: number): WriteSlot {
+    return getOrAdd(this.#byStart, startNs, () => ({ startNs }));
+  }
+}
+
+function slotStartOf(atNs: number): number {
+  return Math.floor(atNs / SLOT_NS) * SLOT_NS;
+}
+
+/** The store supplies the texts, so only their classes are limited in number. */
+function isAlike(one: string, other: string): boolean {
+  return one === other || (classifyError(one) === classifyError(other) && isRefusal(one) === isRefusal(other));
+}
