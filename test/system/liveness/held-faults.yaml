@@ -20,8 +20,8 @@ api:
 phases:
   - name: steady
     open: { ratePerSecond: 30 }
-    # The faults take 563 s, and their injection and healing some more.
-    duration: 11m
+    # The faults take 660 s, and their injection and healing some more.
+    duration: 13m
     mix: { get-linearizable: 4, get-serializable: 2, range: 1, put: 4, update: 2, delete: 1, connect: 1 }
 
 x-brief: &brief { phase: steady, at: 1s, duration: 12s }
@@ -32,7 +32,13 @@ faults:
   - { compact: {}, <<: *brief, after: admin }
   - { defragment: {}, <<: *brief, after: compact }
   - { save-snapshots: {}, <<: *brief, after: defragment }
-  - { name: slow-peers, latency: { between: members, delay: 300ms, jitter: 200ms }, <<: *brief, after: save-snapshots }
+  # The longest delays that explain nothing, and those that explain errors only on the delayed member.
+  - { name: near-peers, latency: { between: members, delay: 40ms, jitter: 10ms }, <<: *brief, after: save-snapshots }
+  - { name: near-clients, latency: { between: clients, delay: 50ms }, <<: *brief, after: save-snapshots }
+  - { name: far-follower, latency: { between: members, member: follower, delay: 490ms }, <<: *held, after: near-peers }
+  - { name: far-in, latency: { between: members, member: follower, direction: in, delay: 990ms }, <<: *held, after: far-follower }
+  - { name: far-clients, latency: { between: clients, member: leader, delay: 490ms }, <<: *held, after: far-in }
+  - { name: slow-peers, latency: { between: members, delay: 300ms, jitter: 200ms }, <<: *brief, after: far-clients }
   - { name: slow-clients, latency: { between: clients, delay: 700ms, jitter: 400ms }, <<: *brief, after: slow-peers }
   - { packet-loss: { between: members, percent: 20 }, <<: *brief, after: slow-clients }
   - { quota: { megabytes: 8 }, <<: *brief, after: packet-loss-members, at: 11s, duration: 15s }
@@ -55,4 +61,4 @@ faults:
   - { name: reset-follower, partition: { isolate: follower, as: reset }, <<: *held, after: reset-leader }
   # The quiet periods outlast the recovery time too.
   - { nemesis: { kinds: { kill: 1, partition: 1 }, quietPeriod: 14s }, <<: *brief, after: reset-follower, at: 4s, duration: 32s }
-  - { disk: { is: full, member: follower }, <<: *brief, after: nemesis, at: 2s }
+  - { disk: { is: full, member: follower }, <<: *held, after: nemesis, at: 2s, duration: 24s }
