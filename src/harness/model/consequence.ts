@@ -1,5 +1,4 @@
 /** What a fault can explain. The liveness check holds the store to its ordinary rules in everything else. */
-import { groupBy } from "../../base/group-by.ts";
 
 /** The errors that a correct store returns under some fault. `unavailable` includes a lost leader or proposal. */
 export const EXPLAINABLE_ERRORS = ["timeout", "backpressure", "unavailable", "no-space", "expired-login"] as const;
@@ -21,12 +20,6 @@ export interface LinkFault {
   readonly receivers: Readonly<Record<string, readonly string[]>>;
   /** For a delay: the most that it adds in one direction. */
   readonly delayMs?: number | undefined;
-}
-
-/** Groups directed pairs by their first end. */
-export function receiversOf(pairs: readonly (readonly [string, string])[]): LinkFault["receivers"] {
-  const bySender = [...groupBy(pairs, ([sender]) => sender)];
-  return Object.fromEntries(bySender.map(([sender, own]) => [sender, [...new Set(own.map(([, to]) => to))]]));
 }
 
 /**

@@ -17,7 +17,7 @@ export interface Timing {
  * `unreliable`: some messages pass in time and others do not.
  * `cut`: no round trip succeeds.
  */
-export type LinkState = "sound" | "slow" | "unreliable" | "cut";
+type LinkState = "sound" | "slow" | "unreliable" | "cut";
 
 export class Network {
   readonly #faults: readonly LinkFault[];

@@ -339,8 +339,11 @@ test("an injection records its consequence, unless the clients may not be talkin
   assert.deepEqual(await consequenceOf(cut), { members: ["n2"] });
   assert.deepEqual(await consequenceOf({ ...cut, isolate: ["n1", "n2"] }), { members: ["n3"] });
   assert.equal((await consequenceOf({ ...cut, isolate: "majority" })).members.length, 2);
-  for (const unsteady of [{ way: "in" }, { everyMs: 1000 }, { as: "break" }])
-    assert.equal(await consequenceOf({ ...cut, ...unsteady }), undefined);
+  const oneWay = { effect: "cut", receivers: { n1: ["n2"], n3: ["n2"] } };
+  assert.deepEqual(await consequenceOf({ ...cut, way: "in" }), { demands: "floor", links: oneWay });
+  const links = { effect: "unreliable", receivers: { ...oneWay.receivers, n2: ["n1", "n3"] } };
+  for (const unsteady of [{ everyMs: 1000 }, { as: "break" }])
+    assert.deepEqual(await consequenceOf({ ...cut, ...unsteady }), { demands: "floor", links });
   assert.deepEqual(await consequenceOf({ kind: "cut-clients", member: "n2", as: "refusal" }), { clients: ["n2"] });
   Object.assign(cluster, { roles: new Map(["etcd", "proxy"].map((role) => [role, cluster])) });
   assert.equal(await consequenceOf(cut), undefined);

@@ -1,6 +1,8 @@
 /** Stores that are consistent, but unavailable at some times or for some of their state. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { Election } from "../../../src/etcd/raft/election.ts";
+import { Replication } from "../../../src/etcd/raft/replication.ts";
+import { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { KV, Lease, Lock, Watch } from "../../../src/proto/gen/rpc.ts";
 import { AilingServer, type Route, WRITES } from "./ailing-server.ts";
@@ -165,6 +167,35 @@ const WHILE_A_MEMBER_IS_AWAY = {
   },
 } satisfies Record<string, AilingStore>;
 
+/** Stores that stop writing under a network fault that leaves a majority connected. */
+const UNDER_A_NETWORK_FAULT = {
+  /** A leader that hears no peer stays in office, and keeps the connections on which its heartbeats leave. */
+  "never-steps-down": {
+    plan: "test/system/liveness/deaf-leader.yaml",
+    cause: /no write succeeded .*although a majority was connected/,
+    install() {
+      Replication.prototype.takeQuorumActive = () => true;
+      GrpcConnection.prototype.takeReceived = () => true;
+    },
+  },
+  /** The leader commits only what every responding follower has. */
+  "waits-for-slowest": {
+    plan: "test/system/liveness/slow-follower.yaml",
+    cause: /put requests failed .*with errors that no fault explains/,
+    install() {
+      const { maybeCommit } = Replication.prototype;
+      Replication.prototype.maybeCommit = function () {
+        const matches = [...this.progress.values()].filter(({ isLive }) => isLive).map(({ match }) => match);
+        if (new Set(matches).size <= 1) maybeCommit.call(this);
+      };
+    },
+  },
+  "no-failover-beside-delay": {
+    ...WHILE_A_MEMBER_IS_AWAY["no-failover"],
+    plan: "test/system/liveness/delayed-failover.yaml",
+  },
+} satisfies Record<string, AilingStore>;
+
 const OTHERS = {
   /** A member that was isolated refuses KV requests for 22 s after it has found the leader again. */
   "slow-rejoin": {
@@ -214,7 +245,7 @@ const OTHERS = {
   },
 } satisfies Record<string, AilingStore>;
 
-export const AILMENTS = { ...AFTER_AN_ELECTION, ...WHILE_A_MEMBER_IS_AWAY, ...OTHERS };
+export const AILMENTS = { ...AFTER_AN_ELECTION, ...WHILE_A_MEMBER_IS_AWAY, ...UNDER_A_NETWORK_FAULT, ...OTHERS };
 export type Ailment = keyof typeof AILMENTS;
 
 export function serveAiling(ailment: Ailment): void {

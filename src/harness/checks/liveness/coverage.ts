@@ -1,5 +1,6 @@
 /** Counts how much of a run's load the liveness check has examined, and how much its faults have excused. */
 
+import { assert } from "../../../base/assert.ts";
 import { sum } from "../../../base/sum.ts";
 import { lengthOf } from "../../metrics/intervals.ts";
 import { WATCH_STREAM } from "../../model/account.ts";
@@ -88,6 +89,7 @@ export function coverageEvidence(
   isFloorChecked: boolean,
 ): Evidence[] {
   const { requests, unexcused, checked, lastCheckedNs, failoverRequests } = counted;
+  assert(checked <= unexcused, "an excused request is never checked", { checked, unexcused });
   const last = spans.spans.at(-1);
   if (last === undefined || requests === 0) return [];
   const [longest, ...others] = [...excusing].sort(([, a], [, b]) => lengthOf(b.spans) - lengthOf(a.spans));

@@ -1,4 +1,6 @@
 /** Computes the error rate of each shape of request in a gap of a run, and in the windows of a long gap. */
+
+import { assert } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Operations } from "../../history/operations.ts";
@@ -168,6 +170,8 @@ function totalOf(
       reasons.set(reason, (reasons.get(reason) ?? 0) + count);
     }
   }
+  assert(total.errors <= total.requests, "every error is that of a counted request", total);
+  assert(total.starved <= total.errors, "a stall explains only counted errors", total);
   const [reason = ""] = [...reasons].sort(([, a], [, b]) => b - a)[0] ?? [];
   const isStalledOverload = ({ result }: Batch): boolean =>
     typeof result !== "string" && result.cause === "overload" && result.stall !== null;

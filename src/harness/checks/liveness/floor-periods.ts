@@ -14,7 +14,7 @@ export interface FloorPeriods {
   readonly periods: SpanSet;
   /** For each member, when the writes that it was sent count. */
   readonly members: ReadonlyMap<string, SpanSet>;
-  /** The periods in which an outage deserves a warning: those of faults, less the loss of the quorum and its recovery. */
+  /** When an outage deserves a warning: the time of faults, less the loss of the quorum and its recovery. */
   readonly warnedPeriods: SpanSet;
 }
 

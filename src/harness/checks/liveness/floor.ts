@@ -1,6 +1,6 @@
 /**
- * The floor: while a majority can talk, some write must succeed, even under a fault that excuses any single error. Where
- * not even that is demanded, a long outage gets a warning.
+ * The floor: while a majority can talk, some write must succeed, even under a fault that excuses any single error.
+ * Where not even that is demanded, a long outage gets a warning.
  */
 import { assert } from "../../../base/assert.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
@@ -22,7 +22,7 @@ import type { Stalls } from "./stalls.ts";
 import { doubt, evidence, failure, oneLine, SYMPTOMS_MAX, seconds } from "./texts.ts";
 import { type WriteSlot, type Writes, writeSlots } from "./write-slots.ts";
 
-/** A longer outage below the floor is judged in parts, so that a run in epochs can stop before it has ended. */
+/** A longer outage below the floor is checked in parts, so that a run in epochs can stop before it has ended. */
 const PART_RECOVERIES = 18;
 
 interface FloorContext extends ErrorContext {
@@ -202,7 +202,7 @@ class OutageFinder {
 
 function verdictOf(outage: WriteOutage, recoveryNs: number): "missed" | "stalled" | "too-few-writes" {
   assert(outage.writes > 0, "a time without writes is no outage");
-  assert(durationOf(outage) >= recoveryNs, "an outage is judged only if it lasted for the recovery time");
+  assert(durationOf(outage) >= recoveryNs, "an outage counts only if it lasted for the recovery time");
   if (durationOf(outage) - outage.stalledNs < recoveryNs) return "stalled";
   return outage.writes >= ERRORS_MIN ? "missed" : "too-few-writes";
 }

@@ -78,7 +78,7 @@ class Slots {
   add(writes: Omit<Writes, "reason"> & Span, error: string | null): void {
     const { workload, shape, member, count, startNs, endNs } = writes;
     if (error === null) this.#acknowledge(writes);
-    // Writes belong to the next slot, or those that hang from the start of an outage would vanish with the last success.
+    // Writes belong to the next slot, or the first ones of an outage would vanish with the last success.
     const nextNs = slotStartOf(startNs) + SLOT_NS;
     if (error === null && slotStartOf(endNs) <= nextNs) return;
     const slot = this.#at(nextNs);

@@ -1,7 +1,9 @@
 /** Maps the traffic between two parties to the proxies and streams that carry it. */
+
+import { groupBy } from "../../../base/group-by.ts";
 import { allMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
 import { clientProxy, peerProxy } from "../../cluster/proxies.ts";
-import { CLIENTS, type LinkFault, receiversOf } from "../../model/consequence.ts";
+import { CLIENTS, type LinkFault } from "../../model/consequence.ts";
 
 /** One direction of the connections through one proxy. */
 export interface DirectedLink {
@@ -43,6 +45,12 @@ export function reachableNames(cluster: LaunchedCluster): readonly string[] {
 /** The distinct proxies of these links. */
 export function proxiesOf(links: readonly DirectedLink[]): readonly string[] {
   return [...new Set(links.map(({ proxy }) => proxy))];
+}
+
+/** Groups directed pairs by their first end. */
+export function receiversOf(pairs: readonly (readonly [string, string])[]): LinkFault["receivers"] {
+  const bySender = [...groupBy(pairs, ([sender]) => sender)];
+  return Object.fromEntries(bySender.map(([sender, own]) => [sender, [...new Set(own.map(([, to]) => to))]]));
 }
 
 /** The ends of these links, as a consequence states them. */

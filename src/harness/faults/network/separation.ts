@@ -1,10 +1,10 @@
 /** Injects a partition between members, for `partition`, `bridge` and `ring`. */
 import { isAppCluster } from "../../apps/cluster/applications.ts";
-import { receiversOf } from "../../model/consequence.ts";
 import type { FaultContext, StatedFault } from "../fault.ts";
 import { Cut, type CutMode, cutModeText } from "./cut.ts";
 import { flapText } from "./flap.ts";
 import { type Isolation, linksOf } from "./isolate.ts";
+import { receiversOf } from "./links.ts";
 
 export interface PartitionSettings {
   readonly as?: CutMode | undefined;

@@ -116,7 +116,7 @@ test("a delay explains the errors of slowness and no other, and its successes di
   const events = fault(DELAY, 5, 20);
   const kindWith = (reason) => kindOf({ events, put: between(5, 30, reason) });
   for (const reason of [DEADLINE_REASON, NO_LEADER, "unknown: raft proposal dropped"])
-    assert.equal(kindWith(reason), "pass", reason);
+    assert.equal(kindWith(reason), "pass,warning", reason);
   for (const reason of [INTERNAL, NO_SPACE]) assert.equal(kindWith(reason), "liveness", reason);
   assert.equal(kindOf({ events, put: between(35, 35.6, NO_LEADER) }), "liveness");
 });
@@ -164,7 +164,7 @@ test("a load that may overload the store excuses fewer errors than a threshold o
 
 test("the errors that a threshold allows in a phase are allowed during its faults", () => {
   const scenario = { events: fault(N1_AWAY, 5, 35), put: between(5, 35, NO_LEADER) };
-  assert.equal(kindOf({ ...scenario, thresholds: ["request.steady.errors <= 100%"] }), "pass,planned-errors");
+  assert.equal(kindOf({ ...scenario, thresholds: ["request.steady.errors <= 100%"] }), "pass,planned-errors,warning");
 });
 
 test("a fault keeps its allowed errors beside another, and a clock's jump inherits none", () => {

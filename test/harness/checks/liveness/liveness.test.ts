@@ -121,13 +121,14 @@ test("a class whose few fault-free requests mostly fail is inconclusive, not a p
 
 test("a class that mostly fails while faults excuse nearly all of its requests gets a warning", () => {
   const put = between(1, 39, INTERNAL);
-  const [pass, warning] = evidenceOf({ events: fault(0.1, 35), put });
+  const [pass, outage, warning] = evidenceOf({ events: fault(0.1, 35), put });
+  assert.equal(outage?.subject, "outage");
   assert.deepEqual([pass?.kind, warning?.kind], ["pass", "warning"]);
   assert.equal(
     warning?.summary,
     "The error rate of put was not checked: 95 % of its requests failed, but only 3 requests fell outside faults and their recovery time",
   );
-  assert.equal(kindOf({ events: fault(1, 35), put }), "pass");
+  assert.equal(kindOf({ events: fault(1, 35), put }), "pass,warning");
 });
 
 test("a run without load of its own does not blame its faults for the lack of checked requests", () => {
@@ -140,23 +141,23 @@ test("a run without load of its own does not blame its faults for the lack of ch
 
 test("a fault excuses requests in flight at its start, and those up to ten election timeouts after its end", () => {
   const events = fault(5, 10);
-  assert.equal(kindOf({ events, put: between(3, 20, DEADLINE_REASON) }), "pass");
+  assert.equal(kindOf({ events, put: between(3, 20, DEADLINE_REASON) }), "pass,warning");
   assert.equal(kindOf({ events, put: between(3, 20, INTERNAL) }), "liveness");
   assert.equal(kindOf({ events, put: between(5, 22, DEADLINE_REASON) }), "liveness");
-  assert.equal(kindOf({ events, put: between(5, 22, DEADLINE_REASON), electionTimeoutMs: 1200 }), "pass");
-  assert.equal(kindOf({ events: events.slice(0, 1), put: between(5, 40, INTERNAL) }), "pass");
+  assert.equal(kindOf({ events, put: between(5, 22, DEADLINE_REASON), electionTimeoutMs: 1200 }), "pass,warning");
+  assert.equal(kindOf({ events: events.slice(0, 1), put: between(5, 40, INTERNAL) }), "pass,warning");
 });
 
 test("an injection that failed halfway, and a kill from outside, excuse errors as faults do", () => {
   const put = between(5, 20, NO_LEADER);
   const faults = [{ name: "cut", fault: { kind: "kill" }, phase: "steady", atMs: 5000, durationMs: 5000 }];
   const unproven = { atNs: 10 * S, kind: "fault-unproven", fault: "cut", cause: "not-injected", reason: "" } as const;
-  assert.equal(kindOf({ put, faults, events: [unproven] }), "pass");
+  assert.equal(kindOf({ put, faults, events: [unproven] }), "pass,warning");
   const events: RunEvent[] = [
     { atNs: 5 * S, kind: "member-exited", member: "n1", code: null, signal: "SIGKILL", planned: false, crashed: false },
     { atNs: 10 * S, kind: "member-started", member: "n1", pid: 1 },
   ];
-  assert.equal(kindOf({ put, events }), "pass");
+  assert.equal(kindOf({ put, events }), "pass,warning");
   assert.equal(kindOf({ put: between(5, 25, NO_LEADER), events }), "liveness");
 });
 
@@ -537,7 +538,10 @@ test("a failed injection excuses errors from its planned start until a recovery 
     { atNs: 10 * S, kind: "fault-unproven", fault: "cut" },
   ];
   const kindDuring = (from: number, to: number) => kindOf({ faults, events, put: between(from, to, NO_LEADER) });
-  assert.deepEqual([kindDuring(4, 5), kindDuring(5, 20), kindDuring(20, 21.5)], ["liveness", "pass", "liveness"]);
+  assert.deepEqual(
+    [kindDuring(4, 5), kindDuring(5, 20), kindDuring(20, 21.5)],
+    ["liveness", "pass,warning", "liveness"],
+  );
   assert.equal(kindOf({ events, put: between(5, 20, NO_LEADER) }), "liveness");
 });
 

@@ -1,0 +1,15 @@
+/** Stores that stop writing under a network fault, although a majority is connected, through the whole command. */
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { AILMENTS } from "./ailments.ts";
+import { runOnBroken } from "./broken-store.ts";
+
+describe("a network fault does not excuse the store", { concurrency: true }, () => {
+  for (const ailment of ["never-steps-down", "waits-for-slowest", "no-failover-beside-delay"] as const)
+    test(ailment, async () => {
+      const { code, stdout, stderr } = await runOnBroken(ailment, "--seed", "1", "--verbose");
+      const isStarved = /^VERDICT INCONCLUSIVE/m.test(stdout) && stdout.includes("The host starved the run");
+      assert.equal(code, isStarved ? 3 : 1, stdout + stderr);
+      assert.match(stdout, AILMENTS[ailment].cause);
+    });
+});
