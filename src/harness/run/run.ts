@@ -288,11 +288,16 @@ class Run {
       verdict = finished.check();
       this.#options.progress.end();
       if (writeErrors.length > 0) throw writeErrors[0];
-      verdict = await withKnownBugs(folder, verdict);
       await this.#quotedSecrets.finish(folder, verdict);
       writeVerdict(folder, verdict);
       this.#storeEvent = null;
       markFinished(folder);
+      // The diagnosis needs the members' logs, which `logOf` hides until the run is finished.
+      verdict = await withKnownBugs(folder, verdict);
+      if (verdict.knownBugs !== undefined) {
+        this.#quotedSecrets.addOutput(folder, verdict.knownBugs);
+        writeVerdict(folder, verdict);
+      }
       const leases = await readLeaseEvidence(folder, records);
       const { noPage = false, noPageOfPass = false } = this.#options;
       const needsReport = !noPage && (verdict.exitCode !== EXIT.pass || !noPageOfPass);

@@ -1,0 +1,45 @@
+/** `faultline run` names a known bug of Go etcd whose trigger is only in a member's log. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { readVerdict } from "../../src/harness/stored/run-files.ts";
+import { Workspace } from "../support/faultline.ts";
+
+const SERVER = fileURLToPath(new URL("../../src/etcd/main.js", import.meta.url));
+
+const PLAN = `
+name: restart
+seed: 1
+members: 1
+phases:
+  - { name: steady, open: { ratePerSecond: 20 }, duration: 1s, mix: { put: 1 } }
+faults:
+  - { kill: { member: n1 }, at: 0s, duration: 100ms }
+`;
+
+/** Poses as a release with the bug 19557. At its second start, it logs the trigger and has the symptom. */
+const FAKE_ETCD = `#!/bin/sh
+case "$1" in
+  --version) printf 'etcd Version: 3.5.19\\nGo Version: go1.23.7\\n'; exit ;;
+  --help) exec '${process.execPath}' '${SERVER}' --help ;;
+esac
+if mkdir "$0.started" 2>/dev/null; then exec '${process.execPath}' '${SERVER}' "$@"; fi
+'${process.execPath}' -p 'JSON.stringify({ level: "info", ts: new Date(Date.now() - 100), msg: "promote member" })' >&2
+echo 'panic: membership: too many learner members in cluster' >&2
+exit 2
+`;
+
+test("the terminal, the verdict and the report name the bug, and the run still fails", async (t) => {
+  const workspace = new Workspace(PLAN);
+  t.after(() => workspace.remove());
+  const program = join(workspace.folder, "etcd");
+  writeFileSync(program, FAKE_ETCD, { mode: 0o755 });
+  const { code, stdout, stderr } = await workspace.run("--target", `etcd=${program}`).ended;
+  assert.equal(code, 1, stdout + stderr);
+  assert.match(stdout, /matches etcd 19557, fixed in 3\.5\.20/);
+  const [folder = ""] = workspace.runs();
+  assert.match(readVerdict(folder).knownBugs?.[0]?.evidence ?? "", /n1 promoted a learner/);
+  assert.ok(readFileSync(join(folder, "report.html"), "utf8").includes("matches etcd 19557"));
+});
