@@ -29,7 +29,10 @@ const OPTIONS = {
     "a release or commit without the problem: etcd@VERSION, etcd@git:DIR#REVISION or ts@git:DIR#REVISION",
   ).required(),
   bad: option("<target>", "one with the problem; if it is the older one, the search is for the fix").required(),
-  check: option("<name>", "the failure to follow, if there are several: linearizable, 'watch (Ordered)', crash"),
+  check: option(
+    "<name>",
+    "the failure to follow, if there are several: linearizable, 'watch (Ordered)', crash, 'liveness (put)'",
+  ),
   limit: option("<limit>", "follow a metric instead, in which the bad end exceeds this: 'request.steady.cpu +5%'"),
   duration: option(
     "<time>",

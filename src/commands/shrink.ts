@@ -32,14 +32,15 @@ const RUNS_MAX = 10_000;
 const OPTIONS = {
   run: argument(
     "[run]",
-    "the folder of a run with a consistency violation or a crash, or a plan that causes one (default: the latest such run in reports/)",
+    "the folder of a run with a violation, a crash or a liveness failure, or a plan that causes one (default: the latest such run in reports/)",
   ),
   target: option("<target>", `${TARGET_FORMS}: overrides the plan's target`),
   runtime: RUNTIME,
   set: SET,
-  check: option("<name>", "the failure to preserve, if there are several: linearizable, 'watch (Ordered)', crash").with(
-    { formerly: "promise" },
-  ),
+  check: option(
+    "<name>",
+    "the failure to preserve, if there are several: linearizable, 'watch (Ordered)', crash, 'liveness (put)'",
+  ).with({ formerly: "promise" }),
   budget: longBudgetOption("time limit, such as 10m; the best plan so far is then printed (default: none)"),
   runs: option(
     "<n>",
@@ -98,7 +99,8 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
 /** A run with a failure that can be shrunk. `check` is the value of `--check`. */
 export function shrinkableRun(check: string | undefined): WantedRun {
   return {
-    noun: check === undefined ? "run with a consistency violation or a crash" : `run with the failure "${check}"`,
+    noun:
+      check === undefined ? "run with a violation, a crash or a liveness failure" : `run with the failure "${check}"`,
     fits: (folder) => selectFailure(recordedFailures(folder) ?? [], check) !== null,
   };
 }

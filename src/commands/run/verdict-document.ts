@@ -92,7 +92,7 @@ function stepsOf(verdict: Verdict, { folder, shrinkOptions }: VerdictContext): r
         ...shrink,
       ];
     case "liveness":
-      return [{ text: "Open the report for the errors and the members' logs at that time." }];
+      return [{ text: "Open the report for the errors and the members' logs at that time." }, ...shrink];
     case "threshold":
       return [{ text: "Look for the cause in the report's charts. If the value is acceptable, change the threshold." }];
     default: {

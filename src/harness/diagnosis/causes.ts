@@ -3,11 +3,12 @@
  * A name has only what one bug repeats from run to run, so it leaves out the request that happened to notice it.
  */
 
-import { failureText, type Violation } from "../model/failure.ts";
+import { type Failure, failureText, type Violation } from "../model/failure.ts";
 import { effectiveSettings } from "../plan/effective-settings.ts";
 import { type AnomalyClass, WRONG_STATE_CLASSES } from "../policy/anomaly-classes.ts";
 import type { RunFacts } from "./facts.ts";
 import type { Onset } from "./onsets.ts";
+import { explainsOutage, isOfRequests, outageName } from "./outages.ts";
 import { type Absence, leaderPauseBefore, logged, MOMENT_NS, restartsUntil, wasDefragmenting } from "./timeline.ts";
 
 type Family =
@@ -49,8 +50,9 @@ export function familyOf({ symptom }: Onset, all: readonly Onset[] = []): Family
   return isRead && all.some((other) => familyOf(other) === "wrong state") ? "wrong state" : family;
 }
 
-/** Whether two violations are the same defect in other words. */
+/** Whether two symptoms are the same defect in other words. */
 export function isAlike(root: Onset, later: Onset, all: readonly Onset[]): boolean {
+  if (isOfRequests(root.symptom) && isOfRequests(later.symptom)) return true;
   if (root.symptom.kind !== "violation" || later.symptom.kind !== "violation") return false;
   // The checker gives a violation that follows from a finding that finding's class, and no time.
   if (later.atNs === Infinity && later.symptom.class !== undefined && later.symptom.class === root.symptom.class)
@@ -66,13 +68,18 @@ export function explains(root: Onset, later: Onset, all: readonly Onset[]): bool
   const family = familyOf(root, all);
   // A crash has a stack trace, which says more about its cause than the order of events does.
   if (effect.kind === "crash") return false;
-  if (effect.kind === "liveness") return cause.kind !== "violation" || family === "wrong state";
+  if (effect.kind === "liveness" && cause.kind === "liveness") return explainsOutage(cause, effect, symptomsOf(all));
+  if (effect.kind === "liveness") return cause.kind === "crash" || family === "wrong state";
   if (cause.kind !== "violation") return false;
   if (family === "wrong state") return !OF_THE_STREAM.some((name) => name === effect.class);
   if (family === "premature expiry" && SESSION_CHECKS.includes(effect.check)) return true;
   if (cause.class === "changed member") return effect.class === "wrong member list";
   if (isExplainedByChecker(effect, later)) return family === "premature expiry" || READ_CHECKS.includes(cause.check);
   return cause.check === effect.check && SESSION_CHECKS.includes(cause.check);
+}
+
+function symptomsOf(onsets: readonly Onset[]): readonly Failure[] {
+  return onsets.map(({ symptom }) => symptom);
 }
 
 /** A check of the reference model lists no finding for what follows from the finding of another. */
@@ -82,9 +89,9 @@ function isExplainedByChecker({ check, class: name }: Violation, { atNs }: Onset
 
 /** Names the cause of `root`, which is the earliest of `onsets`, the symptoms that it has caused. */
 export function causeName(root: Onset, onsets: readonly Onset[], facts: RunFacts): string {
-  const { symptom, atNs, member, frames = [], stuck } = root;
+  const { symptom, atNs, member, frames = [] } = root;
   if (symptom.kind === "crash") return failureText(symptom) + (frames.length > 0 ? ` in ${frames.join(" < ")}` : "");
-  if (symptom.kind === "liveness") return failureText(symptom) + (stuck === undefined ? "" : ` of ${stuck}`);
+  if (symptom.kind === "liveness") return outageName(symptom, symptomsOf(onsets), facts.events);
   const family = familyOf(root, onsets);
   if (family === "wrong state") return wrongStateName(symptom, atNs, onsets, facts);
   const name = family ?? failureText({ ...symptom, shape: undefined });
@@ -96,7 +103,7 @@ export function causeName(root: Onset, onsets: readonly Onset[], facts: RunFacts
 
 /** Which request meets a wrong state first is chance. What tells such bugs apart is how the state came about. */
 function wrongStateName(first: Violation, atNs: number, onsets: readonly Onset[], facts: RunFacts): string {
-  const violations = onsets.map(({ symptom }) => symptom).filter((symptom) => symptom.kind === "violation");
+  const violations = symptomsOf(onsets).filter((symptom) => symptom.kind === "violation");
   if (violations.every(({ check }) => check === "hashes")) return "different hashes";
   const classes = new Set(violations.flatMap(({ check, class: name }) => name ?? (check === "hashes" ? check : [])));
   // A rejected write that took effect points to how requests are applied, even if a restart came before it.

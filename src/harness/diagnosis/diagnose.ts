@@ -7,12 +7,13 @@ import type { Diagnosis } from "./diagnosis.ts";
 import type { RunFacts } from "./facts.ts";
 import { type EtcdBuild, matchOf } from "./match.ts";
 import { type Onset, onsetsOf } from "./onsets.ts";
+import { isOfRequests } from "./outages.ts";
 
 /** A symptom that no earlier one explains. `onsets` has it, and those that follow from it. */
 interface Chain {
   readonly root: Onset;
   readonly onsets: Onset[];
-  readonly match: BugMatch | null;
+  match: BugMatch | null;
 }
 
 /** Puts each of `symptoms` into exactly one diagnosis. `builds` is empty for any store but Go etcd. */
@@ -31,6 +32,8 @@ export function diagnose(
     const chain = alike ?? (hasOwnCause ? undefined : chains.find(({ root }) => explains(root, onset, all)));
     if (chain === undefined) chains.push({ root: onset, onsets: [onset], match });
     else chain.onsets.push(onset);
+    // Of the shapes that fail together, any may be the one that shows the bug.
+    if (alike !== undefined && isOfRequests(alike.root.symptom)) alike.match ??= match;
   }
   return [...groupBy(chains, (chain) => nameOf(chain, facts))].map(([cause, same]) => {
     const { root, match } = same[0] as Chain;

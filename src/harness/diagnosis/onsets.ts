@@ -1,10 +1,11 @@
 /** Finds when and where each symptom of a run first showed. */
-import type { RunEvent } from "../model/events.ts";
 import { type Failure, failureKey, failureText, type Violation } from "../model/failure.ts";
+import { firstOutage } from "../model/outcome.ts";
 import type { Counterexample, CounterexampleStep } from "../model/verdict.ts";
 import { crashWith, violationOf } from "../policy/identify.ts";
 import { matches } from "../policy/match.ts";
 import type { RunFacts } from "./facts.ts";
+import { REQUEST_TIMEOUT_NS } from "./timeline.ts";
 
 /** The first occurrence of a symptom. */
 export interface Onset {
@@ -20,15 +21,20 @@ export interface Onset {
   readonly against?: CounterexampleStep | undefined;
   /** For a crash: the innermost functions of the store's own code. */
   readonly frames?: readonly string[] | undefined;
-  /** For a liveness failure: what the cluster did not serve. */
-  readonly stuck?: string | undefined;
+  /** For a liveness failure: when it began, which is well before it is proven at `atNs`. */
+  readonly sinceNs?: number | undefined;
 }
 
 /** The onset of each of `symptoms`, the earliest first. */
 export function onsetsOf(symptoms: readonly Failure[], facts: RunFacts): readonly Onset[] {
   return symptoms
     .map((symptom) => ({ symptom, atNs: Infinity, text: failureText(symptom), ...detailsOf(symptom, facts) }))
-    .sort((a, b) => (a.atNs === b.atNs ? 0 : a.atNs - b.atNs));
+    .sort((a, b) => (orderNs(a) === orderNs(b) ? 0 : orderNs(a) - orderNs(b)));
+}
+
+/** A crash also fails the requests that were under way, so an outage precedes only what came after they had ended. */
+function orderNs({ atNs, sinceNs }: Onset): number {
+  return sinceNs === undefined ? atNs : sinceNs + REQUEST_TIMEOUT_NS;
 }
 
 function detailsOf(symptom: Failure, facts: RunFacts): Partial<Onset> {
@@ -43,8 +49,8 @@ function detailsOf(symptom: Failure, facts: RunFacts): Partial<Onset> {
     return { atNs, member, text: `${member} crashed: ${reason}`, frames: frames.get(reason) };
   }
   if (symptom.cause === "unavailable") {
-    const outage = verdict.outcome.reasons.find(({ kind }) => kind === "liveness");
-    return outage === undefined ? {} : { text: outage.summary, stuck: unservedAtEnd(events) ?? outage.stuck };
+    const outage = firstOutage(verdict.outcome, symptom.stuck);
+    return outage === undefined ? {} : { atNs: outage.untilNs, sinceNs: outage.sinceNs, text: outage.text };
   }
   const timeout = events
     .filter((event) => event.kind === "fault-unproven")
@@ -62,11 +68,4 @@ function violationDetails(symptom: Violation, { verdict }: RunFacts): Partial<On
   // A finding has the time of the request, but what caused the response may have happened while it waited.
   const respondedNs = shownNs === undefined ? wrong?.endNs : undefined;
   return { atNs: respondedNs ?? finding.atNs ?? Infinity, text, member: wrong?.member, counterexample, wrong, against };
-}
-
-/** The probe's shapes have a fixed order, the simplest first, so one defect fails the same shape first in every run. */
-function unservedAtEnd(events: readonly RunEvent[]): string | undefined {
-  const { unserved = {} } = events.find((event) => event.kind === "converged") ?? {};
-  const { shapes = [], failures = [] } = events.find((event) => event.kind === "recovery-probed") ?? {};
-  return Object.values(unserved).sort()[0] ?? shapes.find((name) => failures.some(({ shape }) => shape === name));
 }

@@ -47,6 +47,8 @@ const TIMESTAMP = /^\{.*?"ts":"([^"]+)"|^(\d{4}-\d\d-\d\d [\d:.]+) /;
 const ZONE_STEP_MS = 15 * 60_000;
 /** How far apart the records of things that happened together can be, on a busy host. */
 export const MOMENT_NS = 1e9;
+/** etcd's request timeout, which limits how long a request waits. */
+export const REQUEST_TIMEOUT_NS = 7e9;
 /** How long after a pause its effects can show. A resumed leader's first proposals may wait for their 7 s timeout. */
 const PAUSE_REACH_NS = 10e9;
 

@@ -5,7 +5,6 @@
 
 import { adminFailureText } from "../model/admin.ts";
 import { ETCD_MESSAGES } from "../model/etcd-errors.ts";
-import { LEASE_EXPIRY, LOCK_HANDOVER } from "../model/failure.ts";
 import { formatTimestamp } from "../model/format.ts";
 import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { BugMatch } from "../model/known-bug.ts";
@@ -21,6 +20,7 @@ import {
   lostPower,
   MOMENT_NS,
   processStartNs,
+  REQUEST_TIMEOUT_NS,
   restartsUntil,
   wasDefragmenting,
 } from "./timeline.ts";
@@ -32,9 +32,6 @@ interface TriggerEvidence {
 
 /** `onset` is of a symptom that the bug lists, and `all` are those of the run. */
 type Trigger = (onset: Onset, facts: RunFacts, all: readonly Onset[]) => TriggerEvidence | undefined;
-
-/** etcd's request timeout, which limits how long a read waits. */
-const REQUEST_TIMEOUT_NS = 7e9;
 
 /** The number of control responses that a watch stream of etcd buffers. */
 const CONTROL_RESPONSES_MAX = 128;
@@ -130,10 +127,10 @@ function memberUpdateUnsaved({ symptom, atNs }: Onset, facts: RunFacts): Trigger
   return upgrade && circumstantial(`at ${formatTimestamp(upgrade.atNs)}, ${upgrade.description}`);
 }
 
-function wallClockJumped({ stuck }: Onset, { plan, events }: RunFacts): TriggerEvidence | undefined {
+function wallClockJumped(_: Onset, { plan, events }: RunFacts): TriggerEvidence | undefined {
   const jumps = plan.faults.filter(({ fault }) => fault["jump"] !== undefined).map(({ name }) => name);
   const jump = events.filter((event) => event.kind === "fault-injected").find(({ fault }) => jumps.includes(fault));
-  if (jump === undefined || stuck !== LEASE_EXPIRY) return undefined;
+  if (jump === undefined) return undefined;
   return direct(`at ${formatTimestamp(jump.atNs)}, ${jump.description}`);
 }
 
@@ -318,8 +315,7 @@ function wasLeading({ member, atNs }: Onset, facts: RunFacts): boolean {
 }
 
 /** The end of the load cancels every waiter too, so only a burst during a fault counts. */
-function waitsCancelledAtOnce({ stuck }: Onset, { requests, events }: RunFacts): TriggerEvidence | undefined {
-  if (stuck !== LOCK_HANDOVER) return undefined;
+function waitsCancelledAtOnce(_: Onset, { requests, events }: RunFacts): TriggerEvidence | undefined {
   const healedNs = events.findLast(({ kind }) => kind === "fault-healed")?.atNs ?? 0;
   // A phase-long fault heals only after the load.
   const loadEnd = events.findLast((event) => event.kind === "phase-ended" && event.phase !== FINAL_PHASE);
@@ -342,11 +338,11 @@ function wrongAdminResponse({ symptom }: Onset, { events }: RunFacts): TriggerEv
   return violation && direct(`at ${formatTimestamp(violation.atNs)}, ${adminFailureText(violation)}`);
 }
 
-function promotionWithUsers({ stuck }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+function promotionWithUsers(_: Onset, facts: RunFacts): TriggerEvidence | undefined {
   const unserved = facts.events
     .filter((event) => event.kind === "admin-unserved")
-    .find(({ method }) => method === stuck);
-  if (unserved?.method !== "MemberPromote" || (facts.plan.clients.users ?? 0) === 0) return undefined;
+    .find(({ method }) => method === "MemberPromote");
+  if (unserved === undefined || (facts.plan.clients.users ?? 0) === 0) return undefined;
   if (leadersOf(facts).findLast(({ atNs }) => atNs <= unserved.atNs)?.member === unserved.member) return undefined;
   return direct(sentence(unserved, "was a follower that had to forward MemberPromote with authentication on"));
 }
@@ -388,8 +384,8 @@ function refusedForSpace({ text }: Onset): TriggerEvidence | undefined {
   return direct("transactions without a put were refused for lack of space");
 }
 
-function watchDeniedForToken({ stuck = "", text }: Onset, facts: RunFacts): TriggerEvidence | undefined {
-  if (!stuck.startsWith("watch") || !text.includes(ETCD_MESSAGES.permissionDenied)) return undefined;
+function watchDeniedForToken({ text }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  if (!text.includes(ETCD_MESSAGES.permissionDenied)) return undefined;
   const rejection = logged(facts, "token-rejected").at(-1);
   return rejection && circumstantial(sentence(rejection, "logged an invalid token"));
 }

@@ -29,10 +29,14 @@ interface LivenessFailure {
 }
 
 export const ALL_WRITES = "all writes";
+/** What is stuck whatever the shape of request, the widest first: in the whole cluster, or on some of its members. */
+export const SERVICES: readonly string[] = [ALL_WRITES, "reads", "writes"];
 
 export const LEASE_EXPIRY = "lease expiry";
 export const LOCK_HANDOVER = "lock handover";
 export const PROGRESS_REQUESTS = "progress requests";
+/** What a cluster must do in time, although no request fails if it does not. */
+export const DUTIES: readonly string[] = [LEASE_EXPIRY, LOCK_HANDOVER, PROGRESS_REQUESTS];
 
 /** The shapes under which the recovery probe and the account record a duty. */
 const DUTY_OF_SHAPE: ReadonlyMap<string, string> = new Map([
@@ -50,9 +54,12 @@ export function stuckOfLabel(label: string): string {
   return stuckOfShape(label.replace(/ \(.*\)$/, ""));
 }
 
+/** Stands for every failure of the liveness check. Releases up to 0.4.0 knew no other. */
+export const ANY_OUTAGE: LivenessFailure = { kind: "liveness", cause: "unavailable" };
+
 /** The failure of the liveness check in which this is stuck. */
 export function unavailable(stuck: string): LivenessFailure {
-  return { kind: "liveness", cause: "unavailable", stuck };
+  return { ...ANY_OUTAGE, stuck };
 }
 
 export type Failure =
@@ -97,6 +104,16 @@ export function failureText(failure: Failure): string {
   return failure.kind === "liveness" && failure.cause === "membership-timeout"
     ? "a membership change timed out"
     : failureName(failure);
+}
+
+/** What `shrink` and `fixed` call the failure that they follow. All failures of the liveness check have one name. */
+export function followedName(failure: Failure): string {
+  return failure.kind === "liveness" ? failureText(failure) : failureName(failure);
+}
+
+/** What is stuck; undefined for any other failure. */
+export function stuckOf(failure: Failure): string | undefined {
+  return failure.kind === "liveness" ? failure.stuck : undefined;
 }
 
 /** Each failure once, in the order of their first occurrences. */

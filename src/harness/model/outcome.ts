@@ -227,6 +227,14 @@ export function failuresIn(evidence: readonly Evidence[]): readonly Failure[] {
   return distinctFailures(evidence.flatMap(({ failures = [] }) => failures));
 }
 
+/** The earliest outage of a run in which `stuck` was stuck, or without that, of all. */
+export function firstOutage({ reasons }: Outcome, stuck: string | undefined): Outage | undefined {
+  return reasons
+    .flatMap(({ outages = [] }) => outages)
+    .filter(({ what }) => stuck === undefined || what === stuck)
+    .sort((a, b) => a.sinceNs - b.sinceNs)[0];
+}
+
 /** Whether a series must keep this evidence of one of its runs: anything but a pass that waived nothing. */
 export function isNotable({ kind, waived }: Evidence): boolean {
   return kind !== "pass" || waived !== undefined;

@@ -1,5 +1,5 @@
 /** Gives the evidence of a run the identities of its failures, alike for a new verdict and for a stored one. */
-import { distinctFailures, type Failure, siteOf, type Violation } from "../model/failure.ts";
+import { ANY_OUTAGE, distinctFailures, type Failure, siteOf, unavailable, type Violation } from "../model/failure.ts";
 import { type Evidence, type Outcome, sourceName } from "../model/outcome.ts";
 import type { CheckResult, Finding, Verdict } from "../model/verdict.ts";
 
@@ -19,7 +19,7 @@ export function withFailures(outcome: Outcome, facts: FailureFacts): Outcome {
 }
 
 function failuresShownBy(reason: Evidence, facts: FailureFacts): readonly Failure[] {
-  if (reason.kind === "liveness") return [{ kind: "liveness", cause: "unavailable" }];
+  if (reason.kind === "liveness") return reason.outages?.map(({ what }) => unavailable(what)) ?? [ANY_OUTAGE];
   if (reason.kind === "crash") return crashesOf(facts);
   if (reason.kind !== "violation") return [];
   return facts.checks.filter(({ check }) => check === sourceName(reason, "check")).flatMap(violationsOf);

@@ -4,7 +4,7 @@
  * Go etcd, and in no other store.
  */
 
-import { unavailable } from "../model/failure.ts";
+import { LEASE_EXPIRY, LOCK_HANDOVER, PROGRESS_REQUESTS, unavailable } from "../model/failure.ts";
 import { ANOMALY_CLASSES, type AnomalyClass, METADATA_CLASSES, WRONG_STATE_CLASSES } from "./anomaly-classes.ts";
 import type { FailurePattern } from "./match.ts";
 
@@ -92,7 +92,7 @@ export const BUGS: readonly Bug[] = [
     id: "12292",
     summary: "A lease does not expire after the wall clock was set back.",
     fixedIn: ["3.5.0-alpha.0"],
-    symptoms: [{ kind: "liveness", cause: "unavailable" }],
+    symptoms: [unavailable(LEASE_EXPIRY)],
     plans: ["etcd-12292"],
     trigger: "lease-wall-clock",
   },
@@ -133,7 +133,14 @@ export const BUGS: readonly Bug[] = [
     id: "14322",
     summary: "A watch with an invalid token is refused as forbidden, so its client does not log in again.",
     fixedIn: ["3.4.22", "3.5.6", "3.6.0-rc.0"],
-    symptoms: [{ kind: "liveness", cause: "unavailable" }],
+    symptoms: [
+      "watch-from-now",
+      "watch-from-revision",
+      "watch-event",
+      "watch-cancel",
+      "watch-stream",
+      PROGRESS_REQUESTS,
+    ].map(unavailable),
     plans: ["etcd-14322"],
   },
   {
@@ -275,7 +282,7 @@ export const BUGS: readonly Bug[] = [
     id: "19710",
     summary: "grpc-proxy answers no watch progress request.",
     fixedIn: [],
-    symptoms: [{ kind: "liveness", cause: "unavailable" }],
+    symptoms: [unavailable(PROGRESS_REQUESTS)],
     plans: ["etcd-19710"],
   },
   {
@@ -329,7 +336,7 @@ export const BUGS: readonly Bug[] = [
     id: "20693",
     summary: "A watch from revision -1 makes the other watches that are catching up skip their events.",
     fixedIn: ["3.4.38", "3.5.24", "3.6.6", "3.7.0-beta.0"],
-    symptoms: [...classesOf("watch", "missed event", "stalled watch"), { kind: "liveness", cause: "unavailable" }],
+    symptoms: [...classesOf("watch", "missed event", "stalled watch"), unavailable("watch-event")],
     plans: ["etcd-20693"],
     trigger: "negative-numbers",
   },
@@ -337,14 +344,14 @@ export const BUGS: readonly Bug[] = [
     id: "20716",
     summary: "After many waiting Campaign or Lock calls were cancelled at once, a member serves no waiter any more.",
     fixedIn: [],
-    symptoms: [{ kind: "liveness", cause: "unavailable" }],
+    symptoms: [unavailable(LOCK_HANDOVER)],
     plans: ["etcd-20716"],
   },
   {
     id: "20874",
     summary: "With authentication, MemberPromote times out through every follower.",
     fixedIn: ["3.5.28", "3.6.6", "3.7.0-beta.0"],
-    symptoms: [{ kind: "liveness", cause: "unavailable" }],
+    symptoms: [unavailable("MemberPromote")],
     plans: ["etcd-20874"],
     trigger: "follower-cannot-promote",
   },

@@ -13,13 +13,14 @@ export interface FailurePattern {
   readonly shape?: string | undefined;
   readonly site?: string | null;
   readonly cause?: LivenessCause;
+  readonly stuck?: string | undefined;
   /** A substring of a crash's site. */
   readonly crash?: string;
   /** The start of the failure's name. With a space at its end, it matches only whole words. */
   readonly prefix?: string;
 }
 
-const EXACT_FIELDS = ["kind", "check", "rule", "class", "shape", "site", "cause"] as const;
+const EXACT_FIELDS = ["kind", "check", "rule", "class", "shape", "site", "cause", "stuck"] as const;
 
 export function matches(failure: Failure, pattern: FailurePattern): boolean {
   const fields: FailurePattern = failure;
@@ -34,8 +35,9 @@ export function matchesAny(failure: Failure, patterns: readonly FailurePattern[]
 }
 
 /**
- * Whether one of `failures` reproduces `wanted`. A violation without a rule or a class stands for any. Shapes are not
- * compared, because a simpler plan may expose the same bug through another request.
+ * Whether one of `failures` reproduces `wanted`. A violation without a rule or a class stands for any, and so does a
+ * liveness failure without `stuck`. The shapes of violations are not compared, because a simpler plan may expose the
+ * same bug through another request.
  */
 export function includesFailure(failures: readonly Failure[], wanted: Failure): boolean {
   return failures.some((failure) => matches(failure, { ...wanted, shape: undefined }));

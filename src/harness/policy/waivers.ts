@@ -190,7 +190,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["violation", "crash", "liveness"],
     becomes: "known",
     needs: "An entry under `known` matches the plan, the target and the failure.",
-    limit: "Every other failure of the same run still counts. A liveness failure can be listed only for a hunt.",
+    limit: "Every other failure of the same run still counts. A plan's entry for liveness must name what is stuck.",
   },
   "known-bug": {
     shown: "a known bug of this etcd release",

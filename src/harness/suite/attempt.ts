@@ -32,7 +32,7 @@ export interface Attempt {
   readonly broken: readonly string[];
   /** The violated rules, for each failed check that has several rules. */
   readonly rules: Readonly<Record<string, readonly string[]>>;
-  /** The violations and crashes of a plan's run. Absent for other parts, and in journals of earlier releases. */
+  /** The failures of a plan's run. Absent for other parts, and in journals of earlier releases. */
   readonly failures?: readonly Failure[];
   /** The signature of each crash, or null for a crash without one. */
   readonly crashes: readonly (string | null)[];

@@ -1,6 +1,14 @@
 /** Waives the failures of a run or a hunt that the suite's `known` list names. */
 
-import { type Failure, failureText, severestKind, siteOf, type Violation } from "../model/failure.ts";
+import {
+  type Failure,
+  failureText,
+  severestKind,
+  siteOf,
+  stuckOfLabel,
+  unavailable,
+  type Violation,
+} from "../model/failure.ts";
 import { about, type Evidence, failuresIn, isFailure, sourceName } from "../model/outcome.ts";
 import { watchRulesOf } from "../policy/known-issues.ts";
 import { type FailurePattern, matchesAny } from "../policy/match.ts";
@@ -18,7 +26,7 @@ const LOSS_RULES: readonly string[] = ["Reliable", "Resumable"];
 /** Checks whose rules a `known` entry of release e8000bac could not name. Such an entry draws no warning. */
 const RULE_IS_OPTIONAL: readonly string[] = ["lease", "lock"];
 
-/** Stands for a check in the `known` entries of a hunt. */
+/** Stands for a check in `known` entries. */
 export const LIVENESS = "liveness";
 
 /** The `target` of an entry for a bug that every build of Go etcd has, however the suite or `--target` names it. */
@@ -38,8 +46,9 @@ export function knownOf(
 }
 
 /** Describes an entry: "watch, issue 15220" or 'crash "index out of range"'. */
-export function knownText({ check, crash, issue }: KnownFailure): string {
-  return `${check ?? `crash "${crash}"`}${issue === null ? "" : `, issue ${issue}`}`;
+export function knownText({ check, crash, stuck, issue }: KnownFailure): string {
+  const what = stuck === undefined ? "" : ` (${stuck.join(", ")})`;
+  return `${check ?? `crash "${crash}"`}${what}${issue === null ? "" : `, issue ${issue}`}`;
 }
 
 /** The run's evidence, with each failure that the entries cover in full turned into a known one. */
@@ -54,12 +63,16 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
   return attempt.evidence.flatMap((evidence) => {
     if (evidence.kind === "violation") return matchViolation(evidence, attempt, entries, registry);
     if (evidence.kind === "crash") return asKnown(evidence, ofCrashes);
+    if (evidence.kind === "liveness") {
+      const named = entries.filter(({ stuck }) => stuck !== undefined);
+      return matchFinding(evidence, named, registry);
+    }
     const isUnrelated = attempt.doubtsBesideCrashes?.some((cause) => cause === evidence.cause);
     return ofCrashes.length > 0 && !isUnrelated ? waive("after-known-crash", evidence) : evidence;
   });
 }
 
-/** A hunt's finding is known only if each of its symptoms is. Otherwise it is as severe as those that are not. */
+/** A finding or an outage is known only if each of its symptoms is. Otherwise it is as severe as those that are not. */
 function matchFinding(finding: Evidence, entries: readonly KnownFailure[], registry: Registry): Evidence {
   const symptoms = finding.failures ?? [];
   const matches = entries.filter((entry) => symptoms.some((symptom) => coversFailure(entry, symptom, registry)));
@@ -78,12 +91,13 @@ function coversFailure(entry: KnownFailure, failure: Failure, registry: Registry
 }
 
 /**
- * What an entry covers in a hunt, which keeps only the sites of crashes, and has no plan to correct if the cluster gets
- * stuck. Of a plan's run, only the violations are matched with these patterns.
+ * What an entry covers in a hunt, which keeps only the sites of crashes. The crashes of a plan's run are not matched
+ * with these patterns.
  */
 function patternsOf(entry: KnownFailure, registry: Registry): readonly FailurePattern[] {
   const { check, crash, class: classes = [undefined] } = entry;
   if (check === null) return crash === null ? [] : [{ crash: siteOf(crash) }];
+  if (entry.stuck !== undefined) return entry.stuck.map(stuckOfLabel).map(unavailable);
   const declared = rulesOfCheck(check, registry);
   const rules = declared.length === 0 ? [undefined] : rulesCovered(entry, declared);
   const violations = rules.flatMap((rule) =>

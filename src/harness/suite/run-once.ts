@@ -16,7 +16,7 @@ import {
   statusOf,
 } from "../model/outcome.ts";
 import { detailedOutcome } from "../report/ci/run-result.ts";
-import { failuresOf, isSpecific } from "../reproduce/trials/problems.ts";
+import { failuresOf } from "../reproduce/trials/problems.ts";
 import type { Interruption } from "../run/hooks.ts";
 import { requireConfined } from "../stored/confined-path.ts";
 import { readEvents } from "../stored/run-files.ts";
@@ -137,7 +137,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunR
     folder: verdict.run,
     broken: violated.map(({ check }) => check),
     rules: Object.fromEntries(violated.flatMap(({ check, rules }) => (rules === undefined ? [] : [[check, rules]]))),
-    failures: failuresOf(verdict).filter(isSpecific),
+    failures: failuresOf(verdict),
     ...((verdict.crashed ?? []).length === 0 ? {} : crashesIn(join(folder, verdict.run))),
     missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
     ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),

@@ -218,11 +218,7 @@ function listOf<Entry extends z.ZodType<EntrySettings>>(one: Entry): z.ZodType<r
 const known = z.strictObject({
   target: target.describe("A target of the suite, or `etcd@*` for every build of Go etcd."),
   plan: z.string().describe("The name of the suite's entry that fails."),
-  check: z
-    .string()
-    .describe("The check that reports the violation. For a hunt, `liveness` matches a stuck cluster.")
-    .nullable()
-    .default(null),
+  check: z.string().describe("The check that reports the violation, or `liveness`.").nullable().default(null),
   rule: z
     .union([z.string().transform((rule) => [rule]), z.array(z.string()).max(RULES_MAX)])
     .describe("The violated rules of the check `watch`, `lease` or `lock`, such as `[Ordered, Unique]`.")
@@ -230,6 +226,12 @@ const known = z.strictObject({
   class: z
     .union([z.string().transform((name) => [name]), z.array(z.string()).min(1).max(RULES_MAX)])
     .describe("The classes of anomaly, such as `stale read`. Default: all.")
+    .optional(),
+  stuck: z
+    .union([z.string().transform((name) => [name]), z.array(z.string()).min(1).max(RULES_MAX)])
+    .describe(
+      "For `liveness`: what is stuck, such as `put` or `MemberPromote`. Required for a plan; for a hunt, default: all.",
+    )
     .optional(),
   crash: z
     .string()

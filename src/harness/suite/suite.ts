@@ -88,7 +88,7 @@ interface ScaleFlags {
   readonly budget?: string;
 }
 
-/** A violation or a crash that is shown, but does not fail the suite. Exactly one of `check` and `crash` is set. */
+/** A failure that is shown, but does not fail the suite. Exactly one of `check` and `crash` is set. */
 export interface KnownFailure {
   readonly target: string;
   /** The plan's name in the suite (`SuitePlan.name`). */
@@ -98,6 +98,8 @@ export interface KnownFailure {
   readonly rules: readonly string[];
   /** The classes of anomaly that the entry covers. Absent: all. */
   readonly class?: readonly string[] | undefined;
+  /** For the check `liveness`: what may be stuck. Absent: anything. */
+  readonly stuck?: readonly string[] | undefined;
   /** A substring of the crash signature. */
   readonly crash: string | null;
   /** A reference to the bug report: an issue number, or any text. */

@@ -109,7 +109,7 @@ function metricErrors(data: SuiteSettings, plans: readonly SuitePlan[]): readonl
  */
 function knownErrors(all: readonly SuitePlan[], { known }: Suite, otherTargets: boolean): readonly ValidationError[] {
   const names = all.map(({ name }) => name);
-  return known.flatMap(({ target, plan, check, rules, crash, class: classes }, i) => {
+  return known.flatMap(({ target, plan, check, rules, crash, class: classes, stuck }, i) => {
     const entry = all.find(({ name }) => name === plan);
     if (entry === undefined) return notOneOf(["known", i, "plan"], "plan", plan, names);
     if ((check === null) === (crash === null))
@@ -117,13 +117,20 @@ function knownErrors(all: readonly SuitePlan[], { known }: Suite, otherTargets: 
     const isHunt = entry.part === "hunts";
     if (classes !== undefined && check === null)
       return [{ path: ["known", i, "class"], message: "applies only to the violations of a `check`" }];
+    if (stuck !== undefined && check !== LIVENESS)
+      return [{ path: ["known", i, "stuck"], message: "applies only to `check: liveness`" }];
     const checks = isHunt ? [...entry.registry.checks.map(({ name }) => name), LIVENESS] : entry.plan.checks;
+    // A plan whose store may serve nothing at all would test nothing.
+    if (check === LIVENESS && !checks.includes(check) && stuck === undefined)
+      return [{ path: ["known", i, "check"], message: "for a plan, `liveness` needs `stuck`, such as `stuck: put`" }];
     const what = check === null ? "rule of a crash" : `rule of the check ${check}`;
     return [
       ...(otherTargets || target === ANY_GO_ETCD
         ? []
         : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets)),
-      ...(check === null ? [] : notOneOf(["known", i, "check"], "check of that plan", check, checks)),
+      ...(check === null || check === LIVENESS
+        ? []
+        : notOneOf(["known", i, "check"], "check of that plan", check, checks)),
       ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], what, rule, rulesOfCheck(check ?? "", entry.registry))),
     ];
   });

@@ -5,11 +5,15 @@ import { logParser } from "../../../src/harness/diagnosis/timeline.ts";
 import { matchText } from "../../../src/harness/model/known-bug.ts";
 import { BUGS } from "../../../src/harness/policy/known-issues.ts";
 import { crashFrames } from "../../../src/harness/targets/crash-signature.ts";
-import { OUTAGE } from "../reproduce/failures.ts";
+import { outageOf } from "../reproduce/failures.ts";
 import { crash, diagnosedRun, event, found, logLine, type Part, pause, put, restart, step } from "./runs.ts";
 
 function causesOf(parts: readonly Part[], version?: string): readonly string[] {
   return diagnosedRun(parts, version).diagnoses.map(({ cause }) => cause);
+}
+
+function stuck(what: string, since: number): Part {
+  return { outage: outageOf(what, undefined, since) };
 }
 
 const DIVERGED = found(20, "converged/diverged members");
@@ -22,17 +26,12 @@ const COMPACTED = logLine(2, "compact tree index", { revision: 9 });
 const RESUMED = logLine(4, "resume scheduled compaction", { "scheduled-compact-revision": 9 });
 const REJECTED = put(2, "look-back", { kind: "failed", reason: "required revision has been compacted" });
 const PROBED = { plan: { api: { permissions: "fixed" } } };
-const NOT_SERVING = { outage: { ...OUTAGE, summary: "n1 served no reads" } };
+const NOT_SERVING = { outage: outageOf("reads", "n1 served no reads") };
 const TOKEN_REJECTED = logLine(3, "invalid auth token");
 const RECEIVED = logLine(2, "received and saved database snapshot");
 
 test("a divergence is one cause, whichever request notices it first and whatever follows", () => {
-  const later = [
-    found(7, "watch/missed event/Reliable"),
-    found(8, "lock/two lock holders"),
-    DIVERGED,
-    { outage: OUTAGE },
-  ];
+  const later = [found(7, "watch/missed event/Reliable"), found(8, "lock/two lock holders"), DIVERGED, stuck("put", 5)];
   for (const first of [
     "linearizable/stale read",
     "lists/wrong error",
@@ -88,18 +87,16 @@ go.etcd.io/raft/v3.(*raftLog).commitTo(0x1)
 go.etcd.io/raft/v3.stepFollower(0x1)
 go.etcd.io/raft/v3.(*raft).Step(0x1)
 `;
-  assert.deepEqual(causesOf([crash(1, "oops"), { frames: { oops: crashFrames(log) } }, { outage: OUTAGE }]), [
+  assert.deepEqual(causesOf([crash(1, "oops"), { frames: { oops: crashFrames(log) } }, stuck("put", 5)]), [
     "crash (oops) in raft.(*raftLog).commitTo < raft.stepFollower",
   ]);
   assert.deepEqual(crashFrames("etcd-ts: oops\n    at f (node:fs:1:1)\n    at Wal.sync (/a/b.js:1:1)"), ["Wal.sync"]);
   const probe = event(9, "recovery-probed", { shapes: ["put", "range"], failures: [{ shape: "range" }] });
-  assert.deepEqual(causesOf([probe, { outage: OUTAGE }]), ["liveness failure of range"]);
-  assert.deepEqual(causesOf([{ outage: { ...OUTAGE, stuck: "lock handover" } }]), [
-    "liveness failure of lock handover",
-  ]);
+  assert.deepEqual(causesOf([probe, stuck("put", 1), stuck("range", 9)]), ["liveness failure of range"]);
+  assert.deepEqual(causesOf([{ outage: outageOf("lock handover") }]), ["liveness failure of lock handover"]);
 });
 
-const NO_HANDOVER = [{ outage: { ...OUTAGE, stuck: "lock handover" } }, event(4, "fault-healed")];
+const NO_HANDOVER = [{ outage: outageOf("lock handover") }, event(4, "fault-healed")];
 
 function wrongAdminResponse(version: string, rule: string, request: string): [string, Part[], Part[]] {
   const finding = { check: "admin", rule, shape: request, text: request, atNs: 6e9, operations: [] };
@@ -131,20 +128,12 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
   ],
   12292: [
     "3.4.23",
-    [{ outage: { ...OUTAGE, stuck: "lease expiry" } }, { plan: { faults: [{ name: "f", fault: { jump: 1 } }] } }],
+    [{ outage: outageOf("lease expiry") }, { plan: { faults: [{ name: "f", fault: { jump: 1 } }] } }],
     [event(1, "fault-injected", { fault: "f", members: [] })],
   ],
   13172: ["3.5.4", [NOT_SERVING, storeLoaded(1, 1), SNAPSHOT], [TOKEN_REJECTED]],
-  14322: [
-    "3.5.4",
-    [{ outage: { ...OUTAGE, stuck: "watch-from-revision", summary: "etcdserver: permission denied" } }],
-    [TOKEN_REJECTED],
-  ],
-  13435: [
-    "3.5.6",
-    [],
-    [{ outage: { ...OUTAGE, stuck: "remove", summary: "etcdserver: mvcc: database space exceeded" } }],
-  ],
+  14322: ["3.5.4", [{ outage: outageOf("watch-from-revision", "etcdserver: permission denied") }], [TOKEN_REJECTED]],
+  13435: ["3.5.6", [], [{ outage: outageOf("remove", "etcdserver: mvcc: database space exceeded") }]],
   14370: ["3.5.4", [LOST, ...restart(3)], [{ plan: { members: 1 } }]],
   13676: ["3.5.0", [DIVERGED, ...restart(3)], [{ plan: { api: { edgeValues: true, mix: { lease: 1 } } } }]],
   14571: ["3.5.5", [found(5, "auth"), DIVERGED], [SNAPSHOT]],
@@ -192,10 +181,7 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
   20716: ["3.7.5", NO_HANDOVER, abandonedWaits(129, 3)],
   20874: [
     "3.6.4",
-    [
-      { outage: { ...OUTAGE, stuck: "MemberPromote" } },
-      event(6, "admin-unserved", { member: "n2", method: "MemberPromote" }),
-    ],
+    [{ outage: outageOf("MemberPromote") }, event(6, "admin-unserved", { member: "n2", method: "MemberPromote" })],
     [{ plan: { clients: { users: 1 } } }],
   ],
   21736: wrongAdminResponse("3.6.4", "Unchanged", "MemberUpdate of a learner"),
@@ -248,7 +234,7 @@ for (const { id } of BUGS.filter((bug) => !["13766", "19710"].includes(bug.id)))
 
 test("an outage is not 13172 on another member, on one that had data, or after a restart", () => {
   for (const parts of [
-    [{ outage: { ...OUTAGE, summary: "n2 served no reads" } }, storeLoaded(1, 1)],
+    [{ outage: outageOf("reads", "n2 served no reads") }, storeLoaded(1, 1)],
     [NOT_SERVING, storeLoaded(1, 8)],
     [NOT_SERVING, storeLoaded(1, 1), ...restart(4)],
   ])
@@ -371,4 +357,34 @@ test("the log of etcd 3.4 is read in any time zone", () => {
   const parse = logParser("n1", Date.parse("2026-01-01T10:00:00Z"));
   const entry = parse("2026-01-01 15:30:02.500000 I | mvcc: store.index: compact 7");
   assert.deepEqual(entry, { activity: "compacted", member: "n1", atNs: 2.5e9, revision: 7 });
+});
+
+test("an outage is not filed under a later divergence or crash, unless its requests were still under way", () => {
+  assert.deepEqual(causesOf([DIVERGED, stuck("MemberPromote", 1)]), [
+    "liveness failure of MemberPromote",
+    "wrong state in normal operation",
+  ]);
+  assert.deepEqual(causesOf([stuck("put", 1), crash(20, "oops")]), ["liveness failure of put", "crash (oops)"]);
+  assert.deepEqual(causesOf([stuck("put", 19), crash(20, "oops")]), ["crash (oops)"]);
+});
+
+test("shapes that fail together are one cause in any order, but each method and duty is its own", () => {
+  const named = (...all: string[]) =>
+    causesOf(all.map(stuck)).map((cause) => cause.replace("liveness failure of ", ""));
+  assert.deepEqual(named("update", "put"), ["put"]);
+  assert.deepEqual(named("put", "update"), ["put"]);
+  assert.deepEqual(named("put", "all writes", "lease expiry"), ["all writes"]);
+  const separate = ["Defragment", "put", "MemberPromote", "lease expiry", "lock handover"];
+  assert.deepEqual(named(...separate), separate);
+});
+
+test("a known bug explains only the outage that it lists, even if another began earlier", () => {
+  const [version, symptoms, trigger] = CASES[20874];
+  const parts = [...symptoms, ...trigger, stuck("put", 1), stuck("Defragment", 9)];
+  assert.deepEqual(causesOf(parts, version), [
+    "liveness failure of put",
+    "etcd 20874",
+    "liveness failure of Defragment",
+  ]);
+  assert.deepEqual(causesOf([stuck("put", 1), ...CASES[14322][1], TOKEN_REJECTED], "3.5.4"), ["etcd 14322"]);
 });

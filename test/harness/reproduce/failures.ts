@@ -49,3 +49,8 @@ export function verdictOf(facts: Partial<VerdictInput>): Verdict {
     ...facts,
   });
 }
+
+/** The evidence that `what` was stuck for ten seconds from the second `since` on. */
+export function outageOf(what: string, text = `${what} failed`, since = 5): Evidence {
+  return { ...OUTAGE, summary: text, outages: [{ what, text, sinceNs: since * 1e9, untilNs: (since + 10) * 1e9 }] };
+}

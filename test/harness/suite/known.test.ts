@@ -3,10 +3,11 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { FINDINGS_SHOWN_MAX, Findings } from "../../../src/harness/checks/findings.ts";
+import { unavailable } from "../../../src/harness/model/failure.ts";
 import { ABOUT_RUN, about, evidenceOf } from "../../../src/harness/model/outcome.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import type { DecidedSuiteRun } from "../../../src/harness/suite/outcome.ts";
-import { THREW, VALID, verdictOf } from "../reproduce/failures.ts";
+import { outageOf, THREW, VALID, verdictOf } from "../reproduce/failures.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
 
 async function runWithKnown(
@@ -115,6 +116,9 @@ test("each finding of a hunt fails the suite until an entry names it", async (t)
     ["crash: index 7 is out", [crash], 0],
     ["check: watch, issue: 15220", [{ kind: "violation", check: "watch", rule: "Reliable" }], 2],
     ["check: liveness", [{ kind: "liveness", cause: "unavailable" }], 0],
+    ["check: liveness", [unavailable("put"), unavailable("MemberPromote")], 0],
+    ["check: liveness, stuck: put", [unavailable("put")], 0],
+    ["check: liveness, stuck: put", [unavailable("put"), unavailable("all writes")], 1],
   ] as const) {
     const text = `{ name: own, budget: 1h, mustFail: null, hunts: [{ budget: 5m }], known: [{ target: ts, plan: hunt, ${entry} }] }`;
     const { outcome, runs } = await fakeSuiteRunner(t).run(await suiteOf(text), () => ({
@@ -185,4 +189,15 @@ test("an entry for etcd@* covers every spelling of Go etcd, and no other store",
     const { outcome } = await fakeSuiteRunner(t).run(await suiteOf(text), () => violating("Ordered"));
     assert.equal(outcome.exitCode, exitCode, target);
   }
+});
+
+test("a plan's entry for liveness waives only what it names as stuck", async (t) => {
+  const result = resultOf(verdictOf({ liveness: [outageOf("put"), outageOf("MemberPromote")] }));
+  const partly = await runWithKnown(t, "check: liveness, stuck: MemberPromote", result);
+  assert.equal(partly.outcome.exitCode, 1);
+  assert.match(partly.headline, /^steady on ts: put failed;/);
+  const fully = await runWithKnown(t, "check: liveness, stuck: [put, MemberPromote]", result);
+  assert.equal(fully.outcome.exitCode, 0);
+  await assert.rejects(runWithKnown(t, "check: liveness", result), /needs `stuck`/);
+  await assert.rejects(runWithKnown(t, "check: watch, stuck: put", result), /known\.0\.stuck/);
 });

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { readEvents, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
-import { Workspace } from "../../support/faultline.ts";
+import { faultline, Workspace } from "../../support/faultline.ts";
 
 const PUTS = `
 name: puts
@@ -48,13 +48,29 @@ async function run(t: TestContext, plan: string, target: string, seed = "1") {
 }
 
 test("a store that fails 95 % of puts at once fails every output, however fast the errors are", async (t) => {
-  const { code, stdout, stderr, page, junit } = await run(t, PUTS, "mutant:failing-puts");
+  const { code, stdout, stderr, folder, page, junit } = await run(t, PUTS, "mutant:failing-puts");
   assert.equal(code, 1, stdout);
   assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*internal error/m);
   assert.doesNotMatch(stdout, /VERDICT PASS/);
   assert.match(junit, /name="liveness" [^>]*><failure message="Liveness failure/);
   assert.match(stderr, /^::error title=faultline liveness::Liveness failure/m);
   assert.equal(/class="badge [^>]*>(\w+)/.exec(page)?.[1], "FAIL");
+
+  await t.test("shrink and fixed follow that outage, and no other", async () => {
+    const builds = ["--old", "mutant:failing-puts", "--new", "ts", "--old-rate", "200/200"];
+    const patient = ["--set", "clients.deadline=30s", "--set", "thresholds=[]"];
+    // Side by side, because each failing run mostly waits for its recovery probe.
+    const [other, shrunk, fixed] = await Promise.all([
+      faultline("shrink", folder, "--check", "liveness (MemberPromote)"),
+      faultline("shrink", folder, ...patient, "--runs", "1", "--json"),
+      faultline("fixed", folder, ...patient, ...builds, "--out", `${folder}-fixed`, "--json"),
+    ]);
+    assert.match(other.stderr, /has no failure .*; it has liveness failure of put/);
+    for (const result of [shrunk, fixed]) {
+      assert.equal(result.code, 0, result.stdout + result.stderr);
+      assert.equal(JSON.parse(result.stdout).failure, "liveness failure of put");
+    }
+  });
 });
 
 test("a store that lets 95 % of puts time out meets no latency threshold", async (t) => {

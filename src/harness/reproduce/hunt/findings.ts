@@ -11,7 +11,7 @@ import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { Diagnosis } from "../../diagnosis/diagnosis.ts";
 import { lockSite } from "../../faults/members/instrumented.ts";
 import { isSystemError } from "../../model/exit.ts";
-import { failureKey } from "../../model/failure.ts";
+import { ALL_WRITES, ANY_OUTAGE, failureKey, failureText, stuckOf, stuckOfLabel } from "../../model/failure.ts";
 import type { Plan } from "../../model/plan.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
 import type { Registry } from "../../registry.ts";
@@ -86,6 +86,26 @@ export function writeFindings(file: string, findings: StoredFindings): void {
   }
 }
 
+/** The keys under which a file may have the problem. Releases up to 0.4.0 had one key for all outages. */
+function keysOf(problem: TrialProblem): readonly string[] {
+  const isOutage = problem.kind === "liveness" && problem.cause === "unavailable";
+  return isOutage ? [problemKey(problem), failureKey(ANY_OUTAGE)] : [problemKey(problem)];
+}
+
+/**
+ * Whether such a release has recorded this outage as a cause. It named any one of the symptoms, in forms such as
+ * "put (api)", "lease expiry and lock handover", and "writes" for those of all members too.
+ */
+function hasOutageByFormerName({ failures, causes = [] }: StoredFindings, { cause, symptoms }: Diagnosis): boolean {
+  const prefix = `${failureText(ANY_OUTAGE)} of `;
+  if (!cause.startsWith(prefix) || !Object.hasOwn(failures, failureKey(ANY_OUTAGE))) return false;
+  const recorded = causes
+    .filter((earlier) => earlier.startsWith(prefix))
+    .flatMap((earlier) => earlier.slice(prefix.length).split(" and "))
+    .flatMap((label) => (label === "writes" ? [label, ALL_WRITES] : stuckOfLabel(label)));
+  return symptoms.some((symptom) => recorded.some((stuck) => stuck === stuckOf(symptom)));
+}
+
 export class HuntMemory {
   readonly #registry: Pick<Registry, "faults" | "workloads">;
   readonly #earlier: StoredFindings;
@@ -117,13 +137,15 @@ export class HuntMemory {
 
   /** Whether no earlier hunt had this failure or doubt. */
   isNew(problem: TrialProblem): boolean {
-    return !Object.hasOwn(this.#earlier.failures, problemKey(problem));
+    return !keysOf(problem).some((key) => Object.hasOwn(this.#earlier.failures, key));
   }
 
   /** Whether no earlier hunt had this cause or, if it recorded no causes, its earliest symptom. */
-  isNewCause({ cause, symptoms: [earliest] }: Diagnosis): boolean {
+  isNewCause(diagnosis: Diagnosis): boolean {
     const { causes = [] } = this.#earlier;
-    return !causes.includes(cause) && !(earliest !== undefined && this.#undiagnosed.includes(failureKey(earliest)));
+    if (causes.includes(diagnosis.cause) || hasOutageByFormerName(this.#earlier, diagnosis)) return false;
+    const [earliest] = diagnosis.symptoms;
+    return earliest === undefined || !keysOf(earliest).some((key) => this.#undiagnosed.includes(key));
   }
 
   addCause(cause: string): void {

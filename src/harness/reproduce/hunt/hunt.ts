@@ -7,14 +7,7 @@ import { WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
 import type { Series } from "../../run/series/series.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { type Coverage, mergeCoverage } from "../trials/coverage.ts";
-import {
-  isDoubt,
-  isSpecific,
-  problemKey,
-  problemText,
-  type TrialDoubt,
-  type TrialProblem,
-} from "../trials/problems.ts";
+import { isDoubt, problemKey, problemText, type TrialDoubt, type TrialProblem } from "../trials/problems.ts";
 import { RunTally } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { HuntMemory } from "./findings.ts";
@@ -245,16 +238,15 @@ interface Shrinkable {
 }
 
 /**
- * The earliest symptom of each new group that fails the hunt. Only a violation or a crash can be shrunk, because the
- * search has to recognize it again, and a run's folder holds one shrunk plan.
+ * The earliest symptom of each new group that fails the hunt. A run's folder holds one shrunk plan. Liveness failures
+ * come last, because each of their runs waits for timeouts.
  */
 function dueForShrinking(groups: readonly CauseGroup[]): readonly Shrinkable[] {
   const due = groups
     .filter(({ isNew }) => isNew)
     .flatMap(({ symptoms }) =>
-      symptoms
-        .flatMap(({ first, failure, isWaived }) => (isWaived || !isSpecific(failure) ? [] : { first, failure }))
-        .slice(0, 1),
-    );
+      symptoms.flatMap(({ first, failure, isWaived }) => (isWaived ? [] : { first, failure })).slice(0, 1),
+    )
+    .sort((a, b) => Number(a.failure.kind === "liveness") - Number(b.failure.kind === "liveness"));
   return due.filter(({ first }, i) => due.findIndex((earlier) => earlier.first === first) === i);
 }

@@ -14,7 +14,7 @@ import {
 } from "../../model/outcome.ts";
 import { type EvaluatedSeries, evaluateSeries } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
-import { isDoubt, isSpecific, problemName, problemText } from "../trials/problems.ts";
+import { isDoubt, isViolationOrCrash, problemName, problemText } from "../trials/problems.ts";
 import { summarizeSeries } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { CauseGroup, GroupSymptom } from "./groups.ts";
@@ -153,7 +153,7 @@ export function huntJson({ runs: _runs, ...result }: HuntResult): object {
 }
 
 function runJson({ plan, folder, status, failures, doubts, unproven, idle }: TrialRecord): object {
-  const broken = failures.filter(isSpecific).map(failureName);
-  const odd = [...failures.filter((failure) => !isSpecific(failure)), ...doubts].map(problemName);
-  return { plan, folder, broken, odd, unproven, idle, passed: status === "PASS" };
+  const broken = failures.filter(isViolationOrCrash).map(failureName);
+  const odd = [...failures.filter((failure) => !isViolationOrCrash(failure)), ...doubts].map(problemName);
+  return { plan, folder, broken, odd: [...new Set(odd)], unproven, idle, passed: status === "PASS" };
 }

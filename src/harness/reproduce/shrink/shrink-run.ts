@@ -3,8 +3,8 @@
 import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
-import { type Failure, failureName, failureText } from "../../model/failure.ts";
-import { plural } from "../../model/format.ts";
+import { type Failure, failureName, failureText, followedName } from "../../model/failure.ts";
+import { capitalize, plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
@@ -20,11 +20,11 @@ import { refuseImpossible, whyImpossible } from "../../run/launch/possible.ts";
 import { buildRepeatedSource } from "../../run/tested-source.ts";
 import { addQuotedSecrets } from "../../stored/quoted-secrets.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
-import { isSpecific } from "../trials/problems.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../trials/runner.ts";
 import { requireSelectable, selectFailure, selectRecorded } from "../trials/selection.ts";
 import { RunTally, summarizeSeries } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
+import { keepingAllowances } from "./allowances.ts";
 import { rateText, type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "./shrink.ts";
 import { readSighting } from "./sighting.ts";
 import type { Sighting } from "./steps.ts";
@@ -69,9 +69,11 @@ export async function shrinkRun(
   await buildRepeatedSource(plan, options.registry, series.context);
   const original = recordedFailure(source, wanted) ?? (await firstFailure(plan, trials, wanted));
   if (series.isInterrupted) return null;
-  if (original === null)
-    throw new RunError(`${source}: nothing failed in ${plural(series.runs, "run")}`, "inconclusive");
-  const name = failureName(original.failure);
+  if (original === null) {
+    const result = wanted === undefined ? "nothing failed" : `no failure "${wanted}"`;
+    throw new RunError(`${source}: ${result} in ${plural(series.runs, "run")}`, "inconclusive");
+  }
+  const name = followedName(original.failure);
   series.context.progress.log(`looking for the smallest plan with this failure: ${name}`);
   const shrunk = await shrinkWith(trials, { ...request, ...original });
   if (shrunk === null && series.isInterrupted) return null;
@@ -115,7 +117,7 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
       seen,
       run: async (candidate, label) => (await run(candidate, label)).sighting,
     });
-    const shrunk = await shrinkPlan(series, search);
+    const shrunk = await shrinkPlan(series, failure.kind === "liveness" ? keepingAllowances(search) : search);
     const doubt = doubtOfSearch(tally.runs);
     if (doubt !== null) series.context.progress.log(doubt);
     const onStock = shrunk && stockPlan(shrunk.plan, registry);
@@ -154,8 +156,7 @@ export class KeptRuns {
 
   /** Returns the texts of the other failures that no earlier run had. */
   add(run: TrialRecord): readonly string[] {
-    const { folder } = run;
-    const failures = run.failures.filter(isSpecific);
+    const { folder, failures } = run;
     const before = this.folders;
     const others = failures.filter((one) => !includesFailure([one], this.#wanted)).map(failureText);
     const fresh = [...new Set(others)].filter((name) => !this.#folders.has(name));
@@ -195,12 +196,14 @@ type FailedRun = Pick<ShrinkRequest, "source" | "failure">;
 
 /** Runs the plan until it fails in the wanted way. Returns null if it does not within `FIRST_RUNS` runs. */
 async function firstFailure(plan: Plan, { series, options }: TrialRunner, wanted?: string): Promise<FailedRun | null> {
-  if (wanted !== undefined) requireSelectable(wanted, plan.checks, isSpecific);
+  if (wanted !== undefined) requireSelectable(wanted, plan.checks);
   const trials = new TrialRunner(series, { ...options, endsAt: (crash) => selectFailure([crash], wanted) !== null });
   for (const _ of series.steps(FIRST_RUNS)) {
     const { failures, folder } = await trials.run(plan);
-    const failure = selectFailure(failures.filter(isSpecific), wanted);
+    const failure = selectFailure(failures, wanted);
     if (failure !== null) return { source: folder, failure };
+    if (failures.length > 0)
+      series.context.progress.log(`another failure: ${failures.map(failureText).join("; ")}: ${folder}`);
   }
   return null;
 }
@@ -213,7 +216,10 @@ function recordedFailure(source: string, wanted: string | undefined): FailedRun 
   const failures = recordedFailures(source);
   if (failures === null) return null;
   if (failures.length === 0)
-    throw new RunError(`${source} has no consistency violation and no crash: there is nothing to shrink`, "usage");
+    throw new RunError(
+      `${source} has no consistency violation, crash or liveness failure: there is nothing to shrink`,
+      "usage",
+    );
   return { source, failure: selectRecorded(source, failures, wanted) };
 }
 
@@ -221,7 +227,7 @@ function recordedFailure(source: string, wanted: string | undefined): FailedRun 
 export function shrunkText(shrunk: ShrunkPlan, failure: Failure, registry: Registry): string {
   const { plan, runs, after, without, stock, doubt, stoppedBy } = shrunk;
   const lines = [
-    `${failure.kind === "crash" ? "A member crashes" : "Consistency violation"}: ${failureName(failure)}.`,
+    `${titleOf(failure)}.`,
     after === null ? "This plan failed, but its failure rate was not measured." : `This plan ${rateText(after)}.`,
     ...without.map(({ fault, rate }) => `Without ${fault}: ${rateText(rate)}.`),
     ...(stock === undefined ? [] : [stockText(stock)]),
@@ -230,4 +236,9 @@ export function shrunkText(shrunk: ShrunkPlan, failure: Failure, registry: Regis
     `Found with ${plural(runs, "run")}.`,
   ];
   return planText(plan, registry, { comment: lines.join("\n"), seeded: false });
+}
+
+function titleOf(failure: Failure): string {
+  if (failure.kind === "liveness") return capitalize(failureText(failure));
+  return `${failure.kind === "crash" ? "A member crashes" : "Consistency violation"}: ${failureName(failure)}`;
 }

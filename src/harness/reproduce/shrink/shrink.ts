@@ -16,7 +16,7 @@ import type { StockResult } from "./stock.ts";
 
 export interface ShrinkOptions extends PlanBasics {
   readonly plan: Plan;
-  /** The only check that candidates need. Null for a crash: candidates then list none, and run with their defaults. */
+  /** The only check that candidates need. Null unless it is a violation: they then list none, and run the defaults. */
   readonly check: string | null;
   /** What the original run has shown; null without one. */
   readonly seen: Sighting | null;

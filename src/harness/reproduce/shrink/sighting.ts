@@ -2,6 +2,7 @@
 
 import type { RunEvent } from "../../model/events.ts";
 import type { Failure } from "../../model/failure.ts";
+import { firstOutage } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { violationOf } from "../../policy/identify.ts";
@@ -27,17 +28,29 @@ export function readSighting(folder: string, plan: Plan, failure: Failure, { fau
 /** Null if none of the failure's findings has a time, or if it showed before the load. */
 export function momentOf(
   failure: Failure,
-  { checks }: Pick<Verdict, "checks">,
+  verdict: Pick<Verdict, "checks" | "outcome">,
   events: readonly RunEvent[],
 ): Moment | null {
-  const findings = checks.flatMap((check) =>
-    check.findings.filter((finding) => includesFailure([violationOf(check, finding)], failure)),
-  );
-  const crashes = events.filter((event) => includesFailure(crashOf(event), failure));
-  const atNs = Math.min(...[...findings, ...crashes].map((one) => one.atNs ?? Infinity));
+  const atNs = provenNs(failure, verdict, events);
   const earlier = events.filter((event) => event.atNs <= atNs);
   const started = earlier.findLast((event) => event.kind === "phase-started");
   if (atNs === Infinity || started === undefined) return null;
   const faults = earlier.flatMap((event) => (event.kind === "fault-injected" ? event.fault : []));
   return { phase: started.phase, afterMs: (atNs - started.atNs) / 1e6, faults };
+}
+
+/** When the run had first proven the failure; Infinity if it does not say. */
+function provenNs(
+  failure: Failure,
+  { checks, outcome }: Pick<Verdict, "checks" | "outcome">,
+  events: readonly RunEvent[],
+): number {
+  // An outage must last before it fails a run, so a plan that ended where it began would pass.
+  if (failure.kind === "liveness" && failure.cause === "unavailable")
+    return firstOutage(outcome, failure.stuck)?.untilNs ?? Infinity;
+  const findings = checks.flatMap((check) =>
+    check.findings.filter((finding) => includesFailure([violationOf(check, finding)], failure)),
+  );
+  const crashes = events.filter((event) => includesFailure(crashOf(event), failure));
+  return Math.min(...[...findings, ...crashes].map((one) => one.atNs ?? Infinity));
 }

@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { DoubtCause } from "../../model/doubts.ts";
-import { type Failure, failureName } from "../../model/failure.ts";
+import { type Failure, failureText, followedName } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { type Classification, decideOutcome, type Evidence, type Outcome } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -12,7 +12,7 @@ import { evaluateSeries } from "../../policy/series.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
-import { isSpecific } from "./problems.ts";
+import { isViolationOrCrash } from "./problems.ts";
 import type { TrialRunner } from "./runner.ts";
 import { RunTally, summarizeSeries } from "./tally.ts";
 import type { Trial } from "./trial.ts";
@@ -21,7 +21,7 @@ interface FixedOptions {
   /** Runs the plan once on the old build, with a new seed. `new` does the same on the new build. */
   readonly old: () => Promise<Trial>;
   readonly new: () => Promise<Trial>;
-  /** The failure to look for. If null, it is the first failure that the old build shows. */
+  /** The failure to look for. If null, it is the old build's first violation or crash, or else its first failure. */
   readonly failure: Failure | null;
   /** The old build's known failure rate; it then has to fail only once here. If null, the rate is measured. */
   readonly oldRate: Rate | null;
@@ -52,6 +52,8 @@ export interface FixedResult {
 interface Reproduction {
   readonly failure: Failure | null;
   readonly rate: Rate;
+  /** All failures of these runs. */
+  readonly seen: readonly Failure[];
   /** The checks that threw in the last run, which ends the test. */
   readonly thrown: readonly Evidence[];
 }
@@ -106,7 +108,7 @@ export async function testFix(options: FixedOptions): Promise<FixedResult> {
   return {
     kind: isFixed ? "fixed" : rate.failed > 0 ? "broken" : "unknown",
     text,
-    failure: old.failure && failureName(old.failure),
+    failure: old.failure && followedName(old.failure),
     old: old.rate,
     new: rate,
     hidden: isFixed ? failureRateBound(rate.runs) : null,
@@ -123,20 +125,30 @@ async function runOld(options: FixedOptions): Promise<Reproduction> {
   const runsMax = oldRate === null ? OLD_RUNS : runsToReproduce(oldRate, ERROR_PROBABILITY);
   let { failure } = options;
   let rate = NO_RUNS;
+  const runs: (readonly Failure[])[] = [];
   while (rate.runs < runsMax && (oldRate === null || rate.failed === 0)) {
     const { status, failures, evidence } = await options.old();
-    failure ??= failures.find(isSpecific) ?? null;
-    const hasFailure = failure !== null && includesFailure(failures, failure);
-    rate = { failed: rate.failed + Number(hasFailure), runs: rate.runs + 1 };
+    runs.push(failures);
+    // An outage in an early run must not displace the violation that the plan was written for.
+    failure = options.failure ?? runs.flat().find(isViolationOrCrash) ?? runs.flat()[0] ?? null;
+    rate = rateOf(failure, runs);
     const thrown = evidence.filter(({ cause }) => cause === "check-threw");
-    if (thrown.length > 0) return { failure, rate, thrown };
+    if (thrown.length > 0) return { failure, rate, seen: runs.flat(), thrown };
     if (status === "INCONCLUSIVE") log(`run ${rate.runs} of the old build: ${evidence[0]?.summary}`);
     log(`the old build: ${rate.failed} of ${plural(rate.runs, "run")} failed (at most ${plural(runsMax, "run")})`);
   }
-  return { failure, rate, thrown: [] };
+  return { failure, rate, seen: runs.flat(), thrown: [] };
 }
 
-async function conclude({ failure, rate, thrown }: Reproduction, options: FixedOptions): Promise<Conclusion> {
+function rateOf(wanted: Failure | null, runs: readonly (readonly Failure[])[]): Rate {
+  const failed = runs.filter((failures) => wanted !== null && includesFailure(failures, wanted));
+  return { failed: failed.length, runs: runs.length };
+}
+
+async function conclude(
+  { failure, rate, seen: [other], thrown }: Reproduction,
+  options: FixedOptions,
+): Promise<Conclusion> {
   const untested = (cause: DoubtCause, text: string): Conclusion => ({
     answer: { kind: "inconclusive", cause },
     text,
@@ -144,6 +156,13 @@ async function conclude({ failure, rate, thrown }: Reproduction, options: FixedO
     evidence: thrown,
   });
   if (thrown.length > 0) return untested("check-threw", `a check threw an error in run ${rate.runs} of the old build`);
+  if (failure !== null && rate.failed === 0 && other !== undefined) {
+    const instead = `fails in another way (${failureText(other)})`;
+    return untested(
+      "bug-undetected",
+      `the old build ${instead}, but none of ${plural(rate.runs, "run")} had this failure: ${failureText(failure)}`,
+    );
+  }
   if (failure === null || rate.failed === 0)
     return untested("bug-undetected", `the old build did not fail in ${rate.runs} runs, so a fix cannot be verified`);
   const needed = cleanRunsNeeded(options.oldRate ?? rate, ERROR_PROBABILITY);
@@ -152,7 +171,7 @@ async function conclude({ failure, rate, thrown }: Reproduction, options: FixedO
       "bug-undetected",
       `the old build fails too rarely: even ${CLEAN_RUNS_MAX} clean runs would not prove a fix`,
     );
-  const reproduced = `${rate.failed} of ${plural(rate.runs, "run")} of the old build failed (${failureName(failure)})`;
+  const reproduced = `${rate.failed} of ${plural(rate.runs, "run")} of the old build failed (${followedName(failure)})`;
   const basis = options.oldRate === null ? "at that rate" : "at the rate of --old-rate";
   options.log(`${reproduced}: ${basis}, the new build needs ${plural(needed, "clean run")}`);
   return await runNew(failure, needed, options);
@@ -160,7 +179,7 @@ async function conclude({ failure, rate, thrown }: Reproduction, options: FixedO
 
 /** Runs the new build until it has `needed` clean runs, or can no longer pass. */
 async function runNew(failure: Failure, needed: number, options: FixedOptions): Promise<Conclusion> {
-  const name = failureName(failure);
+  const name = followedName(failure);
   const tally = new RunTally();
   let clean = 0;
   const conclusion = (answer: Classification, text: string, rate: Rate = { failed: 0, runs: clean }): Conclusion => ({
@@ -176,7 +195,7 @@ async function runNew(failure: Failure, needed: number, options: FixedOptions): 
     if (first !== undefined) {
       const what = includesFailure(failures, failure)
         ? `still fails (${name})`
-        : `fails in another way (${failureName(first)})`;
+        : `fails in another way (${followedName(first)})`;
       // Scripts rely on exit code 2 for a broken build, also if it crashes or hangs.
       return conclusion({ kind: "violation" }, `the new build ${what}, in run ${number}`, {
         failed: 1,

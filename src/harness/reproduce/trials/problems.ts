@@ -23,8 +23,7 @@ const DOUBT_NAMES = {
   "harness-failed": "faultline or a plugin failed",
 } as const;
 
-/** Whether `shrink` and `fixed` can follow the failure. Any two outages look alike, whatever caused them. */
-export function isSpecific({ kind }: Failure): boolean {
+export function isViolationOrCrash({ kind }: Failure): boolean {
   return kind !== "liveness";
 }
 
@@ -44,7 +43,7 @@ export function failuresOf(
     .filter((cause) => unexcused.some((fault) => fault.cause === cause))
     .map((cause): Failure => ({ kind: "liveness", cause }));
   const shown = failuresIn(outcome.reasons);
-  return [...shown.filter(isSpecific), ...timeouts, ...shown.filter((failure) => !isSpecific(failure))];
+  return [...shown.filter(isViolationOrCrash), ...timeouts, ...shown.filter((failure) => !isViolationOrCrash(failure))];
 }
 
 export function doubtsOf({ checks, silentPhases = [], outcome }: Verdict): readonly TrialDoubt[] {

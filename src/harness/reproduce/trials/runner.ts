@@ -16,7 +16,6 @@ import type { Series } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
 import { RUN_FILES, readEvents, readVerdict } from "../../stored/run-files.ts";
 import { coverageOfRun } from "./coverage.ts";
-import { failuresOf, isSpecific } from "./problems.ts";
 import { type TrialRecord, trialOf } from "./trial.ts";
 
 export interface TrialOptions {
@@ -111,7 +110,11 @@ export function endingAt(wanted: Failure | null): NonNullable<TrialOptions["ends
   return (crash) => wanted === null || includesFailure([crash], wanted);
 }
 
-/** The violations and crashes in a run folder's verdict. Null if `path` has no verdict, as a plan file has none. */
+/** The failures of the run in a folder. Null if `path` has no verdict, as a plan file has none. */
 export function recordedFailures(path: string): readonly Failure[] | null {
-  return existsSync(join(path, RUN_FILES.verdict)) ? failuresOf(readVerdict(path)).filter(isSpecific) : null;
+  if (!existsSync(join(path, RUN_FILES.verdict))) return null;
+  const verdict = readVerdict(path);
+  // Only the events say whether an unverified fault has waited in vain for the cluster.
+  const hasUnverified = verdict.outcome.reasons.some(({ cause }) => cause === "fault-unverified");
+  return trialOf(verdict, hasUnverified ? readEvents(path) : []).failures;
 }

@@ -1,6 +1,14 @@
 /** Reads `--check`, by which `shrink` and `bisect` choose one of a run's failures. */
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
-import { type Failure, failureName, failureText, LIVENESS_CAUSES } from "../../model/failure.ts";
+import {
+  ANY_OUTAGE,
+  type Failure,
+  failureName,
+  failureText,
+  followedName,
+  LIVENESS_CAUSES,
+  stuckOfLabel,
+} from "../../model/failure.ts";
 import { ANOMALY_CLASSES } from "../../policy/anomaly-classes.ts";
 import { type FailurePattern, matches } from "../../policy/match.ts";
 import { RunError } from "../../run/error.ts";
@@ -8,10 +16,14 @@ import { RunError } from "../../run/error.ts";
 /**
  * The first failure whose name is `name` or starts with its words, or else the first crash whose signature starts as
  * `name` says; null if there is none. Without a name, it is the first of all. A violation's name may go on with its
- * class and shape, as `failureText` shows them.
+ * class and shape, as `failureText` shows them. A name of the liveness check without what is stuck selects all of its
+ * failures together.
  */
 export function selectFailure(failures: readonly Failure[], name: string | undefined): Failure | null {
-  return patternsOf(name).flatMap((pattern) => failures.filter((failure) => matches(failure, pattern)))[0] ?? null;
+  const [first] = patternsOf(name).flatMap((pattern) => failures.filter((failure) => matches(failure, pattern)));
+  if (first === undefined) return null;
+  const namesAnyOutage = name !== undefined && splitName(name).stuck === undefined && matches(first, ANY_OUTAGE);
+  return namesAnyOutage ? ANY_OUTAGE : first;
 }
 
 function patternsOf(name: string | undefined): readonly FailurePattern[] {
@@ -23,9 +35,12 @@ function patternsOf(name: string | undefined): readonly FailurePattern[] {
 
 /**
  * Reads "linearizable, stale read in a txn". The shape is dropped, because any shape counts as the same failure.
- * A crash signature is never split, because it may contain anything.
+ * A crash signature is never split, because it may contain anything. "liveness (put)" is short for "liveness failure
+ * of put".
  */
-export function splitName(name: string): { readonly bare: string } & Pick<FailurePattern, "class"> {
+export function splitName(name: string): { readonly bare: string } & Pick<FailurePattern, "class" | "stuck"> {
+  const [, stuck] = /^liveness \((.+)\)$/.exec(name) ?? /^liveness failure of (.+)$/.exec(name) ?? [];
+  if (stuck !== undefined) return { bare: failureName(ANY_OUTAGE), stuck: stuckOfLabel(stuck) };
   const liveness = broadFailures([]).find((failure) => failureText(failure) === name);
   if (liveness !== undefined) return { bare: failureName(liveness) };
   const [, bare, anomaly] = /^(?!crash\b)([^\s,]+(?: \(.*?\))?), (.+?)(?: in a .+)?$/.exec(name) ?? [];
@@ -36,19 +51,12 @@ export function splitName(name: string): { readonly bare: string } & Pick<Failur
 export function selectRecorded(folder: string, failures: readonly Failure[], name: string | undefined): Failure {
   const failure = selectFailure(failures, name);
   if (failure !== null) return failure;
-  const names = [...new Set(failures.map(name !== undefined && splitName(name).class ? failureText : failureName))];
+  const names = [...new Set(failures.map(name !== undefined && splitName(name).class ? failureText : followedName))];
   throw new RunError(`${folder} has no failure "${name}"; it has ${names.join(", ")}`, "usage");
 }
 
-/**
- * Throws `RunError` if `name` can match no failure of a plan with these checks, so that every run would seem clean.
- * `isSupported` tells the failures that the command can follow.
- */
-export function requireSelectable(
-  name: string,
-  checks: readonly string[],
-  isSupported: (failure: Failure) => boolean = () => true,
-): void {
+/** Throws `RunError` if `name` can match no failure of a plan with these checks, so that every run would seem clean. */
+export function requireSelectable(name: string, checks: readonly string[]): void {
   if (name.startsWith("crash (")) return;
   const check = checks.find((planned) => name.startsWith(`${planned} (`));
   const kind = CHECK_KINDS.find((builtIn) => builtIn.name === check);
@@ -56,7 +64,7 @@ export function requireSelectable(
   if (check !== undefined && kind === undefined) return;
   const possible: readonly Failure[] =
     kind === undefined
-      ? broadFailures(checks).filter(isSupported)
+      ? broadFailures(checks)
       : [undefined, ...(kind.rules ?? [])].map((rule) => ({ kind: "violation", check: kind.name, rule }));
   const { bare, class: anomaly } = splitName(name);
   const isBuiltIn = kind !== undefined || CHECK_KINDS.some((builtIn) => builtIn.name === bare);

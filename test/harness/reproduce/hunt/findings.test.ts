@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { unavailable } from "../../../../src/harness/model/failure.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { HuntMemory, readFindings, writeFindings } from "../../../../src/harness/reproduce/hunt/findings.ts";
@@ -46,4 +47,25 @@ test("a stored sweep goes on with its untried sites", (t) => {
   const { stored, sweeps } = new HuntMemory(BUILT_IN, readFindings(file));
   assert.deepEqual(stored, JSON.parse(WITH_SITES));
   assert.deepEqual(sweeps[0], { kind: "kill-at-lock", tried: 1, untried: ["mvcc.(*treeIndex).Get:70"] });
+});
+
+test("the outages in the findings of 0.4.0 are not new under today's names, but others are", () => {
+  const counts = { runs: 1, ingredients: {} };
+  const causes = ["put (api)", "lease expiry and lock handover", "writes"].map(
+    (label) => `liveness failure of ${label}`,
+  );
+  const released = { format: 1, ...counts, failures: { "liveness failure": counts } } as const;
+  const isNew = (memory: HuntMemory, stuck: string): boolean =>
+    memory.isNewCause({
+      cause: `liveness failure of ${stuck}`,
+      symptoms: [unavailable(stuck)],
+      text: "",
+      counterexample: null,
+      match: null,
+    });
+  const memory = new HuntMemory(BUILT_IN, { ...released, causes, undiagnosed: [] });
+  const fresh = ["put", "lock handover", "all writes", "MemberPromote"].filter((stuck) => isNew(memory, stuck));
+  assert.deepEqual(fresh, ["MemberPromote"]);
+  assert.equal(memory.isNew(unavailable("put")), false);
+  assert.equal(isNew(new HuntMemory(BUILT_IN, released), "MemberPromote"), false, "a file without causes");
 });

@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { unavailable } from "../../../../src/harness/model/failure.ts";
 import { momentOf } from "../../../../src/harness/reproduce/shrink/sighting.ts";
 import { failedCheck } from "../../report/partitioned-run.ts";
+import { outageOf, verdictOf } from "../failures.ts";
 
 const CRASH = { kind: "member-exited", member: "n1", code: 2, signal: null, planned: false, crashed: true } as const;
 const EVENTS: readonly RunEvent[] = [
@@ -29,4 +31,13 @@ test("the moment is that of the earliest finding or crash of this failure, not o
   assert.equal(ofRule("Unique"), null);
   const crash = momentOf({ kind: "crash", site: "another bug" }, VERDICT, EVENTS);
   assert.deepEqual(crash, { phase: "two", afterMs: 3000, faults: ["early", "late"] });
+});
+
+test("the moment of an outage is the end of the period that proves it", () => {
+  const verdict = verdictOf({ liveness: [outageOf("Defragment", "", 1), outageOf("all writes", "", 2)] });
+  assert.deepEqual(momentOf(unavailable("all writes"), verdict, EVENTS), {
+    phase: "two",
+    afterMs: 9000,
+    faults: ["early", "late"],
+  });
 });

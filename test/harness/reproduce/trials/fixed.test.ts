@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Failure } from "../../../../src/harness/model/failure.ts";
+import { type Failure, unavailable } from "../../../../src/harness/model/failure.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { type FixedResult, testFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
@@ -141,4 +141,18 @@ test("the test ends as soon as the new build cannot pass, and says why", async (
   assert.match(await textOf(runs("PASS", "INCONCLUSIVE")), /inconclusive in 5 of 10 runs$/);
   assert.match(await textOf(always({ liveness: [{ ...OUTAGE, kind: "threshold" }] })), /missed a threshold, in run 1$/);
   assert.match((await verify(always({ checks: [THREW] }), runs("PASS"))).text, /threw an error in run 1 of the old/);
+});
+
+test("an outage is followed by what is stuck, unless the old build also has a violation", async () => {
+  const put = unavailable("put");
+  const promotion = unavailable("MemberPromote");
+  const fixed = await verify(runs(put, promotion), runs("PASS"));
+  assert.deepEqual([fixed.kind, fixed.failure, fixed.old.failed], ["fixed", "liveness failure of put", 8]);
+  assert.match((await verify(runs(put), runs(put))).text, /still fails \(liveness failure of put\)/);
+  assert.match((await verify(runs(put), runs(promotion))).text, /another way \(liveness failure of MemberPromote\)/);
+  const mixed = await verify(runs(put, EXPIRY), runs("PASS"));
+  assert.deepEqual([mixed.failure, mixed.old.failed], ["lease (Expiry)", 7]);
+  const other = await testFix({ old: runs(promotion), new: runs("PASS"), failure: put, oldRate: null, log: () => {} });
+  assert.equal(other.kind, "unknown");
+  assert.match(other.text, /^the old build fails in another way \(liveness failure of MemberPromote\)/);
 });

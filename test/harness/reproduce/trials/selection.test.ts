@@ -3,16 +3,16 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Failure, failureText, LIVENESS_CAUSES } from "../../../../src/harness/model/failure.ts";
+import { type Failure, failureText, LIVENESS_CAUSES, unavailable } from "../../../../src/harness/model/failure.ts";
 import { about } from "../../../../src/harness/model/outcome.ts";
 import { ANOMALY_CLASSES } from "../../../../src/harness/policy/anomaly-classes.ts";
-import { failureInRun } from "../../../../src/harness/reproduce/bisect/failure.ts";
+import { failureInRun, observationOf } from "../../../../src/harness/reproduce/bisect/failure.ts";
 import { waiveUnrelated } from "../../../../src/harness/reproduce/bisect/waived.ts";
-import { isSpecific } from "../../../../src/harness/reproduce/trials/problems.ts";
 import { requireSelectable, selectFailure } from "../../../../src/harness/reproduce/trials/selection.ts";
+import { trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
 import { RUN_FILES } from "../../../../src/harness/stored/run-files.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
-import { CRASH, EXPIRY, verdictOf, WRONG_TTL } from "../failures.ts";
+import { CRASH, EXPIRY, outageOf, verdictOf, WRONG_TTL } from "../failures.ts";
 
 test("a name selects by whole words, or else by the start of a crash signature", () => {
   const longer = { kind: "crash", site: "no room left" } as const;
@@ -32,7 +32,7 @@ test("a name selects by whole words, or else by the start of a crash signature",
     ["crash (room)", null],
     ["", null],
   ] as const)
-    assert.equal(selectFailure([EXPIRY, WRONG_TTL, longer, CRASH, outage], name), expected, name);
+    assert.deepEqual(selectFailure([EXPIRY, WRONG_TTL, longer, CRASH, outage], name), expected, name);
 });
 
 test("bisect takes the start of a crash signature", (t) => {
@@ -44,12 +44,11 @@ test("bisect takes the start of a crash signature", (t) => {
   assert.throws(() => failureInRun(folder, "watch"), /"watch"; it has crash \(nil pointer\), crash \(no room\)$/);
 });
 
-test("--check must name a failure that the plan can have, and that the command can follow", () => {
+test("--check must name a failure that the plan can have", () => {
   for (const check of ["watch", "watch (Ordered)", "crash (no room)", "liveness", "a member did not come back"])
     requireSelectable(check, ["watch"]);
   for (const check of ["wat", "watches", "linearizable", ""])
     assert.throws(() => requireSelectable(check, ["watch"]), /expected one of watch, crash, liveness$/);
-  assert.throws(() => requireSelectable("liveness", ["watch"], isSpecific), /expected one of watch, crash$/);
 });
 
 test("--check must name a rule that its check has, unless that is a plugin's", () => {
@@ -69,7 +68,7 @@ test("--check accepts every text with which a result names a failure", () => {
   ];
   for (const failure of failures) {
     requireSelectable(failureText(failure), ["linearizable", "watch"]);
-    assert.equal(selectFailure(failures, failureText(failure)), failure);
+    assert.deepEqual(selectFailure(failures, failureText(failure)), failure);
   }
   assert.throws(() => requireSelectable("linearizable, stael read", ["linearizable"]), /no class of anomaly/);
   assert.throws(() => requireSelectable("linearizable, stale read", ["watch"]), /expected one of watch/);
@@ -83,4 +82,19 @@ test("a doubt of the followed check is not waived when --check names a class", (
     summary: "",
   } as const;
   assert.deepEqual(waiveUnrelated([doubt], null, "linearizable, stale read"), [doubt]);
+});
+
+test("--check selects an outage by what is stuck, and `liveness` still stands for all", () => {
+  const trialWith = (...stuck: string[]) => trialOf(verdictOf({ liveness: stuck.map((what) => outageOf(what)) }), []);
+  const { failures } = trialWith("put-with-lease", "put");
+  for (const name of ["liveness (put)", "liveness failure of put", "liveness (put (api))"]) {
+    requireSelectable(name, []);
+    assert.deepEqual(selectFailure(failures, name), unavailable("put"), name);
+  }
+  assert.equal(selectFailure(failures, "liveness (MemberPromote)"), null);
+  const observed = (name: string, ...stuck: string[]) =>
+    observationOf(trialWith(...stuck), selectFailure(failures, name)).kind;
+  assert.equal(observed("liveness (put)", "MemberPromote", "put"), "failed");
+  assert.equal(observed("liveness (put)", "MemberPromote"), "inconclusive");
+  assert.equal(observed("liveness", "MemberPromote"), "failed");
 });
