@@ -179,13 +179,13 @@ test("a fault that cannot be injected or verified is recorded as unproven", { ti
   assert.equal(kinds(events).filter((kind) => kind === "fault-unproven").length, 3);
 });
 
-test("a 1 ms partition is verified by the bytes that the proxies blocked", { timeout }, async (t) => {
+test("a 1 ms partition is verified by earlier traffic and a probe", { timeout }, async (t) => {
   const { run, events } = await control(t);
   const [result] = await run([partition(0, 1)], new AbortController().signal);
   assert.equal(result?.unverified, null);
   const measured = events.find((event) => event.kind === "fault-measured");
   assert.ok(measured?.kind === "fault-measured");
-  assert.ok(measured.figures.some(({ name, value }) => name === "held back" && value > 0));
+  assert.ok(!measured.figures.some(({ name }) => name === "held back"), "the probe is not the store's traffic");
 });
 
 test("without traffic counters, a partition is verified by the proxy's configuration", { timeout }, async (t) => {

@@ -1,6 +1,8 @@
 /** Helpers for fault tests: a fake cluster with real proxies, and injection of one fault without a controller. */
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect } from "node:net";
 import type { TestContext } from "node:test";
 import { namedPrng } from "../../../src/base/named-prng.ts";
 import type { ClusterMember, LaunchedCluster } from "../../../src/harness/cluster/cluster.ts";
@@ -32,7 +34,7 @@ export interface FakeCluster {
 }
 
 /** A cluster with real proxies, each in front of an echo server. Its members have no processes. */
-export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
+export async function fakeCluster(t: TestContext, { hasTraffic = true } = {}): Promise<FakeCluster> {
   const toxiproxy = await startToxiproxy(t);
   const { address } = await startServer(t, echo);
   const names = MEMBERS.flatMap((from) => [
@@ -40,6 +42,8 @@ export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
     ...MEMBERS.filter((to) => to !== from).map((to) => peerProxy(from, to)),
   ]);
   const states = await toxiproxy.populate(names.map((name) => ({ name, listen: "127.0.0.1:0", upstream: address })));
+  // Real members have used their links before any fault begins.
+  if (hasTraffic) await Promise.all(states.map(({ listen }) => sendThrough(listen)));
   const claims: Claims = { leader: { member: "n2", term: 3 }, revision: 7, servesLinearizable: false };
   const members: readonly ClusterMember[] = MEMBERS.map((name) => ({
     name,
@@ -89,6 +93,15 @@ export async function fakeCluster(t: TestContext): Promise<FakeCluster> {
     killAll: unused,
   };
   return { cluster, toxiproxy, claims, listen: new Map(states.map((state) => [state.name, state.listen])) };
+}
+
+/** Sends a message through the proxy at "host:port", and closes the connection after the echo. */
+export async function sendThrough(listen: string): Promise<void> {
+  const [host, port] = listen.split(":");
+  const socket = connect(Number(port), host);
+  socket.write("heartbeat");
+  socket.once("data", () => socket.end());
+  await once(socket, "close");
 }
 
 /** Wraps a fake cluster so that `kill`, `terminate` and `restart` change its members' pids. */
@@ -158,6 +171,7 @@ export function begin(
     recordDivergence: (_, text) => divergences.push(text),
     recordAdminFailure: (failure) => assert.fail(JSON.stringify(failure)),
     recordStanding: () => undefined,
+    recordBug: (error) => assert.ifError(error),
     recordMembership: () => undefined,
     recordSites: (reached) => sites.push(...reached),
     injectNested: async () => undefined,

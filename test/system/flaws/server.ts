@@ -1,5 +1,5 @@
 /** etcd-ts with a flaw that its load does not show, and that only a fault's own requests or observations can. */
-import { existsSync } from "node:fs";
+import { copyFileSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { serve } from "../../../src/etcd/server/process.ts";
 import { GrpcServer } from "../../../src/grpc/server.ts";
@@ -22,14 +22,9 @@ const FLAWS = {
   "full-refuses-transactions"() {
     let isFull = false;
     intercept(KV.Put, async (serve) => {
-      try {
-        const response = await serve();
-        isFull = false;
-        return response;
-      } catch (error) {
-        isFull = true;
-        throw error;
-      }
+      const response = await serve();
+      isFull = response.message === NO_SPACE.message;
+      return response;
     });
     intercept(KV.Txn, (serve) => (isFull ? Promise.reject(NO_SPACE) : serve()));
   },
@@ -38,8 +33,14 @@ const FLAWS = {
     process.on = (event, listener) => on(event, event === "SIGTERM" ? () => {} : listener);
   },
   "crashes-after-restart"() {
-    const [, dataDir] = /--data-dir[= ](\S+)/.exec(process.argv.join(" "));
-    if (!existsSync(join(dataDir, "member"))) return;
+    const dataDir = /--data-dir[= ](\S+)/.exec(process.argv.join(" "))?.[1];
+    if (dataDir === undefined) return;
+    // It undoes the damage, so that it starts wherever that fell.
+    const database = join(dataDir, "member", "snap", "db");
+    const intact = join(dataDir, "intact");
+    process.on("exit", () => copyFileSync(database, intact));
+    if (!existsSync(intact)) return;
+    copyFileSync(intact, database);
     intercept(KV.Range, async (serve) => {
       const response = await serve();
       setTimeout(() => {

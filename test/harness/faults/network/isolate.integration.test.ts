@@ -75,7 +75,7 @@ test("a one-way partition blocks one direction and verifies that the other is op
   const { effect, metrics, heal } = begin({ kind: "partition", isolate: "leader", way: "in" }, cluster);
   const { verifyAtEnd } = await effect;
   assert.equal(await verifyAtEnd?.(), null);
-  assert.ok((metrics.get("held back") ?? 0) > 0);
+  assert.equal(metrics.get("held back"), undefined, "our own probe is not reported as blocked traffic");
   await heal();
 });
 
