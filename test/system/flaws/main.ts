@@ -45,11 +45,12 @@ test("a member that ignores SIGTERM draws a warning", async (t) => {
 test("a crash of a member that has served on damaged data draws a warning with its time and signature", async (t) => {
   const corrupt = { member: "follower", file: "database", damage: "bit-flip" };
   const workspace = workspaceOf(t, 16, { faults: [{ corrupt, at: "1s", duration: "1s" }] });
-  const warning = /started on damaged data, and crashed [\d.]+ s later: TypeError: unrelated to the damage/;
+  const warning =
+    /started on damaged data, and crashed [\d.]+ s later: internal error: TypeError: unrelated to the damage/;
   assertResult(await runOnFlawed(workspace, "crashes-after-restart"), 0, warning);
 });
 
-test("a running cluster's slow failover is judged by the election timeout that its target file states", async (t) => {
+test("a running cluster's slow failover is held to the election timeout that its target file states", async (t) => {
   const workspace = workspaceOf(t, 20, {
     clients: { deadline: "1s" },
     faults: [{ pause: { member: "leader" }, at: "1s", duration: "17s" }],

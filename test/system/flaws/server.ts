@@ -22,9 +22,14 @@ const FLAWS = {
   "full-refuses-transactions"() {
     let isFull = false;
     intercept(KV.Put, async (serve) => {
-      const response = await serve();
-      isFull = response.message === NO_SPACE.message;
-      return response;
+      try {
+        const response = await serve();
+        isFull = false;
+        return response;
+      } catch (error) {
+        isFull = error.message === NO_SPACE.message;
+        throw error;
+      }
     });
     intercept(KV.Txn, (serve) => (isFull ? Promise.reject(NO_SPACE) : serve()));
   },
@@ -60,16 +65,16 @@ export function serveFlawed(flaw: Flaw): void {
 
 type Interceptor = (serve: () => Promise<unknown>) => Promise<unknown>;
 
-function intercept(wanted: unknown, interceptor: Interceptor): void {
+function intercept(wanted: { path: string }, interceptor: Interceptor): void {
   const { unary } = GrpcServer.prototype;
   GrpcServer.prototype.unary = function (method, handler) {
     const intercepted = (request, call) => interceptor(async () => handler(request, call));
-    unary.call(this, method, method === wanted ? intercepted : handler);
+    unary.call(this, method, method.path === wanted.path ? intercepted : handler);
   };
 }
 
 /** One success must not hide the failures that follow. */
-function afterFirst(method: unknown, interceptor: Interceptor): void {
+function afterFirst(method: { path: string }, interceptor: Interceptor): void {
   let calls = 0;
   intercept(method, (serve) => (++calls === 1 ? serve() : interceptor(serve)));
 }
