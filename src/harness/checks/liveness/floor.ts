@@ -24,7 +24,7 @@ import { type WriteSlot, type Writes, writeSlots } from "./write-slots.ts";
 
 /** A longer outage below the floor is checked in parts, so that a run in epochs can stop before it has ended. */
 const PART_RECOVERIES = 18;
-/** A failure that begins this soon after an excused outage is its continuation. */
+/** A failure and an excused outage that are this close together are one outage. */
 const CONTINUATION_NS = 1e9;
 
 interface FloorContext extends ErrorContext {
@@ -225,7 +225,7 @@ export function checkFloor({ belowFloor }: FloorState, recoveryNs: number, stall
 export function excusedOutages({ belowFloor, excused }: FloorState, found: readonly Evidence[]): Evidence[] {
   const reported = new SpanSet([...belowFloor.long, ...found.flatMap(({ window }) => window ?? [])]);
   const [longest, ...others] = excused.long
-    .filter(({ startNs, endNs }) => !reported.touches(startNs, endNs + CONTINUATION_NS))
+    .filter(({ startNs, endNs }) => !reported.touches(startNs - CONTINUATION_NS, endNs + CONTINUATION_NS))
     .sort((a, b) => durationOf(b) - durationOf(a));
   if (longest === undefined) return [];
   const more = others.length === 0 ? "" : ", the longest of several outages";
