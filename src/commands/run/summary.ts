@@ -24,13 +24,14 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
   if (verdict.outcome.reasons.some(({ kind }) => kind === "violation" || kind === "crash")) return [];
   const table = latencyBlocks(samples);
   const faults = faultFacts(samples);
+  const hit = table.length === 0 ? undefined : samples.overview?.sides?.find(({ name }) => name === "hit");
   const facts = [
     ...capacityFacts(samples),
     ...(faults.length > 0 ? faults : electionFacts(samples)),
     ...restoreFacts(samples),
     ...outageFacts(samples),
-    // That a faulted member had errors and an outage is no news.
-    ...named("worst", worstPlaceTexts(samples, faults.length > 0 ? ["p50"] : undefined)),
+    // That a faulted member had errors and an outage is no news, and the table has the latencies of its side.
+    ...named("worst", worstPlaceTexts(samples, faults.length > 0 ? ["p50"] : undefined, hit?.members)),
     ...failoverFacts(samples),
     // Beside any other outcome, allowed staleness and met thresholds could be taken for its cause.
     ...(verdict.outcome.status === "PASS"

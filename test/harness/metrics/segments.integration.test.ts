@@ -18,7 +18,7 @@ import { SimulatedSoak } from "./simulated-soak.ts";
 
 const SECOND = 1e9;
 const SOAK = new SimulatedSoak("15m");
-const FACTS = { ...SOAK.facts(), ...disturbancesOf(SOAK.events), server: undefined };
+const FACTS = { ...SOAK.facts(), ...disturbancesOf(SOAK.events), environment: {}, server: undefined };
 
 function disturbancesOf(events: readonly RunEvent[]): Disturbances {
   const { spans } = disruptionsOf(events, ["n1", "n2", "n3"], SOAK.plan.faults, 10 * SECOND);

@@ -213,3 +213,10 @@ test("the terminal shows who kept serving, how fast and how stale", () => {
   assert.match(text, /^during faults linearizable get 40 .* 0 %\n the others .*\n put .*\n watch delivery 5.00 ms/m);
   assert.match(text, /^stale serializable reads may lag: up to 7.95 s on n2, none on the others$/m);
 });
+
+test("the terminal does not repeat that the hit member was the slowest", () => {
+  const { samples, verdict } = measure(Array.from({ length: 29 }, (_, i) => ["cut", ["n2"], 1 + 2 * i, 2.5 + 2 * i]));
+  const document = runDocument(verdict, samples);
+  assert.match(terminalText(document, { verbose: true }), /^worst +The median .* through n2/m);
+  assert.doesNotMatch(terminalText(document, {}), /^worst/m);
+});

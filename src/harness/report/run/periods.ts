@@ -18,7 +18,6 @@ export const COLUMNS: readonly string[] = ["ok/s", ...LATENCIES, "errors"];
 const SERIALIZABLE_LABELS: readonly string[] = Object.values(OPERATIONS).flatMap(({ serializable, label }) =>
   serializable ? label : [],
 );
-const NOT_STALE = "none";
 
 /** One part of the table. */
 export interface Period {
@@ -94,11 +93,12 @@ export function widePeriods(
   verdict: Staleness,
 ): { readonly columns: readonly string[]; readonly periods: readonly Period[] } {
   const periods = periodsOf(samples);
-  const stalenessOf = ({ side }: Period): string | null =>
-    side === undefined ? null : sideStaleness(side, samples, verdict);
+  const stalenessOf = ({ side }: Period): number | null =>
+    side === undefined ? null : sideStalenessNs(side, samples, verdict);
   if (periods.every((period) => stalenessOf(period) === null)) return { columns: COLUMNS, periods };
   const withStaleness = (period: Period): Period => {
-    const stale = stalenessOf(period) ?? "";
+    const ns = stalenessOf(period);
+    const stale = ns === null ? "" : stalenessText(ns);
     const rows = period.rows.map((row) => [...row, SERIALIZABLE_LABELS.includes(row[0] ?? "") ? stale : ""]);
     return { ...period, rows };
   };
@@ -106,27 +106,32 @@ export function widePeriods(
 }
 
 /** The measure `staleness` over the table's time on one side. Null if no serializable read succeeded there. */
-function sideStaleness(side: Side, { stretches = [] }: Samples, { stretchStaleness = [] }: Staleness): string | null {
+function sideStalenessNs(side: Side, { stretches = [] }: Samples, { stretchStaleness = [] }: Staleness): number | null {
   const shown = new Set(
     stretches.flatMap(({ name, loop, sides }) => (loop === "open" && sides !== undefined ? name : [])),
   );
   const rows = stretchStaleness.filter((row) => row.side === side && shown.has(row.window));
   if (rows.length === 0) return null;
-  const worstNs = rows.reduce((ns, row) => Math.max(ns, row.worstNs), 0);
-  return worstNs === 0 ? NOT_STALE : formatDuration(worstNs);
+  return rows.reduce((ns, row) => Math.max(ns, row.worstNs), 0);
 }
 
-/** How stale each side was, in one line. Where the sides do not cover all faults, the most stale member follows. */
+function stalenessText(ns: number): string {
+  return ns === 0 ? "none" : formatDuration(ns);
+}
+
+/** How stale each side was, in one line. The most stale member follows if a fault without sides made it worse. */
 export function sideStalenessFacts(samples: Samples, verdict: Verdict): readonly Fact[] {
   const { sides, faultsWithoutSides } = samples.overview ?? {};
-  const hit = sideStaleness("hit", samples, verdict);
-  const others = sideStaleness("others", samples, verdict);
-  if (sides === undefined || hit === null || others === null) return stalenessFacts(verdict);
-  const members = hitMembersText(sides) ?? SIDE_NAMES.hit;
-  const most = hit === NOT_STALE ? hit : `up to ${hit}`;
+  const hitNs = sideStalenessNs("hit", samples, verdict);
+  const othersNs = sideStalenessNs("others", samples, verdict);
+  if (sides === undefined || hitNs === null || othersNs === null) return stalenessFacts(verdict);
+  const hit = `${hitNs === 0 ? "" : "up to "}${stalenessText(hitNs)} on ${hitMembersText(sides) ?? SIDE_NAMES.hit}`;
+  const wasExceeded = verdict.staleness.some(
+    ({ window, worstNs }) => window === "during" && worstNs > Math.max(hitNs, othersNs),
+  );
   return [
-    ["stale", `serializable reads may lag: ${most} on ${members}, ${others} on ${SIDE_NAMES.others}`],
-    ...(faultsWithoutSides === undefined ? [] : stalenessFacts(verdict)),
+    ["stale", `serializable reads may lag: ${hit}, ${stalenessText(othersNs)} on ${SIDE_NAMES.others}`],
+    ...(faultsWithoutSides !== undefined && wasExceeded ? stalenessFacts(verdict) : []),
   ];
 }
 

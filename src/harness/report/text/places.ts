@@ -17,16 +17,19 @@ const SAMPLES_MIN = 100;
 export function worstPlaceTexts(
   samples: Samples,
   measures: readonly (keyof typeof MARGINS)[] = ["outage", "errors", "p50"],
+  exceptMembers: readonly string[] = [],
 ): readonly string[] {
   const metrics = metricsOf(samples, { staleness: [] });
   const byName = new Map(metrics.map((metric) => [metric.name, metric]));
-  const places = samples.total?.places ?? [];
+  const places = (samples.total?.places ?? []).filter(
+    ({ members }) => !members.every((member) => exceptMembers.includes(member)),
+  );
   const sites = places.flatMap(({ name, members }) => (members.includes(name) ? [] : name));
   return measures.flatMap((measure) => {
     const outliers = metrics.flatMap((metric) => {
       const parts = splitMetricName(metric.name);
       if (parts?.place === undefined || parts.where !== WHOLE_RUN || parts.measure !== measure) return [];
-      // The sides of the faults cover only a part of the run.
+      // This also leaves out the sides of the faults, which cover only a part of the run.
       if (!places.some(({ name }) => name === parts.place)) return [];
       // A place that is cut off serves only the fast classes, which would make a healthy one look slow.
       if (measure === "p50" && parts.what === "request") return [];
