@@ -8,7 +8,7 @@ phases:
   - name: steady
     open: { ratePerSecond: 12 }
     # The faults take 476 s, and their injection and healing some more.
-    duration: 516s
+    duration: 9m
     mix: { put: 2, get-linearizable: 1 }
 
 x-held: &held { phase: steady, at: 4s, duration: 24s }
