@@ -1,8 +1,8 @@
 /** The fault `move-leader`: repeated leadership transfers. */
 
-import { Maintenance } from "../admin/maintenance.ts";
 import { FLOOR } from "../../model/consequence.ts";
 import { ELECTION_TIMEOUT_MS } from "../../plan/effective-settings.ts";
+import { Maintenance } from "../admin/maintenance.ts";
 import { FLOOR_TEXT } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { votersOf } from "../members/learners.ts";
