@@ -12,11 +12,10 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
 import { median } from "../../src/harness/stats/median.ts";
 import { findGoEtcd } from "../../src/harness/targets/go-etcd.ts";
 import { removeOnExit } from "../support/resources.ts";
-import { findTool, measureTool, writeToolKey } from "./generator/etcd-tool.ts";
+import { findTool, measureTool, TOOL_RELEASE, writeToolKey } from "./generator/etcd-tool.ts";
 import { MeasuredGenerator } from "./generator/faultline.ts";
 import { type Cost, REQUESTS, type Request } from "./generator/shape.ts";
 import { type Measurement, measurementsJson, measurementsTable } from "./store/measurements.ts";
@@ -113,7 +112,7 @@ async function main(): Promise<void> {
     const figures = measurementsJson(measurements);
     console.log(JSON.stringify({ server, node: process.version, workers, rounds, total, figures }, null, 2));
   } else {
-    const table = measurementsTable(measurements, ["faultline", `benchmark ${NEWEST_ETCD}`]);
+    const table = measurementsTable(measurements, ["faultline", `benchmark ${TOOL_RELEASE}`]);
     console.log(`Load generators against one member of ${server}, Node ${process.version}\n\n${table}`);
   }
   if (flags.smoke) log("smoke run: too short for meaningful results");

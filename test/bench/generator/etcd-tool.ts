@@ -2,7 +2,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { runCommand } from "../../../src/harness/host/exec.ts";
-import { NEWEST_ETCD } from "../../../src/harness/model/newest-etcd.ts";
 import { buildGoProgram, cacheFolder } from "../../../src/harness/targets/go-etcd-build.ts";
 import { PutRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV } from "../../../src/proto/gen/rpc.ts";
@@ -11,6 +10,8 @@ import type { BenchMember } from "../store/servers.ts";
 import { CLIENTS, CONNECTIONS, type Cost, KEY_BYTES, KEYS, type Request, TIMEOUT_MS, VALUE_BYTES } from "./shape.ts";
 
 const MODULE = "go.etcd.io/etcd/v3";
+/** Pinned, so that the yardstick of the published figures does not move with the release of the server. */
+export const TOOL_RELEASE = "3.7.3";
 /** The unit of CPU time in /proc (USER_HZ). */
 const TICK_MICROS = 10_000;
 
@@ -24,14 +25,14 @@ const ARGUMENTS: Readonly<Record<Request, readonly string[]>> = {
 
 /** The tool's path in faultline's cache. If it is not there, builds it if `mayBuild`, and otherwise returns null. */
 export async function findTool(mayBuild: boolean, log: (text: string) => void): Promise<string | null> {
-  const folder = join(cacheFolder(process.env), "..", "benchmark", NEWEST_ETCD);
+  const folder = join(cacheFolder(process.env), "..", "benchmark", TOOL_RELEASE);
   const binary = join(folder, "benchmark");
   if (existsSync(binary)) return binary;
   if (!mayBuild) return null;
   const program = {
     name: "benchmark",
     module: MODULE,
-    version: NEWEST_ETCD,
+    version: TOOL_RELEASE,
     main: { path: `${MODULE}/tools/benchmark` },
     withoutGo: "etcd's benchmark tool is built from source: install Go",
   };
