@@ -1,6 +1,6 @@
 # The plan that `npm start` runs: three members, a mixed load, a leader partition, and the main checks.
 name: quickstart
-description: Reads in both modes, writes and watches, with a 5 s leader partition.
+description: Reads in both modes, writes and watches, with a 13 s leader partition.
 target: ts
 runtime: process
 members: 3
@@ -17,11 +17,12 @@ clients:
   watchersPerMember: 1
 
 phases:
+  # Few clients make small batches, so the members compile the same code that the steady load will run.
   - name: warm-up
-    closed: { concurrency: 60 }
-    duration: 1500ms
-    untilSteady: 6s
-    mix: { get-linearizable: 9, get-serializable: 9, put: 2 }
+    closed: { concurrency: 12 }
+    duration: 14s
+    untilSteady: 16s
+    mix: { get-linearizable: 40, get-serializable: 40, put: 18, delete: 2 }
     measured: false
   # Closed loop: each read mode's maximum throughput. The two alternate, so that neither gains from running later.
   - name: serializable capacity
@@ -34,16 +35,17 @@ phases:
     duration: 2s
     slices: 40
     mix: { get-linearizable: 1 }
-  # Open loop at a fixed rate: latency counts from each operation's scheduled start.
+  # Open loop, at a rate that leaves two slow cores CPU to spare.
   - name: steady
-    open: { ratePerSecond: 2400, arrivals: poisson }
-    duration: 26s
-    mix: { get-linearizable: 45, get-serializable: 45, put: 9, delete: 1 }
+    open: { ratePerSecond: 500, arrivals: poisson }
+    duration: 36s
+    mix: { get-linearizable: 40, get-serializable: 40, put: 19, delete: 1 }
 
+# A cluster has 10 s to recover from each change. Both the partition and the load after it last longer than that.
 faults:
   - partition: { isolate: leader }
     phase: steady
     at: 11s
-    duration: 5s
+    duration: 13s
 
 checks: [linearizable, serializable, watch, converged]

@@ -5,9 +5,9 @@ budget: 45m
 targets: [ts]
 
 upgrades: [upgrade]
-# Two plans run below their own rates, which saturate a runner with two slow cores.
+# `kubernetes` runs below its own rate, which saturates a runner with two slow cores.
 plans:
-  - { plan: quickstart, rate: 1200 }
+  - quickstart
   - faults
   - failover
   - { plan: kubernetes, rate: 300 }

@@ -1,4 +1,4 @@
-# The quickstart in half the time, for continuous integration.
+# The steps of the quickstart in a third of the time, for continuous integration.
 name: short
 description: Reads in both modes, writes and watches, with a 4 s leader partition.
 target: ts

@@ -31,8 +31,9 @@ function screenOf(document): string {
 test("the quickstart's summary fits 80 by 30, with both read modes, writes, watches, the outage and staleness", () => {
   const text = screenOf(runDocument(readVerdict(EXAMPLE), readSamples(EXAMPLE)));
   const requests = " +linearizable get .*\n +serializable get .*\n +put .*\n +watch delivery .*\n";
-  assert.match(text, new RegExp(`^(healthy|before faults)${requests}during faults${requests}`, "m"));
-  assert.match(text, /^outage {3}\d.*\nstale {4}\d.* out of date.*\nVERDICT PASS/ms);
+  const side = (name: string): string => `during faults${requests.replace("\n", `\n  ${name}`)}`;
+  assert.match(text, new RegExp(`^healthy${requests}${side("hit: n\\d")}${side("the others")}`, "m"));
+  assert.match(text, /^outage {3}\d.*\nstale {4}serializable reads may lag: up to .* on the others\n\nVERDICT PASS/ms);
 });
 
 test("every outcome fits 80 by 30, and the lines that scripts read stay whole", () => {

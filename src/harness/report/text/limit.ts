@@ -55,7 +55,14 @@ function limitsOf({ stretches = [], environment, starvation = [] }: Samples): re
     limits.push({ name: "the run's use of all cores", evidence: `for ${duration} in ${namesOf(saturated)}` });
   }
 
-  if (loaded.some(wasLimitedByHost)) limits.push({ name: "the host", evidence: starvationText(starvation) });
+  if (loaded.some(wasLimitedByHost)) {
+    // One cause fits the line. The report lists them all.
+    const [longest] = starvation.toSorted((a, b) => b.endNs - b.startNs - (a.endNs - a.startNs));
+    const alike = starvation.filter(
+      ({ cause, resource }) => cause === longest?.cause && resource === longest?.resource,
+    );
+    limits.push({ name: "the host", evidence: starvationText(alike) });
+  }
 
   const warming = loaded.filter(({ warmingRatio }) => warmingRatio !== undefined);
   if (warming.length > 0)
