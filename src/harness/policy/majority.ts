@@ -48,8 +48,12 @@ export function workingMajority(view: ClusterView): readonly string[] | null {
   if (hasImpaired || states.has("slow") || states.has("unreliable")) return null;
 
   // So can the responses of a follower that is behind.
-  const staysInOffice = leader !== null && fit.includes(leader) && isMajority(network.reachedBy(leader, running), view);
-  if (staysInOffice) return null;
+  const reached = leader !== null && running.includes(leader) ? network.reachedBy(leader, running) : [];
+  if (leader !== null && isMajority(reached, view)) {
+    if (fit.includes(leader)) return null;
+    // A leader that a fault is about to stop may still be in office, so only the members that it reaches must serve.
+    return electorate.filter((member) => reached.includes(member));
+  }
 
   // The leader is gone, or must step down.
   return electorate;
