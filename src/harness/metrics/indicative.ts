@@ -53,13 +53,18 @@ export function withIndicative(
       ...(requests === undefined ? {} : { requests: { ...requests, latency: mark(requests.latency) } }),
     };
   };
-  const { places, sides, watchDelivery } = summary;
+  // A lag counts from the acknowledgement, so it includes no scheduling delay.
+  const markWatches = ({ watchDelivery, watchLag }: Pick<IntervalSummary, "watchDelivery" | "watchLag">) => ({
+    watchDelivery: mark(watchDelivery),
+    ...(wasSaturated && watchLag && { watchLag: mark(watchLag) }),
+  });
+  const { places, sides } = summary;
   return {
     ...markRequests(summary),
     startLag,
     ...(places === undefined ? {} : { places: places.map(markRequests) }),
-    ...(sides && { sides: sides.map((side) => ({ ...markRequests(side), watchDelivery: mark(side.watchDelivery) })) }),
-    watchDelivery: mark(watchDelivery),
+    ...(sides && { sides: sides.map((side) => ({ ...markRequests(side), ...markWatches(side) })) }),
+    ...markWatches(summary),
   };
 }
 

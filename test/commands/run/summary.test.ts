@@ -84,7 +84,8 @@ test("the summary table has columns only for the operation classes that occurred
 test("an interval without requests has no rows", () => {
   const samples = readSamples(EXAMPLE);
   const { stretches = [] } = samples;
-  const idle = stretches.map((one) => ({ ...one, classes: [], watchDelivery: { ...one.watchDelivery, count: 0 } }));
+  const emptied = (one) => ({ ...one, classes: [], watchDelivery: { ...one.watchDelivery, count: 0 } });
+  const idle = stretches.map((one) => ({ ...emptied(one), sides: one.sides?.map(emptied) }));
   const textOf = (shown: typeof stretches): string => verboseText({ ...samples, stretches: shown });
   assert.equal(textOf([...stretches, ...idle]), textOf(stretches));
 });

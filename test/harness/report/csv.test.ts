@@ -34,7 +34,8 @@ test("the series of a run add up to its metrics", (t) => {
     const [header = [], ...rows] = readFileSync(file, "utf8")
       .trimEnd()
       .split("\r\n")
-      .map((line) => line.split(","));
+      // A comma within quotes, as in a caveat, separates nothing.
+      .map((line) => line.split(/,(?=(?:[^"]*"[^"]*")*[^"]*$)/));
     for (const row of rows) assert.equal(row.length, header.length);
     return rows.map((row) => Object.fromEntries(header.map((name, i) => [name, row[i]])));
   });

@@ -36,6 +36,7 @@ test("a saturated generator marks the watch latency, although it started every p
   const { samples } = simulate({ watchLagNs: 5 * SECOND, load: BUSY });
   assert.equal(samples.startLag.maxNs, 0);
   assert.ok(samples.total.watchDelivery.indicative.includes("p99"));
+  assert.ok(samples.total.watchLag.indicative.includes("p99"));
 });
 
 test("the latencies of a limited interval carry the limit into thresholds and series", () => {

@@ -162,7 +162,7 @@ export function watchPlots({ buckets }: Timeline): Record<"lag" | "latency" | "r
       id: "watch-latency",
       title: "Watch delivery",
       caption:
-        "The p99 from a put's scheduled start until a watcher has its event, by the watcher's member. A put that hangs at one member raises every line.",
+        "The p99 from a put's start until a watcher has its event, by the watcher's member. A put that hangs at one member raises every line.",
       kind: "lines",
       unit: "ns",
       log: true,
