@@ -58,7 +58,7 @@ function rowData(
       unit,
       better,
       values,
-      methods: all(({ figures }) => methodKey(figures.find((metric) => metric.name === name) ?? {})),
+      methods: changesIn(all(({ figures }) => methodKey(figures.find((metric) => metric.name === name) ?? {}))),
       noise: noiseOf(values),
     })),
   };
@@ -70,4 +70,12 @@ function noiseOf(values: readonly (number | null)[]): number | null {
   if (logs.length < NOISE_VALUES_MIN) return null;
   const differences = logs.slice(1).map((log, i) => Math.abs(log - (logs[i] as number)));
   return Number((NOISE_DIFFERENCES * median(differences)).toPrecision(2));
+}
+
+/** A method rarely changes, so one for each value would only enlarge the page. */
+function changesIn(methods: readonly (string | null)[]): readonly (readonly [number, string])[] {
+  const changes: [number, string][] = [];
+  for (const [at, method] of methods.entries())
+    if (method !== null && method !== changes.at(-1)?.[1]) changes.push([at, method]);
+  return changes;
 }

@@ -25,8 +25,8 @@ export interface RowData {
 
 export interface MetricData extends Pick<Metric, "name" | "unit" | "better"> {
   readonly values: readonly (number | null)[];
-  /** How each value was measured. Two values are comparable only if this is equal. */
-  readonly methods: readonly (string | null)[];
+  /** Each method of measurement, from the index at which it began. Only values of one method are comparable. */
+  readonly methods: readonly (readonly [from: number, method: string])[];
   /** The largest logarithmic ratio of two values that counts as noise. Null if there are too few values to tell. */
   readonly noise: number | null;
 }

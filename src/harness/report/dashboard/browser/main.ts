@@ -71,7 +71,10 @@ function metricRow(name: string, runs: readonly ChosenRun[], isComparable: boole
 
 /** Whether both runs have the metric, and measured it differently. */
 function differsInMethod(name: string, runs: readonly ChosenRun[]): boolean {
-  const methods = runs.flatMap((run) => metricsOf(run).find((metric) => metric.name === name)?.methods[run.at] ?? []);
+  const methods = runs.flatMap((run) => {
+    const metric = metricsOf(run).find((one) => one.name === name);
+    return metric?.methods.findLast(([from]) => from <= run.at)?.[1] ?? [];
+  });
   return new Set(methods).size > 1;
 }
 
