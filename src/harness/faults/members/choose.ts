@@ -104,10 +104,15 @@ export function membersText(choice: string | SiteChoice, members: readonly strin
   return choice === "all" ? "all members" : memberText(choice, members.join(", "));
 }
 
+interface ChoiceContext extends Pick<FaultContext, "cluster" | "prng" | "interrupted" | "triggerMember"> {
+  /** @internal Not picked, because the published `FaultContext` lacks it. */
+  readonly storeSettings?: FaultContext["storeSettings"];
+}
+
 /** Resolves a choice to current members. Rejects as `chooseMember` does, and for an empty site. */
 export async function chooseMembers(
   choice: MembersChoice,
-  context: Pick<FaultContext, "cluster" | "topology" | "prng" | "interrupted" | "triggerMember" | "storeSettings">,
+  context: ChoiceContext & Pick<FaultContext, "topology">,
 ): Promise<readonly string[]> {
   const names = context.cluster.members.map(({ name }) => name);
   if (!isSiteChoice(choice)) return choice === "all" ? names : [await chooseMember(choice, context)];
@@ -123,15 +128,10 @@ export async function chooseMembers(
  */
 export async function chooseMember(
   choice: MemberChoice,
-  {
-    cluster,
-    prng,
-    interrupted,
-    storeSettings,
-    triggerMember,
-  }: Pick<FaultContext, "cluster" | "prng" | "interrupted" | "triggerMember" | "storeSettings">,
+  context: ChoiceContext,
   preferred: readonly string[] = [],
 ): Promise<string> {
+  const { cluster, prng, interrupted, storeSettings, triggerMember } = context;
   if (isAppCluster(cluster)) return await chooseInstance(choice, cluster, prng, interrupted);
   if (isMemberName(choice) || choice === TRIGGER_MEMBER) {
     const name = choice === TRIGGER_MEMBER ? triggerMember : `${cluster.namePrefix ?? ""}${choice}`;
