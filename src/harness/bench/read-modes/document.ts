@@ -13,6 +13,7 @@ import { saveResult } from "../../run/series/save-result.ts";
 import { ANSWER_STYLE, answerHtml, answerTables } from "./answer.ts";
 import { ageChart, CHART_STYLE, rateChart, roundTripChart } from "./chart.ts";
 import { conclude, conclusionsOf } from "./conclusions.ts";
+import { clusterText } from "./options.ts";
 import type { ClusterResult, ReadModesResult } from "./series.ts";
 import { THROUGHPUT_LEGEND, throughputTable } from "./table.ts";
 
@@ -65,8 +66,8 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
   const checked = `The consistency checks passed in ${plural(runs.length, "run")}`;
   // The head has the conclusions on the first target.
   const summaryOf = (cluster: ClusterResult): Summary => {
-    if (!isAnswered) return [UNCONFIRMED, busyHostWarning(cluster)];
-    return cluster === first ? [] : [conclusionsOf(cluster).join(" "), busyHostWarning(cluster)];
+    if (!isAnswered) return [UNCONFIRMED, limitWarning(cluster)];
+    return cluster === first ? [] : [conclusionsOf(cluster).join(" "), limitWarning(cluster)];
   };
   const runTable: Block = {
     columns: [
@@ -128,11 +129,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
           ],
         }),
       ),
-      {
-        title: "Throughput",
-        verbose: true,
-        blocks: figures.length === 0 ? [] : [throughputTable(figures), { text: THROUGHPUT_LEGEND, style: "soft" }],
-      },
+      { title: "Throughput", verbose: true, blocks: throughputBlocks({ figures, clusters }) },
       { only: ["terminal", "markdown"], blocks: [result.indicativeOnly] },
       { title: "Runs", only: ["page"], blocks: [runTable] },
       {
@@ -158,14 +155,24 @@ function answerHead(
   const [answer, ...rest] = [...findings, `${checked}.`];
   return {
     headline: hasOthers ? `${cluster.target}: ${answer}` : answer,
-    proof: [rest.join(" "), busyHostWarning(cluster)],
+    proof: [rest.join(" "), limitWarning(cluster)],
     ...(advice !== undefined && { next: [{ text: advice }] }),
   };
 }
 
-function busyHostWarning({ byRole }: ClusterResult): Text | null {
+function limitWarning({ limit, byRole }: ClusterResult): Text | null {
+  if (limit !== null) return { text: `${limit}.`, style: "warning" };
   if (!byRole.some(({ serializable }) => serializable.indicative.includes("p50"))) return null;
   return { text: "The host was too busy to send requests on time, so these latencies are too high.", style: "warning" };
+}
+
+function throughputBlocks({ figures, clusters }: Pick<ReadModesResult, "figures" | "clusters">): readonly Block[] {
+  if (figures.length === 0) return [];
+  const table: Block[] = [throughputTable(figures), { text: THROUGHPUT_LEGEND, style: "soft" }];
+  const limits = clusters.flatMap((cluster): Fact[] =>
+    cluster.limit === null ? [] : [[clusterText(cluster), cluster.limit]],
+  );
+  return limits.length === 0 ? table : [...table, { facts: limits }];
 }
 
 function textSections(cluster: ClusterResult, result: ReadModesResult, summary: Summary): readonly ResultSection[] {

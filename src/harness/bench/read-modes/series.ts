@@ -5,13 +5,14 @@ import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import { type NetworkPath, pathOf } from "../../model/proxies.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
+import { limitText } from "../../report/text/limit.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
 import { evidenceOfRun, Series, type SeriesContext } from "../../run/series/series.ts";
 import { type ModeMetrics, metricsOfRun, type RatePoint, ratePointsOf } from "./metrics.ts";
 import { type BenchmarkConfig, type Cluster, type ClusterSetup, clusterText, commonRole, setupsOf } from "./options.ts";
 import { type Places, placesOf } from "./places.ts";
-import { partitionPlanOf, planOf, sweepPlanOf, sweepSteps } from "./plan.ts";
+import { partitionPlanOf, planOf, STEADY_PHASE, sweepPlanOf, sweepSteps } from "./plan.ts";
 import { totalMs } from "./time.ts";
 import type { Workload, WrittenPlan } from "./workload.ts";
 
@@ -30,6 +31,8 @@ interface RunOutcome extends Cluster {
 export interface ClusterResult extends Cluster, Places {
   /** What the traffic of the healthy cluster passed through. Partitions always have proxies. */
   readonly path: NetworkPath;
+  /** What limited the healthy latencies, if it was not the store. */
+  readonly limit: string | null;
   /** Empty if the cluster had no sweep of rates. */
   readonly rates: readonly RatePoint[];
 }
@@ -115,6 +118,7 @@ export async function measureReadModes(
         ...cluster,
         ...places,
         path,
+        limit: healthyLimitText(result.samples),
         rates: setup.isDetailed ? await sweep(setup, metrics, runAgain) : [],
       });
     else if (result.verdict.exitCode === EXIT.pass)
@@ -134,6 +138,11 @@ export async function measureReadModes(
   const { ratePerSecond, writePercent, deadlineMs } = config.workload;
   const load = { ratePerSecond, writePercent, deadlineMs };
   return { outcome, figures, clusters, load, runs, interrupted: series.isInterrupted, machine, indicativeOnly };
+}
+
+function healthyLimitText(samples: RunResult["samples"]): string | null {
+  const stretches = (samples.stretches ?? []).filter(({ phase }) => phase === STEADY_PHASE);
+  return limitText({ ...samples, stretches });
 }
 
 /** Runs another plan for the same cluster. Resolves with null if it has no usable measurements. */

@@ -34,6 +34,8 @@ interface Store {
   readonly timesOut?: boolean;
   /** The phase at whose start other programs take the CPU for 1 ms. */
   readonly busyPhase?: string;
+  /** The phase during which the run uses all cores. */
+  readonly saturatedPhase?: string;
 }
 
 const MS = 1e6;
@@ -146,15 +148,20 @@ const SUMMARIES: Readonly<Record<number, string>> = {
 export function runOf(
   plan: Plan,
   exitCode: number,
-  { throughput = () => 5000, saturatesGenerator, timesOut, busyPhase }: Store,
+  { throughput = () => 5000, saturatesGenerator, timesOut, busyPhase, saturatedPhase }: Store,
 ): RecordedRun {
   const capacity = plan.phases.flatMap(({ name, loop }) => {
     if (loop.kind === "open") return [];
     const reads = { perSecond: throughput(loop.concurrency), failed: timesOut ? 1 : 0, unknown: 0 };
     return { phase: name, classes: [reads], serverCpuMicrosPerOperation: 50 };
   });
-  const stretches = plan.phases.map(({ name }) => ({
+  const stretches = plan.phases.map(({ name, loop }) => ({
+    name,
     phase: name,
+    loop: loop.kind,
+    classes: [{}],
+    durationNs: 5000 * MS,
+    cpuSaturatedNs: name === saturatedPhase ? 5000 * MS : 0,
     requests: { latency: { percentilesNs: { p50: MS } } },
   }));
   const machine = { cpu: "c", cores: 2, filesystem: "ext4", fsyncP99Ns: MS, node: "20", faultlineVersion: "1" };

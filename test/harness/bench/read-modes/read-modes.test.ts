@@ -1,6 +1,7 @@
-/** Which maxima of the read-modes benchmark a busy host puts in doubt, and which partitions a topology gets. */
+/** Which figures of the read-modes benchmark a busy host puts in doubt, and which partitions a topology gets. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { readModesDocument } from "../../../../src/harness/bench/read-modes/document.ts";
 import { setupsOf } from "../../../../src/harness/bench/read-modes/options.ts";
 import { capacityPhase, planOf, READER_FACTORS, STEADY_PHASE } from "../../../../src/harness/bench/read-modes/plan.ts";
 import { defaultWorkloadIn, workloadOf } from "../../../../src/harness/bench/read-modes/workload.ts";
@@ -15,6 +16,15 @@ test("a busy host makes a lower bound of the throughput that was being measured,
   for (const factor of READER_FACTORS)
     assert.deepEqual(await lowerBounds(capacityPhase("follower", "linearizable", factor)), ["follower linearizable"]);
   assert.deepEqual(await lowerBounds(STEADY_PHASE), []);
+});
+
+test("the answer names what limited the healthy latencies, and no limit of another phase", async () => {
+  const proofOf = async (saturatedPhase: string): Promise<string> => {
+    const result = await measured({ isBrief: true }, [], { saturatedPhase });
+    return JSON.stringify(readModesDocument(result, "faultline bench read-modes", "out").proof);
+  };
+  assert.match(await proofOf(STEADY_PHASE), /Limited by the run's use of all cores: for 5.00 s in steady/);
+  assert.doesNotMatch(await proofOf("without leader"), /Limited by/);
 });
 
 test("each site is cut off in turn, but two sites are parted only once", () => {
