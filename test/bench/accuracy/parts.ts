@@ -90,7 +90,7 @@ export function besideEndpoints(store: Store, load: Load, members: number): Prom
   return onCluster(store, members, async (_, endpoints) => {
     const [launched, direct] = await Promise.all(
       [store.target, endpoints].map((target) =>
-        reportedLatency({ ...load, target, members, request: "get-linearizable" }),
+        reportedLatency({ ...load, target, members, request: "get-linearizable", hasMargins: true }),
       ),
     );
     return { ours: launched.p50Ns / 1e6, truth: direct.p50Ns / 1e6 };

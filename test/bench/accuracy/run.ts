@@ -17,12 +17,16 @@ interface RunOptions extends Load {
   readonly members?: number;
   readonly arrivals?: "even" | "poisson";
   readonly preload?: boolean;
+  /** Keeps up the same load before and after the measured phase, for a second run that starts at another time. */
+  readonly hasMargins?: boolean;
   /** Starts with the measured phase. */
   readonly meanwhile?: (run: Faultline) => Promise<void>;
 }
 
 /** At a low rate, a JIT compiler would still be at work during the measurement. */
 const WARM_UP_RATE = 2000;
+/** Longer than a launch. */
+const MARGIN = "4s";
 
 export function endpointsOf(ports: readonly number[]): string {
   return `endpoints=${ports.map((port) => `http://127.0.0.1:${port}`).join()}`;
@@ -32,6 +36,8 @@ export function endpointsOf(ports: readonly number[]): string {
 export async function reportedLatency(options: RunOptions): Promise<LatencySummary> {
   const { target, request, rate, seconds, members = 1, arrivals = "poisson", preload = true, meanwhile } = options;
   const phase = { duration: `${seconds}s`, mix: { [request]: 1 } };
+  const steady = { ...phase, name: "steady", open: { ratePerSecond: rate, arrivals } };
+  const margin = (name: string) => ({ ...steady, name, duration: MARGIN, measured: false });
   const plan = {
     name: "accuracy",
     members,
@@ -39,7 +45,7 @@ export async function reportedLatency(options: RunOptions): Promise<LatencySumma
     clients: { connectionsPerMember: 1, watchersPerMember: 0, deadline: "5s" },
     phases: [
       { ...phase, name: "warm-up", open: { ratePerSecond: WARM_UP_RATE }, measured: false },
-      { ...phase, name: "steady", open: { ratePerSecond: rate, arrivals } },
+      ...(options.hasMargins === true ? [margin("before"), steady, margin("after")] : [steady]),
     ],
   };
   const workspace = new Workspace(JSON.stringify(plan));
