@@ -36,7 +36,7 @@ const OPTIONS = {
     .with({ isPinned: true }),
   runtime: RUNTIME,
   set: SET,
-  budget: budgetOption("fit the measurements to this time, such as 20m (the defaults take about 7m)"),
+  budget: budgetOption("fit the measurements to this time, such as 20m (the defaults take about 9m)"),
   out: outOption("directory for the report, the JSON result and the runs' folders"),
   ...outputOptions("print the metrics as JSON instead of the table"),
   ...PLUGIN_OPTIONS,

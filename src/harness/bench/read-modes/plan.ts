@@ -26,10 +26,8 @@ const STEADY_MS = { min: 2500, max: 30_000 } as const;
 /** The load before a partition, and the time for the members to catch up after it. */
 export const BEFORE_PARTITION_MS = 500;
 export const AFTER_PARTITION_MS = 2500;
-/** The estimated time for launching, settling, checking and writing the report. */
-const RUN_OVERHEAD_MS = 8000;
-/** What a second run adds to that: a launch and a report. The history to check is only divided between the two. */
-const SECOND_RUN_OVERHEAD_MS = 3000;
+/** The time for launching, settling, checking and writing the report, as measured on two slow cores. */
+const RUN_OVERHEAD_MS = 12_000;
 
 /** A phase in plan-file syntax, except for its duration. */
 type TimedPhase = WrittenPlan & { readonly ms: number };
@@ -96,14 +94,15 @@ export function sweepPlanOf(setup: ClusterSetup, steps: readonly SweepStep[]): W
 /** The estimated duration of one cluster's runs. */
 export function expectedMs(setup: ClusterSetup): number {
   const fixedMs = RUN_OVERHEAD_MS + setup.workload.preloadMs + WARM_UP_MS;
+  const secondRunMs = isSplit(setup) ? fixedMs + STEADY_MS.min : 0;
   const sweepMs = fixedMs + READ_MODES.length * SWEEP_PERCENTS.length * SWEEP_STEP_MS * setup.pace;
-  const phases = [...healthyPhases(setup), ...partitionPhases(setup)];
-  return phases.reduce((sum, { ms }) => sum + ms, fixedMs) + secondRunMs(setup) + (setup.isDetailed ? sweepMs : 0);
+  return RUN_OVERHEAD_MS + loadMs(setup) + secondRunMs + (setup.isDetailed ? sweepMs : 0);
 }
 
-/** The estimated time that a run of their own adds to the partitions. */
-export function secondRunMs(setup: ClusterSetup): number {
-  return isSplit(setup) ? SECOND_RUN_OVERHEAD_MS + setup.workload.preloadMs + WARM_UP_MS + STEADY_MS.min : 0;
+/** The load that every cluster gets, if one run has all of it: preload, warm-up, healthy phases and partitions. */
+export function loadMs(setup: ClusterSetup): number {
+  const phases = [...healthyPhases(setup), ...partitionPhases(setup)];
+  return phases.reduce((sum, { ms }) => sum + ms, setup.workload.preloadMs + WARM_UP_MS);
 }
 
 function planWith(setup: ClusterSetup, phases: readonly TimedPhase[]): WrittenPlan {

@@ -1,14 +1,14 @@
 /** Fits the read-modes benchmark into a time budget. */
 import { RunError } from "../../run/error.ts";
 import { type BenchmarkConfig, type ClusterSetup, setupsOf } from "./options.ts";
-import { expectedMs, secondRunMs } from "./plan.ts";
+import { expectedMs, loadMs } from "./plan.ts";
 
 /** Shorter measurements would last only a few round trips. */
 const PACE_MIN = 0.25;
 /** Below this pace, time is better spent on fewer measurements. */
 const DETAILED_PACE_MIN = 0.75;
-/** The shortest benchmark may exceed its budget by this factor, so that budgets of release 4da1c54c stay valid. */
-const OVERRUN_MAX = 1.3;
+/** The least budget counts this overhead per cluster, and may be exceeded by this factor: released budgets stay valid. */
+const LEAST_BUDGET = { overheadMs: 8000, overrun: 1.3 } as const;
 
 /** The estimated duration of all runs. */
 export function totalMs(setups: readonly ClusterSetup[]): number {
@@ -24,10 +24,9 @@ export function withinBudget(
   const msAt = (pace: number, isBrief: boolean): number => totalMs(setupsOf({ ...parameters, pace, isBrief }));
   const isBrief = budgetMs < msAt(DETAILED_PACE_MIN, false);
   const pace = 1 + (budgetMs - msAt(1, isBrief)) / (msAt(2, isBrief) - msAt(1, isBrief));
-  // Release 0.4.0 had no second runs, and its budgets stay valid too.
   const shortest = setupsOf({ ...parameters, pace: PACE_MIN, isBrief: true });
-  const shortestMs = shortest.reduce((sum, setup) => sum + expectedMs(setup) - secondRunMs(setup), 0);
-  const neededSeconds = Math.ceil(shortestMs / OVERRUN_MAX / 1000);
+  const shortestMs = shortest.reduce((sum, setup) => sum + LEAST_BUDGET.overheadMs + loadMs(setup), 0);
+  const neededSeconds = Math.ceil(shortestMs / LEAST_BUDGET.overrun / 1000);
   if (budgetMs >= neededSeconds * 1000) return { ...parameters, pace: Math.max(PACE_MIN, pace), isBrief };
   throw new RunError(
     `this benchmark needs at least ${neededSeconds}s: raise --budget, or use fewer targets, members or delays`,
