@@ -104,7 +104,13 @@ export function httpResult(
     ? "≥: limited by the load generator"
     : null;
   const path = request.hasPeerProxies ? "Launched members had proxies between them." : "Measured without proxies.";
-  const blocks = [{ columns: COLUMNS, rows: measurements.map(rowOf) }, legend, measurements.length === 0 ? null : path];
+  const limits = measurements.map(({ target, mode, hostLimit }) => hostLimit && `${target}, ${mode}: ${hostLimit}.`);
+  const blocks = [
+    { columns: COLUMNS, rows: measurements.map(rowOf) },
+    legend,
+    ...limits,
+    measurements.length === 0 ? null : path,
+  ];
   return {
     name: "bench http",
     outcome,

@@ -11,7 +11,7 @@ import { classesOf, errorRate } from "../../harness/report/run/periods.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { restoreCostText } from "../../harness/report/text/event.ts";
 import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
-import { limitText, rateText } from "../../harness/report/text/limit.ts";
+import { limitsIn, limitText, rateText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { storeTexts } from "../../harness/report/text/store.ts";
 import { environmentRemarks } from "../../harness/report/text/warnings.ts";
@@ -31,7 +31,8 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
     ...named("proxy", [samples.environment.proxy]),
     ...named("build", [labelledBuildText(samples.environment)]),
   ];
-  return [[...intervalBlocks(samples), limitText(samples)], [{ facts }]].map((blocks) => ({
+  const limit = limitText(limitsIn(samples, samples.stretches ?? []));
+  return [[...intervalBlocks(samples), limit], [{ facts }]].map((blocks) => ({
     only: ["terminal"],
     verbose: true,
     blocks,

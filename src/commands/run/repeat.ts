@@ -6,6 +6,7 @@ import { EXIT } from "../../harness/model/exit.ts";
 import { formatCount, formatDuration, plural } from "../../harness/model/format.ts";
 import { headlineOf, isFailure } from "../../harness/model/outcome.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { type Limit, seriesLimitText } from "../../harness/report/text/limit.ts";
 import type { RepeatedRun, RepeatResult } from "../../harness/run/series/repeat.ts";
 import { statusLine } from "../shared/outcome-text.ts";
 import { paint } from "../shared/table.ts";
@@ -17,6 +18,7 @@ export function repeatResult(
   times: number,
   result: RepeatResult,
   metrics: readonly MetricSummary[] = [],
+  limits: readonly (readonly Limit[])[] = [],
 ): ResultDocument {
   const { outcome, runs, violations } = result;
   const headline = answerText(times, result);
@@ -33,7 +35,7 @@ export function repeatResult(
     proof: [rate],
     ...(example?.report ? { report: example.report } : {}),
     ...(example === undefined ? {} : { terminal: { footer: [["repeat", example.command]] } }),
-    sections: [{ blocks: [table, ...notes] }],
+    sections: [{ blocks: [table, seriesLimitText(limits), ...notes] }],
     json: { planned: times, exitCode: outcome.exitCode, broken: violations, runs, metrics },
   };
 }

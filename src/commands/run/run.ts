@@ -12,6 +12,7 @@ import { addVaried, loadGrid, settingsOfCell } from "../../harness/plan/grid.ts"
 import { withThresholds } from "../../harness/plan/overrides.ts";
 import { scaleOf } from "../../harness/plan/scale.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
+import { type Limit, limitsOf } from "../../harness/report/text/limit.ts";
 import { accessOf, targetOf } from "../../harness/run/launch/access.ts";
 import type { RunOptions } from "../../harness/run/options.ts";
 import { type LoadedPlan, loadPlanFile, readPlanOnce, readThresholdFile } from "../../harness/run/plan-file.ts";
@@ -169,6 +170,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     }
     if (times === undefined) return resultOf(await runOf(first, firstSeed), context.interruption.by);
     const measured: (readonly Measured[])[] = [];
+    const limits: (readonly Limit[])[] = [];
     const repeated = await repeatRuns(
       {
         times,
@@ -176,6 +178,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
         run: async (seed) => {
           const result = await runOf(first, seed);
           measured.push(measure(result, first.plan, metrics));
+          limits.push(limitsOf(result.samples));
           return result;
         },
         commandOf: (seed) => line.repeat({ ...ALONE, seed }),
@@ -185,7 +188,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       },
       context,
     );
-    return repeatResult(name, times, repeated, summarize(metrics, [measured]));
+    return repeatResult(name, times, repeated, summarize(metrics, [measured]), limits);
   }).finally(() => server?.close());
 }
 

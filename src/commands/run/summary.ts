@@ -12,7 +12,7 @@ import { COLUMNS, type Period, periodsOf, sideStalenessFacts } from "../../harne
 import { checkText } from "../../harness/report/run/verdict-head.ts";
 import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
 import { legendFor, MARK } from "../../harness/report/text/indicative.ts";
-import { limitText, peakText } from "../../harness/report/text/limit.ts";
+import { limitsOf, limitText, peakText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { remarksText, thresholdSentence } from "../../harness/report/text/threshold.ts";
 import { droppedFacts, electionFacts, failoverFacts, named, outageFacts, restoreFacts } from "./detail.ts";
@@ -43,7 +43,7 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
   const checks = verdict.checks.filter(
     ({ verdict, subject }) => verdict === "valid" && (subject === "application" || table.length === 0),
   );
-  return [checks.map(checkText), [...table, limitText(samples)], [{ facts }]].map((blocks) => ({
+  return [checks.map(checkText), [...table, limitText(limitsOf(samples))], [{ facts }]].map((blocks) => ({
     only: ["terminal"],
     verbose: false,
     blocks,

@@ -22,7 +22,3 @@ export function saturatedPhases(
     return measured && busy >= BUSY_SHARE ? [{ phase: name, busyPercent: Math.floor(busy * 100) }] : [];
   });
 }
-
-export function wasSaturated(phase: string, { saturated = [] }: Pick<Environment, "saturated">): boolean {
-  return saturated.some((one) => one.phase === phase);
-}

@@ -20,7 +20,7 @@ import { isIdle, type Phase, type Plan } from "../model/plan.ts";
 import { hasRestore } from "../model/restore.ts";
 import { canShowGrowth, GROWTH_NEEDS } from "./growth.ts";
 import type { Span } from "./intervals.ts";
-import { usedAllCores } from "./limits.ts";
+import { usedAllCores, wasSaturated } from "./limits.ts";
 import { latenciesOf } from "./percentiles.ts";
 import { type MeasureSubject, type Scope, sentOf } from "./scopes.ts";
 import { latencyWithTimeouts } from "./timeouts.ts";
@@ -450,10 +450,10 @@ function shareOf(part: number, whole: number): Reading {
 
 function readThroughput({ population, run, where, interval }: Scope): Reading | undefined {
   if (population === undefined) return undefined;
-  const own = run.stretches?.filter(({ name, loop }) => (interval === run.healthy ? loop === "open" : name === where));
-  const isSaturated = run.environment.saturated?.some(
-    ({ phase }) => where === WHOLE_RUN || own?.some((part) => part.phase === phase),
-  );
+  const { stretches = [], healthy, environment } = run;
+  const own = stretches.filter(({ name, loop }) => (interval === healthy ? loop === "open" : name === where));
+  const phases = (where === WHOLE_RUN ? (environment.saturated ?? []) : own).map(({ phase }) => phase);
+  const isSaturated = wasSaturated(phases, environment);
   return { value: population.perSecond, samples: population.ok, ...(isSaturated && { caveat: SATURATED_CAVEAT }) };
 }
 

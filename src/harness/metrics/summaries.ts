@@ -25,6 +25,7 @@ import { countElections, type Elections, electionsOf } from "./elections.ts";
 import { growthOf } from "./growth.ts";
 import { isIndicativeOnly, withIndicative } from "./indicative.ts";
 import { conditionOf, type Interval, isWithin, lengthOf, type Span, type TimedPhase } from "./intervals.ts";
+import { wasSaturated } from "./limits.ts";
 import type { Acknowledgements } from "./outages.ts";
 import { summaryOf } from "./percentiles.ts";
 import { type Division, Periods } from "./periods.ts";
@@ -250,9 +251,9 @@ class Summarizer {
       ...(stalledNs === 0 ? {} : { stalledNs }),
       ...(cpuSaturatedNs === 0 ? {} : { cpuSaturatedNs }),
     };
-    const { saturated = [] } = this.#facts.environment;
-    const wasSaturated = open.some(({ phase }) => saturated.some((one) => one.phase === phase.name));
-    return withIndicative(summary, summaryOf(tally.startLags, percentiles), wasSaturated);
+    const phases = phasesIn(open).map(({ name }) => name);
+    const startLag = summaryOf(tally.startLags, percentiles);
+    return withIndicative(summary, startLag, wasSaturated(phases, this.#facts.environment));
   }
 
   /** Successful requests per nanosecond in each of the phase's intervals. */

@@ -123,7 +123,7 @@ function disk(tookNs: number): ResultDocument {
 
 /** `change` applies to both read modes. */
 function http(change: object): ResultDocument {
-  const measurements = RECORDED.http.measurements.map((one: object) => ({ ...one, ...change }));
+  const measurements = RECORDED.http.measurements.map((one: object) => ({ ...one, hostLimit: null, ...change }));
   const outcome = decideOutcome(["ts"], httpEvidence("ts", { measurements, crashed: [] }));
   return httpResult({ measurements, outcome }, { command: "faultline bench http", connections: 2, valueBytes: 256 });
 }

@@ -105,6 +105,12 @@ test("the metrics of the runs precede the outcome", () => {
   assert.match(terminalText(shown), /\nput.run.p50 +2.00 ms .* 2 +1.00 ms +4.00 ms\n\nPASS/);
 });
 
+test("the limits of the runs follow their metrics", () => {
+  const repeated = { outcome: result(0).verdict.outcome, runs: [], violations: {} };
+  const shown = repeatResult("p", 2, repeated, [], [[{ name: "the host", evidence: "frozen for 3.0 s" }], []]);
+  assert.match(terminalText(shown), /^Limited by the host \(1 of 2 runs\)$/m);
+});
+
 test("an error in the first run ends the series; a later error is only counted", async () => {
   const absent = new RunError("etcd is not here", "environment");
   const first = await repeat([absent, 0]);

@@ -20,7 +20,7 @@ export const METRIC = "put.run.mean";
 export const planWith = (...set: string[]): Plan => parsePlan(PLAN, "p", () => 0, BUILT_IN, { set });
 
 /** A run's mean latency in milliseconds, or what else becomes of it. */
-type End = number | "violation" | "undecided" | "timeouts" | "SIGINT" | Error;
+type End = number | "violation" | "undecided" | "timeouts" | "cold" | "SIGINT" | Error;
 
 /** Each key of `ends` is a combination, with the end of its run in each round. A run takes 10 s. */
 export async function vary(
@@ -48,7 +48,8 @@ export async function vary(
       watchDelivery: { ...latency, count: 0 },
       serverCpuMicrosPerOperation: null,
     };
-    const samples = { run: "r", command: "again", environment: {}, total } as unknown as Samples;
+    const stretches = end === "cold" ? [{ ...total, name: "steady", loop: "open", warmingRatio: 2 }] : [];
+    const samples = { run: "r", command: "again", environment: {}, total, stretches } as unknown as Samples;
     const kind = end === "violation" ? "invalid" : end === "undecided" ? "unknown" : "valid";
     const checked = combine({
       run: "r",

@@ -154,3 +154,8 @@ test("the caveat of one run marks the mean, and is explained", () => {
   assert.match(JSON.stringify(repeatTable(metrics)), /"~2.00 ms"/);
   assert.deepEqual(caveatNotes(metrics), ["~ put.run.mean: started late."]);
 });
+
+test("a line below the metrics counts the runs that something other than the store limited", async () => {
+  const { text } = await vary({ a: [1, "cold"], b: [1, 1] }, { rounds: 2 });
+  assert.match(text, /^Limited by cold members \(1 of 4 runs\)$/m);
+});

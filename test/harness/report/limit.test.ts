@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { metricsSections } from "../../../src/harness/report/ci/run-result.ts";
-import { limitText } from "../../../src/harness/report/text/limit.ts";
+import { limitsIn, limitsOf, limitText, seriesLimitText } from "../../../src/harness/report/text/limit.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { runDocument } from "../../commands/golden/screens.ts";
 import { MS, SECOND, simulate, warmingUp } from "../metrics/simulated-store.ts";
@@ -12,14 +12,14 @@ const EXAMPLE = "reports/example";
 const BUSY = { saturated: [{ phase: "steady", busyPercent: 99 }] };
 const cores = (seconds: number) => ({ cpuSaturation: [{ startNs: 0, endNs: seconds * SECOND }] });
 const stolen = (ms: number) => ({ starvation: [{ startNs: 0, endNs: ms * MS, resource: "cpu", cause: "steal" }] });
-const limitWith = (load: object) => limitText(simulate({ load }).samples);
+const limitWith = (load: object) => limitText(limitsOf(simulate({ load }).samples));
 
 test("each limit is named with its evidence, and several share the line", () => {
   assert.equal(limitWith(BUSY), "Limited by the load generator: it was 99 % busy in steady");
-  assert.equal(limitWith(cores(9)), "Limited by the run's use of all cores: for 9.00 s in steady");
+  assert.match(limitWith(cores(9)), /^Limited by the run's use of all cores: for 9.00 s of \d/);
   assert.equal(limitWith(stolen(500)), "Limited by the host: CPU taken by the hypervisor for 0.5 s");
   assert.equal(
-    limitText(simulate(warmingUp(0.4)).samples),
+    limitText(limitsOf(simulate(warmingUp(0.4)).samples)),
     "Limited by cold members: they were still warming up in steady",
   );
   assert.equal(
@@ -30,6 +30,31 @@ test("each limit is named with its evidence, and several share the line", () => 
 
 test("nothing is named for a moment without a free core, or for a stall that cannot reach the p99", () => {
   for (const load of [{}, cores(2), stolen(10)]) assert.equal(limitWith(load), null);
+});
+
+test("a limit outside the table is not named beside it", () => {
+  // The recovery from the cut, from 15 s on, is neither healthy nor during faults.
+  const recovery = { startNs: 15 * SECOND, endNs: 20 * SECOND };
+  const { samples } = simulate({ load: { cpuSaturation: [recovery] } });
+  assert.equal(limitText(limitsOf(samples)), null);
+  assert.match(limitText(limitsIn(samples, samples.stretches)), /all cores: for 5.00 s/);
+
+  const stored = readSamples(EXAMPLE);
+  const stretches = stored.stretches.map((one) => (one.loop === "closed" ? { ...one, warmingRatio: 2 } : one));
+  assert.doesNotMatch(limitText(limitsOf({ ...stored, stretches })) ?? "", /cold members/);
+});
+
+test("the host's evidence leaves out stalls outside the measured phases, unless their aftermath is the limit", () => {
+  const before = { startNs: -9 * SECOND, endNs: -MS, resource: "disk" };
+  const during = stolen(500).starvation;
+  assert.match(limitWith({ starvation: [before, ...during] }), /host: CPU taken by the hypervisor for 0.5 s$/);
+  assert.match(limitWith({ starvation: [before] }), /host: disk stalled for 9.0 s$/);
+});
+
+test("a series counts the runs that each limit held back", () => {
+  const runs = [{}, stolen(500), { ...stolen(500), ...BUSY }].map((load) => limitsOf(simulate({ load }).samples));
+  assert.equal(seriesLimitText(runs), "Limited by the host (2 of 3 runs) and the load generator (1 of 3 runs)");
+  assert.equal(seriesLimitText([[], []]), null);
 });
 
 test("a saturated generator marks the watch latency, although it started every put on time", () => {

@@ -1,6 +1,6 @@
 /** Decides whether the store caused a step's miss, or the harness or the host that it runs on. */
 import { sum } from "../../../base/sum.ts";
-import { wasSaturated } from "../../load/saturation.ts";
+import { wasSaturated } from "../../metrics/limits.ts";
 import { latenciesOf } from "../../metrics/percentiles.ts";
 import type { Limiter, ResourceUse } from "../../model/capacity.ts";
 import { splitMetricName, standardName } from "../../model/metric.ts";
@@ -66,7 +66,7 @@ function serverCores({ memberCores }: ResourceUse): number {
 
 function hasGeneratorFallenBehind({ phase, samples, missed, onlyDropped, timeoutNs }: Miss): boolean {
   // Drops without any other symptom mean that the generator's limit on requests in flight was too low for the rate.
-  if (onlyDropped || wasSaturated(phase, samples.environment)) return true;
+  if (onlyDropped || wasSaturated([phase], samples.environment)) return true;
   const delays = latenciesOf(samples.startLag);
   return missed.some(({ figure, limit, value, unit }) => {
     // A generator that stalls for a good part of the timeout expires requests whose responses it has not read yet.

@@ -4,15 +4,19 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { requireSockets } from "../../host/open-files.ts";
 import { BUSY_SHARE } from "../../load/saturation.ts";
 import { membersCpuMicros } from "../../metrics/cpu.ts";
+import type { Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
 import { formatCount, formatRate } from "../../model/format.ts";
 import { STANDARD_PERCENTILES } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import type { RequestSummary } from "../../model/samples.ts";
+import type { WaitMeter } from "../../run/observe/wait-meter.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series/series.ts";
 import { READ_MODES, type ReadMode } from "../read-modes/options.ts";
 import type { BenchTarget } from "../target.ts";
 import { type OpenCluster, type OpenOptions, withOpenCluster, writeKey } from "./connect.ts";
 import { Reads, runRound } from "./round.ts";
+import { hostLimitText, nowNs, waitMeterOf } from "./stalls.ts";
 
 const ROUND_MS = 2000;
 const TIMEOUT_MS = 2000;
@@ -34,6 +38,8 @@ export interface HttpMeasurement extends RequestSummary {
   readonly serverCpuMicrosPerOperation: number | null;
   /** The load generator was saturated, so the gateway may be faster. */
   readonly generatorWasLimit: boolean;
+  /** Says how the host stalled the members. Null if it did not, or if they run elsewhere. */
+  readonly hostLimit: string | null;
 }
 
 export interface HttpResult {
@@ -69,19 +75,21 @@ interface TargetResult {
 }
 
 function measureTarget(target: BenchTarget, options: HttpOptions, context: SeriesContext): Promise<TargetResult> {
-  return withOpenCluster(target, options, context, async (open) => ({
-    measurements: await measureModes(open, target, options, context),
-    crashed: open.cluster.members.flatMap(({ name, hasCrashed }) => (hasCrashed ? name : [])),
-  }));
+  return withOpenCluster(target, options, context, async (open) => {
+    const waits = waitMeterOf(open.cluster, target.plan);
+    const measurements = await measureModes({ ...open, waits }, target, options, context).finally(() => waits.stop());
+    const crashed = open.cluster.members.flatMap(({ name, hasCrashed }) => (hasCrashed ? name : []));
+    return { measurements, crashed };
+  });
 }
 
 async function measureModes(
-  open: OpenCluster,
+  open: OpenCluster & { readonly waits: WaitMeter },
   target: BenchTarget,
   { connections, valueBytes, durationMs }: HttpOptions,
   { progress, interruption: { signal } }: SeriesContext,
 ): Promise<readonly HttpMeasurement[]> {
-  const { cluster } = open;
+  const { cluster, waits } = open;
   const value = randomBytes(valueBytes);
   await writeKey(open, value, target);
   const rounds = Math.ceil(durationMs / ROUND_MS);
@@ -95,7 +103,12 @@ async function measureModes(
     timeoutMs: TIMEOUT_MS,
     signal,
   };
-  const totals = READ_MODES.map((mode) => ({ mode, reads: new Reads(), cpuMicros: 0 as number | null }));
+  const totals = READ_MODES.map((mode) => ({
+    mode,
+    reads: new Reads(),
+    cpuMicros: 0 as number | null,
+    spans: [] as Span[],
+  }));
   // Round 0 is a warm-up. The order of the modes alternates, so that drift of the host affects both alike.
   for (let round = 0; round <= rounds; round++)
     for (const total of round % 2 === 0 ? totals : totals.toReversed()) {
@@ -106,18 +119,22 @@ async function measureModes(
       const token = await currentToken(open);
       const before = await cpuSeconds(cluster);
       const serializable = total.mode === "serializable";
+      const startNs = nowNs();
       await runRound({ ...settings, token, serializable }, round === 0 ? new Reads() : total.reads);
       if (round === 0) continue;
+      total.spans.push({ startNs, endNs: nowNs() });
       const used = membersCpuMicros(before, await cpuSeconds(cluster));
       total.cpuMicros = used === null || total.cpuMicros === null ? null : total.cpuMicros + used;
     }
-  return totals.map(({ mode, reads: { tally, reasons, elapsedMs, busyMs, responses }, cpuMicros }) => ({
+  const starvation = waits.starvation([], new SpanSet([]));
+  return totals.map(({ mode, reads: { tally, reasons, elapsedMs, busyMs, responses }, cpuMicros, spans }) => ({
     target: target.name,
     mode,
     ...tally.summary(elapsedMs * 1e6, STANDARD_PERCENTILES),
     errors: Object.fromEntries([...reasons].sort(([, a], [, b]) => b - a)),
     serverCpuMicrosPerOperation: cpuMicros === null || tally.ok === 0 ? null : cpuMicros / responses,
     generatorWasLimit: elapsedMs > 0 && busyMs / elapsedMs >= BUSY_SHARE,
+    hostLimit: hostLimitText(starvation, spans),
   }));
 }
 

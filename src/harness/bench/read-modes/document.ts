@@ -66,8 +66,8 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
   const checked = `The consistency checks passed in ${plural(runs.length, "run")}`;
   // The head has the conclusions on the first target.
   const summaryOf = (cluster: ClusterResult): Summary => {
-    if (!isAnswered) return [UNCONFIRMED, limitWarning(cluster)];
-    return cluster === first ? [] : [conclusionsOf(cluster).join(" "), limitWarning(cluster)];
+    if (!isAnswered) return [UNCONFIRMED, ...limitWarnings(cluster)];
+    return cluster === first ? [] : [conclusionsOf(cluster).join(" "), ...limitWarnings(cluster)];
   };
   const runTable: Block = {
     columns: [
@@ -106,7 +106,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
       chartSection(
         "Latency and load",
         "Each read mode is offered at 10 to 90 % of its highest throughput. A point is missing if it has too few samples, or falls on a timeout.",
-        featured.map(rateChart),
+        featured.flatMap((cluster) => [rateChart(cluster), warning(cluster.limits.rates)]),
       ),
       chartSection(
         "Latency and distance",
@@ -155,22 +155,27 @@ function answerHead(
   const [answer, ...rest] = [...findings, `${checked}.`];
   return {
     headline: hasOthers ? `${cluster.target}: ${answer}` : answer,
-    proof: [rest.join(" "), limitWarning(cluster)],
+    proof: [rest.join(" "), ...limitWarnings(cluster)],
     ...(advice !== undefined && { next: [{ text: advice }] }),
   };
 }
 
-function limitWarning({ limit, byRole }: ClusterResult): Text | null {
-  if (limit !== null) return { text: `${limit}.`, style: "warning" };
-  if (!byRole.some(({ serializable }) => serializable.indicative.includes("p50"))) return null;
-  return { text: "The host was too busy to send requests on time, so these latencies are too high.", style: "warning" };
+/** What limited the rows of the cluster's table. */
+function limitWarnings({ limits, byRole }: ClusterResult): Summary {
+  const wasLate = byRole.some(({ serializable }) => serializable.indicative.includes("p50"));
+  const late = wasLate ? "The host was too busy to send requests on time, so these latencies are too high" : null;
+  return [warning(limits.healthy ?? late, "Healthy: "), warning(limits.partitions, "Partitioned: ")];
+}
+
+function warning(text: string | null, label = ""): Text | null {
+  return text === null ? null : { text: `${label}${text}.`, style: "warning" };
 }
 
 function throughputBlocks({ figures, clusters }: Pick<ReadModesResult, "figures" | "clusters">): readonly Block[] {
   if (figures.length === 0) return [];
   const table: Block[] = [throughputTable(figures), { text: THROUGHPUT_LEGEND, style: "soft" }];
   const limits = clusters.flatMap((cluster): Fact[] =>
-    cluster.limit === null ? [] : [[clusterText(cluster), cluster.limit]],
+    cluster.limits.healthy === null ? [] : [[clusterText(cluster), cluster.limits.healthy]],
   );
   return limits.length === 0 ? table : [...table, { facts: limits }];
 }
@@ -199,6 +204,6 @@ function conditionsText(cluster: ClusterResult, { load }: ReadModesResult): stri
   return `${target}, ${plural(members, "member")}${sites === undefined ? distance : ` in ${sites}`}; ${requests}; ${proxies}`;
 }
 
-function chartSection(title: string, introduction: string, charts: readonly (Chart | null)[]): ResultSection {
+function chartSection(title: string, introduction: string, charts: readonly (Chart | Text | null)[]): ResultSection {
   return { title, only: ["page"], blocks: charts.every((chart) => chart === null) ? [] : [introduction, ...charts] };
 }

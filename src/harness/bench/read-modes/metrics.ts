@@ -1,7 +1,7 @@
 /** Extracts the metrics of each read mode from a run. They are stored in read-modes.json, so their names are fixed. */
 import type { Operations } from "../../history/operations.ts";
-import { wasSaturated } from "../../load/saturation.ts";
 import type { Span } from "../../metrics/intervals.ts";
+import { wasSaturated } from "../../metrics/limits.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { PhaseComparison, Samples } from "../../model/samples.ts";
 import type { Service } from "./observations.ts";
@@ -99,8 +99,7 @@ function capacityOf(role: Role, mode: ReadMode, samples: Samples, rates: PhaseRa
   return {
     mostPerSecond: best.perSecond,
     comparison: isComparable ? comparison : null,
-    driverWasLimit:
-      !isPlateau || wasStalled || [best, most].some(({ phase }) => wasSaturated(phase, samples.environment)),
+    driverWasLimit: !isPlateau || wasStalled || wasSaturated([best.phase, most.phase], samples.environment),
     cpuMicros: best.cpuMicros,
   };
 }

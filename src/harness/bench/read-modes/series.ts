@@ -4,8 +4,9 @@ import type { RunHistory } from "../../history/run-history.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import { type NetworkPath, pathOf } from "../../model/proxies.ts";
+import type { NamedIntervalSummary } from "../../model/samples.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
-import { limitText } from "../../report/text/limit.ts";
+import { limitsIn, limitText } from "../../report/text/limit.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
 import { evidenceOfRun, Series, type SeriesContext } from "../../run/series/series.ts";
@@ -31,8 +32,8 @@ interface RunOutcome extends Cluster {
 export interface ClusterResult extends Cluster, Places {
   /** What the traffic of the healthy cluster passed through. Partitions always have proxies. */
   readonly path: NetworkPath;
-  /** What limited the healthy latencies, if it was not the store. */
-  readonly limit: string | null;
+  /** What limited the latencies of each part, if it was not the store. */
+  readonly limits: Readonly<Record<"healthy" | "partitions" | "rates", string | null>>;
   /** Empty if the cluster had no sweep of rates. */
   readonly rates: readonly RatePoint[];
 }
@@ -107,21 +108,24 @@ export async function measureReadModes(
     if (result === null) continue;
     const runAgain: FurtherRun = async (purpose, plan) =>
       series.isInterrupted ? null : await attempt(label, cluster, `${subject}, ${purpose}`, plan);
-    const places = await withPartitions(setup, placesOf(setup, result.history), runAgain);
+    const firstPlaces = placesOf(setup, result.history);
+    const partitionPlan = firstPlaces.byRole.length === 0 ? null : partitionPlanOf(setup);
+    const second = partitionPlan === null ? null : await runAgain("partitions", partitionPlan);
     // A violation under a partition also discredits the speed of the healthy run.
     if (runs.at(-1)?.exitCode === EXIT.safety) continue;
-    const path = pathOf(result.samples.environment.proxy);
+    const { partitions } = second === null ? firstPlaces : placesOf(setup, second.history);
+    const places = { ...firstPlaces, partitions };
     const metrics = metricsOfRun(cluster, places, result.samples, result.history.operations);
     figures.push(...metrics);
-    if (metrics.length > 0)
-      clusters.push({
-        ...cluster,
-        ...places,
-        path,
-        limit: healthyLimitText(result.samples),
-        rates: setup.isDetailed ? await sweep(setup, metrics, runAgain) : [],
-      });
-    else if (result.verdict.exitCode === EXIT.pass)
+    if (metrics.length > 0) {
+      const { rates, limit } = setup.isDetailed ? await sweep(setup, metrics, runAgain) : NO_SWEEP;
+      const limits = {
+        healthy: limitOf(result, ({ phase }) => phase === STEADY_PHASE),
+        partitions: limitOf(second ?? result, ({ faults }) => faults.length > 0),
+        rates: limit,
+      };
+      clusters.push({ ...cluster, ...places, path: pathOf(result.samples.environment.proxy), limits, rates });
+    } else if (result.verdict.exitCode === EXIT.pass)
       evidence.push({
         subject,
         kind: "inconclusive",
@@ -140,31 +144,27 @@ export async function measureReadModes(
   return { outcome, figures, clusters, load, runs, interrupted: series.isInterrupted, machine, indicativeOnly };
 }
 
-function healthyLimitText(samples: RunResult["samples"]): string | null {
-  const stretches = (samples.stretches ?? []).filter(({ phase }) => phase === STEADY_PHASE);
-  return limitText({ ...samples, stretches });
+function limitOf({ samples }: RunResult, isShown: (interval: NamedIntervalSummary) => boolean): string | null {
+  return limitText(limitsIn(samples, samples.stretches?.filter(isShown) ?? []));
 }
 
 /** Runs another plan for the same cluster. Resolves with null if it has no usable measurements. */
 type FurtherRun = (purpose: string, plan: WrittenPlan) => Promise<RecordedRun | null>;
 
-/** Adds the partitions to the places of the first run, if they have a run of their own. */
-async function withPartitions(setup: ClusterSetup, places: Places, run: FurtherRun): Promise<Places> {
-  const plan = partitionPlanOf(setup);
-  const result = plan === null || places.byRole.length === 0 ? null : await run("partitions", plan);
-  return result === null ? places : { ...places, partitions: placesOf(setup, result.history).partitions };
+interface Sweep {
+  readonly rates: readonly RatePoint[];
+  readonly limit: string | null;
 }
 
-async function sweep(
-  setup: ClusterSetup,
-  metrics: readonly ModeMetrics[],
-  run: FurtherRun,
-): Promise<readonly RatePoint[]> {
+const NO_SWEEP: Sweep = { rates: [], limit: null };
+
+async function sweep(setup: ClusterSetup, metrics: readonly ModeMetrics[], run: FurtherRun): Promise<Sweep> {
   const steps = metrics.flatMap(({ asked, mode, mostPerSecond }) =>
     asked === commonRole(setup.cluster) && mostPerSecond !== null ? sweepSteps(mode, mostPerSecond) : [],
   );
   const result = steps.length === 0 ? null : await run("rising rates", sweepPlanOf(setup, steps));
-  return result === null ? [] : ratePointsOf(steps, result.samples);
+  if (result === null) return NO_SWEEP;
+  return { rates: ratePointsOf(steps, result.samples), limit: limitOf(result, () => true) };
 }
 
 function timeText(ms: number): string {

@@ -13,6 +13,7 @@ import {
   type TextBlock,
 } from "../../report/document/result.ts";
 import { MARK } from "../../report/text/indicative.ts";
+import { seriesLimitText } from "../../report/text/limit.ts";
 import { PATH_TEXTS } from "../../report/text/method.ts";
 import { metricPhrase } from "../../report/text/metric-change.ts";
 import { measuredText } from "../../report/text/threshold.ts";
@@ -65,7 +66,8 @@ function qualifiedName(metric: MetricSummary): string {
 export function varyDocument(plan: string, result: VaryResult, command: string): ResultDocument {
   const { outcome, combinations } = result;
   const paths = Object.keys(combinations[0]?.settings ?? {});
-  const runs = plural(combinations.flatMap((one) => one.runs).length, "run");
+  const runs = combinations.flatMap((one) => one.runs);
+  const limit = seriesLimitText(runs.map(({ limits }) => limits));
   const measured = result.networkPaths.map((path) => PATH_TEXTS[path]).join(" or ");
   const note = hasIntervals(result) ? (combinations.length > 1 ? NOISE_NOTE : null) : FEW_RUNS_NOTE;
   return {
@@ -79,13 +81,13 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
     sections: [
       {
         title: "Metrics",
-        blocks: result.metrics.length === 0 ? [] : [table(result, paths), ...caveatNotes(result.metrics), note],
+        blocks: result.metrics.length === 0 ? [] : [table(result, paths), limit, ...caveatNotes(result.metrics), note],
       },
       { title: "Thresholds", verbose: true, blocks: [{ facts: combinations.flatMap(thresholdFacts) }] },
       { title: "Charts", blocks: varyCharts(result) },
       { title: "Runs", only: ["page"], blocks: [runsTable(combinations)] },
     ],
-    page: { about: `${plan}: ${runs} over ${paths.join(", ")}, ${measured}`, style: STYLE },
+    page: { about: `${plan}: ${plural(runs.length, "run")} over ${paths.join(", ")}, ${measured}`, style: STYLE },
   };
 }
 

@@ -7,6 +7,7 @@ import type { Plan } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { PlanError } from "../../plan/error.ts";
 import { settingsOfCell } from "../../plan/grid.ts";
+import { type Limit, limitsOf } from "../../report/text/limit.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
 import { evidenceOfRun, RUN_OVERHEAD_MS, Series, type SeriesContext } from "../../run/series/series.ts";
@@ -34,6 +35,8 @@ export interface VariedRun {
   /** The name of the run's folder. Null if the run has no verdict. */
   readonly run: string | null;
   readonly metrics: readonly Measured[];
+  /** What limited the latencies, other than the store. */
+  readonly limits: readonly Limit[];
   readonly thresholds: readonly ThresholdResult[];
   /** The evidence of the run's outcome, apart from its thresholds. */
   readonly evidence: readonly Evidence[];
@@ -89,6 +92,7 @@ export async function runRounds<One extends Variant>(
         seed,
         run: result?.samples.run ?? null,
         metrics: result === null ? [] : measure(result, variant.plan, metrics),
+        limits: result === null ? [] : limitsOf(result.samples),
         thresholds: result === null || result.verdict.interrupted ? [] : (result.verdict.thresholds ?? []),
         evidence: evidenceOfRun(
           subject,

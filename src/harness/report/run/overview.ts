@@ -18,7 +18,7 @@ import { type Html, html } from "../document/html.ts";
 import { styled } from "../document/result.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { indicativeText, latencyText, MARK, MARK_LEGEND } from "../text/indicative.ts";
-import { limitText, peakText, rateText } from "../text/limit.ts";
+import { limitsOf, limitText, peakText, rateText } from "../text/limit.ts";
 import { worstPlaceTexts } from "../text/places.ts";
 import { itemized } from "../text/policy.ts";
 import { SIDES_LEGEND } from "../text/sides.ts";
@@ -51,7 +51,7 @@ function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
   if (ok + failed + unknown === 0 && samples.unsent === 0)
     return html`<div class="overview"><div class="tiles">${restoreTiles(samples)}${failoverTiles(samples)}</div></div>`;
   const tables = periodTables(samples, verdict) ?? readModes(samples, verdict, scope);
-  const limit = limitText(samples);
+  const limit = limitText(limitsOf(samples));
   const sentences = [
     ...(limit === null ? [] : [limit]),
     ...stalenessFacts(verdict).map(([, text]) => `Stale data: ${styled(text).text}`),

@@ -29,18 +29,35 @@ export interface Period {
   readonly rows: readonly (readonly string[])[];
 }
 
-/** The open-loop time: healthy and on each side of the faults, or else by phase. */
-export function periodsOf({ overview, healthy, stretches = [] }: Samples): readonly Period[] {
+const DURING_FAULTS = "during faults";
+
+/** The measurements of all members in one period. */
+interface PooledPeriod extends IntervalSummary {
+  readonly name: string;
+}
+
+/** The open-loop time that the table shows: healthy and during the faults, or else by phase. */
+export function pooledPeriodsOf({ overview, healthy, stretches = [] }: Samples): readonly PooledPeriod[] {
+  const named = (name: string, summary: IntervalSummary | undefined): readonly PooledPeriod[] =>
+    summary === undefined ? [] : [{ ...summary, name }];
   if (overview?.loop === "open" && overview.conditions !== undefined) {
     const { healthy: before, faults, recovery } = overview.conditions;
-    const during = faultPeriods(faults, overview.faultsWithoutSides);
-    if (healthy !== undefined) return [...pooled("healthy", healthy), ...during];
-    if (before !== undefined) return [...pooled("before faults", before), ...during];
-    return [...during, ...pooled("after faults", recovery)];
+    const during = named(DURING_FAULTS, faults);
+    if (healthy !== undefined) return [...named("healthy", healthy), ...during];
+    if (before !== undefined) return [...named("before faults", before), ...during];
+    return [...during, ...named("after faults", recovery)];
   }
   const open = stretches.filter(({ loop, classes }) => loop === "open" && classes.length > 0);
-  if (open.length > PHASES_MAX && overview !== undefined) return pooled(plural(open.length, "phase"), overview);
-  return open.flatMap((interval) => pooled(interval.name, interval));
+  return open.length > PHASES_MAX && overview !== undefined ? named(plural(open.length, "phase"), overview) : open;
+}
+
+/** The parts of the table, in which each side of the faults has its own. */
+export function periodsOf(samples: Samples): readonly Period[] {
+  return pooledPeriodsOf(samples).flatMap((period) =>
+    period.name === DURING_FAULTS
+      ? faultPeriods(period, samples.overview?.faultsWithoutSides)
+      : pooled(period.name, period),
+  );
 }
 
 /** The period of all members; none if nothing was measured in it. */
@@ -49,13 +66,9 @@ function pooled(name: string, summary: IntervalSummary | undefined): readonly Pe
   return rows.length === 0 ? [] : [{ name, rows }];
 }
 
-function faultPeriods(
-  faults: IntervalSummary | undefined,
-  withoutSides: IntervalSummary | undefined,
-): readonly Period[] {
-  const name = "during faults";
-  if (faults?.sides === undefined) return pooled(name, faults);
-  const { sides } = faults;
+function faultPeriods(faults: PooledPeriod, withoutSides: IntervalSummary | undefined): readonly Period[] {
+  const { name, sides } = faults;
+  if (sides === undefined) return pooled(name, faults);
   return [
     ...sides.map((side) => ({
       name,

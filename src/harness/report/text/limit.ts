@@ -1,28 +1,39 @@
 /** Says beside a run's latencies and rates what limited them, if it was not the store. */
+import { groupBy } from "../../../base/group-by.ts";
 import { sum } from "../../../base/sum.ts";
-import { usedAllCores, wasLimitedByHost } from "../../metrics/limits.ts";
-import { formatDuration, formatRate } from "../../model/format.ts";
-import type { NamedIntervalSummary, Samples } from "../../model/samples.ts";
+import { lengthOf } from "../../metrics/intervals.ts";
+import { stallsWithin, usedAllCores, wasLimitedByHost, wasSaturated } from "../../metrics/limits.ts";
+import { formatCount, formatDuration, formatRate, plural } from "../../model/format.ts";
+import type { IntervalSummary, NamedIntervalSummary, Samples, Starvation } from "../../model/samples.ts";
 import { starvationText } from "../../model/starvation.ts";
+import { pooledPeriodsOf } from "../run/periods.ts";
 
-interface Limit {
+export interface Limit {
   readonly name: string;
   readonly evidence: string;
 }
 
-/** Null if nothing but the store is known to have limited the run. Several limits are only named, to fit the line. */
-export function limitText(samples: Samples): string | null {
-  const limits = limitsOf(samples);
+const LIST = new Intl.ListFormat("en-GB");
+
+/** Null without limits. Several are only named, to fit the line. */
+export function limitText(limits: readonly Limit[]): string | null {
   const [first] = limits;
   if (first === undefined) return null;
   if (limits.length === 1) return `Limited by ${first.name}: ${first.evidence}`;
-  return `Limited by ${new Intl.ListFormat("en-GB").format(limits.map(({ name }) => name))}`;
+  return `Limited by ${LIST.format(limits.map(({ name }) => name))}`;
+}
+
+/** The line for a series, given the limits of each of its runs. */
+export function seriesLimitText(runs: readonly (readonly Limit[])[]): string | null {
+  const counts = [...groupBy(runs.flat(), ({ name }) => name)].map(
+    ([name, { length }]) => `${name} (${formatCount(length)} of ${plural(runs.length, "run")})`,
+  );
+  return counts.length === 0 ? null : `Limited by ${LIST.format(counts)}`;
 }
 
 /** A closed loop's rate in these phases, marked as a lower bound if the load generator limited one of them. */
 export function peakText(perSecond: number, phases: readonly string[], { environment }: Samples): string {
-  const isLowerBound = environment.saturated?.some(({ phase }) => phases.includes(phase));
-  return `${isLowerBound ? "≥ " : ""}${formatRate(perSecond)}`;
+  return `${wasSaturated(phases, environment) ? "≥ " : ""}${formatRate(perSecond)}`;
 }
 
 /** A rate in an interval, or in all intervals of its kind of loop if `name` is not that of one. */
@@ -38,38 +49,62 @@ export function rateText(
   return peakText(perSecond, phases, samples);
 }
 
-function limitsOf({ stretches = [], environment, starvation = [] }: Samples): readonly Limit[] {
-  const loaded = stretches.filter(({ classes }) => classes.length > 0);
-  // The latencies are those of the open loops, if there are any. A closed loop beside them has only `peakText`.
-  const open = loaded.filter(({ loop }) => loop === "open");
-  const shown = open.length > 0 ? open : loaded;
+/** What limited the run's table of latencies, or its closed loops if it has no such table. */
+export function limitsOf(samples: Samples): readonly Limit[] {
+  const { stretches = [] } = samples;
+  const open = stretches.filter(({ loop, classes }) => loop === "open" && classes.length > 0);
+  return open.length === 0 ? limitsIn(samples, stretches) : limitsIn(samples, open, pooledPeriodsOf(samples));
+}
+
+/** What limited these intervals. `rows` is the time that a table shows of them, if it does not list them one by one. */
+export function limitsIn(
+  samples: Samples,
+  intervals: readonly NamedIntervalSummary[],
+  rows: readonly IntervalSummary[] = intervals,
+): readonly Limit[] {
+  const loaded = intervals.filter(({ classes }) => classes.length > 0);
+  const loadedRows = rows.filter(({ classes }) => classes.length > 0);
   const limits: Limit[] = [];
 
-  const busy = environment.saturated?.find(({ phase }) => shown.some((interval) => interval.phase === phase));
+  // A closed loop beside an open one shows a saturated generator only in `peakText`.
+  const open = loaded.filter(({ loop }) => loop === "open");
+  const phases = (open.length > 0 ? open : loaded).map(({ phase }) => phase);
+  const busy = samples.environment.saturated?.find(({ phase }) => phases.includes(phase));
   if (busy !== undefined)
     limits.push({ name: "the load generator", evidence: `it was ${busy.busyPercent} % busy in ${busy.phase}` });
 
-  const saturated = shown.filter(usedAllCores);
-  if (saturated.length > 0) {
-    const duration = formatDuration(sum(saturated.map(({ cpuSaturatedNs = 0 }) => cpuSaturatedNs)));
-    limits.push({ name: "the run's use of all cores", evidence: `for ${duration} in ${namesOf(saturated)}` });
+  if (loadedRows.some(usedAllCores)) {
+    const saturated = formatDuration(sum(loadedRows.map(({ cpuSaturatedNs = 0 }) => cpuSaturatedNs)));
+    const whole = formatDuration(sum(loadedRows.map(({ durationNs }) => durationNs)));
+    limits.push({ name: "the run's use of all cores", evidence: `for ${saturated} of ${whole}` });
   }
 
-  if (loaded.some(wasLimitedByHost)) {
-    // One cause fits the line. The report lists them all.
-    const [longest] = starvation.toSorted((a, b) => b.endNs - b.startNs - (a.endNs - a.startNs));
-    const alike = starvation.filter(
-      ({ cause, resource }) => cause === longest?.cause && resource === longest?.resource,
-    );
-    limits.push({ name: "the host", evidence: starvationText(alike) });
-  }
+  if (loadedRows.some(wasLimitedByHost)) limits.push(hostLimit(stallsIn(samples, loaded)));
 
-  const warming = loaded.filter(({ warmingRatio }) => warmingRatio !== undefined);
-  if (warming.length > 0)
-    limits.push({ name: "cold members", evidence: `they were still warming up in ${namesOf(warming)}` });
+  const [warming, ...later] = loaded.filter(({ warmingRatio }) => warmingRatio !== undefined);
+  if (warming !== undefined) {
+    const evidence = `they were still warming up in ${warming.name}${later.length === 0 ? "" : " and later"}`;
+    limits.push({ name: "cold members", evidence });
+  }
   return limits;
 }
 
-function namesOf([first, ...others]: readonly NamedIntervalSummary[]): string {
-  return others.length === 0 ? `${first?.name}` : `${first?.name} and later`;
+/** Only the cause of the longest stall fits the line. */
+export function hostLimit(stalls: readonly Starvation[]): Limit {
+  const [longest] = stalls.toSorted((a, b) => lengthOf([b]) - lengthOf([a]));
+  const alike = stalls.filter(({ cause, resource }) => cause === longest?.cause && resource === longest?.resource);
+  return { name: "the host", evidence: starvationText(alike) };
+}
+
+/** The stalls within the phases of these intervals, or else the last one before, whose aftermath reached them. */
+function stallsIn(
+  { starvation = [], timeline }: Samples,
+  intervals: readonly NamedIntervalSummary[],
+): readonly Starvation[] {
+  const phases = new Set(intervals.map(({ phase }) => phase));
+  const buckets = timeline?.buckets.filter(({ phase }) => phases.has(phase)) ?? [];
+  const within = stallsWithin(starvation, buckets);
+  if (within.length > 0) return within;
+  const endNs = buckets.at(-1)?.endNs ?? Infinity;
+  return starvation.filter(({ startNs }) => startNs < endNs).slice(-1);
 }

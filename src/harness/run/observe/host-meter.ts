@@ -67,7 +67,7 @@ export class HostMeter {
 }
 
 /** The processes of every role count as members: a store's database is part of the store. */
-function pidsOf({ launched }: Cluster): ClusterPids {
+export function pidsOf({ launched }: Cluster): ClusterPids {
   if (launched === null) return { members: [], helpers: [] };
   const roles = [...(launched.roles?.values() ?? [launched])];
   return { members: roles.flatMap(({ memberPids = [] }) => memberPids), helpers: launched.helperPids ?? [] };

@@ -78,6 +78,7 @@ test("a request that is unanswered when the round ends is a timeout, and fails t
     errors: Object.fromEntries(reads.reasons),
     serverCpuMicrosPerOperation: null,
     generatorWasLimit: false,
+    hostLimit: null,
   } as const;
   const [evidence] = evidenceOfTarget("ts", { measurements: [measurement], crashed: [] });
   assert.deepEqual(

@@ -159,6 +159,7 @@ export function runOf(
     name,
     phase: name,
     loop: loop.kind,
+    faults: plan.faults.filter(({ phase }) => phase === name),
     classes: [{}],
     durationNs: 5000 * MS,
     cpuSaturatedNs: name === saturatedPhase ? 5000 * MS : 0,

@@ -18,13 +18,19 @@ test("a busy host makes a lower bound of the throughput that was being measured,
   assert.deepEqual(await lowerBounds(STEADY_PHASE), []);
 });
 
-test("the answer names what limited the healthy latencies, and no limit of another phase", async () => {
-  const proofOf = async (saturatedPhase: string): Promise<string> => {
-    const result = await measured({ isBrief: true }, [], { saturatedPhase });
-    return JSON.stringify(readModesDocument(result, "faultline bench read-modes", "out").proof);
+test("each part of the page names what limited its latencies, and no limit of another phase", async () => {
+  const limitsWith = async (saturatedPhase: string, delayMs = 20): Promise<readonly string[]> => {
+    const result = await measured({ delaysMs: [delayMs] }, [], { saturatedPhase });
+    const { proof, sections } = readModesDocument(result, "faultline bench read-modes", "out");
+    const shown = JSON.stringify([proof, sections.find(({ title }) => title === "Latency and load")]);
+    return shown.match(/[^"]*Limited by[^"]*/g) ?? [];
   };
-  assert.match(await proofOf(STEADY_PHASE), /Limited by the run's use of all cores: for 5.00 s in steady/);
-  assert.doesNotMatch(await proofOf("without leader"), /Limited by/);
+  const cores = "Limited by the run's use of all cores: for 5.00 s of";
+  assert.deepEqual(await limitsWith(STEADY_PHASE), [`Healthy: ${cores} 5.00 s.`]);
+  for (const delayMs of [0, 20])
+    assert.deepEqual(await limitsWith("without leader", delayMs), [`Partitioned: ${cores} 10.0 s.`]);
+  assert.match((await limitsWith("serializable-90")).join(), /^Limited by the run's use of all cores/);
+  assert.deepEqual(await limitsWith(capacityPhase("leader", "serializable", 2)), []);
 });
 
 test("each site is cut off in turn, but two sites are parted only once", () => {
