@@ -29,10 +29,10 @@ export class Account {
   }
 
   add(entry: AccountEntry): void {
-    const { workload, shape, member, outcome, heldUpBy = "", startNs, endNs } = entry;
+    const { workload, shape, member, outcome, heldUpBy = "", hasNoPut = "", startNs, endNs } = entry;
     const reason = entry.reason === undefined ? "" : this.#admit(entry.reason);
     const slotNs = SLOT_NS * 2 ** Math.floor(this.#entries.size / this.#entriesPerSlotLength);
-    const key = `${slotNs} ${Math.floor(startNs / slotNs)} ${workload} ${shape} ${member} ${outcome} ${heldUpBy} ${reason}`;
+    const key = `${slotNs} ${Math.floor(startNs / slotNs)} ${workload} ${shape} ${member} ${outcome} ${heldUpBy} ${hasNoPut} ${reason}`;
     const same = this.#entries.get(key);
     if (same === undefined) this.#entries.set(key, reason === "" ? { ...entry } : { ...entry, reason });
     else {

@@ -4,53 +4,110 @@
  */
 import type { OperationClass } from "./operations.ts";
 
-/** The shapes of request besides the classes of the operation mix. A store can serve one and fail another. */
-const API_SHAPES = [
-  "put-with-lease",
-  "range-delete",
-  "count",
-  "first-page",
-  "later-page",
-  "historical-read",
-  "range-stream",
-  "read-only-txn",
-  "multi-write-txn",
-  "nested-txn",
-  "lease-grant",
-  "lease-keepalive",
-  "lease-time-to-live",
-  "lease-revoke",
-  "watch-from-now",
-  "watch-from-revision",
-  "watch-cancel",
-  "watch-progress",
-  "lock",
-  "unlock",
-  "campaign",
-  "proclaim",
-  "leader",
-  "observe",
-  "resign",
-  "compaction",
-] as const;
+/** What a shape of request asks of the store. */
+interface Demands {
+  /**
+   * What its response waits for. `member`: only its own member. `quorum`: a leader that a majority confirms. `commit`:
+   * its own commit, and nothing else. `more`: a commit, and then other clients or a scan of the store.
+   */
+  readonly waitsFor: "member" | "quorum" | "commit" | "more";
+  /** Whether every request of the shape is meant to change keys. */
+  readonly changesKeys: boolean;
+  /** Whether a store over its quota may refuse it. */
+  readonly needsSpace: boolean;
+}
+
+const LOCAL: Demands = { waitsFor: "member", changesKeys: false, needsSpace: false };
+const READ: Demands = { waitsFor: "quorum", changesKeys: false, needsSpace: false };
+const PUT: Demands = { waitsFor: "commit", changesKeys: true, needsSpace: true };
+const DELETE: Demands = { waitsFor: "commit", changesKeys: true, needsSpace: false };
+/** Also a nested transaction, which may only read. */
+const UNKNOWN: Demands = { waitsFor: "quorum", changesKeys: false, needsSpace: true };
 
 /** The shapes that the recovery probe can send. Any other request has its method's name as its shape. */
-export type KnownShape = OperationClass | (typeof API_SHAPES)[number];
+export type KnownShape =
+  | OperationClass
+  | "put-with-lease"
+  | "range-delete"
+  | "count"
+  | "first-page"
+  | "later-page"
+  | "historical-read"
+  | "range-stream"
+  | "read-only-txn"
+  | "multi-write-txn"
+  | "nested-txn"
+  | "lease-grant"
+  | "lease-keepalive"
+  | "lease-time-to-live"
+  | "lease-revoke"
+  | "watch-from-now"
+  | "watch-from-revision"
+  | "watch-cancel"
+  | "watch-progress"
+  | "lock"
+  | "unlock"
+  | "campaign"
+  | "proclaim"
+  | "leader"
+  | "observe"
+  | "resign"
+  | "compaction";
+
+/** A store can serve one shape and fail another. */
+const SHAPES: Readonly<Record<KnownShape, Demands>> = {
+  "get-linearizable": READ,
+  "get-serializable": LOCAL,
+  put: PUT,
+  delete: DELETE,
+  update: PUT,
+  remove: DELETE,
+  range: READ,
+  connect: READ,
+  "look-back": PUT,
+  rewrite: PUT,
+  "put-with-lease": PUT,
+  "range-delete": DELETE,
+  count: READ,
+  "first-page": READ,
+  "later-page": READ,
+  "historical-read": READ,
+  "range-stream": READ,
+  "read-only-txn": READ,
+  "multi-write-txn": PUT,
+  "nested-txn": UNKNOWN,
+  "lease-grant": { ...PUT, changesKeys: false },
+  "lease-keepalive": READ,
+  "lease-time-to-live": READ,
+  "lease-revoke": { ...DELETE, changesKeys: false },
+  "watch-from-now": LOCAL,
+  "watch-from-revision": LOCAL,
+  "watch-cancel": LOCAL,
+  "watch-progress": LOCAL,
+  lock: { ...PUT, waitsFor: "more" },
+  unlock: DELETE,
+  campaign: { ...PUT, waitsFor: "more" },
+  proclaim: PUT,
+  leader: READ,
+  observe: READ,
+  resign: DELETE,
+  compaction: { waitsFor: "more", changesKeys: false, needsSpace: false },
+};
+
+export function demandsOf(shape: string): Demands {
+  if (shape === WATCH_STREAM) return LOCAL;
+  return Object.hasOwn(SHAPES, shape) ? SHAPES[shape as KnownShape] : UNKNOWN;
+}
+
+/** Whether a store over its quota may refuse these requests. */
+export function needsSpace({ shape, hasNoPut }: Pick<AccountEntry, "shape" | "hasNoPut">): boolean {
+  return demandsOf(shape).needsSpace && hasNoPut !== true;
+}
 
 /** The shapes whose requests change keys. */
-export const WRITING_SHAPES: readonly KnownShape[] = [
-  "put",
-  "put-with-lease",
-  "delete",
-  "range-delete",
-  "update",
-  "remove",
-  "look-back",
-  "rewrite",
-  "multi-write-txn",
-  "lock",
-  "campaign",
-];
+export const WRITING_SHAPES: readonly KnownShape[] = (Object.keys(SHAPES) as KnownShape[]).filter(
+  (shape) => SHAPES[shape].changesKeys,
+);
 
 /**
  * The shape under which the account has open watch streams, which are not requests. Each second that a stream is open
@@ -91,6 +148,8 @@ export interface AccountEntry {
   readonly outcome: AccountOutcome;
   /** Absent for `ok`. */
   readonly reason?: string;
+  /** Set for transactions that were refused for lack of space, although no branch has a put at any depth. */
+  readonly hasNoPut?: true;
   /** For `not-sent`: who held up the requests that filled the load generator's limit. */
   readonly heldUpBy?: "store" | "generator";
   readonly count: number;

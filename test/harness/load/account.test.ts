@@ -84,6 +84,21 @@ test("an error is expected only for a request that can cause it", () => {
   assert.equal(call(Maintenance.Status, {}, null), "Maintenance/Status ok");
 });
 
+test("the account tells whether a transaction that was refused for lack of space has a put, however deep", () => {
+  const { account, channel, own } = setUp();
+  const full = new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded");
+  const [remove, put] = [op.deleteRange({ key }), op.put({ key })];
+  const nested = (last) => op.txn({ success: [remove], failure: [op.txn({ failure: [last] })] });
+  for (const last of [remove, put, nested(remove), nested(put)]) {
+    channel.unary(KV.Txn, TxnRequest.create({ success: [remove, last] }), {}, () => {});
+    own.done(full, {});
+  }
+  assert.deepEqual(
+    account.take().map(({ shape, hasNoPut = false }) => `${shape} ${hasNoPut}`),
+    ["multi-write-txn true", "multi-write-txn false", "nested-txn true", "nested-txn false"],
+  );
+});
+
 test("a plugin may provoke rejections and set short timeouts, but its other errors count", () => {
   const { call } = setUp(true);
   const put = PutRequest.create({ key });

@@ -9,7 +9,7 @@ import type { Operations } from "../../history/operations.ts";
 import type { Interval, Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { classesOf } from "../../metrics/tally.ts";
-import { type AccountEntry, type KnownShape, MIX, WATCH_STREAM } from "../../model/account.ts";
+import { type AccountEntry, MIX, needsSpace, WATCH_STREAM } from "../../model/account.ts";
 import { EXPLAINABLE_ERRORS, type ExplainableError } from "../../model/consequence.ts";
 import {
   classifyError,
@@ -35,30 +35,6 @@ const UNSETTLED_SLOT_NS = 1e9;
 const REASONS_MAX = 100;
 /** All streams of a member break when it exits, up to this long before the run records the exit. */
 const EXIT_NOTICE_NS = 2e9;
-/** The shapes that a store over its quota must serve. A transaction needs space only if a branch has a put. */
-const NEED_NO_SPACE: ReadonlySet<string> = new Set<KnownShape>([
-  "get-linearizable",
-  "get-serializable",
-  "connect",
-  "range",
-  "count",
-  "first-page",
-  "later-page",
-  "historical-read",
-  "range-stream",
-  "delete",
-  "range-delete",
-  "remove",
-  "read-only-txn",
-  "compaction",
-  "lease-keepalive",
-  "lease-time-to-live",
-  "lease-revoke",
-  "unlock",
-  "resign",
-  "watch-from-now",
-  "watch-from-revision",
-]);
 
 export interface ErrorContext {
   /** The measured intervals, sorted by time. */
@@ -82,7 +58,7 @@ export interface ErrorContext {
 /** The cause of an error. A correct store can produce all but `defect`. `overload` needs `mayOverload`. */
 export type Cause = "delay" | "drop" | "backpressure" | "unavailable" | "overload" | "quota" | "defect";
 
-interface ClassifiedError {
+interface ClassifiedError extends Pick<AccountEntry, "hasNoPut"> {
   readonly reason: string;
   readonly cause: Cause;
   /** The kind of stall that can explain it; null if none can. */
@@ -134,7 +110,7 @@ export function countRequests(
   const dropCause = context.mayOverload === true ? "overload" : "drop";
   for (const entry of account) {
     if (entry.reason === CANCELLED_REASON) continue;
-    const { outcome, reason = "", heldUpBy, count, startNs, endNs } = entry;
+    const { outcome, reason = "", heldUpBy, hasNoPut, count, startNs, endNs } = entry;
     if (heldUpBy === "generator" || !gaps.isMeasured(startNs)) continue;
     if (entry.shape !== WATCH_STREAM) requests += count;
     const series = gaps.seriesOf(entry, startNs, endNs);
@@ -142,7 +118,8 @@ export function countRequests(
     if (outcome === "ok" || outcome === "expected") series.add(outcome, count, startNs, endNs);
     else {
       const cause = outcome === "not-sent" ? dropCause : causeOf(reason, false, context);
-      series.add(classified(reason, cause, entry, context.stalls), count, startNs, endNs);
+      const error = classified(reason, cause, entry, context.stalls);
+      series.add(hasNoPut ? { ...error, hasNoPut } : error, count, startNs, endNs);
     }
   }
   for (const batch of carried) {
@@ -198,7 +175,7 @@ function reclassified(batch: Batch, series: Series, context: ErrorContext): Resu
   const isLost = isOvertaken && !context.elections.touches(startNs, endNs);
   const cause =
     result.cause === "drop" || result.cause === "overload" ? result.cause : causeOf(result.reason, isLost, context);
-  return classified(result.reason, cause, batch, context.stalls);
+  return { ...result, ...classified(result.reason, cause, batch, context.stalls) };
 }
 
 function causeOf(reason: string, isLost: boolean, { hasQuota, hasMemoryBudget, mayOverload }: ErrorContext): Cause {
@@ -333,7 +310,7 @@ class Series {
     if (typeof result === "string") {
       const isExcusable = explainsError(this.#context.disruptions, "timeout", this.#source.member, { startNs, endNs });
       this.addChecked(isExcusable ? "excusable" : result, count, startNs, endNs);
-    } else if (NEED_NO_SPACE.has(this.#source.shape) && classifyError(result.reason) === "no-space") {
+    } else if (classifyError(result.reason) === "no-space" && !needsSpace({ ...this.#source, ...result })) {
       this.addChecked({ ...result, cause: "defect" }, count, startNs, endNs);
     } else if (!this.#isExplained(result, { startNs, endNs })) {
       this.addChecked(result, count, startNs, endNs);
@@ -347,7 +324,8 @@ class Series {
 
   addChecked(exact: Result, count: number, startNs: number, endNs: number): void {
     const result = typeof exact === "string" || startNs >= this.#epoch.settledNs ? exact : this.#admit(exact);
-    const key = typeof result === "string" ? result : `${result.cause} ${result.stall} ${result.reason}`;
+    const key =
+      typeof result === "string" ? result : `${result.cause} ${result.stall} ${result.hasNoPut} ${result.reason}`;
     const slots = this.#batches.get(key) ?? put(this.#batches, key, new Map<number, Batch>());
     const slot = this.#slotOf(startNs);
     const batch = slots.get(slot);

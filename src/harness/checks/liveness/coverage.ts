@@ -3,7 +3,7 @@
 import { assert } from "../../../base/assert.ts";
 import { sum } from "../../../base/sum.ts";
 import { lengthOf } from "../../metrics/intervals.ts";
-import { WATCH_STREAM } from "../../model/account.ts";
+import { demandsOf, WATCH_STREAM } from "../../model/account.ts";
 import { coverageText } from "../../model/coverage.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -14,9 +14,6 @@ import type { Disruptions } from "./disruptions.ts";
 import { ERRORS_MIN, type LimitContext, STRAY_ERRORS_MAX } from "./error-limits.ts";
 import { gapRates } from "./error-rates.ts";
 import { doubt, oneLine } from "./texts.ts";
-
-/** A member serves these without a leader, so they prove no failover. */
-const LOCAL_SHAPES = /^(get-serializable|watch-.*)$/;
 
 export interface Coverage {
   /** The requests of the measured intervals, and those of them in the gaps that have been added. */
@@ -57,7 +54,10 @@ function withGap(coverage: Coverage, whole: Gap, context: LimitContext): Coverag
 }
 
 function withFailover(coverage: Coverage, gap: Gap, { allowances }: LimitContext): Coverage {
-  const batches = gap.batches.filter(({ shape, result }) => !LOCAL_SHAPES.test(shape) && result !== "expected");
+  // What a member serves without a leader proves no failover.
+  const batches = gap.batches.filter(
+    ({ shape, result }) => demandsOf(shape).waitsFor !== "member" && result !== "expected",
+  );
   const rates = gapRates({ ...gap, batches }).filter(({ member }) => member === null);
   const limited = rates.filter((rate) => limitOf(rate, allowances) < 1);
   const requests = sum(limited.map((rate) => rate.requests - rate.overload));

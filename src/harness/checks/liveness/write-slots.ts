@@ -6,25 +6,15 @@ import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { classesOf } from "../../metrics/tally.ts";
-import { type AccountEntry, type KnownShape, MIX } from "../../model/account.ts";
+import { type AccountEntry, demandsOf, MIX, needsSpace } from "../../model/account.ts";
 import { classifyError, isRefusal } from "../../model/etcd-errors.ts";
 import { CANCELLED_REASON, DEADLINE_REASON } from "../../model/history.ts";
-import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 
 const SLOT_NS = 100e6;
 
-/** The shapes whose response needs a commit, and nothing else that could keep it waiting. */
-const WRITE_SHAPES: ReadonlySet<string> = new Set<KnownShape>([
-  ...OPERATION_CLASSES.filter((name) => OPERATIONS[name].request !== "get"),
-  "put-with-lease",
-  "range-delete",
-  "multi-write-txn",
-  "lease-grant",
-  "lease-revoke",
-]);
-
 /** Writes that failed, or that succeeded only in a later slot. */
 export interface Writes extends Pick<AccountEntry, "workload" | "shape" | "member"> {
+  readonly needsSpace: boolean;
   /** A late success counts as a timeout, so that a long deadline hides no outage. */
   readonly reason: string;
   count: number;
@@ -51,7 +41,7 @@ export function writeSlots(
   const classOf = classesOf(operations);
   for (let row = 0; row < operations.length; row++) {
     const shape = classOf(row);
-    if (!WRITE_SHAPES.has(shape)) continue;
+    if (!isWrite(shape)) continue;
     const member = operations.texts.members.text(operations.member.get(row));
     const startNs = operations.startNs.get(row);
     const endNs = operations.endNs.get(row);
@@ -60,7 +50,7 @@ export function writeSlots(
   }
   for (const entry of account) {
     const { shape, outcome, reason = "" } = entry;
-    if (!WRITE_SHAPES.has(shape) || outcome === "not-sent" || outcome === "expected") continue;
+    if (!isWrite(shape) || outcome === "not-sent" || outcome === "expected") continue;
     slots.add(entry, outcome === "ok" ? null : reason);
   }
   return slots.sorted();
@@ -75,7 +65,7 @@ class Slots {
     this.#deadlineNs = deadlineNs;
   }
 
-  add(writes: Omit<Writes, "reason"> & Span, error: string | null): void {
+  add(writes: Omit<AccountEntry, "outcome">, error: string | null): void {
     const { workload, shape, member, count, startNs, endNs } = writes;
     if (error === null) this.#acknowledge(writes);
     // Writes belong to the next slot, or the first ones of an outage would vanish with the last success.
@@ -85,15 +75,18 @@ class Slots {
     if (slot.acknowledged !== undefined) return;
 
     const reason = error === null || error === CANCELLED_REASON ? DEADLINE_REASON : error;
+    const added = {
+      workload,
+      shape,
+      member,
+      needsSpace: needsSpace(writes),
+      reason,
+      count,
+      endNs: Math.max(endNs, nextNs),
+    };
     slot.sent ??= [];
-    const alike = slot.sent.find(
-      (other) =>
-        other.workload === workload &&
-        other.shape === shape &&
-        other.member === member &&
-        isAlike(other.reason, reason),
-    );
-    if (alike === undefined) slot.sent.push({ workload, shape, member, reason, count, endNs: Math.max(endNs, nextNs) });
+    const alike = slot.sent.find((other) => areAlike(other, added));
+    if (alike === undefined) slot.sent.push(added);
     else {
       alike.count += count;
       alike.endNs = Math.max(alike.endNs, endNs);
@@ -120,7 +113,17 @@ function slotStartOf(atNs: number): number {
   return Math.floor(atNs / SLOT_NS) * SLOT_NS;
 }
 
+/** Only a request that waits for nothing but its commit shows both when the store commits and when it does not. */
+function isWrite(shape: string): boolean {
+  return demandsOf(shape).waitsFor === "commit";
+}
+
+function areAlike(one: Writes, other: Writes): boolean {
+  const fields = ["workload", "shape", "member", "needsSpace"] as const;
+  return fields.every((field) => one[field] === other[field]) && isSameError(one.reason, other.reason);
+}
+
 /** The store supplies the texts, so only their classes are limited in number. */
-function isAlike(one: string, other: string): boolean {
+function isSameError(one: string, other: string): boolean {
   return one === other || (classifyError(one) === classifyError(other) && isRefusal(one) === isRefusal(other));
 }

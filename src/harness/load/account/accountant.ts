@@ -4,11 +4,12 @@ import type { StreamAddress } from "../../../env/streams.ts";
 import { type GrpcError, StatusCode } from "../../../grpc/status.ts";
 import type { Account } from "../../history/account.ts";
 import { type AccountOutcome, WATCH_STREAM } from "../../model/account.ts";
+import { classifyError } from "../../model/etcd-errors.ts";
 import { DEADLINE_REASON, NOT_CONNECTED_REASON } from "../../model/history.ts";
 import { outcomeOf, reasonOf } from "../outcomes.ts";
 import type { WriteBudget } from "../write-budget.ts";
 import { type FailedRead, isStoreFailure, readMethodOf } from "./failed-reads.ts";
-import { isExpectedError, isRejection, mayBeSilent, shapeOf } from "./shapes.ts";
+import { isExpectedError, isRejection, isTxnWithoutPut, mayBeSilent, shapeOf } from "./shapes.ts";
 import { WatchStreams } from "./watch-streams.ts";
 
 const ABANDONED_REASON = "the client stopped waiting";
@@ -111,14 +112,21 @@ export class Accountant {
 
   /** Adds a request that does not go through an `AccountedChannel`, or whose outcome its sender has decided. */
   record(
-    { member, shape, startNs }: Pick<OpenRequest, "member" | "shape" | "startNs">,
+    {
+      member,
+      shape,
+      startNs,
+      path = "",
+      message,
+    }: Pick<OpenRequest, "member" | "shape" | "startNs"> & Partial<OpenRequest>,
     outcome: Exclude<AccountOutcome, "not-sent">,
     reason?: string,
     endNs: number = this.#options.nowNs(),
   ): void {
     const { account, workload } = this.#options;
     const why = reason === undefined ? {} : { reason };
-    account.add({ workload, shape, member, outcome, ...why, count: 1, startNs, endNs });
+    const hasNoPut = reason !== undefined && classifyError(reason) === "no-space" && isTxnWithoutPut(path, message);
+    account.add({ workload, shape, member, outcome, ...why, ...(hasNoPut && { hasNoPut }), count: 1, startNs, endNs });
   }
 
   #keepIfRead({ member, shape, path, message }: OpenRequest): void {

@@ -89,6 +89,17 @@ export function isExpectedError(path: string, request: unknown, error: GrpcError
   return STATE_ERRORS.get(path)?.includes(errorClass) ?? false;
 }
 
+/** Whether this is a transaction without a put in any branch, which a full store must still serve. */
+export function isTxnWithoutPut(path: string, request: unknown): boolean {
+  return path === KV.Txn.path && !hasPut(request as TxnRequest);
+}
+
+function hasPut({ success, failure }: TxnRequest): boolean {
+  return [...success, ...failure].some(
+    ({ request }) => request?.kind === "requestPut" || (request?.kind === "requestTxn" && hasPut(request.value)),
+  );
+}
+
 /** Whether the store refused the request itself. A plugin may send such a request on purpose. */
 export function isRejection(error: GrpcError): boolean {
   return REJECTIONS.includes(error.code) && !isBackpressure(error.message);

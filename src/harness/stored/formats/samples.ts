@@ -246,6 +246,7 @@ export const ACCOUNT_ENTRY: Format<AccountEntry> = format(
     member: text,
     outcome: z.enum(ACCOUNT_OUTCOMES),
     reason: text.optional(),
+    hasNoPut: z.literal(true).optional(),
     heldUpBy: z.enum(["store", "generator"]).optional(),
     count: z.number(),
     startNs: z.number(),

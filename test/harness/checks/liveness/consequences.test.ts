@@ -140,16 +140,30 @@ test("a quota explains only the lack of space", () => {
 });
 
 test("a quota does not explain the refusal of a request that needs no space", () => {
-  const kindWith = (shape, faults = fault({ errors: ["no-space"] }, 5, 20)) => {
-    const refused = { workload: "api", shape, member: "n2", outcome: "failed", reason: NO_SPACE };
+  const kindWith = (shape, faults = fault({ errors: ["no-space"] }, 5, 20), more = {}) => {
+    const refused = { workload: "api", shape, member: "n2", outcome: "failed", reason: NO_SPACE, ...more };
     const account = [{ ...refused, count: 50, startNs: 10 * S, endNs: 10 * S }];
     return kindOf({ events: [...faults, PROBED], account, hasQuota: true });
   };
   for (const shape of ["put", "lease-grant", "update", "nested-txn"]) assert.equal(kindWith(shape), "pass", shape);
-  for (const shape of ["range", "delete", "lease-keepalive", "remove", "read-only-txn"]) {
+  for (const shape of ["range", "delete", "lease-keepalive", "remove", "read-only-txn", "leader"]) {
     assert.equal(kindWith(shape), "liveness", shape);
     assert.equal(kindWith(shape, []), "liveness", `${shape} under the quota of a flag`);
   }
+  for (const shape of ["nested-txn", "multi-write-txn"]) {
+    assert.equal(kindWith(shape, undefined, { hasNoPut: true }), "liveness", shape);
+    assert.equal(kindWith(shape, [], { hasNoPut: true }), "liveness", `${shape} under the quota of a flag`);
+  }
+});
+
+test("epochs keep a refused transaction without a put apart from those with one", () => {
+  const refused = { workload: "api", shape: "nested-txn", member: "n2", outcome: "failed", reason: NO_SPACE };
+  const both = { ...refused, count: 50, startNs: 10 * S, endNs: 10 * S };
+  const account = [both, { ...both, hasNoPut: true }];
+  const { records, events, liveness } = runOf({ events: [PROBED], account, hasQuota: true });
+  const run = { seconds: 150, header: HEADER, operations: records, events, options: { liveness } };
+  const summary = agreed(run, ({ outcome }) => outcome.reasons.find(({ kind }) => kind === "liveness")?.summary, [11]);
+  assert.match(summary, /50 % of nested-txn \(api\) requests failed/);
 });
 
 test("a load that may overload the store excuses fewer errors than a threshold of 100 %", () => {
