@@ -58,6 +58,8 @@ export interface LivenessOptions extends Allowances {
   readonly topologyRttMs?: number | undefined;
   /** Whether the plan sets a quota that the store may have reached, so that it may reject writes. */
   readonly hasQuota: boolean;
+  /** The largest size of a member's database, if it is known. */
+  readonly dbBytes?: number | undefined;
   /** Whether the plan sets a memory budget, under which a reset stream is backpressure. */
   readonly hasMemoryBudget?: boolean | undefined;
   /** Whether the plan accepts the errors of an overloaded store. Default: false. */
@@ -77,6 +79,8 @@ interface LivenessState {
   /** Of the closed gaps. Absent if the earlier epochs did not count it. */
   readonly coverage?: Coverage | undefined;
   readonly floor: FloorState;
+  /** Absent if the cluster's timing is known. */
+  readonly resumptions?: readonly Span[] | undefined;
   readonly drops: Drops;
   readonly duties: Duties;
   readonly waits: readonly Wait[];
@@ -169,8 +173,9 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
     .slice(1)
     .map(({ atNs }) => ({ startNs: atNs - ELECTION_REACH * electionNs, endNs: atNs + ELECTION_REACH * electionNs }));
   const starvation = distinctStalls([...(carried?.starvation ?? []), ...options.starvation]);
-  const failovers = options.isTimingAssumed === true ? slowFailovers(run, disruptions, electionNs) : [];
-  const stalls = new Stalls(epoch.isLast ? options.starvation : starvation, recoveryNs, failovers);
+  const failovers =
+    options.isTimingAssumed === true ? slowFailovers(run, disruptions, electionNs, carried?.resumptions) : undefined;
+  const stalls = new Stalls(epoch.isLast ? options.starvation : starvation, recoveryNs, failovers?.spans);
   const context = {
     ...options,
     allowances: options,
@@ -203,6 +208,7 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
     classes: classTotals(operations, options.intervals, carried?.classes),
     coverage,
     floor: followWrites(operations, account, context, carried?.floor),
+    resumptions: failovers?.resumptions,
     drops: countDrops(account, context, carried?.drops),
     duties,
     waits: late.kept,

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
-import { between, evidenceOf, INTERNAL, kindOf, MEMBERS, S, starved } from "./scenario.ts";
+import { agreed } from "../carried-state.ts";
+import { between, evidenceOf, HEADER, INTERNAL, kindOf, MEMBERS, runOf, S, starved } from "./scenario.ts";
 
 const CORRUPT = "etcdserver: corrupt cluster";
 
@@ -50,6 +51,15 @@ test("a slow failover of a running cluster is inconclusive, and names the assume
   assert.match(found.summary, /`availability\.electionTimeout`.* assumed 1\.0 s/);
   assert.equal(kindOf(failover({ healed: 2 })), "inconclusive");
   assert.equal(kindOf(failover({ away: ["n2", "n3"], healed: 2 })), "inconclusive");
+});
+
+test("a failover is over once a later request has succeeded, so a later election does not extend it", () => {
+  // n1 returns in time to stay in office, and loses it long afterwards.
+  const scenario = { ...failover({ healed: 2, elected: 38 }), put: between(20, 30, DEADLINE_REASON) };
+  assert.equal(kindOf(scenario), "liveness");
+  const { records, events, liveness } = runOf(scenario);
+  const run = { seconds: 150, header: HEADER, operations: records, events, options: { liveness } };
+  assert.ok(agreed(run, ({ outcome }) => outcome.reasons.some(({ kind }) => kind === "liveness"), [7, 30]));
 });
 
 test("waiver assumed-timing stops at stated timing, refusals, other outages and the probes after the load", () => {
