@@ -16,6 +16,9 @@ export const ADMIN_ATTEMPTS = 3;
 /** The methods whose work grows with the store, and depends on its disk. */
 export const STORE_SCANS: readonly string[] = ["Hash", "HashKV", "Defragment", "Snapshot", "Compact"];
 
+/** A larger store may need more than the request timeout for one of `STORE_SCANS`. */
+export const SCANNED_BYTES_MAX: number = 32 * 2 ** 20;
+
 export type AdminFailure = { readonly member: string } & (
   | {
       /** A request failed `ADMIN_ATTEMPTS` times in a row, while its member served writes in one Raft term. */

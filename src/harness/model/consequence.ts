@@ -48,6 +48,8 @@ export interface Consequence {
   readonly errors?: readonly ExplainableError[] | undefined;
   /** The errors of the requests that overlap one of the fault's maintenance calls. */
   readonly errorsDuringCalls?: readonly ExplainableError[] | undefined;
+  /** Set if it does not wait for each call, so that a queue of them can block even a small store for long. */
+  readonly queuesCalls?: true | undefined;
   /** The exits of the fault's own members that are not crashes. The fault permits them with `allowCrash`. */
   readonly exits?: readonly ExplainableExit[] | undefined;
 }

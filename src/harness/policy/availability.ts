@@ -86,6 +86,10 @@ export class Availability {
     };
   }
 
+  get hasQueuedCalls(): boolean {
+    return [...this.#calling].some((fault) => this.#faults.get(fault)?.queuesCalls === true);
+  }
+
   /** The members on which the faults that slow links down explain their errors. */
   get delayed(): readonly string[] | "all" {
     if (!this.#consequences().some(slowsLinks)) return [];

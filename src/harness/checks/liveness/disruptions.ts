@@ -29,6 +29,8 @@ export interface Disruptions {
   readonly delayed: ReadonlyMap<string, SpanSet>;
   /** When a maintenance call may have blocked requests. */
   readonly calls: SpanSet;
+  /** The part of `calls` in which they may have queued up. */
+  readonly queuedCalls: SpanSet;
   readonly floor: FloorPeriods;
   /** For each fault, when it excused timeouts. Empty if the faults only took out a minority. */
   readonly excusing: ReadonlyMap<string, SpanSet>;
@@ -87,6 +89,7 @@ class Timeline {
   readonly #excused = new SpansByKey<string>();
   readonly #explained = new SpansByKey<ExplainableError>();
   readonly #explainedByCalls = new SpansByKey<ExplainableError>();
+  readonly #calls = new SpansByKey<"queued">();
   readonly #delayed = new SpansByKey<string>();
   readonly #excusing = new SpansByKey<string>();
   readonly #awayLeaders = new SpansByKey<string>();
@@ -139,6 +142,7 @@ class Timeline {
       explained,
       delayed,
       calls: new SpanSet(this.#explainedByCalls.spansOf("timeout")),
+      queuedCalls: new SpanSet(this.#calls.spansOf("queued")),
       floor: this.#floor.periods(disrupted),
       excusing: this.#hasExcusedQuorum ? SpansByKey.union(this.#excusing) : new Map(),
       failovers: new SpanSet([...SpansByKey.union(this.#awayLeaders).values()].flatMap(({ spans }) => spans)),
@@ -177,6 +181,7 @@ class Timeline {
     const { errorsDuringCalls } = this.#state.explained;
     const unfinishedNs = event.kind === "calls-ended" && event.mayContinue === true ? this.#recoveryNs : 0;
     this.#explainedByCalls.setAll(errorsDuringCalls, event.atNs, unfinishedNs);
+    this.#calls.setAll(this.#state.hasQueuedCalls ? ["queued"] : [], event.atNs, unfinishedNs);
     if (errorsDuringCalls.length > 0) this.#callsReachNs = FOREVER;
     else if (this.#callsReachNs === FOREVER)
       this.#callsReachNs = event.atNs + unfinishedNs + ELECTION_REACH * this.#electionNs;
@@ -186,19 +191,25 @@ class Timeline {
     return kind === "fault-healed" ? Math.max(atNs - HEALING_NS, this.#recovery?.startNs ?? 0) : atNs;
   }
 
-  /** Exempts the cluster during a change from `startNs` to `endNs`, and for the recovery time after it. */
+  /** Suspends all rules during a change from `startNs` to `endNs`, and for the recovery time after it. */
   #recover(startNs: number, endNs: number): void {
+    this.#exempt(startNs, endNs);
+    this.#floor.recordChange({ startNs, endNs: Math.max(endNs, this.#placedNs) });
+  }
+
+  /** Like `#recover`, but leaves the floor. */
+  #exempt(startNs: number, endNs: number): void {
     const earlier = this.#recovery;
     if (earlier !== null) this.#cluster.add("exempt", { ...earlier, endNs: Math.min(earlier.endNs, endNs) });
     const changedNs = Math.max(endNs, this.#placedNs);
     const recoveryNs = this.#state.excused.length > 0 ? this.#longRecoveryNs : this.#recoveryNs;
     this.#recovery = { startNs, endNs: changedNs + recoveryNs };
-    this.#floor.recordChange({ startNs, endNs: changedNs });
   }
 
   #newTerm({ kind, member, atNs }: Extract<RunEvent, { kind: "leader" | "election" }>): void {
+    // A call may cost a leader its office. The floor stays, or a store that elects forever would excuse itself.
     if (this.#leader !== null && atNs <= this.#callsReachNs)
-      this.#recover(atNs - ELECTION_REACH * this.#electionNs, atNs);
+      this.#exempt(atNs - ELECTION_REACH * this.#electionNs, atNs);
     // The start of a delay leaves a hole in the heartbeats, so a delayed member may depose the leader of all.
     if (this.#delayed.isAnyOpen) {
       const election = { startNs: atNs - ELECTION_REACH * this.#electionNs, endNs: atNs + this.#recoveryNs };

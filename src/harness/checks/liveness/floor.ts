@@ -3,12 +3,14 @@
  * Where not even that is demanded, a long outage gets a warning.
  */
 import { assert } from "../../../base/assert.ts";
+import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { sum } from "../../../base/sum.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { Interval, Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { type AccountEntry, MIX } from "../../model/account.ts";
+import { SCANNED_BYTES_MAX } from "../../model/admin.ts";
 import { classifyError, isRefusal, isStreamReset } from "../../model/etcd-errors.ts";
 import { ALL_WRITES } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
@@ -24,11 +26,13 @@ import { type WriteSlot, type Writes, writeSlots } from "./write-slots.ts";
 
 /** A longer outage below the floor is checked in parts, so that a run in epochs can stop before it has ended. */
 const PART_RECOVERIES = 18;
-/** A failure and an excused outage that are this close together are one outage. */
+/** Two outages that are this close together are one: in two phases, or a failure and an excused one. */
 const CONTINUATION_NS = 1e9;
 
 interface FloorContext extends ErrorContext {
   readonly allowances: Allowances;
+  /** The largest size of a member's database, if it is known. */
+  readonly dbBytes?: number | undefined;
 }
 
 /** A time in which writes were sent, and no member acknowledged any. */
@@ -111,8 +115,12 @@ function couldBeMissed(atNs: number, interval: Interval, context: FloorContext):
   return limitOf({ workload: MIX, shape: "put", interval }, context.allowances) === ERROR_RATE_MAX;
 }
 
-function isOverQuota({ reason, endNs }: Writes, startNs: number, { hasQuota, disruptions }: FloorContext): boolean {
-  if (classifyError(reason) !== "no-space") return false;
+function isOverQuota(
+  { reason, needsSpace, endNs }: Writes,
+  startNs: number,
+  { hasQuota, disruptions }: FloorContext,
+): boolean {
+  if (!needsSpace || classifyError(reason) !== "no-space") return false;
   return hasQuota || disruptions.explained.get("no-space")?.touches(startNs, endNs) === true;
 }
 
@@ -120,7 +128,7 @@ function isOverQuota({ reason, endNs }: Writes, startNs: number, { hasQuota, dis
 function isCovered(
   { workload, shape, member, reason, endNs }: Writes,
   { startNs, interval, isQueueing }: { startNs: number; interval: Interval; isQueueing: boolean },
-  { disruptions, allowances, mayOverload, hasMemoryBudget }: FloorContext,
+  { disruptions, allowances, mayOverload, hasMemoryBudget, dbBytes }: FloorContext,
 ): boolean {
   if (disruptions.floor.members.get(member)?.touches(startNs, startNs) !== true) return false;
   // A threshold bounds the errors of a whole interval, and lets one outage have them all.
@@ -132,12 +140,16 @@ function isCovered(
   if (!followsLoad) return true;
   if (mayOverload === true) return false;
   if (seeksCapacity(interval.phase) && isQueueing) return false;
-  return !disruptions.calls.touches(startNs, endNs);
+  // A call that hangs in a small store is a symptom of the outage, and no cause, unless others have queued up before it.
+  const isSmall = dbBytes !== undefined && dbBytes <= SCANNED_BYTES_MAX;
+  return !(isSmall ? disruptions.queuedCalls : disruptions.calls).touches(startNs, endNs);
 }
 
 /** Finds the outages that lie within one of some periods, from writes and acknowledgements in order of time. */
 class OutageFinder {
   readonly #periods: SpanSet;
+  readonly #phases: readonly Span[];
+  readonly #measured: SpanSet;
   readonly #context: FloorContext;
   readonly #recoveryNs: number;
   readonly #partNs: number;
@@ -146,6 +158,8 @@ class OutageFinder {
 
   constructor(periods: SpanSet, earlier: Outages, context: FloorContext, partRecoveries = Number.POSITIVE_INFINITY) {
     this.#periods = periods;
+    this.#phases = phaseSpans(context.intervals);
+    this.#measured = new SpanSet(context.intervals);
     this.#context = context;
     this.#recoveryNs = context.disruptions.floor.recoveryNs;
     this.#partNs = partRecoveries * this.#recoveryNs;
@@ -157,12 +171,15 @@ class OutageFinder {
     const period = spanAt(this.#periods.spans, atNs);
     const [reason] = sent.map((writes) => writes.reason).sort();
     if (period === undefined || reason === undefined) return;
+    const phase = spanAt(this.#phases, atNs);
+    assert(phase !== undefined, "only measured writes are followed", { atNs });
     const isPartComplete = this.#current !== null && atNs - this.#current.startNs >= this.#partNs;
-    if (isPartComplete || this.#isOver(atNs)) this.endAt(atNs);
+    if (isPartComplete || this.#isOver(atNs) || this.#resumesIn(phase, atNs)) this.endAt(atNs);
 
     const soFar = this.#current ?? { startNs: atNs, endNs: atNs, interval: name, writes: 0, members: [], stalledNs: 0 };
     assert(soFar.startNs <= atNs, "writes are followed in order of time", { startNs: soFar.startNs, atNs });
-    const lastEndNs = Math.min(period.endNs, Math.max(...sent.map(({ endNs }) => endNs)));
+    // After its phase, a lost write may wait for its timeout while the store would commit any other.
+    const lastEndNs = Math.min(period.endNs, phase.endNs, Math.max(...sent.map(({ endNs }) => endNs)));
     const added = { startNs: soFar.endNs, endNs: Math.max(soFar.endNs, lastEndNs) };
     const canBeStalled = sent.some((writes) => !isRefusal(writes.reason));
     this.#current = {
@@ -194,12 +211,25 @@ class OutageFinder {
     return { current: this.#current, long: this.#long };
   }
 
-  /** An outage ends with its period, and does not reach across a time without writes, which is unchecked. */
+  /** Whether the writes paused, and resume in a later phase. The store may have been able to commit in between. */
+  #resumesIn(phase: Span, atNs: number): boolean {
+    if (this.#current === null || this.#current.endNs > phase.startNs) return false;
+    return this.#measured.sharedNs({ startNs: this.#current.endNs, endNs: atNs }) > CONTINUATION_NS;
+  }
+
+  /** An outage ends with its period, and does not reach across a recovery time without writes, which is unchecked. */
   #isOver(atNs: number): boolean {
     if (this.#current === null) return false;
     const period = spanAt(this.#periods.spans, this.#current.startNs);
     return period === undefined || atNs >= period.endNs || atNs > this.#current.endNs + this.#recoveryNs;
   }
+}
+
+/** Joins the intervals of each phase, or of each slice of one. */
+function phaseSpans(intervals: readonly Interval[]): readonly Span[] {
+  return [...groupBy(intervals, ({ phase }) => phase.name).values()]
+    .flatMap((own) => new SpanSet(own).spans)
+    .sort((a, b) => a.startNs - b.startNs);
 }
 
 function verdictOf(outage: WriteOutage, recoveryNs: number): "missed" | "stalled" | "too-few-writes" {

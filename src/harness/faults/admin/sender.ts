@@ -9,7 +9,7 @@ import type { Clock } from "../../../env/clock.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import type { LaunchedCluster } from "../../cluster/cluster.ts";
-import { ADMIN_ATTEMPTS, STORE_SCANS } from "../../model/admin.ts";
+import { ADMIN_ATTEMPTS, SCANNED_BYTES_MAX, STORE_SCANS } from "../../model/admin.ts";
 import { classifyError, isAdminRefusal, isStreamReset, isTimeout } from "../../model/etcd-errors.ts";
 import { ELECTION_TIMEOUT_MS, requestTimeoutMsOf } from "../../plan/effective-settings.ts";
 import type { FaultContext } from "../fault.ts";
@@ -21,8 +21,6 @@ export const UNUSED_KEY = "faultline/admin";
 /** The timeout of the requests that get no verdict, such as the sender's own writes. */
 export const BRIEFLY: { readonly timeoutMs: number } = { timeoutMs: 1000 };
 const WRITE_INTERVAL_MS = 250;
-/** A larger store may need more than the request timeout for one of `STORE_SCANS`. */
-const SCANNED_BYTES_MAX = 32 * 2 ** 20;
 /** Go etcd pauses after every 1,000 revisions that a compaction has looked at. */
 const COMPACTED_BYTES_MAX = 8 * 2 ** 20;
 const REASON_MAX_CHARACTERS = 200;

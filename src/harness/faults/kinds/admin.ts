@@ -92,10 +92,11 @@ function drawSettings(draw: Draw): Readonly<Record<string, unknown>> {
   };
 }
 
-function consequenceOf({ requests }: Admin, { cluster }: FaultContext): Consequence {
+function consequenceOf({ requests, abandonAfterMs }: Admin, { cluster }: FaultContext): Consequence {
+  if (requests.every((group) => CHEAP.includes(group))) return {};
+  const calls: Consequence = abandonAfterMs === undefined ? MAINTENANCE : { ...MAINTENANCE, queuesCalls: true };
   // After a change of users or roles, etcd rejects the requests that were authorized before it.
-  if (requests.includes("auth") && cluster.logins !== undefined) return { ...MAINTENANCE, errors: ["expired-login"] };
-  return requests.every((group) => CHEAP.includes(group)) ? {} : MAINTENANCE;
+  return requests.includes("auth") && cluster.logins !== undefined ? { ...calls, errors: ["expired-login"] } : calls;
 }
 
 async function sustain(admin: Admin, session: AdminSession, ended: AbortSignal): Promise<void> {

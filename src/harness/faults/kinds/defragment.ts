@@ -64,6 +64,6 @@ export const DEFRAGMENT: BuiltInFault<Defragment> = {
       await context.maintain(() => allOf(members.map(defragment)));
       await context.maintain(() => compareHashes(context));
     });
-    return { ...effect, consequence: MAINTENANCE };
+    return { ...effect, consequence: (together ?? 1) > 1 ? { ...MAINTENANCE, queuesCalls: true } : MAINTENANCE };
   },
 };

@@ -52,6 +52,7 @@ export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measur
         hasQuota(plan, registry, dbBytes) ||
         events.some((event) => event.kind === "ended-early" && event.cause === "quota"),
       cpuSaturation,
+      dbBytes,
     },
     interruptedBy: events.find((event) => event.kind === "interrupted")?.signal ?? null,
   };

@@ -22,6 +22,7 @@ import {
   NO_LEADER,
   runOf,
   S,
+  STEADY,
   starved,
 } from "./scenario.ts";
 
@@ -118,6 +119,22 @@ test("a few failed writes are inconclusive, and a time without writes is uncheck
   );
 });
 
+test("an outage reaches into a later phase only if that goes on writing, and does not outlast its last phase", () => {
+  /** The puts fail from 13 s to 25 s. A phase ends at each of `ends`, and only `isSent` puts are sent. */
+  const kindWith = (ends, isSent, put = between(13, 25, NO_LEADER)) => {
+    const intervals = ends.map((end, i) => {
+      const phase = { ...STEADY, name: `p${i}` };
+      return { phase, name: "f", faults: ["f"], startNs: (ends[i - 1] ?? 0) * S, endNs: end * S };
+    });
+    return kindWithOnly(isSent, { events: DEAF_LEADER, put, intervals, deadlineMs: 20_000 });
+  };
+  const outside = (from, to) => (second) => second < from || second >= to;
+  assert.equal(kindWith([15, 23, 40], outside(15, 23)), "pass");
+  assert.equal(kindWith([15, 23, 40], outside(15, 15)), "liveness");
+  const waitUntil = (end) => (second) => second >= 13 && second < 15 && end - second;
+  assert.equal(kindWith([15], outside(15, 40), waitUntil(25)), "pass");
+});
+
 test("each change starts the recovery time again, but an election does not", () => {
   const kindWith = (...more) => kindOf({ events: [...DEAF_LEADER, ...more], put: NO_WRITES });
   assert.equal(kindWith(step("n1", "changing", 20)), "pass,warning");
@@ -139,9 +156,32 @@ test("what allows errors also allows them below the floor, and no other errors",
   assert.equal(kindWith(NO_LEADER, {}, ...fault({ clients: ["n2", "n3"] }, 2, 38, "g")), "pass,warning");
   assert.equal(kindWith(OLD_LOGIN, {}, ...fault({ errors: ["expired-login"] }, 2, 38, "g")), "pass,warning");
   assert.equal(kindWith(OLD_LOGIN, {}), "liveness");
-  const call = [...fault(MAINTENANCE, 2, 38, "g"), { atNs: 3 * S, kind: "calls-started", fault: "g" }];
-  assert.equal(kindWith(DEADLINE_REASON, {}, ...call), "pass,warning");
-  assert.equal(kindWith(INTERNAL, {}, ...call), "liveness");
+});
+
+test("a call that hangs suspends the floor only if it can block the store for that long", () => {
+  const kindWith = (consequence, dbBytes, reason = DEADLINE_REASON, ...more) => {
+    const call = [...fault(consequence, 2, 38, "g"), { atNs: 3 * S, kind: "calls-started", fault: "g" }];
+    return kindOf({ events: [...DEAF_LEADER, ...call, ...more], put: between(2, 38, reason), dbBytes });
+  };
+  const small = 32 * 2 ** 20;
+  assert.equal(kindWith(MAINTENANCE, small), "liveness");
+  assert.equal(kindWith(MAINTENANCE, small, NO_LEADER, leader("n2", 15, 3), leader("n3", 28, 4)), "liveness");
+  assert.equal(kindWith(MAINTENANCE, small + 1), "pass,warning");
+  assert.equal(kindWith(MAINTENANCE, undefined), "pass,warning");
+  assert.equal(kindWith({ ...MAINTENANCE, queuesCalls: true }, small), "pass,warning");
+  assert.equal(kindWith(MAINTENANCE, undefined, INTERNAL), "liveness");
+});
+
+test("a quota excuses below the floor only the writes that need space", () => {
+  const kindWith = (request) => {
+    const refused = { workload: "api", member: "n2", outcome: "failed", reason: NO_SPACE, count: 1, ...request };
+    const account = Array.from({ length: 30 }, (_, i) => ({ ...refused, startNs: (5 + i) * S, endNs: (5 + i) * S }));
+    const probed = { atNs: 63 * S, kind: "recovery-probed", startNs: 62 * S, members: [], shapes: [], failures: [] };
+    return kindOf({ events: [...DEAF_LEADER, probed], put: between(2, 38, NO_SPACE), account, hasQuota: true });
+  };
+  assert.equal(kindWith({ shape: "multi-write-txn" }), "pass");
+  assert.equal(kindWith({ shape: "multi-write-txn", hasNoPut: true }), "liveness");
+  assert.equal(kindWith({ shape: "unlock" }), "liveness");
 });
 
 test("a closed loop excuses an outage only if its writes were queueing before it", () => {
