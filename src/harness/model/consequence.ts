@@ -48,8 +48,8 @@ export interface Consequence {
   readonly errors?: readonly ExplainableError[] | undefined;
   /** The errors of the requests that overlap one of the fault's maintenance calls. */
   readonly errorsDuringCalls?: readonly ExplainableError[] | undefined;
-  /** Set if it does not wait for each call, so that a queue of them can block even a small store for long. */
-  readonly queuesCalls?: true | undefined;
+  /** Set if each member gets one call at a time, which cannot block a small store for long. That leaves the floor. */
+  readonly awaitsCalls?: true | undefined;
   /** The exits of the fault's own members that are not crashes. The fault permits them with `allowCrash`. */
   readonly exits?: readonly ExplainableExit[] | undefined;
 }
@@ -65,7 +65,10 @@ export const OUTAGE: Consequence = { demands: "nothing" };
 export const DELAY: Consequence = { errors: ["timeout", "backpressure", "unavailable"] };
 
 /** A member may block its requests while it compacts, defragments or hashes its store. */
-export const MAINTENANCE: Consequence = { errorsDuringCalls: ["timeout", "backpressure"] };
+export const MAINTENANCE: Consequence = { errorsDuringCalls: ["timeout", "backpressure"], awaitsCalls: true };
+
+/** Concurrent or abandoned calls queue up in a member, and can block it for any time. */
+export const QUEUED_MAINTENANCE: Consequence = { errorsDuringCalls: ["timeout", "backpressure"] };
 
 export function explainsNothing(consequence: Consequence): boolean {
   return Object.values(consequence).every((part) => part === undefined);

@@ -86,8 +86,10 @@ export class Availability {
     };
   }
 
+  /** Whether a fault has calls under way that may be queueing up. */
   get hasQueuedCalls(): boolean {
-    return [...this.#calling].some((fault) => this.#faults.get(fault)?.queuesCalls === true);
+    const calling = [...this.#calling].map((fault) => this.#faults.get(fault));
+    return calling.some((consequence) => consequence?.errorsDuringCalls !== undefined && !consequence.awaitsCalls);
   }
 
   /** The members on which the faults that slow links down explain their errors. */
@@ -104,7 +106,7 @@ export class Availability {
     const consequences = this.#consequences();
     if (consequences.length < this.#faults.size) return null;
     if (consequences.some(({ demands }) => demands === "nothing")) return null;
-    if (!consequences.some(({ demands, links }) => demands === "floor" || links !== undefined)) return null;
+    if (!consequences.some(leavesFloor)) return null;
 
     const view = this.#view();
     const majority = workingMajority(view);
@@ -223,6 +225,10 @@ export class Availability {
 
 function takesOut(consequence: Consequence | undefined): boolean {
   return excusesAnyError(consequence) || consequence?.members !== undefined || consequence?.clients !== undefined;
+}
+
+function leavesFloor({ demands, links, awaitsCalls }: Consequence): boolean {
+  return demands === "floor" || links !== undefined || awaitsCalls === true;
 }
 
 export function excusesAnyError(consequence: Consequence | undefined): boolean {

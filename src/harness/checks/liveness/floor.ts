@@ -97,11 +97,14 @@ export function followWrites(
       isQueueing = acknowledged === "queued";
       isChecked ||= interval !== undefined && couldBeMissed(startNs, interval, context);
     } else if (interval !== undefined) {
-      // A full store works as it should when it refuses writes.
-      const unserved = sent.filter((writes) => !isOverQuota(writes, startNs, context));
-      const covered = unserved.filter((writes) => isCovered(writes, { startNs, interval, isQueueing }, context));
-      excused.add(unserved, startNs, interval);
-      belowFloor.add(covered, startNs, interval);
+      // A store that rightly refuses a write could not have acknowledged it, so the lack of a success proves nothing.
+      if (sent.some((writes) => isOverQuota(writes, startNs, context))) excused.endAt(startNs);
+      else excused.add(sent, startNs, interval);
+
+      const ofMajority = sent.filter(({ member }) => disruptions.floor.members.get(member)?.touches(startNs, startNs));
+      const covered = ofMajority.filter((writes) => isCovered(writes, { startNs, interval, isQueueing }, context));
+      if (ofMajority.some((writes) => isRightlyRefused(writes, startNs, context))) belowFloor.endAt(startNs);
+      else belowFloor.add(covered, startNs, interval);
     }
   }
   const unsettled = slots.filter(({ startNs }) => startNs >= epoch.settledNs);
@@ -112,6 +115,7 @@ function couldBeMissed(atNs: number, interval: Interval, context: FloorContext):
   const { periods, recoveryNs } = context.disruptions.floor;
   const period = spanAt(periods.spans, atNs);
   if (period === undefined || atNs < period.startNs + recoveryNs || context.mayOverload === true) return false;
+  if (blockingCalls(context).touches(atNs, atNs)) return false;
   return limitOf({ workload: MIX, shape: "put", interval }, context.allowances) === ERROR_RATE_MAX;
 }
 
@@ -124,25 +128,32 @@ function isOverQuota(
   return hasQuota || disruptions.explained.get("no-space")?.touches(startNs, endNs) === true;
 }
 
-/** Whether these writes went to a member of the majority, and nothing else allows their error. */
+function isRightlyRefused(writes: Writes, startNs: number, context: FloorContext): boolean {
+  if (classifyError(writes.reason) !== "expired-login") return isOverQuota(writes, startNs, context);
+  return context.disruptions.explained.get("expired-login")?.touches(startNs, writes.endNs) === true;
+}
+
+/** Whether neither the plan nor a maintenance call allows the error of these writes. */
 function isCovered(
-  { workload, shape, member, reason, endNs }: Writes,
+  { workload, shape, reason, endNs }: Writes,
   { startNs, interval, isQueueing }: { startNs: number; interval: Interval; isQueueing: boolean },
-  { disruptions, allowances, mayOverload, hasMemoryBudget, dbBytes }: FloorContext,
+  context: FloorContext,
 ): boolean {
-  if (disruptions.floor.members.get(member)?.touches(startNs, startNs) !== true) return false;
+  const { allowances, mayOverload, hasMemoryBudget } = context;
   // A threshold bounds the errors of a whole interval, and lets one outage have them all.
   if (limitOf({ workload, shape, interval }, allowances) > ERROR_RATE_MAX) return false;
-  if (classifyError(reason) === "expired-login")
-    return disruptions.explained.get("expired-login")?.touches(startNs, endNs) !== true;
 
   const followsLoad = !isRefusal(reason) || (hasMemoryBudget === true && isStreamReset(reason));
   if (!followsLoad) return true;
   if (mayOverload === true) return false;
   if (seeksCapacity(interval.phase) && isQueueing) return false;
-  // A call that hangs in a small store is a symptom of the outage, and no cause, unless others have queued up before it.
+  return !blockingCalls(context).touches(startNs, endNs);
+}
+
+/** When calls may have caused an outage. In a small store, a single call that hangs is only a symptom of one. */
+function blockingCalls({ disruptions, dbBytes }: FloorContext): SpanSet {
   const isSmall = dbBytes !== undefined && dbBytes <= SCANNED_BYTES_MAX;
-  return !(isSmall ? disruptions.queuedCalls : disruptions.calls).touches(startNs, endNs);
+  return isSmall ? disruptions.queuedCalls : disruptions.calls;
 }
 
 /** Finds the outages that lie within one of some periods, from writes and acknowledgements in order of time. */

@@ -7,7 +7,7 @@ import type { Operations } from "../../history/operations.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { classesOf } from "../../metrics/tally.ts";
 import { type AccountEntry, demandsOf, MIX, needsSpace } from "../../model/account.ts";
-import { classifyError, isRefusal } from "../../model/etcd-errors.ts";
+import { classifyError, isCompacted, isRefusal } from "../../model/etcd-errors.ts";
 import { CANCELLED_REASON, DEADLINE_REASON } from "../../model/history.ts";
 
 const SLOT_NS = 100e6;
@@ -46,7 +46,9 @@ export function writeSlots(
     const startNs = operations.startNs.get(row);
     const endNs = operations.endNs.get(row);
     const error = operations.isOk(row) ? null : operations.reason(row);
-    slots.add({ workload: MIX, shape, member, count: 1, startNs, endNs }, error);
+    // A store finds that the revision is compacted when it applies the committed transaction.
+    const isCommitted = error === null || (shape === "look-back" && isCompacted(error));
+    slots.add({ workload: MIX, shape, member, count: 1, startNs, endNs }, isCommitted ? null : error);
   }
   for (const entry of account) {
     const { shape, outcome, reason = "" } = entry;

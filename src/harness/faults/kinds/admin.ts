@@ -3,7 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { allMemberNames, memberOf } from "../../cluster/cluster.ts";
-import { type Consequence, MAINTENANCE } from "../../model/consequence.ts";
+import { type Consequence, MAINTENANCE, QUEUED_MAINTENANCE } from "../../model/consequence.ts";
 import { duration } from "../../plan/duration.ts";
 import type { Draw } from "../../plan/ranges.ts";
 import { grantInvertedRange, invalidBeforeStart, invalidRequestsOf } from "../admin/invalid.ts";
@@ -94,7 +94,7 @@ function drawSettings(draw: Draw): Readonly<Record<string, unknown>> {
 
 function consequenceOf({ requests, abandonAfterMs }: Admin, { cluster }: FaultContext): Consequence {
   if (requests.every((group) => CHEAP.includes(group))) return {};
-  const calls: Consequence = abandonAfterMs === undefined ? MAINTENANCE : { ...MAINTENANCE, queuesCalls: true };
+  const calls = abandonAfterMs === undefined ? MAINTENANCE : QUEUED_MAINTENANCE;
   // After a change of users or roles, etcd rejects the requests that were authorized before it.
   return requests.includes("auth") && cluster.logins !== undefined ? { ...calls, errors: ["expired-login"] } : calls;
 }

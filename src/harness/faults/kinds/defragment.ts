@@ -1,7 +1,7 @@
 /** The fault `defragment`: defragments the members' backends repeatedly. */
 
 import { z } from "zod";
-import { MAINTENANCE } from "../../model/consequence.ts";
+import { MAINTENANCE, QUEUED_MAINTENANCE } from "../../model/consequence.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import { allOf, Maintenance } from "../admin/maintenance.ts";
@@ -64,6 +64,6 @@ export const DEFRAGMENT: BuiltInFault<Defragment> = {
       await context.maintain(() => allOf(members.map(defragment)));
       await context.maintain(() => compareHashes(context));
     });
-    return { ...effect, consequence: (together ?? 1) > 1 ? { ...MAINTENANCE, queuesCalls: true } : MAINTENANCE };
+    return { ...effect, consequence: (together ?? 1) > 1 ? QUEUED_MAINTENANCE : MAINTENANCE };
   },
 };

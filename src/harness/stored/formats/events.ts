@@ -33,7 +33,7 @@ const consequence = z
     clients: texts,
     errors,
     errorsDuringCalls: errors,
-    queuesCalls: z.literal(true),
+    awaitsCalls: z.literal(true),
     exits,
   })
   .partial();

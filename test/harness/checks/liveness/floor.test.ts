@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { checkLiveness } from "../../../../src/harness/checks/liveness/liveness.ts";
 import { receiversOf } from "../../../../src/harness/faults/network/links.ts";
 import { Operations } from "../../../../src/harness/history/operations.ts";
-import { DELAY, FLOOR, MAINTENANCE, OUTAGE } from "../../../../src/harness/model/consequence.ts";
+import { DELAY, FLOOR, MAINTENANCE, OUTAGE, QUEUED_MAINTENANCE } from "../../../../src/harness/model/consequence.ts";
 import { ALL_WRITES } from "../../../../src/harness/model/failure.ts";
 import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
 import { decideOutcome } from "../../../../src/harness/model/outcome.ts";
@@ -30,6 +30,7 @@ const FOUR = [...MEMBERS, "n4"];
 const FIVE = [...FOUR, "n5"];
 const TIMING = { deadlineMs: 2000, electionTimeoutMs: 1000, topologyRttMs: 0 };
 const NO_SPACE = "resource exhausted: etcdserver: mvcc: database space exceeded";
+const COMPACTED = "out of range: etcdserver: mvcc: required revision has been compacted";
 const OLD_LOGIN = "invalid argument: etcdserver: revision of auth store is old";
 
 /** "n1>n2" is one direction of a link, and "n1-n2" both. */
@@ -168,8 +169,34 @@ test("a call that hangs suspends the floor only if it can block the store for th
   assert.equal(kindWith(MAINTENANCE, small, NO_LEADER, leader("n2", 15, 3), leader("n3", 28, 4)), "liveness");
   assert.equal(kindWith(MAINTENANCE, small + 1), "pass,warning");
   assert.equal(kindWith(MAINTENANCE, undefined), "pass,warning");
-  assert.equal(kindWith({ ...MAINTENANCE, queuesCalls: true }, small), "pass,warning");
+  assert.equal(kindWith(QUEUED_MAINTENANCE, small), "pass,warning");
   assert.equal(kindWith(MAINTENANCE, undefined, INTERNAL), "liveness");
+});
+
+test("a call that hangs does not excuse a store that never fails over", () => {
+  const kindWith = (consequence) => {
+    const call = [...fault(consequence, 1, 38, "g"), { atNs: 3 * S, kind: "calls-started", fault: "g" }];
+    const events = [leader("n1"), ...fault({ members: ["n1"] }), ...call];
+    return kindOf({ events, put: between(3, 36, DEADLINE_REASON), dbBytes: 1e6 });
+  };
+  assert.equal(kindWith(MAINTENANCE), "liveness");
+  // Stored runs have this consequence for all calls.
+  assert.equal(kindWith({ errorsDuringCalls: ["timeout", "backpressure"] }), "pass,warning");
+});
+
+test("a write that the majority rightly refuses ends an outage, since it could not have succeeded", () => {
+  /** Each second, one write to n2 is lost. The others are refused by `refusing`, and time out elsewhere. */
+  const kindWith = (reason, refusing, plan) => {
+    const errorOf = (member, i) => (refusing.includes(member) && i % 30 !== 1 ? reason : DEADLINE_REASON);
+    const events = [...DEAF_LEADER, ...fault({ errors: ["expired-login"] }, 2, 38, "g")];
+    return kindOf({ events, put: (second, member, i) => between(2, 36, errorOf(member, i))(second), ...plan });
+  };
+  assert.equal(kindWith(NO_SPACE, MEMBERS, { hasQuota: true }), "pass");
+  assert.equal(kindWith(OLD_LOGIN, MEMBERS), "pass,warning");
+  assert.equal(kindWith(COMPACTED, MEMBERS, { form: "look-back" }), "pass");
+  assert.equal(kindWith(COMPACTED, MEMBERS), "liveness");
+  assert.equal(kindWith(NO_SPACE, ["n1"], { hasQuota: true }), "liveness");
+  assert.equal(kindWith(OLD_LOGIN, ["n1"]), "liveness");
 });
 
 test("a quota excuses below the floor only the writes that need space", () => {
@@ -177,7 +204,7 @@ test("a quota excuses below the floor only the writes that need space", () => {
     const refused = { workload: "api", member: "n2", outcome: "failed", reason: NO_SPACE, count: 1, ...request };
     const account = Array.from({ length: 30 }, (_, i) => ({ ...refused, startNs: (5 + i) * S, endNs: (5 + i) * S }));
     const probed = { atNs: 63 * S, kind: "recovery-probed", startNs: 62 * S, members: [], shapes: [], failures: [] };
-    return kindOf({ events: [...DEAF_LEADER, probed], put: between(2, 38, NO_SPACE), account, hasQuota: true });
+    return kindWithOnly((second) => second < 2, { events: [...DEAF_LEADER, probed], account, hasQuota: true });
   };
   assert.equal(kindWith({ shape: "multi-write-txn" }), "pass");
   assert.equal(kindWith({ shape: "multi-write-txn", hasNoPut: true }), "liveness");
