@@ -18,6 +18,13 @@ test("one success hides no corrupt backup, failing Defragment or failing compact
   }
 });
 
+test("a compaction that fails after it has taken effect fails the run, although the store is full", async (t) => {
+  const workspace = workspaceOf(t, 3, { members: 1, faults: [{ quota: { megabytes: 4 }, duration: "2s" }] });
+  const { code, stdout, stderr } = await runOnFlawed(workspace, "failing-compaction");
+  assert.equal(code, 1, stdout + stderr);
+  assert.match(stdout, /Compact failed 3 times in a row/);
+});
+
 test("no network fault is verified on members that bypass their proxies", async (t) => {
   const faults = [
     { partition: { isolate: "leader" } },

@@ -19,6 +19,13 @@ test("a compaction that takes effect but never responds fails the run", async (t
   assertResult(await runOnFlawed(workspace, "hanging-compaction"), 1, /Compact failed 3 times/);
 });
 
+test("the compaction of `fall-behind` gets a verdict too", async (t) => {
+  const workspace = workspaceOf(t, 8, {
+    faults: [{ "fall-behind": { member: "follower" }, at: "5s", duration: "1s" }],
+  });
+  assertResult(await runOnFlawed(workspace, "failing-compaction"), 1, /Compact failed 3 times/);
+});
+
 test("a leadership transfer that hangs fails the run", async (t) => {
   const workspace = workspaceOf(t, 15, { members: 2, faults: [{ "move-leader": {} }] });
   assertResult(await runOnFlawed(workspace, "hanging-transfer"), 1, /MoveLeader failed 3 times/);

@@ -18,6 +18,7 @@ const FLAWS = {
   },
   "refused-defragment": () => afterFirst(Maintenance.Defragment, () => Promise.reject(BUSY)),
   "hanging-compaction": () => afterFirst(KV.Compact, (serve) => serve().then(() => new Promise(() => {}))),
+  "failing-compaction": () => intercept(KV.Compact, (serve) => serve().then(() => Promise.reject(BROKEN))),
   "hanging-transfer": () => intercept(Maintenance.MoveLeader, () => new Promise(() => {})),
   "full-refuses-transactions"() {
     let isFull = false;

@@ -27,19 +27,27 @@ export class Maintenance {
   }
 
   /**
-   * Compacts physically, so the response follows the deletion of the old revisions. A repeated attempt asks for a
-   * `later` revision, because the failed one may have taken effect. Resolves with the compacted revision.
+   * Resolves with the compacted revision. The response to a `physical` compaction follows the deletion of the old
+   * revisions. A failed attempt may have taken effect, and the store would then just refuse the same revision, so each
+   * further attempt asks for the next one if that exists.
    */
-  compact(member: string, first: number, later?: () => Promise<number>): Promise<number> {
+  compact(member: string, first: number, { physical = true }: { readonly physical?: boolean } = {}): Promise<number> {
     let attempts = 0;
+    let revision = first;
     const call = async ({ kv }: EtcdClient, options: CallOptions): Promise<number> => {
       attempts++;
-      const revision = attempts > 1 && later !== undefined ? await later() : first;
-      await kv.compact({ revision, physical: true }, options);
+      if (attempts > 1 && revision < (await this.newestRevision())) revision++;
+      await kv.compact({ revision, physical }, options);
       return revision;
     };
     const mayBeSlow = this.#context.storeSettings?.mayCompactSlowly === true;
     return this.#sender.send(member, "Compact", call, { timeoutMs: CALL_TIMEOUT_MS, mayBeSlow });
+  }
+
+  /** The highest revision that a member reports; 0 if none responds. */
+  async newestRevision(): Promise<number> {
+    const revisions = Object.values(await this.#context.cluster.revisions());
+    return Math.max(0, ...revisions.map((revision) => revision ?? 0));
   }
 
   /** Sends `concurrency` requests at once, which queue in the member. Resolves with the bytes that they freed. */

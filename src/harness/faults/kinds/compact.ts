@@ -45,21 +45,15 @@ export const COMPACT: BuiltInFault<Compact> = {
   compacts: true,
   minMembers: () => 1,
   async inject({ everyMs, keep }, context) {
-    const { cluster } = context;
     const operator = new Operator(context);
     const maintenance = new Maintenance(context, operator);
     let compacted = 0;
-    const revisionNow = async (): Promise<number> => {
-      const revisions = Object.values(await cluster.revisions()).filter((revision) => revision !== null);
-      const revision = Math.max(0, ...revisions) - keep;
-      if (revision <= compacted)
-        throw new TaskError(`there was nothing to compact at revision ${revision + keep}, with keep: ${keep}`);
-      return revision;
-    };
     const description = `the store is compacted every ${everyMs} ms, keeping ${keep} revisions`;
     const effect = operator.repeating("compaction", everyMs, description, async (member) => {
-      const revision = await revisionNow();
-      compacted = await context.maintain(() => maintenance.compact(member, revision, revisionNow));
+      const revision = (await maintenance.newestRevision()) - keep;
+      if (revision <= compacted)
+        throw new TaskError(`there was nothing to compact at revision ${revision + keep}, with keep: ${keep}`);
+      compacted = await context.maintain(() => maintenance.compact(member, revision));
       await context.maintain(() => compareHashes(context));
     });
     return { ...effect, consequence: MAINTENANCE };

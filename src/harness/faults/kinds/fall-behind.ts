@@ -1,18 +1,18 @@
 /** The fault `fall-behind`: keeps a member down until it can catch up only by snapshot. */
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import type { EtcdClient } from "../../../client/client.ts";
 import { readMetrics } from "../../../client/metrics.ts";
 import { allMemberNames, isMember, lastingMemberNames, memberOf } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
+import { Maintenance } from "../admin/maintenance.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { appendEntries, entriesToFallBehind, FALL_BEHIND_TIMEOUT_MS, SHORT_LOG_FLAGS } from "../members/behind.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
 import { lockMembership } from "../members/membership-lock.ts";
-import { Operator } from "../members/operator.ts";
+import { isTaskFailure, Operator } from "../members/operator.ts";
 import { waitUntilServing } from "../members/rolling.ts";
 import { peerLinks } from "../network/links.ts";
 import { addToxics, type PlacedToxic, removeToxics } from "../network/toxics.ts";
@@ -102,7 +102,7 @@ async function forceSnapshot(
       value: await appendEntries(operator, others, behind, { untilMs }, context),
       unit: "count",
     });
-    const storeBytes = await compact(others.map((other) => operator.at(other)));
+    const storeBytes = await compact(others, operator, context);
     const toxics = bandwidthLimits(context.name, member, allMemberNames(cluster), storeBytes / transferMs);
     await addToxics(context, toxics);
     const startMs = performance.now();
@@ -121,15 +121,19 @@ async function forceSnapshot(
 
 /**
  * Compacts all but the newest revisions through any member that responds, and resolves with the database size in bytes.
- * The compaction may fail because another client has compacted further.
+ * The fault goes on if the compaction fails, as it does when another client has compacted further.
  */
-async function compact(members: readonly EtcdClient[]): Promise<number> {
-  const statuses = members.map(async ({ kv, maintenance }) => ({ kv, ...(await maintenance.status()) }));
-  const { kv, header, dbSize } = await Promise.any(statuses).catch(({ errors }: AggregateError) =>
+async function compact(members: readonly string[], operator: Operator, context: FaultContext): Promise<number> {
+  const statuses = members.map(async (member) => ({ member, ...(await operator.at(member).maintenance.status()) }));
+  const { member, header, dbSize } = await Promise.any(statuses).catch(({ errors }: AggregateError) =>
     Promise.reject(errors[0]),
   );
   const revision = (header?.revision ?? 0) - KEPT_REVISIONS;
-  if (revision > 0) await kv.compact({ revision }).catch(() => undefined);
+  try {
+    if (revision > 0) await new Maintenance(context, operator).compact(member, revision, { physical: false });
+  } catch (error) {
+    if (!isTaskFailure(error)) throw error;
+  }
   return Number(dbSize);
 }
 

@@ -3,6 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { AlarmAction, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
+import { ADMIN_ATTEMPTS } from "../../model/admin.ts";
 import { MAINTENANCE } from "../../model/consequence.ts";
 import { hasNoSpaceAlarm, isCompacted } from "../../model/etcd-errors.ts";
 import { bytesPerSecond } from "../../plan/ranges.ts";
@@ -137,10 +138,11 @@ class QuotaRecovery {
     if (!(await this.isFull())) return;
     const startMs = performance.now();
     const [first = ""] = this.#running();
-    const revisions = Object.values(await cluster.revisions()).map((revision) => revision ?? 0);
-    const revision = Math.max(...revisions);
     const maintenance = new Maintenance(this.#context, this.#operator);
-    await maintenance.compact(first, revision).catch(ignoreCompacted);
+    const newest = await maintenance.newestRevision();
+    // A full store may create no more revisions, so the first compaction leaves one for each further attempt.
+    for (const revision of [newest - (ADMIN_ATTEMPTS - 1), newest])
+      await maintenance.compact(first, revision).catch(ignoreCompacted);
     await compareHashes(this.#context);
     let freed = 0;
     for (const { name } of cluster.members) freed += await maintenance.defragment(name);
@@ -163,7 +165,7 @@ class QuotaRecovery {
   }
 }
 
-/** Ignores the error that another client has already compacted this revision. */
+/** Ignores the error that this revision has been compacted already. */
 function ignoreCompacted(error: Error): void {
   if (!isCompacted(error.message)) throw error;
 }
