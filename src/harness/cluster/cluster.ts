@@ -224,6 +224,8 @@ export interface LaunchedCluster extends Cluster {
   readonly linkedMembers?: readonly string[];
   /** The proxies, possibly none, that carry the traffic of a `clientProxy` or `peerProxy`. Default: that one. */
   proxiesFor?(proxy: string): readonly string[];
+  /** Each member and peer between which a connection avoids the proxies, as far as this host can see. Default: none. */
+  directConnections?(): Promise<readonly { readonly from: string; readonly to: string }[]>;
   /** Cuts members off from their peers in a cluster that has no proxies. */
   readonly isolator?: Isolator;
   /** The path of the member's log, which continues across restarts. */

@@ -4,6 +4,7 @@ import { assert } from "../../base/assert.ts";
 import { authority } from "../../base/authority.ts";
 import { Prng } from "../../base/prng.ts";
 import { type ProcessUsage, processUsage } from "../host/pid.ts";
+import { remotePortsOf } from "../host/sockets.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
 import type {
   ClusterBuilds,
@@ -189,6 +190,18 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
 
   proxiesFor(proxy: string): readonly string[] {
     return proxiesFor(proxy, this.host.instances);
+  }
+
+  async directConnections(): ReturnType<NonNullable<LaunchedCluster["directConnections"]>> {
+    // Only the commands of a target file decide for themselves where they dial.
+    if (this.#role.described === undefined || !this.#role.hasPeers) return [];
+    const running = this.#all.filter(({ supervisor }) => supervisor.localPid !== null);
+    const connections = running.map(async (member) => {
+      const ports = await remotePortsOf(member.supervisor.localPids);
+      const peers = running.filter((peer) => peer !== member && ports.includes(peer.instance.peerPort));
+      return peers.map((peer) => ({ from: member.name, to: peer.name }));
+    });
+    return (await Promise.all(connections)).flat();
   }
 
   /** A proxy passes on the Status of the member behind it, so only the role can say whether it has a leader. */

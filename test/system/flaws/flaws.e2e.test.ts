@@ -34,10 +34,28 @@ test("no network fault is verified on members that bypass their proxies", async 
     { "packet-loss": { between: "members", percent: 50 } },
   ].map((fault, i) => ({ ...fault, at: `${400 * i}ms`, duration: "300ms" }));
   const workspace = workspaceOf(t, 3, { faults });
-  const { code, stdout, stderr } = await runOnBypassing(workspace);
+  const { code, stdout, stderr } = await runOnBypassing(workspace, ["n1", "n2", "n3"]);
   assert.equal(code, 3, stdout + stderr);
   const unproven = readEvents(workspace.runs()[0]).filter(({ kind }) => kind === "fault-unproven");
   assert.equal(unproven.length, faults.length);
   for (const { reason } of unproven) assert.match(reason, /sent nothing through its proxies/);
   assert.doesNotMatch(stdout + stderr, /blocked \d/);
+});
+
+const skip = process.platform !== "linux" && "needs /proc";
+
+test("a member that alone bypasses the proxies leaves the faults on its links unverified", { skip }, async (t) => {
+  const faults = [
+    { name: "avoided", "cut-link": { between: "n1/n2" }, at: "500ms", duration: "300ms" },
+    { name: "effective", "cut-link": { between: "n2/n3" }, at: "1s", duration: "300ms" },
+  ];
+  const workspace = workspaceOf(t, 2, { faults });
+  const { code, stdout, stderr } = await runOnBypassing(workspace, ["n1"]);
+  assert.equal(code, 3, stdout + stderr);
+  const unproven = readEvents(workspace.runs()[0]).filter(({ kind }) => kind === "fault-unproven");
+  assert.deepEqual(
+    unproven.map(({ fault }) => fault),
+    ["avoided"],
+  );
+  assert.match(unproven[0].reason, /n1 is connected to n2 directly/);
 });

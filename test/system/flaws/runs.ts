@@ -26,17 +26,18 @@ export function runOnFlawed(workspace: Workspace, flaw: Flaw): Promise<CommandRe
   return workspace.run("--target", `ts=${store}`).ended;
 }
 
-/** The three members ignore `{peers}`, and dial each other at the addresses that they have written to a file. */
-export function runOnBypassing(workspace: Workspace): Promise<CommandResult> {
+/** Of three members, the `bypassing` ones ignore `{peers}`, and dial the addresses that all have written to a file. */
+export function runOnBypassing(workspace: Workspace, bypassing: readonly string[]): Promise<CommandResult> {
   const addresses = join(workspace.folder, "addresses");
   const script = join(workspace.folder, "start.sh");
   writeFileSync(
     script,
     `echo "$1=http://$4" >>"${addresses}"
 while [ $(wc -l <"${addresses}") -lt 3 ]; do sleep 0.1; done
+case "$1" in ${bypassing.join("|")}) ;; *) override="--peer-dial-override=$5" ;; esac
 exec "${process.execPath}" "${SERVER}" --name="$1" --data-dir="$2" --initial-cluster="$(paste -sd, "${addresses}")" \\
   --listen-client-urls="http://$3" --advertise-client-urls="http://$3" \\
-  --listen-peer-urls="http://$4" --initial-advertise-peer-urls="http://$4"
+  --listen-peer-urls="http://$4" --initial-advertise-peer-urls="http://$4" $override
 `,
   );
   const command = ["sh", script, "{name}", "{data}", "{client}", "{peer}", "{peers}"];

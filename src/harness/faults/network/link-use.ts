@@ -27,17 +27,19 @@ interface Usage {
 
 /**
  * Call it when the fault begins. The result tells at the fault's end why the store did not depend on these links. It
- * resolves with null if the store did, or if the proxy has no counters. Applications have `onUsedLinks` instead.
+ * resolves with null if neither the proxies' counters nor the members' sockets show that. Applications have
+ * `onUsedLinks` instead.
  */
 export async function watchLinkUse(
   links: readonly DirectedLink[],
   context: Context,
 ): Promise<() => Promise<string | null>> {
   const { cluster } = context;
-  const before = isAppCluster(cluster) ? null : await readUsage(context);
+  if (isAppCluster(cluster)) return async () => null;
+  const before = await readUsage(context);
   const startMs = performance.now();
   const betweenMembers = links.filter(({ from, to }) => isMember(cluster, from) && isMember(cluster, to));
-  return async () => {
+  const whyUncounted = async (): Promise<string | null> => {
     const now = before === null ? null : await readUsage(context);
     if (before === null || now === null) return null;
     if (betweenMembers.length === 0)
@@ -49,6 +51,20 @@ export async function watchLinkUse(
     const hasLeft = await servesInSilence(before, performance.now() - startMs, context);
     return hasLeft ? `the members served, but sent nothing through any proxy while it lasted; ${BYPASSED}` : null;
   };
+  return async () => (await whyUncounted()) ?? (await whyAvoided(betweenMembers, cluster));
+}
+
+/**
+ * Detects a bypass by only some members. The counters cannot: in a correct store, one member of each pair may do all the
+ * dialling. A connection carries data both ways, whichever end has dialled.
+ */
+async function whyAvoided(links: readonly DirectedLink[], cluster: LaunchedCluster): Promise<string | null> {
+  if (links.length === 0) return null;
+  const isAffected = (from: string, to: string): boolean => links.some((link) => link.from === from && link.to === to);
+  const connections = (await cluster.directConnections?.()) ?? [];
+  const direct = connections.find(({ from, to }) => isAffected(from, to) || isAffected(to, from));
+  if (direct === undefined) return null;
+  return `${direct.from} is connected to ${direct.to} directly, so the members avoid its proxies; ${BYPASSED}`;
 }
 
 /** Detects members that use the proxies only to find each other, and then the addresses that their peers advertise. */
