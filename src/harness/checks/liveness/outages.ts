@@ -26,6 +26,8 @@ export function stuckIn(rate: ShapeRate, rates: readonly ShapeRate[]): readonly 
   if (!needsQuorum(rate) || writes.length === 0 || hasWritten) return [own];
   // A stray write that failed beside many reads says nothing about writes.
   if (sum(writes.map(({ errors }) => errors)) < FAILED_WRITES_MIN) return [own];
+  // A cluster that commits nothing serves none of these requests, so a shape that it serves in part has its own defect.
+  if (ofCluster.some(({ shape, requests, errors }) => shape === rate.shape && errors < requests)) return [own];
   const unserved = ofCluster.filter((other) => needsQuorum(other) && other.errors === other.requests);
   // A run with one failing shape cannot tell a defect of that shape from a cluster that commits nothing.
   const isOnlyShape = unserved.every(({ shape }) => shape === rate.shape);

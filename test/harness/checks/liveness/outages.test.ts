@@ -51,6 +51,11 @@ test("an outage of all writes is an identity of its own", () => {
   assert.deepEqual(stuckIn({ end: { unserved: { n1: "writes", n2: "writes", n3: "writes" } } }), ["all writes"]);
 });
 
+test("an outage of all writes does not hide a shape that fails only in part", () => {
+  const account = [failed("delete"), failed("get-linearizable"), served("get-linearizable")];
+  assert.deepEqual(stuckIn({ put: () => INTERNAL, account }).toSorted(), ["all writes", "get-linearizable"]);
+});
+
 test("everything that is stuck is recorded, although the details list only twenty symptoms", () => {
   const account = Array.from({ length: 30 }, (_, i) => failed(`shape-${i}`));
   assert.equal(stuckIn({ account }).length, 30);
