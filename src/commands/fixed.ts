@@ -1,7 +1,7 @@
 /** `faultline fixed`: its options and its output. */
 
 import { InvalidArgumentError } from "commander";
-import { capitalize } from "../harness/model/format.ts";
+import { capitalize, plural } from "../harness/model/format.ts";
 import { isExternal, memberCount } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { nextStepsOf } from "../harness/report/document/head.ts";
@@ -87,8 +87,10 @@ export function fixedResult(result: FixedResult, command: string): ResultDocumen
   const { outcome, text, failure, hidden, report } = result;
   const bound = hidden === null ? "" : `, so its failure rate is below ${Math.ceil(hidden * 100)} % (95 % confidence)`;
   const significance = `A build that fails as often as the old one passes this test with a probability of at most ${ERROR_PROBABILITY * 100} %.`;
+  // The old build may have failed in every run, but in another way.
+  const isUnseen = failure !== null && result.old.failed === 0;
   const facts: readonly Fact[] = [
-    ["old build", rateText(result.old)],
+    ["old build", isUnseen ? `had this failure in 0 of ${plural(result.old.runs, "run")}` : rateText(result.old)],
     ["new build", result.new.runs === 0 ? "has no conclusive run" : `${rateText(result.new)}${bound}`],
   ];
   return {

@@ -129,7 +129,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
       "If a suite had no baseline yet, keep its reports folder and run it again. Otherwise, repeat the runs under the same conditions.",
   },
   "bug-undetected": {
-    meaning: "A build that is known to be broken did not fail, so a pass would prove nothing.",
+    meaning: "A build that is known to be broken did not show the expected failure, so a pass would prove nothing.",
     advice: "Allow more runs, or use a plan that provokes the bug more often.",
   },
   "no-result": {

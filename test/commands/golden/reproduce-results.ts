@@ -109,11 +109,15 @@ function shrink(interruptedBy: StopSignal | null): ResultDocument {
   return shrinkDocument(PLAN, shrunk, `faultline run ${file}`, interruptedBy);
 }
 
-async function fixed(before: DiagnosedRun, after: DiagnosedRun): Promise<ResultDocument> {
+async function fixed(
+  before: DiagnosedRun,
+  after: DiagnosedRun,
+  failure: Failure | null = null,
+): Promise<ResultDocument> {
   const result = await testFix({
     old: async () => before,
     new: async () => after,
-    failure: null,
+    failure,
     oldRate: null,
     log: () => {},
   });
@@ -208,6 +212,7 @@ export const REPRODUCE_RESULTS: Readonly<
     "a fix": () => fixed(UNKNOWN, { ...PASSED, evidence: [] }),
     "no fix": () => fixed(UNKNOWN, UNKNOWN),
     "an old build that passes": () => fixed(PASSED, PASSED),
+    "an old build with another failure": () => fixed(KNOWN, PASSED, STALE),
   },
   bisect: {
     "the first bad commit": () => bisect("found"),

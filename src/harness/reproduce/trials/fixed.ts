@@ -135,7 +135,8 @@ async function runOld(options: FixedOptions): Promise<Reproduction> {
     const thrown = evidence.filter(({ cause }) => cause === "check-threw");
     if (thrown.length > 0) return { failure, rate, seen: runs.flat(), thrown };
     if (status === "INCONCLUSIVE") log(`run ${rate.runs} of the old build: ${evidence[0]?.summary}`);
-    log(`the old build: ${rate.failed} of ${plural(rate.runs, "run")} failed (at most ${plural(runsMax, "run")})`);
+    const count = `${rate.failed} of ${plural(rate.runs, "run")}`;
+    log(`the old build: ${count} had the failure (at most ${plural(runsMax, "run")})`);
   }
   return { failure, rate, seen: runs.flat(), thrown: [] };
 }
