@@ -80,7 +80,6 @@ const PATTERNS: readonly (readonly [ErrorClass, RegExp])[] = [
   // The Lock and Election services pass etcd's errors on with the status Unknown.
   ["lost-leader", /etcdserver: (no leader|leader changed)|not a primary lessor|^unavailable:.*(leader|lessor)/],
   ["dropped-proposal", /raft proposal dropped/],
-  ["lost-connection", /^unavailable:.*(connect|stream|transport|GOAWAY|no response)|^cancell?ed:|context canceled/],
   ["lease-ttl-too-large", /too large lease TTL/],
   ["empty-watch-range", /watcher range is empty/],
   ["learner-not-ready", /in sync with leader/],
@@ -89,6 +88,8 @@ const PATTERNS: readonly (readonly [ErrorClass, RegExp])[] = [
   ["role-not-found", /role name not found/],
   ["permission-denied", /(etcdserver|auth): permission denied/],
   ["unimplemented", /^unimplemented:/],
+  // A watch that the store refuses is recorded as "canceled:" with its reason, so all reasons come before this.
+  ["lost-connection", /^unavailable:.*(connect|stream|transport|GOAWAY|no response)|^cancell?ed:|context canceled/],
   ["unavailable", /^unavailable:/],
 ];
 
