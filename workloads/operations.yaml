@@ -7,7 +7,7 @@ api: { clients: 3, ratePerSecond: 30, permissions: changing, edgeValues: true }
 phases:
   - name: changes
     open: { ratePerSecond: 50 }
-    duration: 20s
+    duration: 17s
     mix: { get-linearizable: 1, get-serializable: 1, put: 1 }
   # What the members report at the end then comes from their disks.
   - name: restart
@@ -19,6 +19,11 @@ phases:
     open: { ratePerSecond: 50 }
     duration: 6s
     mix: { get-linearizable: 1, get-serializable: 1, put: 1 }
+  # Faults excuse nearly all errors so far. This phase outlasts the recovery time, so that availability is checked.
+  - name: afterwards
+    open: { ratePerSecond: 50 }
+    duration: 18s
+    mix: { get-linearizable: 1, get-serializable: 1, put: 1 }
 faults:
   - { admin: { requests: [status, lists, hashes, member-update, downgrade, auth], every: 200ms }, phase: changes }
   # A Status request can crash a Go member that is removed while it runs (etcd issue 21966).
@@ -26,3 +31,4 @@ faults:
   - { kill: { member: all }, phase: restart, at: 1s, duration: 100ms }
   - { admin: { requests: [auth, invalid], every: 100ms }, phase: refusals }
   - { reconfigure: { steps: [add-learner, remove-learner], stopFirst: true }, phase: refusals, at: 1s, duration: 4s }
+  - { admin: { requests: [status, lists], every: 200ms }, phase: afterwards }
