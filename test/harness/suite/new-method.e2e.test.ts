@@ -76,9 +76,15 @@ test("a fix under the new method closes the regression for good, and a relapse i
   assert.equal(await exitCodes(fake, suite, [200, 200, 200]), "001");
 });
 
+test("so does a fix that follows the new method's first value", async (t) => {
+  const fake = withHistory(t);
+  assert.equal(await exitCodes(fake, await suiteWith(fake), [200, 5, 5, 5, 5]), "33300");
+});
+
 test("neither the method's own gain nor a return to the regressed level closes it, but accepting does", async (t) => {
   for (const valuesMs of [
     [5, 5, 5, 5, 5, 5],
+    [7, 2, 2, 2, 2, 2],
     [9000, 9000, 9000, 200, 200, 200],
   ]) {
     const fake = withHistory(t);

@@ -216,14 +216,18 @@ function fixOf({ latest, after, fixedAt }: Regression, series: readonly MetricPo
   const later = distinct(series).filter(
     ({ suiteRun }) => suiteRun.startedAt > startedAt && hostKind(suiteRun.machine) === hostKind(machine),
   );
-  if (later.length < BASELINE_MIN + CONFIRMING_RUNS) return null;
   const values = later.map(({ measured }) => flooredValue(measured));
-  const regressed = median(values.slice(0, BASELINE_MIN));
-  const limits = [fixedAt, regressed * (fixedAt / after)];
-  const isFixed = (value: number): boolean =>
-    latest.measured.better === "lower" ? value <= Math.min(...limits) : value >= Math.max(...limits);
-  for (let start = BASELINE_MIN; start + CONFIRMING_RUNS <= values.length; start++)
-    if (values.slice(start, start + CONFIRMING_RUNS).every(isFixed)) return later[start] as MetricPoint;
+  const reaches = (value: number, limit: number): boolean =>
+    latest.measured.better === "lower" ? value <= limit : value >= limit;
+  for (let start = 1; start + CONFIRMING_RUNS <= values.length; start++) {
+    const first = values.slice(0, Math.min(start, BASELINE_MIN));
+    // Fewer values than a baseline may be outliers, so each of them must still show the regression.
+    if (first.length < BASELINE_MIN && first.some((value) => reaches(value, fixedAt))) continue;
+    const improvedAt = median(first) * (fixedAt / after);
+    const confirming = values.slice(start, start + CONFIRMING_RUNS);
+    if (confirming.every((value) => reaches(value, fixedAt) && reaches(value, improvedAt)))
+      return later[start] as MetricPoint;
+  }
   return null;
 }
 
