@@ -10,6 +10,7 @@ import { type Interval, isWithin } from "./intervals.ts";
 import { type Division, Periods } from "./periods.ts";
 import { Place, SidePlace } from "./places.ts";
 import type { MeasuredPut } from "./puts.ts";
+import { ReceivedEvents } from "./received-events.ts";
 import { SpanSet } from "./span-set.ts";
 import type { MeasuredRequest, PeriodTally } from "./tally.ts";
 
@@ -21,14 +22,17 @@ import type { MeasuredRequest, PeriodTally } from "./tally.ts";
 export class DivisionTallies {
   readonly total: IntervalTallies = new IntervalTallies();
   readonly places: Map<string, Place> = new Map();
-  readonly sides: Readonly<Record<Side, SidePlace>> = { hit: new SidePlace("hit"), others: new SidePlace("others") };
+  readonly sides: Readonly<Record<Side, SidePlace>>;
+  readonly #received: ReceivedEvents;
   readonly #placesOf: (member: string) => readonly string[];
   readonly #talliesByMember = new Map<string, readonly IntervalTallies[]>();
   #division: Division = new Periods([], [], 0);
   #stalled = new SpanSet([]);
 
-  /** `placesOf` returns the places in which a request to a member counts. */
-  constructor(placesOf: (member: string) => readonly string[] = () => []) {
+  /** `placesOf` returns the places in which a request to a member counts. `watched` is as in `ReceivedEvents`. */
+  constructor(placesOf: (member: string) => readonly string[] = () => [], watched: readonly string[] = []) {
+    this.#received = new ReceivedEvents(watched);
+    this.sides = { hit: new SidePlace("hit", this.#received), others: new SidePlace("others", this.#received) };
     this.#placesOf = placesOf;
   }
 
@@ -79,8 +83,7 @@ export class DivisionTallies {
     if (index < 0) return;
     const tallies = [this.total.at(this.#division, index)];
     const side = this.#sideOf(member, index);
-    // A put that hung at a member until the heal, or timed out there, says nothing about the watchers of either side.
-    if (side !== null && acknowledgedNs !== null && this.#isStillHit(index, acknowledgedNs + HEALING_NS))
+    if (side !== null && this.#isAcknowledgedInFault(index, acknowledgedNs))
       tallies.push(side.ofGroup(this.#division, index));
     const isStalled = this.#stalled.touches(intendedNs, atNs);
     for (const { deliveries, lags } of tallies) {
@@ -88,6 +91,15 @@ export class DivisionTallies {
       deliveries.record(Math.max(0, atNs - fromNs), isStalled, startNs - fromNs);
       if (acknowledgedNs !== null) lags.record(Math.max(0, atNs - acknowledgedNs), isStalled);
     }
+  }
+
+  /** Notes that the put's event has reached the first watcher of `member`, which is owed every event. */
+  addReceived({ intendedNs, acknowledgedNs, phase }: MeasuredPut, member: string): void {
+    // Unlike that of a delivery, the interval must not depend on when the event arrived.
+    const index = this.#division.intervalOf(intendedNs, acknowledgedNs ?? intendedNs, phase);
+    const interval = this.#division.intervals[index];
+    if (interval?.split !== undefined && this.#isAcknowledgedInFault(index, acknowledgedNs))
+      this.#received.add(interval, member);
   }
 
   /** Counts operations of the mix that were not sent. Returns whether they are in an interval. */
@@ -115,9 +127,18 @@ export class DivisionTallies {
     return split === undefined ? null : this.sides[sideOf(split, member)];
   }
 
-  /** Whether the members that are hit in an interval all stay so until `atNs`. */
-  #isStillHit(index: number, atNs: number): boolean {
-    const [first, ...later] = this.#division.intervals.slice(index, this.#division.latestAt(atNs) + 1);
+  /**
+   * Whether a put was acknowledged while the members that are hit in an interval all still were. One that hung at a
+   * member until the heal, or timed out there, says nothing about the watchers of either side.
+   */
+  #isAcknowledgedInFault(index: number, acknowledgedNs: number | null): boolean {
+    if (acknowledgedNs === null) return false;
+    const { intervals } = this.#division;
+    const atNs = acknowledgedNs + HEALING_NS;
+    const latest = this.#division.latestAt(atNs);
+    // A heal at the end of a phase starts no interval.
+    if (atNs >= (intervals[latest]?.endNs ?? Infinity)) return false;
+    const [first, ...later] = intervals.slice(index, latest + 1);
     return later.every(({ split }) => first?.split?.hit.every((member) => split?.hit.includes(member)));
   }
 

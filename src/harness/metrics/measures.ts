@@ -4,6 +4,7 @@
  */
 
 import { sum } from "../../base/sum.ts";
+import { plural } from "../model/format.ts";
 import { RISE_BASE_MIN_BYTES, riseShare } from "../model/growth.ts";
 import {
   type Metric,
@@ -71,6 +72,8 @@ export interface Measure {
    * With `timeoutNs`, a latency counts each timeout as a request that took this long.
    */
   readonly read: (scope: Scope, measure: string, timeoutNs?: number) => Reading | undefined;
+  /** Why the true value may be higher than the one that was read, so that it meets no upper limit; null if it is not. */
+  readonly whyLowerBound?: (scope: Scope) => string | null;
   /** Whether a plan has the measure. Default: if the subject occurs in a measured phase. */
   readonly isPlanned?: (scope: PlannedScope) => boolean;
   /** Why these spans, timed from the start of the load, cannot have a value; null if they can. */
@@ -126,6 +129,7 @@ const LATENCY = {
   byPlace: true,
   isLatency: true,
   read: readLatency,
+  whyLowerBound: missingEventsText,
 } as const;
 const GROWTH = {
   better: "lower",
@@ -215,6 +219,10 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     overRuns: "worst",
     isPlanned: ({ phases }) => phases.some(({ loop }) => loop.kind === "open"),
     read: ({ outage }) => outage && { value: outage.ns, samples: outage.requests },
+    whyLowerBound: ({ what, side }) =>
+      side?.outagesUntilHeal?.some((subject) => subject === (what === "request" ? "requests" : what))
+        ? "the outage lasted until the heal"
+        : null,
   },
   staleness: {
     ...OF_SERIALIZABLE_READS,
@@ -463,6 +471,11 @@ function readLatency({ population, interval }: Scope, measure: string, timeoutNs
   const caveat = latency.indicative?.includes(measure) ? { caveat: LATE_CAVEAT } : limitCaveat(interval);
   if (timeoutNs === undefined) return { value: latenciesOf(latency).get(measure), samples: latency.count, ...caveat };
   return { value: latencyWithTimeouts(measure, population, timeoutNs), samples: latency.count + timeouts, ...caveat };
+}
+
+function missingEventsText({ subject, side }: Scope): string | null {
+  if (subject !== "watch" || side?.missingEvents === undefined) return null;
+  return `${plural(side.missingEvents, "event")} never arrived`;
 }
 
 /** Stalls of the host are no caveat, because thresholds and series already account for them. */

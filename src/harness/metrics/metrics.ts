@@ -6,6 +6,7 @@ import type { Samples } from "../model/samples.ts";
 import { type Measure, measureOf, measuresOf } from "./measures.ts";
 import { type Scope, type Staleness, scopesOf } from "./scopes.ts";
 
+const LOWER_BOUND_CAVEAT = "a lower bound";
 const STALLED_CAVEAT = "its interval also had a stall of the host, which need not be the cause";
 
 /**
@@ -42,7 +43,8 @@ function metricsIn(scope: Scope, timeoutNs?: number): Metric[] {
     if (value === undefined) return [];
     // No stall has made a perfect value worse.
     const isPerfect = value === 0 && better === "lower";
-    const caveat = [ownCaveat, isPerfect ? undefined : stallCaveat(row, scope)].filter(Boolean).join("; ");
+    const lowerBound = row.whyLowerBound?.(scope) && LOWER_BOUND_CAVEAT;
+    const caveat = [ownCaveat, lowerBound, isPerfect ? undefined : stallCaveat(row, scope)].filter(Boolean).join("; ");
     const name = joinMetricName({ ...scope, measure });
     const metric = { name, value, unit, samples, better, ...(interval && { interval }), ...(caveat && { caveat }) };
     const alias = aliasName(name);

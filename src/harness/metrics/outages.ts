@@ -1,11 +1,13 @@
 /** Finds outages: the longest gaps between successful operations. */
+import { assert } from "../../base/assert.ts";
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import { IntColumn } from "../history/numbers.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
-import type { Outage, RequestMeasurements } from "../model/samples.ts";
-import { idleNs, lengthOf, type Span } from "./intervals.ts";
+import type { Outage, SideSummary } from "../model/samples.ts";
+import { HEALING_NS } from "../model/sides.ts";
+import { idleNs, isWithin, lengthOf, type Span } from "./intervals.ts";
 import type { Division, LoadedTime } from "./periods.ts";
 import { SpanSet } from "./span-set.ts";
 
@@ -87,19 +89,27 @@ export class Acknowledgements {
   outagesWithin(
     spans: readonly Span[],
     times: readonly LoadedTime[],
-  ): Pick<RequestMeasurements, "outagesNs" | "outageNs"> {
+  ): Pick<SideSummary, "outagesNs" | "outageNs" | "outagesUntilHeal"> {
     const wanted = new SpanSet(spans);
-    const longestNs = (subject: Subject): number => {
+    const lengthsNs = new Map<OperationClass | "requests", number>();
+    const outagesUntilHeal: (OperationClass | "requests")[] = [];
+    for (const subject of [...this.#byClass.keys(), "requests"] as const) {
       const sending = this.#sendingTime(subject, times);
       const gaps = this.#gaps.get(subject)?.between(-Infinity, Infinity) ?? [];
-      return gaps
+      const [longest] = gaps
         .flatMap((gap) => sending.partsIn(gap))
-        .filter((part) => wanted.overlaps(part))
-        .reduce((mostNs, { startNs, endNs }) => Math.max(mostNs, endNs - startNs), 0);
+        .filter((part) => wanted.overlaps(part) && part.endNs > part.startNs)
+        .sort((a, b) => lengthOf([b]) - lengthOf([a]));
+      if (longest === undefined) continue;
+      lengthsNs.set(subject, lengthOf([longest]));
+      if (lastsUntilHeal(longest, sending)) outagesUntilHeal.push(subject);
+    }
+    const { requests: outageNs, ...outagesNs } = Object.fromEntries(lengthsNs);
+    return {
+      outagesNs,
+      ...(outageNs !== undefined && { outageNs }),
+      ...(outagesUntilHeal.length > 0 && { outagesUntilHeal }),
     };
-    const byClass = [...this.#byClass.keys()].map((name) => [name, longestNs(name)] as const);
-    const outageNs = longestNs("requests");
-    return { outagesNs: Object.fromEntries(byClass.filter(([, ns]) => ns > 0)), ...(outageNs > 0 && { outageNs }) };
   }
 
   #sendingTime(subject: Subject, times: readonly LoadedTime[]): SpanSet {
@@ -120,6 +130,13 @@ export class Acknowledgements {
     for (const { instants, count } of classes) for (let i = 0; i < count; i++) sorted[next++] = instants.get(i);
     return sorted.sort();
   }
+}
+
+/** A side that serves has a last gap too, so only one that takes up most of its fault counts. */
+function lastsUntilHeal(outage: Span, faults: SpanSet): boolean {
+  const fault = faults.spans.find((span) => isWithin(outage.startNs, span));
+  assert(fault !== undefined, "a side's outage lies within a fault", { outage });
+  return outage.endNs >= fault.endNs - HEALING_NS && lengthOf([outage]) > lengthOf([fault]) / 2;
 }
 
 /** The gaps between one subject's successes. Of those in the same groups of intervals, it keeps the longest. */

@@ -1,5 +1,6 @@
 /** Measures the requests to each member, site and side of a fault, because pooled metrics hide one that is cut off. */
 
+import { sum } from "../../base/sum.ts";
 import { memberCount, memberNames, type Plan } from "../model/plan.ts";
 import type { PlaceSummary, SideSummary } from "../model/samples.ts";
 import type { Side } from "../model/sides.ts";
@@ -7,6 +8,7 @@ import { siteOf } from "../model/topology.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
 import type { Interval } from "./intervals.ts";
 import type { Division } from "./periods.ts";
+import type { ReceivedEvents } from "./received-events.ts";
 
 /** The members that serve clients when a run begins. */
 export function plannedMembers({ target, members }: Pick<Plan, "target" | "members">): readonly string[] {
@@ -55,9 +57,11 @@ export class Place extends IntervalTallies {
 /** The requests and watchers on one side of the faults. Unlike a `Place`, it has other members in each interval. */
 export class SidePlace extends IntervalTallies {
   readonly name: Side;
+  readonly #received: ReceivedEvents;
 
-  constructor(name: Side) {
+  constructor(name: Side, received: ReceivedEvents) {
     super();
+    this.#received = received;
     this.name = name;
   }
 
@@ -67,6 +71,7 @@ export class SidePlace extends IntervalTallies {
     if (own.length === 0) return null;
     const tally = this.sum(own);
     const loaded = division.intervals.filter((interval) => this.has(interval));
+    const missingEvents = sum(own.map((interval) => this.#received.missingOn(this.name, interval)));
     return {
       name: this.name,
       members: [...new Set(own.flatMap(({ split }) => split?.[this.name] ?? []))].sort(),
@@ -74,6 +79,7 @@ export class SidePlace extends IntervalTallies {
       ...this.acknowledged.outagesWithin(own, loaded),
       watchDelivery: tally.deliveries.summary(percentiles),
       watchLag: tally.lags.summary(percentiles),
+      ...(missingEvents > 0 && { missingEvents }),
     };
   }
 }

@@ -32,6 +32,8 @@ export interface SamplesSettings {
   readonly placesOf?: (member: string) => readonly string[];
   /** The members that serve clients at the start. Without them, no fault has sides. */
   readonly members?: readonly string[];
+  /** Those of `members` whose first watcher is owed every event. Watchers are numbered in their order. Default: none. */
+  readonly watchedMembers?: readonly string[];
   /** Whether to measure the interval `healthy`. Default: false. */
   readonly hasHealthyInterval?: boolean;
   /** The scheduling delay that latencies leave out. Default: `TIMER_GRANULARITY_NS`. */
@@ -62,7 +64,7 @@ export class RunTallies {
 
   constructor(settings: SamplesSettings) {
     this.settings = settings;
-    this.named = new DivisionTallies(settings.placesOf);
+    this.named = new DivisionTallies(settings.placesOf, settings.watchedMembers);
     this.healthy = new DivisionTallies(settings.placesOf);
   }
 
@@ -105,6 +107,7 @@ export class RunTallies {
   }
 
   addWatchEvents(events: WatchEvents, puts: RecentPuts): void {
+    const { watchedMembers = [] } = this.settings;
     for (let row = 0; row < events.length; row++) {
       const atNs = events.atNs.get(row);
       const put = puts.behind(events, row);
@@ -113,6 +116,7 @@ export class RunTallies {
       if (put === null) continue;
       this.named.addDelivery(put, member, atNs);
       this.healthy.addDelivery(put, member, atNs);
+      if (events.watcher.get(row) < watchedMembers.length) this.named.addReceived(put, member);
     }
   }
 

@@ -8,6 +8,7 @@ import type {
   RequestMeasurements,
   RequestSummary,
   Samples,
+  SideSummary,
 } from "../model/samples.ts";
 import type { StalenessSummary, Verdict } from "../model/verdict.ts";
 
@@ -35,6 +36,8 @@ export interface Scope extends Omit<MetricName, "measure"> {
   readonly interval: IntervalSummary | undefined;
   readonly population?: Population | undefined;
   readonly outage?: { readonly ns: number | undefined; readonly requests: number };
+  /** The side of the faults that `place` names, if it does. */
+  readonly side?: SideSummary;
   /** The serializable reads of each member. */
   readonly reads?: readonly StalenessSummary<string>[];
 }
@@ -63,10 +66,10 @@ export function scopesOf(run: Samples, { staleness, stretchStaleness = [] }: Sta
   ];
 }
 
-/** The requests or events behind a metric; undefined if the run had none. */
-export function populationOf(metric: string, scopes: readonly Scope[]): Population | undefined {
+/** The scope of a metric; undefined if the run did not observe its subject in its interval. */
+export function scopeOf(metric: string, scopes: readonly Scope[]): Scope | undefined {
   const { what, place, where } = splitMetricName(metric) ?? {};
-  return scopes.find((scope) => scope.what === what && scope.place === place && scope.where === where)?.population;
+  return scopes.find((scope) => scope.what === what && scope.place === place && scope.where === where);
 }
 
 /** The number of requests, whatever their outcome. */
@@ -102,7 +105,7 @@ function sidesIn(
     ];
     const reads = allReads.filter((row) => row.side === side.name);
     if (reads.length > 0) subjects.push({ what: "get-serializable", subject: "get-serializable", reads });
-    return subjects.map((data) => ({ ...data, place: side.name }));
+    return subjects.map((data) => ({ ...data, place: side.name, side }));
   });
 }
 

@@ -27,7 +27,7 @@ import { knownMetrics, type MeasuredPlan, planMetrics, unitOf, whyTooShort } fro
 import { MEASURES, measureOf } from "./measures.ts";
 import { metricsOf } from "./metrics.ts";
 import { samplesNeeded } from "./percentiles.ts";
-import { type Population, populationOf, type Staleness, scopesOf, sentOf } from "./scopes.ts";
+import { type Population, type Scope, type Staleness, scopeOf, scopesOf, sentOf } from "./scopes.ts";
 import { latencyWithTimeouts } from "./timeouts.ts";
 
 const FORM = /^(\S+?)\s*(<=|>=|<|>)\s*(\S.*)$/u;
@@ -197,7 +197,7 @@ export function evaluateRunThresholds(
   const scopes = scopesOf(samples);
   const results = evaluateThresholds(thresholds, metricsOf(samples, staleness)).map((plain, i): ThresholdResult => {
     const { isLatency, whyMissing } = measureOf(plain.figure) ?? {};
-    const population = populationOf(plain.figure, scopes);
+    const population = scopeOf(plain.figure, scopes)?.population;
     if (isLatency && population !== undefined) {
       const result = evaluateLatency(thresholds[i] as Threshold, population);
       return isMissedOnlyInStalls(result, population) ? { ...result, onlyInStalls: true } : result;
@@ -205,7 +205,15 @@ export function evaluateRunThresholds(
     if (plain.verdict === "missed" && isBeyondTiming(plain, population)) return { ...plain, beyondTiming: true };
     return plain.value === null && whyMissing !== undefined ? { ...plain, reason: whyMissing } : plain;
   });
-  return results.map((result) => ({ ...result, ...coverageOf(result, samples) }));
+  return results.map((result) => ({ ...withLowerBound(result, scopes), ...coverageOf(result, samples) }));
+}
+
+/** A lower bound can miss an upper limit, but not meet it. */
+function withLowerBound(result: ThresholdResult, scopes: readonly Scope[]): ThresholdResult {
+  const scope = scopeOf(result.figure, scopes);
+  if (scope === undefined || result.verdict !== "met" || result.comparison.startsWith(">")) return result;
+  const reason = measureOf(result.figure)?.whyLowerBound?.(scope) ?? null;
+  return reason === null ? result : { ...result, verdict: "inconclusive", reason };
 }
 
 /** A stall only adds latency, so it explains no miss of a lower limit. */

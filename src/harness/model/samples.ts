@@ -131,6 +131,10 @@ export interface SideSummary extends PlaceSummary {
   /** Both cover the watchers on this side, and the puts that any member acknowledged before the fault healed. */
   readonly watchDelivery: LatencySummary;
   readonly watchLag: LatencySummary;
+  /** The events of those puts that one watcher of each member never got. Absent if none, or if that is not known. */
+  readonly missingEvents?: number;
+  /** The outages that lasted until the heal, which makes them lower bounds. Absent if there are none. */
+  readonly outagesUntilHeal?: readonly (OperationClass | "requests")[];
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Holds the two sides of a fault, and the outputs that show them, against a history whose values are known. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { summarySections } from "../../../src/commands/run/summary.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { observationsOf, serviceOf } from "../../../src/harness/bench/read-modes/observations.ts";
 import { mergeEpochs } from "../../../src/harness/checks/epochs/merge.ts";
@@ -16,6 +17,7 @@ import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-setting
 import { samplesSettingsOf } from "../../../src/harness/run/evaluate/samples.ts";
 import { runDocument } from "../../commands/golden/screens.ts";
 import { verdictOf } from "../reproduce/failures.ts";
+import { simulate } from "./simulated-store.ts";
 import { type Cut, DEADLINE_NS, END_NS, MEMBERS, MS, SECOND, SplitStore } from "./split-store.ts";
 
 const PLAN_TEXT = `name: p
@@ -33,9 +35,9 @@ const TOLERANCE = 0.02;
 
 function measure(
   cuts: readonly Cut[],
-  { epochNs = END_NS, settings = samplesSettingsOf(PLAN), otherEvents = [] } = {},
+  { epochNs = END_NS, settings = samplesSettingsOf(PLAN), otherEvents = [], lostAfterNs = Infinity } = {},
 ) {
-  const store = new SplitStore(cuts, otherEvents);
+  const store = new SplitStore(cuts, otherEvents, lostAfterNs);
   const accumulator = new SamplesAccumulator(settings);
   let checked = null;
   let carried: unknown;
@@ -76,6 +78,10 @@ function resultsOf({ samples, verdict }, texts: readonly string[]) {
   return evaluateRunThresholds(thresholds, samples, verdict);
 }
 
+function verdictsOf(run, texts: readonly string[]): readonly string[] {
+  return resultsOf(run, texts).map(({ verdict }) => verdict);
+}
+
 const PARTITIONED = measure(ONCE);
 
 test("each side has its own throughput, errors, latency, outage and staleness", () => {
@@ -109,6 +115,43 @@ test("a put that hung at the isolated member counts against neither side's watch
 test("nor does such a put count if the heal is recorded a little after it took effect", () => {
   const run = measure([["nemesis", ["n2"], 10, 18.1], ...ONCE]);
   assertValues(run, { "put@hit.run.max": 1.95 * SECOND, "watch@others.run.max": 5 * MS });
+});
+
+test("nor if the heal ends the last phase", () => {
+  assertValues(measure([["cut", ["n2"], 52, 60]]), {
+    "put@hit.cut.max": 1.95 * SECOND,
+    "watch@others.cut.max": 5 * MS,
+  });
+});
+
+test("a side's watch latency cannot pass if some of its events never arrived", () => {
+  const texts = ["watch@hit.cut.max < 10s", "watch-lag@hit.run.p50 < 10s", "watch@hit.cut.max < 1s"];
+  assert.deepEqual(verdictsOf(PARTITIONED, texts), ["met", "met", "missed"]);
+  for (const epochNs of [END_NS, 3 * SECOND]) {
+    const lossy = measure(ONCE, { lostAfterNs: 11 * SECOND, epochNs });
+    assert.deepEqual(verdictsOf(lossy, texts), ["inconclusive", "inconclusive", "missed"]);
+    assert.deepEqual(verdictsOf(lossy, ["watch@others.cut.max < 1s"]), ["met"]);
+    // The others acknowledged 40 puts a second, from 11 s until 0.2 s before the heal.
+    assert.equal(resultsOf(lossy, texts)[0].reason, "272 events never arrived");
+  }
+});
+
+test("a side's outage cannot pass if only the heal ended it", () => {
+  const texts = [
+    "put@hit.cut.outage < 10s",
+    "put@hit.run.outage < 3s",
+    "put@hit.run.outage > 3s",
+    "put@others.run.outage < 10s",
+    "request@hit.run.outage < 10s",
+  ];
+  const expected = ["inconclusive", "missed", "met", "met", "met"];
+  assert.deepEqual(verdictsOf(PARTITIONED, texts), expected);
+  assert.equal(resultsOf(PARTITIONED, texts)[0].reason, "the outage lasted until the heal");
+
+  const outageOf = (healedAt: number) =>
+    verdictsOf(measure([["nemesis", ["n2"], 10, healedAt], ...ONCE]), ["put@hit.run.outage < 10s"]);
+  assert.deepEqual(outageOf(18.1), ["inconclusive"]);
+  assert.deepEqual(outageOf(19), ["met"]);
 });
 
 test("bench read-modes finds the same watch latency and staleness in the same history", () => {
@@ -190,10 +233,7 @@ test("a threshold can name a side of an interval that has faults, and counts its
     "watch@others.run.max < 1s",
     "watch@hit.cut.p50 < 1s",
   ];
-  assert.deepEqual(
-    resultsOf(PARTITIONED, texts).map(({ verdict }) => verdict),
-    ["met", "missed", "met", "missed"],
-  );
+  assert.deepEqual(verdictsOf(PARTITIONED, texts), ["met", "missed", "met", "missed"]);
   const errorOf = (text: string): string => readThresholds({ ...PLAN, thresholds: [text] }).errors[0].message;
   assert.match(errorOf("put@hit.healthy.p50 < 1s"), /healthy has no fault, and so no sides$/);
   assert.match(errorOf("put@majority.cut.p50 < 1s"), /the sides of a fault are hit and others/);
@@ -219,4 +259,13 @@ test("the terminal does not repeat that the hit member was the slowest", () => {
   const document = runDocument(verdict, samples);
   assert.match(terminalText(document, { verbose: true }), /^worst +The median .* through n2/m);
   assert.doesNotMatch(terminalText(document, {}), /^worst/m);
+});
+
+test("but it names a hit member that is slow outside the faults too", () => {
+  const { samples } = simulate({
+    serve: ({ member, dueNs }) => dueNs + (member === "n2" ? 50 : 1) * MS,
+    load: { unsent: 0 },
+  });
+  const text = JSON.stringify(summarySections(samples, verdictOf({})));
+  assert.match(text, /"worst","The median put latency through west was 50.\d ms outside faults, against 1.00 ms/);
 });

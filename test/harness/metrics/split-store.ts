@@ -28,8 +28,11 @@ export class SplitStore {
   readonly #requests = [];
   /** The puts in the order of their revisions, which start at 2. */
   readonly #log;
+  readonly #lostAfterNs: number;
 
-  constructor(cuts: readonly Cut[], otherEvents: readonly RunEvent[] = []) {
+  /** A watcher that is cut off never gets the events from `lostAfterNs` until the heal, as after a compaction. */
+  constructor(cuts: readonly Cut[], otherEvents: readonly RunEvent[] = [], lostAfterNs = Infinity) {
+    this.#lostAfterNs = lostAfterNs;
     this.#cuts = cuts.filter(([fault]) => fault !== "nemesis");
     this.events = [
       { atNs: 0, kind: "phase-started", phase: "steady" },
@@ -52,7 +55,7 @@ export class SplitStore {
     for (const [position, put] of this.#log.entries()) put.revision = position + 2;
   }
 
-  /** The requests that started in this time, and the events that arrived in it. */
+  /** The requests that started in this time, and the events that arrived in it or after the load. */
   segment(fromNs: number, untilNs: number) {
     const operations = new Operations();
     const { members, phases, keys } = operations.texts;
@@ -77,7 +80,8 @@ export class SplitStore {
     for (const [watcher, member] of MEMBERS.entries()) {
       for (const { id, endNs, revision } of this.#log) {
         const atNs = this.#connectedNs(member, endNs) + 3 * MS;
-        if (atNs < fromNs || atNs >= untilNs) continue;
+        if (atNs < fromNs || (atNs >= untilNs && untilNs < END_NS)) continue;
+        if (endNs > this.#lostAfterNs && this.#cutOf(member, endNs) !== undefined) continue;
         watchEvents.write(watcher, members.code(member), atNs, { kind: "put", key, value: id, revision, version: 1 });
       }
     }

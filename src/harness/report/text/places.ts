@@ -2,7 +2,7 @@
 
 import { metricsOf } from "../../metrics/metrics.ts";
 import { formatMetric } from "../../model/format.ts";
-import { joinMetricName, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
+import { HEALTHY, joinMetricName, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Samples } from "../../model/samples.ts";
 import { withCaveat } from "./indicative.ts";
 import { metricWords } from "./metric-change.ts";
@@ -13,34 +13,42 @@ const MARGINS = { outage: 1e9, errors: 0.01, p50: 10e6 } as const;
 /** With fewer requests, the gaps between them and single errors would stand out. */
 const SAMPLES_MIN = 100;
 
-/** A line for each of outage, error rate and median latency in which a place stands out over the whole run. */
+/**
+ * A line for each of outage, error rate and median latency in which a place stands out over the whole run. A place
+ * whose members are all among `hitMembers` must stand out in the time outside faults instead.
+ */
 export function worstPlaceTexts(
   samples: Samples,
   measures: readonly (keyof typeof MARGINS)[] = ["outage", "errors", "p50"],
-  exceptMembers: readonly string[] = [],
+  hitMembers: readonly string[] = [],
 ): readonly string[] {
   const metrics = metricsOf(samples, { staleness: [] });
   const byName = new Map(metrics.map((metric) => [metric.name, metric]));
-  const places = (samples.total?.places ?? []).filter(
-    ({ members }) => !members.every((member) => exceptMembers.includes(member)),
+  const places = samples.total?.places ?? [];
+  const intervalByPlace = new Map(
+    places.map(({ name, members }) => [
+      name,
+      members.every((member) => hitMembers.includes(member)) ? HEALTHY : WHOLE_RUN,
+    ]),
   );
   const sites = places.flatMap(({ name, members }) => (members.includes(name) ? [] : name));
   return measures.flatMap((measure) => {
     const outliers = metrics.flatMap((metric) => {
       const parts = splitMetricName(metric.name);
-      if (parts?.place === undefined || parts.where !== WHOLE_RUN || parts.measure !== measure) return [];
+      if (parts?.place === undefined || parts.measure !== measure) return [];
       // This also leaves out the sides of the faults, which cover only a part of the run.
-      if (!places.some(({ name }) => name === parts.place)) return [];
+      if (parts.where !== intervalByPlace.get(parts.place)) return [];
       // A place that is cut off serves only the fast classes, which would make a healthy one look slow.
       if (measure === "p50" && parts.what === "request") return [];
-      const pooled = byName.get(joinMetricName({ what: parts.what, where: WHOLE_RUN, measure }));
+      const pooled = byName.get(joinMetricName({ what: parts.what, where: parts.where, measure }));
       if (pooled === undefined || metric.samples < SAMPLES_MIN) return [];
       const standsOut = metric.value >= Math.max(FACTOR * pooled.value, pooled.value + MARGINS[measure]);
-      return standsOut ? { metric, pooled, isSite: sites.includes(parts.place) } : [];
+      return standsOut ? { metric, pooled, where: parts.where, isSite: sites.includes(parts.place) } : [];
     });
     const [worst] = outliers.sort((a, b) => b.metric.value - a.metric.value || Number(b.isSite) - Number(a.isSite));
     if (worst === undefined) return [];
-    const { metric, pooled } = worst;
-    return `The ${metricWords(metric.name)} was ${withCaveat(formatMetric(metric), metric.caveat)}, against ${formatMetric(pooled)} over all members`;
+    const { metric, pooled, where } = worst;
+    const when = where === HEALTHY ? " outside faults" : "";
+    return `The ${metricWords(metric.name)} was ${withCaveat(formatMetric(metric), metric.caveat)}${when}, against ${formatMetric(pooled)} over all members`;
   });
 }

@@ -9,6 +9,7 @@ import type { LoadDriver } from "../../load/driver.ts";
 import { hasHealthyInterval } from "../../metrics/healthy.ts";
 import { LATENCY_REVISION } from "../../metrics/method.ts";
 import { placesOf, plannedMembers } from "../../metrics/places.ts";
+import { hasCompleteWatchers } from "../../metrics/received-events.ts";
 import type { SamplesSettings } from "../../metrics/run-tallies.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import type { RunFacts } from "../../metrics/summaries.ts";
@@ -91,6 +92,7 @@ export function samplesSettingsOf(plan: Plan): SamplesSettings {
     phases: plan.phases,
     keysPerRange: keysPerRange(plan.keys),
     members: plannedMembers(plan),
+    watchedMembers: hasCompleteWatchers(plan) ? plannedMembers(plan) : [],
     placesOf: (member) => placesOf(plan, member),
     hasHealthyInterval: hasHealthyInterval(plan),
     percentiles: percentilesIn(readThresholds(plan).thresholds),

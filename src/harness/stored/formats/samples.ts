@@ -50,11 +50,19 @@ const requestMeasurements = {
 
 const place = z.object({ name: text, members: texts, ...requestMeasurements });
 
+const side = place.extend({
+  name: z.enum(SIDES),
+  watchDelivery: latency,
+  watchLag: latency,
+  missingEvents: number.optional(),
+  outagesUntilHeal: z.array(z.union([operationClass, z.literal("requests")])).optional(),
+});
+
 const interval = z.object({
   durationNs: number,
   ...requestMeasurements,
   places: z.array(place).optional(),
-  sides: z.array(place.extend({ name: z.enum(SIDES), watchDelivery: latency, watchLag: latency })).optional(),
+  sides: z.array(side).optional(),
   watchDelivery: latency,
   watchLag: latency.optional(),
   ...cpu,
