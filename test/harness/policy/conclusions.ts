@@ -57,7 +57,11 @@ function thenClean(verdict: Verdict): () => Verdict {
 }
 
 function resultOf(verdict: Verdict): RunResult {
-  return { verdict, samples: { command: "again", run: "run", durationNs: 1 }, reportPath: "" } as RunResult;
+  return {
+    verdict,
+    samples: { command: "again", run: "run", durationNs: 1, environment: {} },
+    reportPath: "",
+  } as RunResult;
 }
 
 function notableEvidence({ outcome }: Verdict): readonly Evidence[] {
