@@ -213,7 +213,7 @@ function withLowerBound(result: ThresholdResult, scopes: readonly Scope[]): Thre
   const scope = scopeOf(result.figure, scopes);
   if (scope === undefined || result.verdict !== "met" || result.comparison.startsWith(">")) return result;
   const reason = measureOf(result.figure)?.whyLowerBound?.(scope) ?? null;
-  return reason === null ? result : { ...result, verdict: "inconclusive", reason };
+  return reason === null ? result : { ...result, verdict: "inconclusive", reason, isLowerBound: true };
 }
 
 /** A stall only adds latency, so it explains no miss of a lower limit. */
@@ -267,6 +267,9 @@ function combineRuns(threshold: Threshold, runs: readonly ThresholdResult[]): Th
   const value = overRuns === "worst" ? worst : median(values);
   if (!Number.isFinite(value)) return decided[values.indexOf(value)] as ThresholdResult;
   const verdict = meetsThreshold(threshold, value) ? "met" : "missed";
+  // A run with only a lower bound may have been the worst, so the others cannot pass without it.
+  const bounded = runs.find(({ isLowerBound }) => isLowerBound);
+  if (verdict === "met" && bounded !== undefined) return bounded;
   return { ...threshold, verdict, value, unit: first.unit, samples: values.length };
 }
 

@@ -21,6 +21,7 @@ export type DoubtCause =
   | "preload-failed"
   | "unsettled"
   | "too-few-samples"
+  | "lower-bound"
   | "too-few-runs"
   | "not-comparable"
   | "bug-undetected"
@@ -118,6 +119,12 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     meaning: "A metric was not measured, or not precisely enough to compare it with its limit.",
     advice:
       "Collect more samples, with a longer run, a higher rate or, for a series, more `--budget`. If the metric is a percentile, a lower one needs fewer.",
+  },
+  "lower-bound": {
+    meaning:
+      "A metric of one side of a fault may be worse than measured: its outage lasted until the heal, or watch events never arrived.",
+    advice:
+      "For an outage, hold the fault for longer than the limit. For a watch latency, leave out what cancels watches, such as compactions.",
   },
   "too-few-runs": {
     meaning: "A series has too few conclusive runs for its conclusion.",

@@ -28,6 +28,8 @@ export interface ThresholdResult extends Threshold {
   readonly beyondTiming?: true;
   /** Set if a latency missed its limit, but too few requests outside the host's stalls did. */
   readonly onlyInStalls?: true;
+  /** Set if `value` is within an upper limit, but the true value may be higher. */
+  readonly isLowerBound?: true;
   /** Set if the metric names a phase, and so covers only its part before the first fault. `instead` covers more. */
   readonly partial?: { readonly coveredNs: number; readonly phaseNs: number; readonly instead: string };
 }

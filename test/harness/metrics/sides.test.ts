@@ -8,12 +8,13 @@ import { mergeEpochs } from "../../../src/harness/checks/epochs/merge.ts";
 import { staleness, stalenessIn } from "../../../src/harness/checks/staleness.ts";
 import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import { SamplesAccumulator } from "../../../src/harness/metrics/samples.ts";
-import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
+import { evaluateOverRuns, evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { periodsOf, periodTitle } from "../../../src/harness/report/run/periods.ts";
 import { watchPlots } from "../../../src/harness/report/run/request-plots.ts";
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
+import { thresholdEvidence } from "../../../src/harness/run/evaluate/gate.ts";
 import { samplesSettingsOf } from "../../../src/harness/run/evaluate/samples.ts";
 import { runDocument } from "../../commands/golden/screens.ts";
 import { verdictOf } from "../reproduce/failures.ts";
@@ -268,4 +269,13 @@ test("but it names a hit member that is slow outside the faults too", () => {
   });
   const text = JSON.stringify(summarySections(samples, verdictOf({})));
   assert.match(text, /"worst","The median put latency through west was 50.\d ms outside faults, against 1.00 ms/);
+});
+
+test("a lower bound has its own doubt, and other runs cannot outvote it", () => {
+  const [bounded] = resultsOf(PARTITIONED, ["put@hit.cut.outage < 10s"]);
+  assert.equal(thresholdEvidence(bounded).cause, "lower-bound");
+  const [threshold] = readThresholds({ ...PLAN, thresholds: [bounded.text] }).thresholds;
+  const decided = (verdict: string, value: number) => ({ ...threshold, verdict, value, unit: "ns", samples: 100 });
+  assert.equal(evaluateOverRuns(threshold, [decided("met", 1e9), bounded]).verdict, "inconclusive");
+  assert.equal(evaluateOverRuns(threshold, [decided("missed", 11e9), bounded]).verdict, "missed");
 });

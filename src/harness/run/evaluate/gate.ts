@@ -56,7 +56,7 @@ export function thresholdEvidence(result: ThresholdResult): Evidence {
   const stored = `measured: ${measuredText(result)}`;
   return {
     ...about("threshold", result.text),
-    ...classified(KINDS[result.verdict], "too-few-samples"),
+    ...classified(KINDS[result.verdict], result.isLowerBound ? "lower-bound" : "too-few-samples"),
     summary: `Threshold ${result.verdict}: ${result.text}, ${stored}`,
     ...(result.value === null &&
       result.verdict === "inconclusive" && { rewording: { stored, shown: measuredText(result) } }),

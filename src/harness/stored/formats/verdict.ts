@@ -80,6 +80,7 @@ const threshold = z.object({
   interval: z.object({ low: z.number(), high: z.number() }).optional(),
   beyondTiming: z.literal(true).optional(),
   onlyInStalls: z.literal(true).optional(),
+  isLowerBound: z.literal(true).optional(),
   partial: z.object({ coveredNs: number, phaseNs: number, instead: text }).optional(),
 });
 
