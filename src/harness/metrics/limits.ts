@@ -1,5 +1,6 @@
 /** Decides whether something other than the store limited the metrics of an interval. */
-import type { Environment, IntervalSummary, Starvation } from "../model/samples.ts";
+import { sum } from "../../base/sum.ts";
+import type { Environment, IntervalSummary, Samples, Starvation } from "../model/samples.ts";
 import type { Span } from "./intervals.ts";
 import { SpanSet } from "./span-set.ts";
 
@@ -9,10 +10,27 @@ const SATURATED_SHARE_MIN = 0.25;
 const SATURATED_MIN_NS = 1e9;
 /** The share of an interval from which stalls can set its p99. */
 const STALLED_SHARE_MIN = 0.01;
+/** The cores that the load generator must have used to be blamed while CPU was short. */
+const GENERATOR_CORES_MIN = 0.5;
 
 /** Whether the load generator was the bottleneck in any of these phases. */
 export function wasSaturated(phases: readonly string[], { saturated = [] }: Pick<Environment, "saturated">): boolean {
   return saturated.some(({ phase }) => phases.includes(phase));
+}
+
+/**
+ * Whether the load generator spent most of a phase waiting for a core. Its event loop counts that as busy time, so it
+ * looks saturated, but more workers would not help.
+ */
+export function wasGeneratorStarved(phase: string, { stretches = [] }: Pick<Samples, "stretches">): boolean {
+  const own = stretches.filter((interval) => interval.phase === phase);
+  const shortNs = sum(own.map(({ stalledNs = 0, cpuSaturatedNs = 0 }) => Math.max(stalledNs, cpuSaturatedNs)));
+  if (shortNs <= sum(own.map(({ durationNs }) => durationNs)) / 2) return false;
+  const measured = own.flatMap(({ clientCpuMicrosPerOperation: micros, requests, durationNs }) =>
+    micros === null || requests === undefined ? [] : { cpuNs: 1000 * micros * requests.ok, durationNs },
+  );
+  const cpuNs = sum(measured.map((one) => one.cpuNs));
+  return cpuNs < GENERATOR_CORES_MIN * sum(measured.map((one) => one.durationNs));
 }
 
 /** Whether the load generator, the proxies and the members together left an open loop no CPU to spare. */

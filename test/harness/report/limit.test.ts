@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { metricsSections } from "../../../src/harness/report/ci/run-result.ts";
 import { limitsIn, limitsOf, limitText, seriesLimitText } from "../../../src/harness/report/text/limit.ts";
+import { environmentRemarks } from "../../../src/harness/report/text/warnings.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { runDocument } from "../../commands/golden/screens.ts";
 import { MS, SECOND, simulate, warmingUp } from "../metrics/simulated-store.ts";
@@ -26,6 +27,27 @@ test("each limit is named with its evidence, and several share the line", () => 
     limitWith({ ...BUSY, ...cores(9), ...stolen(500) }),
     "Limited by the load generator, the run's use of all cores and the host",
   );
+});
+
+test("a generator that was busy waiting for a core is not blamed for the host", () => {
+  const using = (generatorCores: number, load: object) => {
+    const { samples } = simulate({ load: { ...BUSY, ...load } });
+    const stretches = samples.stretches.map((interval) => ({
+      ...interval,
+      clientCpuMicrosPerOperation: (generatorCores * interval.durationNs) / 1000 / interval.requests.ok,
+    }));
+    return { ...samples, stretches };
+  };
+  const namesOf = (samples) => limitsOf(samples).map(({ name }) => name);
+  assert.deepEqual(namesOf(using(0.15, stolen(60_000))), ["the host"]);
+  assert.deepEqual(namesOf(using(0.15, cores(60))), ["the run's use of all cores"]);
+  assert.deepEqual(namesOf(using(0.6, stolen(60_000))), ["the load generator", "the host"]);
+  assert.deepEqual(namesOf(using(0.15, stolen(500))), ["the load generator", "the host"]);
+  assert.deepEqual(namesOf(using(0.15, {})), ["the load generator"]);
+
+  const { warnings, notes } = environmentRemarks(using(0.15, stolen(60_000)));
+  assert.doesNotMatch([...warnings, ...notes].join(), /bottleneck/);
+  assert.match(environmentRemarks(using(0.6, stolen(60_000))).notes.join(), /bottleneck/);
 });
 
 test("nothing is named for a moment without a free core, or for a stall that cannot reach the p99", () => {

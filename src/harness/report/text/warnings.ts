@@ -1,4 +1,5 @@
 /** Tells the warnings that a user can act on from the facts that only qualify a result. JSON has both as warnings. */
+import { wasGeneratorStarved } from "../../metrics/limits.ts";
 import { warmingWarnings } from "../../metrics/warm-up.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
@@ -18,7 +19,11 @@ export function environmentRemarks(
 ): Readonly<Record<"warnings" | "notes", readonly string[]>> {
   const { warnings, saturated = [] } = samples.environment;
   const notes = [...saturated.map(saturationWarning), ...warmingWarnings(samples)];
-  return { warnings: warnings.filter((text) => !notes.includes(text)), notes };
+  const starved = saturated.filter(({ phase }) => wasGeneratorStarved(phase, samples)).map(saturationWarning);
+  return {
+    warnings: warnings.filter((text) => !notes.includes(text)),
+    notes: notes.filter((text) => !starved.includes(text)),
+  };
 }
 
 export function saturationWarning({ phase, busyPercent }: NonNullable<Environment["saturated"]>[number]): string {
