@@ -10,7 +10,7 @@ test("a fault's polled values are labelled as observed", () => {
   );
   assert.equal(
     eventText({ atNs: 0, kind: "fault-measured", fault: "kill", figures }),
-    "fault kill: new leader observed after 1.00 s, observed write outage 1.00 s",
+    "fault kill: new leader observed after 1.00 s, write outage (live estimate) 1.00 s",
   );
 });
 

@@ -9,7 +9,7 @@ const LABELS: ReadonlyMap<string, string> = new Map([
   ["handovers that failed", "failed leadership transfers"],
   ["held back", "blocked"],
   // This and the new leader are polled during the run, so they can differ from what the history shows.
-  ["longest without a write", "observed write outage"],
+  ["longest without a write", "write outage (live estimate)"],
   ["lost", "unsynced data lost"],
   ["new leader after", "new leader observed after"],
   ["room again after", "recovered after"],
