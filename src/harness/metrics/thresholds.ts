@@ -36,6 +36,7 @@ const RATE = /^(\d+(?:[_,]\d{3})*(?:\.\d+)?)\s*(?:\/\s*s)?$/;
 const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kKMG])(i?))?B$/;
 const PER_HOUR = /^\+?(.*\S)\s*\/\s*h(?:our)?$/;
 const SLOPE_EXAMPLES = { "bytes-per-hour": "20MB/h", "count-per-hour": "10/h", "ns-per-hour": "1ms/h" } as const;
+const SUGGESTIONS_MAX = 3;
 
 /** The unit of each metric that a plan's run can produce, by name. */
 type KnownMetrics = ReadonlyMap<string, MetricUnit>;
@@ -105,12 +106,24 @@ function hintFor(name: string, known: KnownMetrics): string {
     );
     return meant === null ? `; ${prefix.slice(0, -1)} has ${measures.join(", ")}` : `; did you mean ${prefix}${meant}?`;
   }
+  const containing = withOverlappingFaults(parts, known);
+  if (containing.length > 0) return `; did you mean ${containing.slice(0, SUGGESTIONS_MAX).join(" or ")}?`;
   const candidates =
     percentileOf(measure) === null
       ? [...known.keys()]
       : standard.flatMap((one) => (one.endsWith(".p50") ? [one.replace(/p50$/, measure)] : []));
   const close = nearest(name, candidates);
   return close === null ? "" : `; did you mean ${close}?`;
+}
+
+/** The same metric in each interval that has the named faults among its own. */
+function withOverlappingFaults(parts: MetricName, known: KnownMetrics): readonly string[] {
+  const faults = parts.where.split("+");
+  const intervals = new Set([...known.keys()].flatMap((metric) => splitMetricName(metric)?.where ?? []));
+  return [...intervals]
+    .filter((where) => faults.every((fault) => where.split("+").includes(fault)))
+    .map((where) => joinMetricName({ ...parts, where }))
+    .filter((metric) => unitOf(metric, known) !== undefined);
 }
 
 /** Null unless the name's place is what is wrong with it. */
