@@ -3,7 +3,7 @@
 import { partitionPoint } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { OperationRecord } from "../model/history.ts";
-import { type Split, sideOf } from "../model/sides.ts";
+import { hasArrived, type Split, sideOf } from "../model/sides.ts";
 import type { StalenessSummary } from "../model/verdict.ts";
 import { Acknowledgements, type CarriedAcknowledgements } from "./acknowledgements.ts";
 import { type Epoch, WHOLE_HISTORY } from "./epochs/epoch.ts";
@@ -63,6 +63,11 @@ export function staleness(records: Operations | readonly OperationRecord[], epoc
   return { operations, reads, behindNs, revisions, agesNs };
 }
 
+/** A summary that is being counted. */
+type Row<Name extends string> = Pick<StalenessSummary<Name>, "side"> & {
+  -readonly [Field in keyof Omit<StalenessSummary<Name>, "side">]-?: NonNullable<StalenessSummary<Name>[Field]>;
+};
+
 /** Summarizes the lags per window (by the read's start) and member, in that order. Windows may overlap. */
 export function stalenessIn<Name extends string>(
   { operations, reads, behindNs, revisions, agesNs }: Lags,
@@ -71,15 +76,16 @@ export function stalenessIn<Name extends string>(
   const { startNs, member: members, texts } = operations;
   const before = (ns: number): number => partitionPoint(reads, (row) => startNs.get(row) < ns);
   return windows.flatMap((window) => {
-    const rows = new Map<
-      number,
-      { -readonly [Field in keyof Omit<StalenessSummary<Name>, "side">]-?: NonNullable<StalenessSummary<Name>[Field]> }
-    >();
+    const { split } = window;
+    const rows = new Map<number, Row<Name>>();
     const end = before(window.endNs);
     for (let i = before(window.startNs); i < end; i++) {
       const code = members.get(reads[i] as number);
       const member = texts.members.text(code);
-      const row = rows.get(code) ?? {
+      // A member's reads before it has arrived on its side get a row without one.
+      const hasSide = split !== undefined && hasArrived(split, member, startNs.get(reads[i] as number));
+      const key = 2 * code + Number(hasSide);
+      const row = rows.get(key) ?? {
         window: window.name,
         member,
         reads: 0,
@@ -88,8 +94,9 @@ export function stalenessIn<Name extends string>(
         worstRevisions: 0,
         outdated: 0,
         worstAgeNs: 0,
+        ...(hasSide && { side: sideOf(split, member) }),
       };
-      rows.set(code, row);
+      rows.set(key, row);
       row.reads++;
       if (revisions[i] === 0) continue;
       row.stale++;
@@ -98,9 +105,6 @@ export function stalenessIn<Name extends string>(
       if (agesNs[i] !== 0) row.outdated++;
       row.worstAgeNs = Math.max(row.worstAgeNs, agesNs[i] as number);
     }
-    const { split } = window;
-    return [...rows.values()]
-      .map((row) => (split === undefined ? row : { ...row, side: sideOf(split, row.member) }))
-      .sort((a, b) => (a.member < b.member ? -1 : 1));
+    return [...rows.values()].sort((a, b) => (a.member < b.member ? -1 : 1));
   });
 }

@@ -4,26 +4,28 @@ import { getOrAdd } from "../../base/get-or-add.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { AccountEntry } from "../model/account.ts";
 import type { OperationClass } from "../model/operations.ts";
-import { HEALING_NS, type Side, sideOf } from "../model/sides.ts";
+import { HEALING_NS, hasArrived, type Side, sideOf } from "../model/sides.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
-import { type Interval, isWithin } from "./intervals.ts";
+import { type Interval, isHitIn, isWithin } from "./intervals.ts";
 import { type Division, Periods } from "./periods.ts";
 import { Place, SidePlace } from "./places.ts";
 import type { MeasuredPut } from "./puts.ts";
 import { ReceivedEvents } from "./received-events.ts";
+import { SideOutages } from "./side-outages.ts";
 import { SpanSet } from "./span-set.ts";
 import type { MeasuredRequest, PeriodTally } from "./tally.ts";
 
 /**
  * An operation, or the delivery of a put's event, belongs to the interval of the operation's scheduled start, unless a
  * fault started while it was in flight. Throughput alone counts an operation in the interval in which it ended, so that
- * a store that falls behind is not credited with its backlog.
+ * a store that falls behind is not credited with its backlog. A side has its own rule: see `#sideIndexOf`.
  */
 export class DivisionTallies {
   readonly total: IntervalTallies = new IntervalTallies();
   readonly places: Map<string, Place> = new Map();
   readonly sides: Readonly<Record<Side, SidePlace>>;
   readonly #received: ReceivedEvents;
+  readonly #sideOutages = new SideOutages();
   readonly #placesOf: (member: string) => readonly string[];
   readonly #talliesByMember = new Map<string, readonly IntervalTallies[]>();
   #division: Division = new Periods([], [], 0);
@@ -32,7 +34,8 @@ export class DivisionTallies {
   /** `placesOf` returns the places in which a request to a member counts. `watched` is as in `ReceivedEvents`. */
   constructor(placesOf: (member: string) => readonly string[] = () => [], watched: readonly string[] = []) {
     this.#received = new ReceivedEvents(watched);
-    this.sides = { hit: new SidePlace("hit", this.#received), others: new SidePlace("others", this.#received) };
+    const placeOf = (side: Side): SidePlace => new SidePlace(side, this.#received, this.#sideOutages);
+    this.sides = { hit: placeOf("hit"), others: placeOf("others") };
     this.#placesOf = placesOf;
   }
 
@@ -47,17 +50,20 @@ export class DivisionTallies {
     const { name, member, outcome, intendedNs, startNs, endNs } = request;
     const index = this.#division.intervalOf(intendedNs, endNs, request.phase);
     if (index < 0) return null;
-    const { phase } = this.#division.intervals[index] as Interval;
+    const interval = this.#division.intervals[index] as Interval;
+    const { phase } = interval;
     const isOpenLoop = phase.loop.kind === "open";
     const isStalled = this.#stalled.touches(intendedNs, endNs);
     for (const tallies of this.#talliesOf(member)) {
       tallies.at(this.#division, index).add(request, isStalled);
       if (isOpenLoop) tallies.acknowledged.add(name, phase, outcome === "ok", endNs);
     }
-    const side = this.#sideOf(member, index);
-    side?.at(this.#division, index).add(request, isStalled);
+    const first = this.#division.intervalOf(intendedNs, intendedNs, request.phase);
+    // An error counts against the hit side even before the fault is fully in place.
+    const servedNs = outcome === "ok" ? endNs : Infinity;
+    this.#sideTally(this.#sideIndexOf(member, first, index), member, intendedNs, servedNs)?.add(request, isStalled);
     // A success ends the outage of the side on which its member is by then, so `addCompleted` adds it.
-    if (isOpenLoop) side?.acknowledged.add(name, phase, false, endNs);
+    if (isOpenLoop) this.#sideOutages.add(interval, member, name, false, endNs);
     const tally = this.total.at(this.#division, index);
     if (isOpenLoop) tally.startLags.record(Math.max(0, startNs - intendedNs));
     return tally;
@@ -70,11 +76,13 @@ export class DivisionTallies {
     const index = partitionPoint(intervals, (interval) => interval.endNs < endNs);
     if (endNs < (intervals[index]?.startNs ?? Infinity)) return;
     for (const tallies of this.#talliesOf(member)) tallies.at(this.#division, index).of(name).completed++;
-    const side = this.#sideOf(member, index);
-    if (side === null) return;
-    side.ofGroup(this.#division, index).of(name).completed++;
-    const { phase } = intervals[index] as Interval;
-    if (phase.loop.kind === "open" && (phase.mix[name] ?? 0) > 0) side.acknowledged.add(name, phase, true, endNs);
+    const interval = intervals[index] as Interval;
+    const { phase } = interval;
+    if (phase.loop.kind === "open" && (phase.mix[name] ?? 0) > 0)
+      this.#sideOutages.add(interval, member, name, true, endNs);
+    // The others' throughput includes a member that is rejoining, or it would lack that member's share of the load.
+    const side = this.#sideTally(index, member, Infinity, endNs);
+    if (side !== null) side.of(name).completed++;
   }
 
   /** Counts the event of a put, which a watcher on `member` received at `atNs`. */
@@ -82,9 +90,13 @@ export class DivisionTallies {
     const index = this.#division.intervalOf(intendedNs, atNs, phase);
     if (index < 0) return;
     const tallies = [this.total.at(this.#division, index)];
-    const side = this.#sideOf(member, index);
-    if (side !== null && this.#isAcknowledgedInFault(index, acknowledgedNs))
-      tallies.push(side.ofGroup(this.#division, index));
+    if (acknowledgedNs !== null) {
+      const first = this.#division.intervalOf(intendedNs, Math.min(acknowledgedNs, atNs), phase);
+      const own = this.#sideIndexOf(member, first, index);
+      const isCounted = own >= 0 && this.#isAcknowledgedInFault(own, acknowledgedNs);
+      const side = isCounted ? this.#sideTally(own, member, intendedNs, atNs) : null;
+      if (side !== null) tallies.push(side);
+    }
     const isStalled = this.#stalled.touches(intendedNs, atNs);
     for (const { deliveries, lags } of tallies) {
       // A faulty server may deliver an event before its put. Reporting that is the watch check's job.
@@ -108,23 +120,47 @@ export class DivisionTallies {
     const index = this.#division.latestAt(startNs);
     const interval = this.#division.intervals[index];
     if (interval === undefined || !isWithin(startNs, interval)) return false;
-    for (const tallies of this.#talliesOf(member).concat(this.#sideOf(member, index) ?? [])) {
+    const isStalled = this.#stalled.touches(startNs, endNs);
+    for (const tallies of this.#talliesOf(member)) {
       tallies.acknowledged.add(name, interval.phase, false, startNs);
-      tallies.at(this.#division, index).of(name).addDropped(count, this.#stalled.touches(startNs, endNs));
+      tallies.at(this.#division, index).of(name).addDropped(count, isStalled);
     }
+    this.#sideOutages.add(interval, member, name, false, startNs);
+    this.#sideTally(index, member, startNs, Infinity)?.of(name).addDropped(count, isStalled);
     return true;
   }
 
   /** Finds the outages up to `untilNs`. Every operation that had ended by then must have been added. */
   settle(untilNs: number): void {
-    for (const tallies of [this.total, ...this.places.values(), ...Object.values(this.sides)])
+    for (const tallies of [this.total, ...this.places.values(), ...Object.values(this.sides), this.#sideOutages])
       tallies.settle(untilNs, this.#division);
   }
 
-  /** Null if the interval has no sides. */
-  #sideOf(member: string, index: number): SidePlace | null {
-    const { split } = this.#division.intervals[index] as Interval;
-    return split === undefined ? null : this.sides[sideOf(split, member)];
+  /**
+   * The interval on whose side a wait at `member` counts, if it began in `first` and went on while faults started up to
+   * `last`; -1 if there is none. That is the first in which the member was hit, or else the first that has sides, so a
+   * later fault takes only what it may have caused.
+   */
+  #sideIndexOf(member: string, first: number, last: number): number {
+    let firstWithSides = -1;
+    for (let index = first; index <= last; index++) {
+      const interval = this.#division.intervals[index] as Interval;
+      if (isHitIn(interval, member)) return index;
+      if (firstWithSides < 0 && interval.split !== undefined) firstWithSides = index;
+    }
+    return firstWithSides;
+  }
+
+  /**
+   * The tally of the member's side in an interval. Null if there are no sides, if a hit member had served before its
+   * fault was in place, or if one of the others was asked while it was still rejoining.
+   */
+  #sideTally(index: number, member: string, askedNs: number, servedNs: number): PeriodTally | null {
+    const split = index < 0 ? undefined : this.#division.intervals[index]?.split;
+    if (split === undefined) return null;
+    const side = sideOf(split, member);
+    if (!hasArrived(split, member, side === "hit" ? servedNs : askedNs)) return null;
+    return this.sides[side].ofGroup(this.#division, index);
   }
 
   /**
@@ -139,7 +175,7 @@ export class DivisionTallies {
     // A heal at the end of a phase starts no interval.
     if (atNs >= (intervals[latest]?.endNs ?? Infinity)) return false;
     const [first, ...later] = intervals.slice(index, latest + 1);
-    return later.every(({ split }) => first?.split?.hit.every((member) => split?.hit.includes(member)));
+    return later.every((interval) => first?.split?.hit.every((member) => isHitIn(interval, member)));
   }
 
   /** Where a request to `member` counts: in the total, and in the member's places. */

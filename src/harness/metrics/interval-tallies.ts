@@ -23,7 +23,7 @@ export class IntervalTallies {
     return this.#latest.tally;
   }
 
-  /** The tally of an interval, for what does not show that requests were sent in it, such as a watch event. */
+  /** The tally of an interval, without noting that requests were sent in it. */
   ofGroup({ groups }: Division, index: number): PeriodTally {
     return getOrAdd(this.#byGroup, groups[index] as number, () => new PeriodTally());
   }

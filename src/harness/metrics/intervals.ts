@@ -33,6 +33,8 @@ export interface Interval extends Span {
   readonly faults: readonly string[];
   /** Set if those faults hit some members, but not all. Intervals of one name may differ in it. */
   readonly split?: Split;
+  /** Set if each member is hit by one of those faults, although none of them hits all. */
+  readonly isAllHit?: true;
 }
 
 /**
@@ -105,7 +107,7 @@ export function splitIntoIntervals(
   const faults = new Set<string>();
   const nameOf = faultNamer();
   const intervals: Interval[] = [];
-  let split: Split | null = null;
+  let sides = tracker.state;
   let next = 0;
   for (const { phase, startNs, endNs } of phases) {
     let name = names.get(phase.name) as string;
@@ -114,7 +116,7 @@ export function splitIntoIntervals(
       if (untilNs > fromNs) {
         const active = [...faults].map(nameOf);
         const interval = { phase, name: active.join("+") || name, faults: active, startNs: fromNs, endNs: untilNs };
-        intervals.push(split === null ? interval : { ...interval, split });
+        intervals.push({ ...interval, ...sides });
       }
       fromNs = Math.max(fromNs, untilNs);
     };
@@ -123,7 +125,7 @@ export function splitIntoIntervals(
       tracker.onEvent(event);
       if (event.kind !== "fault-injected" && event.kind !== "fault-healed") continue;
       close(event.atNs);
-      split = tracker.split;
+      sides = tracker.state;
       if (event.kind === "fault-injected") faults.add(event.fault);
       else if (faults.delete(event.fault) && event.atNs > startNs) name = `after-${nameOf(event.fault)}`;
     }
@@ -181,6 +183,10 @@ export function conditionOf(
 ): Condition {
   if (faults.length > 0) return "faults";
   return events.some(({ kind, atNs }) => kind === "fault-injected" && atNs <= startNs) ? "recovery" : "healthy";
+}
+
+export function isHitIn({ split, isAllHit }: Interval, member: string): boolean {
+  return split === undefined ? isAllHit === true : split.hit.includes(member);
 }
 
 export function isWithin(atNs: number, { startNs, endNs }: Span): boolean {

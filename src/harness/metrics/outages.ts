@@ -5,7 +5,7 @@ import { partitionPoint } from "../../base/partition-point.ts";
 import { IntColumn } from "../history/numbers.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
-import type { Outage, SideSummary } from "../model/samples.ts";
+import type { Outage } from "../model/samples.ts";
 import { HEALING_NS } from "../model/sides.ts";
 import { idleNs, isWithin, lengthOf, type Span } from "./intervals.ts";
 import type { Division, LoadedTime } from "./periods.ts";
@@ -13,6 +13,14 @@ import { SpanSet } from "./span-set.ts";
 
 /** The operations of which any success ends an outage. */
 type Subject = OperationClass | "writes" | "requests";
+
+/** An outage of requests that exist only during a fault. */
+export interface BoundedOutage {
+  readonly subject: OperationClass | "requests";
+  readonly lengthNs: number;
+  /** Whether only the heal ended it, which makes it a lower bound. */
+  readonly isUntilHeal: boolean;
+}
 
 interface ClassAcknowledgements {
   /** The phases in which the class was sent, with or without success. */
@@ -86,30 +94,18 @@ export class Acknowledgements {
    * The longest outages that overlap the spans, for requests that exist only during `times`. An outage ends with its
    * time, so those of a fault that repeats do not add up.
    */
-  outagesWithin(
-    spans: readonly Span[],
-    times: readonly LoadedTime[],
-  ): Pick<SideSummary, "outagesNs" | "outageNs" | "outagesUntilHeal"> {
+  outagesWithin(spans: readonly Span[], times: readonly LoadedTime[]): readonly BoundedOutage[] {
     const wanted = new SpanSet(spans);
-    const lengthsNs = new Map<OperationClass | "requests", number>();
-    const outagesUntilHeal: (OperationClass | "requests")[] = [];
-    for (const subject of [...this.#byClass.keys(), "requests"] as const) {
+    return [...this.#byClass.keys(), "requests" as const].flatMap((subject) => {
       const sending = this.#sendingTime(subject, times);
       const gaps = this.#gaps.get(subject)?.between(-Infinity, Infinity) ?? [];
       const [longest] = gaps
         .flatMap((gap) => sending.partsIn(gap))
         .filter((part) => wanted.overlaps(part) && part.endNs > part.startNs)
         .sort((a, b) => lengthOf([b]) - lengthOf([a]));
-      if (longest === undefined) continue;
-      lengthsNs.set(subject, lengthOf([longest]));
-      if (lastsUntilHeal(longest, sending)) outagesUntilHeal.push(subject);
-    }
-    const { requests: outageNs, ...outagesNs } = Object.fromEntries(lengthsNs);
-    return {
-      outagesNs,
-      ...(outageNs !== undefined && { outageNs }),
-      ...(outagesUntilHeal.length > 0 && { outagesUntilHeal }),
-    };
+      if (longest === undefined) return [];
+      return { subject, lengthNs: lengthOf([longest]), isUntilHeal: lastsUntilHeal(longest, sending) };
+    });
   }
 
   #sendingTime(subject: Subject, times: readonly LoadedTime[]): SpanSet {

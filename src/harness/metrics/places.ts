@@ -9,6 +9,7 @@ import { IntervalTallies } from "./interval-tallies.ts";
 import type { Interval } from "./intervals.ts";
 import type { Division } from "./periods.ts";
 import type { ReceivedEvents } from "./received-events.ts";
+import type { SideOutages } from "./side-outages.ts";
 
 /** The members that serve clients when a run begins. */
 export function plannedMembers({ target, members }: Pick<Plan, "target" | "members">): readonly string[] {
@@ -58,9 +59,11 @@ export class Place extends IntervalTallies {
 export class SidePlace extends IntervalTallies {
   readonly name: Side;
   readonly #received: ReceivedEvents;
+  readonly #outages: SideOutages;
 
-  constructor(name: Side, received: ReceivedEvents) {
+  constructor(name: Side, received: ReceivedEvents, outages: SideOutages) {
     super();
+    this.#outages = outages;
     this.#received = received;
     this.name = name;
   }
@@ -70,16 +73,23 @@ export class SidePlace extends IntervalTallies {
     const own = intervals.filter(({ split }) => split !== undefined);
     if (own.length === 0) return null;
     const tally = this.sum(own);
-    const loaded = division.intervals.filter((interval) => this.has(interval));
     const missingEvents = sum(own.map((interval) => this.#received.missingOn(this.name, interval)));
     return {
       name: this.name,
       members: [...new Set(own.flatMap(({ split }) => split?.[this.name] ?? []))].sort(),
-      ...tally.summariesIn(own, percentiles),
-      ...this.acknowledged.outagesWithin(own, loaded),
+      ...tally.summariesIn(this.name === "hit" ? own.map(oncePlaced) : own, percentiles),
+      ...this.#outages.summary(this.name, own, division),
       watchDelivery: tally.deliveries.summary(percentiles),
       watchLag: tally.lags.summary(percentiles),
       ...(missingEvents > 0 && { missingEvents }),
     };
   }
+}
+
+/** The part of an interval in which a fault was in place on any of the hit members. */
+function oncePlaced(interval: Interval): Interval {
+  const { split, startNs, endNs } = interval;
+  if (split === undefined) return interval;
+  const placedNs = Math.min(...split.hit.map((member) => split.arrivedNs[member] ?? startNs));
+  return { ...interval, startNs: Math.min(endNs, Math.max(startNs, placedNs)) };
 }

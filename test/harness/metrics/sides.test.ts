@@ -190,11 +190,79 @@ test("overlapping faults hit the members of both, and a fault on all members hid
     "put@others.nemesis+cut+kill.throughput": 20,
     "get-serializable@hit.nemesis+cut+kill.throughput": 40,
     "put@others.run.errors": 0,
-    "put@hit.run.outage": 12 * SECOND,
+    "put@hit.run.outage": 8 * SECOND,
     "watch@others.run.max": 5 * MS,
   });
   assert.equal(run.titles.at(-1), "during faults, all or none hit");
   assert.equal(run.samples.overview.faultsWithoutSides.durationNs, 13 * SECOND);
+});
+
+test("a later fault takes neither the late events nor the hanging requests of a member that was already hit", () => {
+  for (const later of [["n1"], ["n1", "n3"]]) {
+    assertValues(measure([...ONCE, ["kill", later, 11, 16]]), {
+      "watch-lag@hit.cut.max": 8 * SECOND,
+      // All 20 puts before the later fault timed out, and the heal saved 39 of the 40 after it.
+      "put@hit.cut.errors": 21 / 60,
+      "put@others.cut.errors": 0,
+      "watch@others.cut.max": 5 * MS,
+    });
+  }
+});
+
+test("nor those of the others, unless it hits their member", () => {
+  // The store cuts n1 off, but the events do not say so.
+  const unseen: Cut = ["cut", ["n1"], 70, 71, { placed: 11, back: 15 }];
+  const spared = measure([...ONCE, unseen, ["kill", ["n3"], 12, 18]]);
+  assertValues(spared, { "put@others.cut.errors": 1 / 4, "watch-lag@others.cut.max": 4 * SECOND });
+  const hit = measure([...ONCE, ["kill", ["n3"], 12, 18, { placed: 11.9 }]]);
+  assertValues(hit, { "put@others.cut.errors": 0, "watch-lag@others.cut.max": 3 * MS });
+});
+
+test("a hit member's outage goes on through later faults, even if their members serve or all are hit", () => {
+  const laterFaults: readonly Cut[] = [
+    ["kill", ["n1"], 13, 20, { placed: 13.3 }],
+    ["nemesis", ["n1"], 13, 20],
+    ["kill", ["n1", "n3"], 13, 19],
+  ];
+  for (const later of laterFaults) {
+    const run = measure([...ONCE, later]);
+    assertValues(run, { "put@hit.cut.outage": 8 * SECOND, "put@hit.run.outage": 8 * SECOND });
+    const texts = ["put@hit.cut.outage < 5s", "put@hit.cut.outage < 10s"];
+    assert.deepEqual(verdictsOf(run, texts), ["missed", "inconclusive"]);
+  }
+});
+
+test("the others' outage goes on through an interval that is too short for a request", () => {
+  const unseen: Cut = ["cut", ["n1", "n3"], 70, 71, { placed: 11, back: 15 }];
+  const run = measure([...ONCE, unseen, ["nemesis", ["n2"], 13.01, 17], ["kill", ["n2"], 13.02, 17]]);
+  assertValues(run, { "put@others.run.outage": 4 * SECOND });
+});
+
+test("a member that has healed during another fault has two seconds before it counts against the others", () => {
+  const backAt = (back: number) => measure([["kill", ["n1"], 8, 12, { back }], ...ONCE]);
+  assertValues(backAt(13.9), {
+    "put@others.cut.max": 2 * MS,
+    "watch-lag@others.cut.max": 3 * MS,
+    "get-serializable@others.cut.staleness": 0,
+    "get-serializable@others.cut.throughput": 40,
+    "get-serializable.cut.staleness": 8 * SECOND,
+  });
+  assertValues(backAt(15), {
+    "put@others.cut.max": SECOND,
+    "watch-lag@others.cut.max": SECOND,
+    "get-serializable@others.cut.staleness": 7 * SECOND,
+  });
+});
+
+test("the hit side gets no credit for what it served before the fault was in place", () => {
+  assertValues(measure([["cut", ["n2"], 10, 18, { placed: 12 }]]), {
+    "put@hit.cut.throughput": 0,
+    "put@hit.cut.errors": 4 / 6,
+    "put@hit.cut.outage": 6 * SECOND,
+    "watch@hit.cut.p50": 3.1 * SECOND,
+    "get-serializable@hit.cut.throughput": 20,
+    "put@others.cut.throughput": 40,
+  });
 });
 
 test("faults that hit all members or none have one row, and a threshold on a side cannot pass", () => {
@@ -221,7 +289,9 @@ test("epochs give the same metrics, every request is in one part of the table, a
 
   const { sides, faultsWithoutSides, conditions } = whole.samples.overview;
   const [hit, others] = sides;
-  assert.equal(hit.requests.ok + others.requests.ok + faultsWithoutSides.requests.ok, conditions.faults.requests.ok);
+  const shown = hit.requests.ok + others.requests.ok + faultsWithoutSides.requests.ok;
+  // The exception is what n3 got in the two seconds after its heal.
+  assert.equal(shown + 2 * 60, conditions.faults.requests.ok);
 
   const withoutSides = measure(cuts, { settings: { ...samplesSettingsOf(PLAN), members: [] } });
   assert.deepEqual(new Map([...whole.values].filter(([name]) => !/@(hit|others)/.test(name))), withoutSides.values);
@@ -238,6 +308,17 @@ test("a threshold can name a side of an interval that has faults, and counts its
   const errorOf = (text: string): string => readThresholds({ ...PLAN, thresholds: [text] }).errors[0].message;
   assert.match(errorOf("put@hit.healthy.p50 < 1s"), /healthy has no fault, and so no sides$/);
   assert.match(errorOf("put@majority.cut.p50 < 1s"), /the sides of a fault are hit and others/);
+});
+
+test("a threshold on a fault that is never active alone is told the intervals that contain it", () => {
+  const faults = `
+  - { name: slow, latency: { between: clients, delay: 50ms }, at: 3s, duration: 10s }
+  - { name: pz, pause: { member: follower }, at: 8s, duration: 1s }
+  - { name: cut, cut-clients: { member: n1 }, at: 15s, duration: 4s }`;
+  const plan = parsePlan(PLAN_TEXT.replace(/faults: .*/, `faults:${faults}`), "p", () => 1, BUILT_IN);
+  const errorOf = (text: string): string => readThresholds({ ...plan, thresholds: [text] }).errors[0].message;
+  assert.match(errorOf("put@hit.pz.max < 1s"), /; did you mean put@hit\.slow\+pz\.max\?$/);
+  assert.match(errorOf("put.pz+slow.p97 < 1s"), /; did you mean put\.slow\+pz\.p97\?$/);
 });
 
 test("a site that is named like a side keeps its metrics", () => {

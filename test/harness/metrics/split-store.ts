@@ -15,8 +15,17 @@ export const DEADLINE_NS = 2 * SECOND;
 const TICK_NS = 50 * MS;
 const CLASSES = ["put", "get-linearizable", "get-serializable"] as const;
 
-/** The times are in seconds. A fault named "nemesis" cuts off no member. */
-export type Cut = readonly [fault: string, members: readonly string[], from: number, to: number];
+/**
+ * The times are in seconds. A fault named "nemesis" cuts off no member. The others do from `placed` until `back`, which
+ * default to the times of their events.
+ */
+export type Cut = readonly [
+  fault: string,
+  members: readonly string[],
+  from: number,
+  to: number,
+  effect?: { readonly placed?: number; readonly back?: number },
+];
 
 /**
  * A request takes 2 ms, and an event 3 ms more. A member that is cut off serves serializable reads from its old state.
@@ -33,11 +42,13 @@ export class SplitStore {
   /** A watcher that is cut off never gets the events from `lostAfterNs` until the heal, as after a compaction. */
   constructor(cuts: readonly Cut[], otherEvents: readonly RunEvent[] = [], lostAfterNs = Infinity) {
     this.#lostAfterNs = lostAfterNs;
-    this.#cuts = cuts.filter(([fault]) => fault !== "nemesis");
+    this.#cuts = cuts
+      .filter(([fault]) => fault !== "nemesis")
+      .map(([fault, members, from, to, { placed = from, back = to } = {}]) => [fault, members, placed, back]);
     this.events = [
       { atNs: 0, kind: "phase-started", phase: "steady" },
-      ...cuts.flatMap(([fault, members, from, to]) => [
-        { atNs: from * SECOND, kind: "fault-injected", fault, members, description: "" },
+      ...cuts.flatMap(([fault, members, from, to, { placed = from } = {}]) => [
+        { atNs: from * SECOND, kind: "fault-injected", fault, members, description: "", placedNs: placed * SECOND },
         { atNs: to * SECOND, kind: "fault-healed", fault },
       ]),
       ...otherEvents,
