@@ -251,7 +251,7 @@ function minRoundTripNs(latency: Latency): number {
 
 function whyUnproven(trips: RoundTrips, minNs: number): string | null {
   const responses = Object.entries(trips).filter((trip): trip is [string, number] => trip[1] !== null);
-  if (responses.length === 0) return "no member responded, so no round trip could be measured";
+  if (responses.length === 0) return "no delayed member served the probe, so no round trip could be measured";
   const ms = (ns: number): string => `${(ns / 1e6).toFixed(1)} ms`;
   const early = responses.find(([, ns]) => ns < minNs);
   return early === undefined ? null : `${early[0]} responded in ${ms(early[1])}, expected at least ${ms(minNs)}`;

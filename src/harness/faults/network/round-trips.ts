@@ -12,6 +12,8 @@ import type { Profile } from "../../model/store-traits.ts";
 const SAMPLES = 10;
 /** No further sample is started after this time. */
 const SAMPLING_MS = 500;
+/** The attempts for one sample, within one timeout. A change of leader fails the requests that are under way. */
+const ATTEMPTS = 10;
 const PROBE_KEY = new TextEncoder().encode("faultline/probe");
 
 /** A request whose latency is dominated by the network. It never changes the store. */
@@ -67,9 +69,16 @@ export function roundTripMs(samplesMs: readonly number[], bytes: number): number
 }
 
 async function timed(client: EtcdClient, probe: RoundTripProbe): Promise<number> {
-  const startMs = nodeClock.monotonicMs();
-  await send(client, probe);
-  return nodeClock.monotonicMs() - startMs;
+  const deadlineMs = nodeClock.monotonicMs() + probe.timeoutMs;
+  for (let attempt = 1; ; attempt++) {
+    const startMs = nodeClock.monotonicMs();
+    try {
+      await send(client, { ...probe, timeoutMs: Math.max(1, deadlineMs - startMs) });
+      return nodeClock.monotonicMs() - startMs;
+    } catch (error) {
+      if (attempt === ATTEMPTS || nodeClock.monotonicMs() >= deadlineMs) throw error;
+    }
+  }
 }
 
 async function send({ kv }: EtcdClient, { confirmedBy, bytes, timeoutMs, profile }: RoundTripProbe): Promise<void> {

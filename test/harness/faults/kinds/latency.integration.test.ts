@@ -142,6 +142,6 @@ test("a latency is unproven if a response arrives too early, or none arrives", {
   const silent = begin(latency({ between: "clients", delayMs: 1 }), cluster);
   const verifySilent = (await silent.effect).prove;
   await cluster.kill("n1");
-  assert.equal(await verifySilent(), "no member responded, so no round trip could be measured");
+  assert.equal(await verifySilent(), "no delayed member served the probe, so no round trip could be measured");
   await silent.heal();
 });
