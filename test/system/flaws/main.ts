@@ -33,7 +33,11 @@ test("a leadership transfer that hangs fails the run", async (t) => {
 
 test("a task that is mostly refused draws a warning", async (t) => {
   const workspace = workspaceOf(t, 4, { members: 1, faults: [{ defragment: { every: "100ms" } }] });
-  assertResult(await runOnFlawed(workspace, "refused-defragment"), 0, /attempts failed; last error: busy/);
+  assertResult(
+    await runOnFlawed(workspace, "refused-defragment"),
+    0,
+    /refused or failed \d+ of \d+ attempts; last error: busy/,
+  );
 });
 
 test("a full store that refuses conditional deletes fails the run", async (t) => {

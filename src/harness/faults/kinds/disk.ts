@@ -198,8 +198,9 @@ const slow: InjectMode = async (members, diskName, { cluster, undo, metric }, sy
         count: (after[i]?.count ?? Number.NaN) - (before[i]?.count ?? Number.NaN),
         seconds: (after[i]?.seconds ?? Number.NaN) - (before[i]?.seconds ?? Number.NaN),
       }));
-      if (took.some(({ count }) => Number.isNaN(count) || count < 0))
-        return "a member does not report its fsync durations";
+      const silent = members[took.findIndex(({ count }) => Number.isNaN(count) || count < 0)];
+      if (silent !== undefined)
+        return isDown(cluster, silent) ? `${silent} was down` : `${silent} did not report its fsync durations`;
       const idle = took.findIndex(({ count }) => count === 0);
       if (idle >= 0) return `${members[idle]} made no fsync`;
       const shortest = Math.min(...took.map(({ count, seconds }) => seconds / count));

@@ -125,7 +125,7 @@ export class Operator {
     if (done === 0) throw new Error(`no ${what} succeeded: ${reason}`);
     metric({ name: `${what}s`, value: done, unit: "count" });
     // Refusals fail no run, but a task that is mostly refused has tested little.
-    const warning = `${unserved.count} of ${done + failed} attempts failed; last error: ${clip(unserved.reason, 200)}`;
+    const warning = `the store refused or failed ${unserved.count} of ${done + failed} attempts; last error: ${clip(unserved.reason, 200)}`;
     if (failed > 0)
       metric({ name: `${what}s that failed`, value: failed, unit: "count", ...(unserved.count > done && { warning }) });
     metric({ name: `slowest ${what}`, value: Math.round(slowestMs * 1e6), unit: "ns" });
