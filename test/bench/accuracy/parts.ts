@@ -30,7 +30,7 @@ async function onCluster(
   members: number,
   measure: (cluster: BenchCluster, target: string) => Promise<Reading>,
 ): Promise<Reading> {
-  const cluster = await BenchCluster.start({ program, members });
+  const cluster = await BenchCluster.start({ program, members, hasOwnSessions: true });
   try {
     return await measure(cluster, endpointsOf(cluster.members.map(({ port }) => port)));
   } finally {

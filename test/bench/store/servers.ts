@@ -34,6 +34,8 @@ export interface ClusterOptions {
   readonly program: BenchServer;
   readonly members: number;
   readonly flags?: readonly string[];
+  /** Gives each member its own session, as faultline and service managers do. Linux shares the CPU by session. */
+  readonly hasOwnSessions?: boolean;
   /** etcd-ts only: preload the pause meter for `BenchMember.pauses`. "where" also profiles the pauses. */
   readonly pauses?: "no" | "how-long" | "where";
   /** etcd-ts only: preload the event meter. */
@@ -195,10 +197,14 @@ async function makeMembers(options: ClusterOptions, owner: Owner): Promise<reado
     ...(options.countsEvents === true ? ["--import", EVENT_METER] : []),
     ...(profileDir === null ? [] : ["--cpu-prof", "--cpu-prof-dir", profileDir]),
   ];
+  const launcher = [
+    ...(options.hasOwnSessions === true ? ["setsid"] : []),
+    ...(program.cpus === undefined ? [] : ["taskset", "--cpu-list", program.cpus]),
+  ];
   return names.map((name, i) => {
     return new BenchMember(owner, {
       ...(program.kind === "ts" ? { nodeArgs, main: program.main } : { kind: "etcd", binary: program.binary }),
-      launcher: program.cpus === undefined ? [] : ["taskset", "--cpu-list", program.cpus],
+      launcher,
       name,
       cluster,
       clientPort: ports[i] as number,
