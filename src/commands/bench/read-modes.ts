@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError } from "commander";
 import { benchmarkReadModes } from "../../harness/bench/read-modes/benchmark.ts";
-import { withinBudget } from "../../harness/bench/read-modes/time.ts";
+import { overrunWarning, withinBudget } from "../../harness/bench/read-modes/time.ts";
 import { defaultWorkloadIn, workloadOf } from "../../harness/bench/read-modes/workload.ts";
 import { MEMBERS_MAX } from "../../harness/model/plan.ts";
 import { PlanError } from "../../harness/plan/error.ts";
@@ -68,6 +68,8 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
   const runCommand = (folder: string): string => commandText(["run", folder, ...line.words(PLUGIN_OPTIONS)]);
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     announce(context, [], budget);
+    const overrun = overrunWarning(config, budget);
+    if (overrun !== null) context.progress.log(`warning: ${overrun}`);
     const benchmark = { config, registry, reportsDir: out, command, runCommand };
     return await benchmarkReadModes(benchmark, namingTargets(context, targets));
   });

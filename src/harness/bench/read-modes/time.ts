@@ -7,7 +7,7 @@ import { expectedMs, loadMs } from "./plan.ts";
 const PACE_MIN = 0.25;
 /** Below this pace, time is better spent on fewer measurements. */
 const DETAILED_PACE_MIN = 0.75;
-/** The least budget counts this overhead per cluster, and may be exceeded by this factor: released budgets stay valid. */
+/** The overhead per cluster that the least budget counts, and its allowed overrun. Released budgets must stay valid. */
 const LEAST_BUDGET = { overheadMs: 8000, overrun: 1.3 } as const;
 
 /** The estimated duration of all runs. */
@@ -32,4 +32,11 @@ export function withinBudget(
     `this benchmark needs at least ${neededSeconds}s: raise --budget, or use fewer targets, members or delays`,
     "usage",
   );
+}
+
+/** A warning if even the shortest measurements are likely to exceed the budget; otherwise null. */
+export function overrunWarning(config: BenchmarkConfig, budgetMs: number | undefined): string | null {
+  const seconds = Math.round(totalMs(setupsOf(config)) / 1000);
+  if (budgetMs === undefined || seconds <= Math.ceil(budgetMs / 1000)) return null;
+  return `even the shortest measurements take about ${seconds}s: to keep the budget, use fewer targets, members or delays`;
 }

@@ -12,7 +12,7 @@ import { setupsOf } from "../../../../src/harness/bench/read-modes/options.ts";
 import { partitionPlanOf, planOf } from "../../../../src/harness/bench/read-modes/plan.ts";
 import type { ReadModesResult } from "../../../../src/harness/bench/read-modes/series.ts";
 import { throughputTable } from "../../../../src/harness/bench/read-modes/table.ts";
-import { totalMs, withinBudget } from "../../../../src/harness/bench/read-modes/time.ts";
+import { overrunWarning, totalMs, withinBudget } from "../../../../src/harness/bench/read-modes/time.ts";
 import { workloadOf } from "../../../../src/harness/bench/read-modes/workload.ts";
 import { EXIT } from "../../../../src/harness/model/exit.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
@@ -41,10 +41,13 @@ test("the generated plan is valid for every cluster size, delay and pace", () =>
     }
 });
 
-test("three delays take six minutes, and any other budget is filled or refused", () => {
+test("three delays take six minutes, and any other budget is filled, warned of or refused", () => {
   assert.equal(Math.round(totalMs(setupsOf(THREE_DELAYS)) / 60_000), 6);
   for (const minutes of [4, 10, 60])
     assert.equal(Math.round(totalMs(setupsOf(withinBudget(THREE_DELAYS, minutes * 60_000))) / 1000), minutes * 60);
+  const warningAt = (minutes: number) => overrunWarning(withinBudget(THREE_DELAYS, minutes * 60_000), minutes * 60_000);
+  assert.match(warningAt(3), /^even the shortest measurements take about \d+s/);
+  assert.deepEqual([4, 10, 60].map(warningAt), [null, null, null]);
   assert.throws(() => withinBudget(THREE_DELAYS, 104_999), /needs at least 105s/);
   assert.equal(withinBudget(THREE_DELAYS, 105_000).pace, 0.25);
   // The combination whose least budget has grown most since release 4da1c54c.
