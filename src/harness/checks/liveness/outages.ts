@@ -1,7 +1,7 @@
 /** Names what was stuck when requests failed, which is the identity of a liveness failure. */
 import { groupBy } from "../../../base/group-by.ts";
 import { sum } from "../../../base/sum.ts";
-import { WRITING_SHAPES } from "../../model/account.ts";
+import { demandsOf } from "../../model/account.ts";
 import { ALL_WRITES, stuckOfShape } from "../../model/failure.ts";
 import type { Outage } from "../../model/outcome.ts";
 
@@ -35,12 +35,12 @@ export function stuckIn(rate: ShapeRate, rates: readonly ShapeRate[]): readonly 
 }
 
 function isWrite({ shape }: ShapeRate): boolean {
-  return WRITING_SHAPES.some((writing) => writing === shape);
+  return demandsOf(shape).changesKeys;
 }
 
 /** A member serves the other shapes on its own, so an outage of all writes does not explain their errors. */
 function needsQuorum({ shape }: ShapeRate): boolean {
-  return shape !== "get-serializable" && !shape.startsWith("watch");
+  return demandsOf(shape).waitsFor !== "member";
 }
 
 /** The earliest outage of each thing, in the order in which they are first listed. */

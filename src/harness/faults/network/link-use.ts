@@ -55,8 +55,8 @@ export async function watchLinkUse(
 }
 
 /**
- * Detects a bypass by only some members. The counters cannot: in a correct store, one member of each pair may do all the
- * dialling. A connection carries data both ways, whichever end has dialled.
+ * Detects a bypass by only some members. The counters cannot: in a correct store, one member of each pair may do all
+ * the dialling. A connection carries data both ways, whichever end has dialled.
  */
 async function whyAvoided(links: readonly DirectedLink[], cluster: LaunchedCluster): Promise<string | null> {
   if (links.length === 0) return null;
