@@ -280,9 +280,6 @@ function combineRuns(threshold: Threshold, runs: readonly ThresholdResult[]): Th
   const value = overRuns === "worst" ? worst : median(values);
   if (!Number.isFinite(value)) return decided[values.indexOf(value)] as ThresholdResult;
   const verdict = meetsThreshold(threshold, value) ? "met" : "missed";
-  // A run with only a lower bound may have been the worst, so the others cannot pass without it.
-  const bounded = runs.find(({ isLowerBound }) => isLowerBound);
-  if (verdict === "met" && bounded !== undefined) return bounded;
   return { ...threshold, verdict, value, unit: first.unit, samples: values.length };
 }
 

@@ -70,7 +70,6 @@ const TOO_LITTLE_PROVEN: readonly Waivable[] = [
   "missing-data",
   "checker-budget",
   "too-few-samples",
-  "lower-bound",
 ];
 
 /** The doubts of a run whose load was more than the host or the store could serve. */

@@ -42,7 +42,7 @@ const LABELS: readonly Label[] = [...EVIDENCE_KINDS.filter((kind) => kind !== "i
 const FAILURES: readonly Label[] = ["violation", "crash", "liveness", "threshold", "regression"];
 const NOTES: readonly Label[] = ["known", "warning", "pass"];
 const LACKED_DATA: readonly Label[] = ["nothing-to-check", "missing-data", "fault-unverified"];
-const UNLUCKY: readonly Label[] = [...LACKED_DATA, "checker-budget", "too-few-samples", "lower-bound"];
+const UNLUCKY: readonly Label[] = [...LACKED_DATA, "checker-budget", "too-few-samples"];
 const REPLACEABLE: readonly Label[] = [...UNLUCKY, "host-stall", "generator-behind"];
 const UNTUNED: readonly Label[] = [...REPLACEABLE, "unresponsive", "unsettled"];
 const RETRIED: readonly Label[] = ["host-stall", "generator-behind", "too-few-samples"];
