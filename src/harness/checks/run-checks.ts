@@ -25,7 +25,7 @@ import { CheckProgress, type OnProgress } from "./progress.ts";
 import { MODEL_CHECKS } from "./replay/anomaly.ts";
 import { type Fork, forkOf } from "./restore/fork.ts";
 import { RESTORED } from "./restore/restore.ts";
-import { type StalenessWindow, staleness, stalenessIn } from "./staleness.ts";
+import { type StalenessWindow, sideStalenessIn, staleness, stalenessIn } from "./staleness.ts";
 import { unresponsivePhases } from "./unresponsive.ts";
 import { combine, guarded, type VerdictInput } from "./verdict.ts";
 
@@ -172,6 +172,7 @@ export function checkRecords(
     silentPhases: silentPhasesOf(history, options, epochOf?.("phases")),
     staleness: stalenessIn(reads, options.windows),
     stretchStaleness: stalenessIn(reads, [...(options.intervals ?? []), ...healthyIntervals(history, options)]),
+    sideStaleness: sideStalenessIn(reads, options.intervals ?? []),
     afterStartNs: options.windows.find(({ name }) => name === "after")?.startNs ?? null,
     hasSerializableReads,
     readsVerdict:

@@ -64,47 +64,59 @@ export function staleness(records: Operations | readonly OperationRecord[], epoc
 }
 
 /** A summary that is being counted. */
-type Row<Name extends string> = Pick<StalenessSummary<Name>, "side"> & {
+type Row<Name extends string> = {
   -readonly [Field in keyof Omit<StalenessSummary<Name>, "side">]-?: NonNullable<StalenessSummary<Name>[Field]>;
 };
 
 /** Summarizes the lags per window (by the read's start) and member, in that order. Windows may overlap. */
 export function stalenessIn<Name extends string>(
-  { operations, reads, behindNs, revisions, agesNs }: Lags,
+  lags: Lags,
   windows: readonly StalenessWindow<Name>[],
+): StalenessSummary<Name>[] {
+  return windows.flatMap((window) => summarize(lags, window, () => true));
+}
+
+/** The same for the windows that have sides, without a member's reads before it has arrived on its side. */
+export function sideStalenessIn(lags: Lags, windows: readonly StalenessWindow[]): StalenessSummary<string>[] {
+  return windows.flatMap((window) => {
+    const { split } = window;
+    if (split === undefined) return [];
+    const rows = summarize(lags, window, (member, startNs) => hasArrived(split, member, startNs));
+    return rows.map((row) => ({ ...row, side: sideOf(split, row.member) }));
+  });
+}
+
+function summarize<Name extends string>(
+  { operations, reads, behindNs, revisions, agesNs }: Lags,
+  window: StalenessWindow<Name>,
+  isCounted: (member: string, startNs: number) => boolean,
 ): StalenessSummary<Name>[] {
   const { startNs, member: members, texts } = operations;
   const before = (ns: number): number => partitionPoint(reads, (row) => startNs.get(row) < ns);
-  return windows.flatMap((window) => {
-    const { split } = window;
-    const rows = new Map<number, Row<Name>>();
-    const end = before(window.endNs);
-    for (let i = before(window.startNs); i < end; i++) {
-      const code = members.get(reads[i] as number);
-      const member = texts.members.text(code);
-      // A member's reads before it has arrived on its side get a row without one.
-      const hasSide = split !== undefined && hasArrived(split, member, startNs.get(reads[i] as number));
-      const key = 2 * code + Number(hasSide);
-      const row = rows.get(key) ?? {
-        window: window.name,
-        member,
-        reads: 0,
-        stale: 0,
-        worstNs: 0,
-        worstRevisions: 0,
-        outdated: 0,
-        worstAgeNs: 0,
-        ...(hasSide && { side: sideOf(split, member) }),
-      };
-      rows.set(key, row);
-      row.reads++;
-      if (revisions[i] === 0) continue;
-      row.stale++;
-      row.worstNs = Math.max(row.worstNs, behindNs[i] as number);
-      row.worstRevisions = Math.max(row.worstRevisions, revisions[i] as number);
-      if (agesNs[i] !== 0) row.outdated++;
-      row.worstAgeNs = Math.max(row.worstAgeNs, agesNs[i] as number);
-    }
-    return [...rows.values()].sort((a, b) => (a.member < b.member ? -1 : 1));
-  });
+  const rows = new Map<number, Row<Name>>();
+  const end = before(window.endNs);
+  for (let i = before(window.startNs); i < end; i++) {
+    const code = members.get(reads[i] as number);
+    const member = texts.members.text(code);
+    if (!isCounted(member, startNs.get(reads[i] as number))) continue;
+    const row = rows.get(code) ?? {
+      window: window.name,
+      member,
+      reads: 0,
+      stale: 0,
+      worstNs: 0,
+      worstRevisions: 0,
+      outdated: 0,
+      worstAgeNs: 0,
+    };
+    rows.set(code, row);
+    row.reads++;
+    if (revisions[i] === 0) continue;
+    row.stale++;
+    row.worstNs = Math.max(row.worstNs, behindNs[i] as number);
+    row.worstRevisions = Math.max(row.worstRevisions, revisions[i] as number);
+    if (agesNs[i] !== 0) row.outdated++;
+    row.worstAgeNs = Math.max(row.worstAgeNs, agesNs[i] as number);
+  }
+  return [...rows.values()].sort((a, b) => (a.member < b.member ? -1 : 1));
 }

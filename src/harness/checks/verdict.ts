@@ -28,6 +28,7 @@ export interface VerdictInput extends HasTraits {
   readonly silentPhases: readonly UnresponsivePhase[];
   readonly staleness: readonly StalenessSummary[];
   readonly stretchStaleness?: readonly StalenessSummary<string>[];
+  readonly sideStaleness?: readonly StalenessSummary<string>[];
   readonly serializableAsLinearizable: VerdictKind;
   /** The signal that interrupted the run; null if it completed. */
   readonly interruptedBy: StopSignal | null;
@@ -82,6 +83,7 @@ export function combine(input: VerdictInput): Verdict {
     silentPhases: input.silentPhases,
     staleness: input.staleness,
     stretchStaleness: input.stretchStaleness ?? [],
+    ...(input.sideStaleness?.length ? { sideStaleness: input.sideStaleness } : {}),
     serializableAsLinearizable: input.serializableAsLinearizable,
   };
 }

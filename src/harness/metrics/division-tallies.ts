@@ -86,11 +86,15 @@ export class DivisionTallies {
   }
 
   /** Counts the event of a put, which a watcher on `member` received at `atNs`. */
-  addDelivery({ intendedNs, startNs, fromNs, acknowledgedNs, phase }: MeasuredPut, member: string, atNs: number): void {
+  addDelivery(
+    { intendedNs, startNs, fromNs, acknowledgedNs, phase, isStandIn }: MeasuredPut,
+    member: string,
+    atNs: number,
+  ): void {
     const index = this.#division.intervalOf(intendedNs, atNs, phase);
     if (index < 0) return;
     const tallies = [this.total.at(this.#division, index)];
-    if (acknowledgedNs !== null) {
+    if (acknowledgedNs !== null && !isStandIn) {
       const first = this.#division.intervalOf(intendedNs, Math.min(acknowledgedNs, atNs), phase);
       const own = this.#sideIndexOf(member, first, index);
       const isCounted = own >= 0 && this.#isAcknowledgedInFault(own, acknowledgedNs);
@@ -106,7 +110,8 @@ export class DivisionTallies {
   }
 
   /** Notes that the put's event has reached the first watcher of `member`, which is owed every event. */
-  addReceived({ intendedNs, acknowledgedNs, phase }: MeasuredPut, member: string): void {
+  addReceived({ intendedNs, acknowledgedNs, phase, isStandIn }: MeasuredPut, member: string): void {
+    if (isStandIn) return;
     // Unlike that of a delivery, the interval must not depend on when the event arrived.
     const index = this.#division.intervalOf(intendedNs, acknowledgedNs ?? intendedNs, phase);
     const interval = this.#division.intervals[index];

@@ -72,7 +72,7 @@ export interface Measure {
    * With `timeoutNs`, a latency counts each timeout as a request that took this long.
    */
   readonly read: (scope: Scope, measure: string, timeoutNs?: number) => Reading | undefined;
-  /** Why the true value may be higher than the one that was read, so that it meets no upper limit; null if it is not. */
+  /** Why the true value may be higher than the one that was read, and so meets no upper limit; otherwise null. */
   readonly whyLowerBound?: (scope: Scope) => string | null;
   /** Whether a plan has the measure. Default: if the subject occurs in a measured phase. */
   readonly isPlanned?: (scope: PlannedScope) => boolean;
@@ -475,7 +475,7 @@ function readLatency({ population, interval }: Scope, measure: string, timeoutNs
 
 function missingEventsText({ subject, side }: Scope): string | null {
   if (subject !== "watch" || side?.missingEvents === undefined) return null;
-  return `${plural(side.missingEvents, "event")} never arrived`;
+  return `${plural(side.missingEvents, "event")} never arrived, or too late to measure`;
 }
 
 /** Stalls of the host are no caveat, because thresholds and series already account for them. */

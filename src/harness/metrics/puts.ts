@@ -16,6 +16,8 @@ export interface MeasuredPut {
   readonly fromNs: number;
   /** Null if the put did not succeed. */
   readonly acknowledgedNs: number | null;
+  /** Set if the event's own put was released. No side counts it, because that put may have hung. */
+  readonly isStandIn?: true;
 }
 
 interface IndexedSegment {
@@ -61,7 +63,9 @@ export class RecentPuts {
     while ((this.#segments[0]?.untilNs ?? Infinity) < nowNs - KEPT_NS) {
       const segment = this.#segments.shift() as IndexedSegment;
       const { lowest, highest } = segment;
-      this.#released = { lowest: this.#released?.lowest ?? lowest, highest, last: this.#find(segment, highest) };
+      const put = this.#find(segment, highest);
+      const last = put === null ? null : ({ ...put, isStandIn: true } as const);
+      this.#released = { lowest: this.#released?.lowest ?? lowest, highest, last };
     }
   }
 

@@ -32,7 +32,7 @@ export interface SamplesSettings {
   readonly placesOf?: (member: string) => readonly string[];
   /** The members that serve clients at the start. Without them, no fault has sides. */
   readonly members?: readonly string[];
-  /** Those of `members` whose first watcher is owed every event. Watchers are numbered in their order. Default: none. */
+  /** The members whose first watcher is owed every event, in the order of the watchers' numbers. Default: none. */
   readonly watchedMembers?: readonly string[];
   /** Whether to measure the interval `healthy`. Default: false. */
   readonly hasHealthyInterval?: boolean;

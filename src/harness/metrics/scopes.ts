@@ -24,7 +24,7 @@ export type MeasureSubject =
   | "harness";
 
 /** The part of a verdict that metrics are computed from. */
-export type Staleness = Pick<Verdict, "staleness" | "stretchStaleness">;
+export type Staleness = Pick<Verdict, "staleness" | "stretchStaleness" | "sideStaleness">;
 
 /** The requests, or watch events, that a latency is measured on. Events have no throughput. */
 export type Population = Omit<RequestSummary, "perSecond"> & { readonly perSecond?: number };
@@ -48,13 +48,15 @@ type SubjectData = Omit<Scope, "where" | "run" | "interval">;
 const PROCESSES = (["member", "cluster", "harness"] as const).map((subject) => ({ what: subject, subject }));
 
 /** Every scope of a run, interval by interval. Without a verdict, there is none for the staleness of reads. */
-export function scopesOf(run: Samples, { staleness, stretchStaleness = [] }: Staleness = { staleness: [] }): Scope[] {
+export function scopesOf(run: Samples, verdict: Staleness = { staleness: [] }): Scope[] {
+  const { staleness, stretchStaleness = [], sideStaleness = [] } = verdict;
   const scopesIn = (where: string, interval: IntervalSummary | undefined, others: SubjectData[] = []): Scope[] => {
     const reads = where === WHOLE_RUN ? staleness : stretchStaleness.filter(({ window }) => window === where);
+    const sideReads = sideStaleness.filter(({ window }) => where === WHOLE_RUN || window === where);
     const subjects = [
       ...(interval === undefined ? [...outagesOfRun(run), requestsIn({})] : subjectsIn(interval)),
       ...readersOf(reads, run),
-      ...sidesIn(interval, where === WHOLE_RUN ? stretchStaleness : reads, run),
+      ...sidesIn(interval, sideReads, run),
     ];
     return [...subjects, ...PROCESSES, ...others].map((data) => ({ ...data, where, run, interval }));
   };

@@ -153,7 +153,7 @@ export interface UnresponsivePhase {
 export interface StalenessSummary<Window extends string = WindowSummary["name"]> {
   readonly window: Window;
   readonly member: string;
-  /** The member's side during these reads, if the window is an interval that has sides. Absent up to 0.4.0. */
+  /** The member's side during these reads. Only the rows of `sideStaleness` have one. */
   readonly side?: Side;
   readonly reads: number;
   /** The reads whose revision was behind the store's, whether or not their key had changed. */
@@ -193,6 +193,8 @@ export interface Verdict extends HasTraits {
    * versions.
    */
   readonly stretchStaleness?: readonly StalenessSummary<string>[];
+  /** Staleness per interval that has sides, member and side. Absent if there is none. */
+  readonly sideStaleness?: readonly StalenessSummary<string>[];
   /** The verdict of the linearizability checker on the serializable reads: `invalid` if a partition made them stale. */
   readonly serializableAsLinearizable: VerdictKind;
 }
@@ -203,6 +205,8 @@ export interface Checked {
   readonly silentPhases: readonly UnresponsivePhase[];
   readonly staleness: readonly StalenessSummary[];
   readonly stretchStaleness: readonly StalenessSummary<string>[];
+  /** Absent in the epochs of releases up to 0.4.0. */
+  readonly sideStaleness?: readonly StalenessSummary<string>[];
   /** The start of the window `after` in `staleness`; null if there is none. */
   readonly afterStartNs: number | null;
   readonly liveness: readonly Evidence[];

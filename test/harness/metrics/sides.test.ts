@@ -5,10 +5,10 @@ import { summarySections } from "../../../src/commands/run/summary.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { observationsOf, serviceOf } from "../../../src/harness/bench/read-modes/observations.ts";
 import { mergeEpochs } from "../../../src/harness/checks/epochs/merge.ts";
-import { staleness, stalenessIn } from "../../../src/harness/checks/staleness.ts";
+import { sideStalenessIn, staleness, stalenessIn } from "../../../src/harness/checks/staleness.ts";
 import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import { SamplesAccumulator } from "../../../src/harness/metrics/samples.ts";
-import { evaluateOverRuns, evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
+import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { periodsOf, periodTitle } from "../../../src/harness/report/run/periods.ts";
@@ -36,22 +36,35 @@ const TOLERANCE = 0.02;
 
 function measure(
   cuts: readonly Cut[],
-  { epochNs = END_NS, settings = samplesSettingsOf(PLAN), otherEvents = [], lostAfterNs = Infinity } = {},
+  {
+    epochNs = END_NS,
+    settings = samplesSettingsOf(PLAN),
+    otherEvents = [],
+    lostAfterNs = Infinity,
+    lengthNs = END_NS,
+  } = {},
 ) {
-  const store = new SplitStore(cuts, otherEvents, lostAfterNs);
+  const store = new SplitStore(cuts, otherEvents, lostAfterNs, lengthNs);
   const accumulator = new SamplesAccumulator(settings);
   let checked = null;
   let carried: unknown;
-  for (let untilNs = epochNs; untilNs <= END_NS; untilNs += epochNs) {
+  for (let untilNs = epochNs; untilNs <= lengthNs; untilNs += epochNs) {
     const segment = store.segment(untilNs - epochNs, untilNs);
     accumulator.add(segment);
     const { intervals } = checkSettingsOf(PLAN, BUILT_IN, { events: segment.events, durationNs: untilNs });
     const carry = (state: unknown): void => {
       carried = state;
     };
-    const lags = staleness(segment.operations, { isLast: untilNs === END_NS, untilNs, carried, carry });
+    const lags = staleness(segment.operations, { isLast: untilNs === lengthNs, untilNs, carried, carry });
     const stretchStaleness = stalenessIn(lags, intervals);
-    checked = mergeEpochs(checked, { checks: [], staleness: [], stretchStaleness, readsVerdict: "valid" });
+    const sideStaleness = sideStalenessIn(lags, intervals);
+    checked = mergeEpochs(checked, {
+      checks: [],
+      staleness: [],
+      stretchStaleness,
+      sideStaleness,
+      readsVerdict: "valid",
+    });
   }
   const facts = {
     run: "r",
@@ -60,8 +73,12 @@ function measure(
     unsent: 0,
     cpu: [],
   };
-  const samples = accumulator.samples({ ...facts, events: store.events, durationNs: END_NS });
-  const verdict = { ...verdictOf({}), stretchStaleness: checked.stretchStaleness };
+  const samples = accumulator.samples({ ...facts, events: store.events, durationNs: lengthNs });
+  const verdict = {
+    ...verdictOf({}),
+    stretchStaleness: checked.stretchStaleness,
+    sideStaleness: checked.sideStaleness,
+  };
   const values = new Map(metricsOf(samples, verdict).map(({ name, value }) => [name, value]));
   return { samples, verdict, values, titles: periodsOf(samples).map(periodTitle).slice(1) };
 }
@@ -133,8 +150,20 @@ test("a side's watch latency cannot pass if some of its events never arrived", (
     assert.deepEqual(verdictsOf(lossy, texts), ["inconclusive", "inconclusive", "missed"]);
     assert.deepEqual(verdictsOf(lossy, ["watch@others.cut.max < 1s"]), ["met"]);
     // The others acknowledged 40 puts a second, from 11 s until 0.2 s before the heal.
-    assert.equal(resultsOf(lossy, texts)[0].reason, "272 events never arrived");
+    assert.equal(resultsOf(lossy, texts)[0].reason, "272 events never arrived, or too late to measure");
   }
+});
+
+test("events that arrive after their puts were released count against neither side, and bound only the hit one", () => {
+  const cuts: readonly Cut[] = [
+    ["cut", ["n2"], 10, 190],
+    ["again", ["n2"], 35, 45],
+  ];
+  const long = measure(cuts, { epochNs: 20 * SECOND, lengthNs: 200 * SECOND });
+  assert.deepEqual(verdictsOf(long, ["watch@others.run.max < 1s", "watch@hit.run.max < 300s"]), [
+    "met",
+    "inconclusive",
+  ]);
 });
 
 test("a side's outage cannot pass if only the heal ended it", () => {
@@ -352,11 +381,14 @@ test("but it names a hit member that is slow outside the faults too", () => {
   assert.match(text, /"worst","The median put latency through west was 50.\d ms outside faults, against 1.00 ms/);
 });
 
-test("a lower bound has its own doubt, and other runs cannot outvote it", () => {
+test("a lower bound has its own doubt", () => {
   const [bounded] = resultsOf(PARTITIONED, ["put@hit.cut.outage < 10s"]);
   assert.equal(thresholdEvidence(bounded).cause, "lower-bound");
-  const [threshold] = readThresholds({ ...PLAN, thresholds: [bounded.text] }).thresholds;
-  const decided = (verdict: string, value: number) => ({ ...threshold, verdict, value, unit: "ns", samples: 100 });
-  assert.equal(evaluateOverRuns(threshold, [decided("met", 1e9), bounded]).verdict, "inconclusive");
-  assert.equal(evaluateOverRuns(threshold, [decided("missed", 11e9), bounded]).verdict, "missed");
+});
+
+test("the pooled staleness keeps one row for each interval and member, although members change sides", () => {
+  const { stretchStaleness, sideStaleness } = measure(TWICE).verdict;
+  const membersOf = (rows) => rows.filter(({ window }) => window === "cut").map(({ member }) => member);
+  assert.deepEqual(membersOf(stretchStaleness), ["n1", "n2", "n3"]);
+  assert.deepEqual(membersOf(sideStaleness), ["n1", "n2", "n2", "n3", "n3"]);
 });

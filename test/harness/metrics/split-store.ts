@@ -38,9 +38,11 @@ export class SplitStore {
   /** The puts in the order of their revisions, which start at 2. */
   readonly #log;
   readonly #lostAfterNs: number;
+  readonly #lengthNs: number;
 
   /** A watcher that is cut off never gets the events from `lostAfterNs` until the heal, as after a compaction. */
-  constructor(cuts: readonly Cut[], otherEvents: readonly RunEvent[] = [], lostAfterNs = Infinity) {
+  constructor(cuts: readonly Cut[], otherEvents: readonly RunEvent[] = [], lostAfterNs = Infinity, lengthNs = END_NS) {
+    this.#lengthNs = lengthNs;
     this.#lostAfterNs = lostAfterNs;
     this.#cuts = cuts
       .filter(([fault]) => fault !== "nemesis")
@@ -52,9 +54,9 @@ export class SplitStore {
         { atNs: to * SECOND, kind: "fault-healed", fault },
       ]),
       ...otherEvents,
-      { atNs: END_NS, kind: "phase-ended", phase: "steady" },
+      { atNs: lengthNs, kind: "phase-ended", phase: "steady" },
     ].sort((a, b) => a.atNs - b.atNs);
-    for (let startNs = MS; startNs < END_NS; startNs += TICK_NS) {
+    for (let startNs = MS; startNs < lengthNs; startNs += TICK_NS) {
       for (const member of MEMBERS) {
         for (const name of CLASSES) {
           const endNs = (name === "get-serializable" ? startNs : this.#connectedNs(member, startNs)) + 2 * MS;
@@ -91,7 +93,7 @@ export class SplitStore {
     for (const [watcher, member] of MEMBERS.entries()) {
       for (const { id, endNs, revision } of this.#log) {
         const atNs = this.#connectedNs(member, endNs) + 3 * MS;
-        if (atNs < fromNs || (atNs >= untilNs && untilNs < END_NS)) continue;
+        if (atNs < fromNs || (atNs >= untilNs && untilNs < this.#lengthNs)) continue;
         if (endNs > this.#lostAfterNs && this.#cutOf(member, endNs) !== undefined) continue;
         watchEvents.write(watcher, members.code(member), atNs, { kind: "put", key, value: id, revision, version: 1 });
       }

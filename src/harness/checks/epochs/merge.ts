@@ -32,6 +32,7 @@ export function mergeEpochs(merged: Checked | null, next: Checked): Checked {
     staleness: mergeStaleness([...staleness, ...next.staleness]),
     afterStartNs: next.afterStartNs,
     stretchStaleness: mergeStaleness([...(merged?.stretchStaleness ?? []), ...next.stretchStaleness]),
+    sideStaleness: mergeStaleness([...(merged?.sideStaleness ?? []), ...(next.sideStaleness ?? [])]),
     hasSerializableReads: merged?.hasSerializableReads === true || next.hasSerializableReads,
     readsVerdict: worstOf([merged?.readsVerdict ?? "valid", next.readsVerdict]),
     liveness: next.liveness,
@@ -105,7 +106,7 @@ function addOccurrences(earlier: Finding, later: Finding): Finding {
   };
 }
 
-/** One row for each name and member, however often the name recurs. */
+/** One row for each name, member and side, however often the name recurs. */
 function mergeStaleness<Name extends string>(rows: readonly StalenessSummary<Name>[]): StalenessSummary<Name>[] {
   const add = (a: StalenessSummary<Name>, b: StalenessSummary<Name>): StalenessSummary<Name> => ({
     ...a,

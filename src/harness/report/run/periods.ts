@@ -119,11 +119,11 @@ export function widePeriods(
 }
 
 /** The measure `staleness` over the table's time on one side. Null if no serializable read succeeded there. */
-function sideStalenessNs(side: Side, { stretches = [] }: Samples, { stretchStaleness = [] }: Staleness): number | null {
+function sideStalenessNs(side: Side, { stretches = [] }: Samples, { sideStaleness = [] }: Staleness): number | null {
   const shown = new Set(
     stretches.flatMap(({ name, loop, sides }) => (loop === "open" && sides !== undefined ? name : [])),
   );
-  const rows = stretchStaleness.filter((row) => row.side === side && shown.has(row.window));
+  const rows = sideStaleness.filter((row) => row.side === side && shown.has(row.window));
   if (rows.length === 0) return null;
   return rows.reduce((ns, row) => Math.max(ns, row.worstNs), 0);
 }

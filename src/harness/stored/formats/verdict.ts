@@ -108,6 +108,8 @@ const staleness = {
 
 const silentPhases = z.array(z.object({ phase: text, requests: number, answered: number, reason: text }));
 
+const sideStaleness = z.array(z.object({ window: text, ...staleness })).optional();
+
 /** A line of epochs.jsonl.gz. */
 export const EPOCH_RESULT: Format<StoredEpochResult> = format(
   z.object({
@@ -117,6 +119,7 @@ export const EPOCH_RESULT: Format<StoredEpochResult> = format(
     silentPhases,
     staleness: z.array(z.object({ window: WINDOW, ...staleness })),
     stretchStaleness: z.array(z.object({ window: text, ...staleness })),
+    sideStaleness,
     afterStartNs: z.number().nullable(),
     hasSerializableReads: z.boolean(),
     readsVerdict: verdict,
@@ -141,6 +144,7 @@ export const VERDICT: Format<StoredVerdict> = format(
     silentPhases: silentPhases.optional(),
     staleness: z.array(z.object({ window: WINDOW, ...staleness })),
     stretchStaleness: z.array(z.object({ window: text, ...staleness })).optional(),
+    sideStaleness,
     serializableAsLinearizable: verdict,
   }),
 );
