@@ -93,7 +93,11 @@ thresholds:
         assert.ok(output.includes(text), text);
 
     const { sides, places } = readSamples(run).stretches.find(({ faults }) => faults.length > 0);
-    assert.deepEqual(sides[0].classes, places.find(({ name }) => name === member).classes);
+    const own = places.find(({ name }) => name === member).classes;
+    const errorsOf = (classes) => classes.map((one) => [one.class, one.failed, one.unknown, one.timeouts]);
+    assert.deepEqual(errorsOf(sides[0].classes), errorsOf(own));
+    // The side lacks what its member served before the cut was in place.
+    for (const [i, { ok }] of sides[0].classes.entries()) assert.ok(ok <= own[i].ok);
     const { thresholds } = readVerdict(run);
     assert.equal((await faultline("check", run)).code, 0);
     assert.deepEqual(readVerdict(run).thresholds, thresholds);
