@@ -65,8 +65,18 @@ export interface Measure {
   readonly isLatency?: true;
   /** Set if it follows a quantity through a long phase of constant load, between restarts. */
   readonly isGrowth?: true;
-  /** Set if a slow host makes it worse, so that a stall is a caveat. */
+  /** Set if a slow host makes it worse, so that a stall is a caveat, and a shared node excuses a missed threshold. */
   readonly isTimed?: true;
+  /** For a timed measure, reads the part of the value that a slow host cannot explain. Default: there is none. */
+  readonly readUntimed?: (scope: Scope) => number | undefined;
+  /** Set if a run weighs a missed threshold against the measured stalls of its host, so that it holds on any node. */
+  readonly isWeighedAgainstStalls?: true;
+  /** Set if a healthy store has none of it, whichever path the requests take. */
+  readonly isIncident?: true;
+  /** Set if it is read from a gauge that only etcd's own members export. */
+  readonly isEtcdGauge?: true;
+  /** Whether a comparison can limit its ratio. That takes a value above zero which the request rate does not set. */
+  readonly isComparable?: boolean;
   /**
    * Reads the value, which is undefined if the run did not measure it. `measure` is the last part of the metric's name.
    * With `timeoutNs`, a latency counts each timeout as a request that took this long.
@@ -119,10 +129,10 @@ export type MeasureName =
   | "downtime"
   | "failover";
 
-const TIME = { unit: "ns", better: "lower", isTimed: true } as const;
+const TIME = { unit: "ns", better: "lower", isTimed: true, isComparable: true } as const;
 const SHARE = { unit: "share", better: "lower", aggregation: "ratio" } as const;
 const OF_REQUESTS = { subjects: ["request", "class"], byPlace: true } as const;
-const OF_SERIALIZABLE_READS = { subjects: ["get-serializable"], byPlace: true } as const;
+const OF_SERIALIZABLE_READS = { subjects: ["get-serializable"], byPlace: true, isComparable: false } as const;
 const LATENCY = {
   ...TIME,
   subjects: ["request", "class", "watch"],
@@ -148,6 +158,7 @@ const TERMS = {
   aggregation: "sum",
   subjects: ["cluster"],
   isTimed: true,
+  isIncident: true,
   overRuns: "worst",
 } as const;
 
@@ -182,6 +193,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     aggregation: "rate",
     subjects: ["request"],
     only: "comparisons",
+    isComparable: true,
     isTimed: true,
     // A comparison measures it in a closed loop that is not part of the samples.
     read: () => undefined,
@@ -192,7 +204,9 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     label: "error rate",
     definition: "The share of requests that failed, timed out, or were dropped because the store held up earlier ones.",
     isTimed: true,
+    isIncident: true,
     read: ({ population }) => population && shareOf(sentOf(population) - population.ok, sentOf(population)),
+    readUntimed: readUntimedErrors,
   },
   percentile: {
     ...LATENCY,
@@ -225,8 +239,8 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
         : null,
   },
   staleness: {
-    ...OF_SERIALIZABLE_READS,
     ...TIME,
+    ...OF_SERIALIZABLE_READS,
     label: "revision staleness",
     definition:
       "The longest time for which a newer revision of the store had been acknowledged when a read started. The key that was read need not have changed.",
@@ -244,8 +258,8 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     read: (scope) => readStaleness(scope, "outdated", (values, reads) => sum(values) / reads),
   },
   age: {
-    ...OF_SERIALIZABLE_READS,
     ...TIME,
+    ...OF_SERIALIZABLE_READS,
     label: "max value age",
     definition: "The longest time for which a value had been outdated when a read that returned it started.",
     aggregation: "maximum",
@@ -292,6 +306,8 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     better: "lower",
     aggregation: "maximum",
     subjects: ["member"],
+    isEtcdGauge: true,
+    isComparable: true,
     read: ({ interval }) => ({ value: interval?.dbBytes }),
   },
   memory: {
@@ -301,6 +317,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     better: "lower",
     aggregation: "maximum",
     subjects: ["member"],
+    isComparable: true,
     read: ({ interval }) => interval?.memory && { value: interval.memory.peakBytes, samples: interval.memory.readings },
   },
   "memory-growth": {
@@ -332,6 +349,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     label: "growth of watchers",
     definition: "The steepest rise per hour of the number of watchers that any member reported.",
     unit: "count-per-hour",
+    isEtcdGauge: true,
   },
   "db-size-growth": {
     ...GROWTH,
@@ -339,6 +357,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     definition:
       "The steepest rise per hour of the bytes in use in any member's database, at the lowest point of each compaction cycle. Without compactions, every reading counts.",
     unit: "bytes-per-hour",
+    isEtcdGauge: true,
   },
   "latency-growth": {
     ...GROWTH,
@@ -360,6 +379,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     definition: "The Raft terms that began neither during a fault nor in the ten election timeouts after it.",
     only: "run",
     revision: 2,
+    isWeighedAgainstStalls: true,
     read: ({ run }) => ({ value: run.electionsWithoutFault }),
   },
   recovery: {
@@ -384,6 +404,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     only: "run",
     // On a healthy store, the difference of two medians scatters around 0.
     floor: 100e6,
+    isWeighedAgainstStalls: true,
     isPlanned: hasLoadBeforeFaults,
     read: ({ run }) => ({ value: run.degradationNs }),
   },
@@ -463,6 +484,13 @@ function readThroughput({ population, run, where, interval }: Scope): Reading | 
   const phases = (where === WHOLE_RUN ? (environment.saturated ?? []) : own).map(({ phase }) => phase);
   const isSaturated = wasSaturated(phases, environment);
   return { value: population.perSecond, samples: population.ok, ...(isSaturated && { caveat: SATURATED_CAVEAT }) };
+}
+
+/** The error rate without timeouts and backpressure. */
+function readUntimedErrors({ population }: Scope): number | undefined {
+  if (population === undefined) return undefined;
+  const { ok, failed, unknown, timeouts = 0, backpressure = 0 } = population;
+  return (failed + unknown - timeouts - backpressure) / (ok + failed + unknown);
 }
 
 function readLatency({ population, interval }: Scope, measure: string, timeoutNs?: number): Reading | undefined {

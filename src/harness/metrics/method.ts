@@ -4,13 +4,10 @@ import type { Phase, Plan } from "../model/plan.ts";
 import { IN_CONTAINER, NO_PROXY, pathOf } from "../model/proxies.ts";
 import type { Samples } from "../model/samples.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
-import { MEASURES, type Measure, measureOf } from "./measures.ts";
+import { MEASURES, measureOf } from "./measures.ts";
 
 /** Since revision 2, an open loop's latencies leave out the granularity of the load generator's timer. */
 export const LATENCY_REVISION = 2;
-
-/** What a healthy store has none of, on any path. */
-const INCIDENTS: readonly Measure[] = [MEASURES.errors, MEASURES.elections, MEASURES["elections-without-fault"]];
 
 /** How a value in a suite's history was measured. */
 export type Method = Pick<SuiteMetric, "revision" | "path">;
@@ -73,7 +70,7 @@ function phaseOf(metric: string, { plan, samples }: MeasuredRun): Phase | undefi
 
 function dependsOnPath(metric: string, { phases }: Plan): boolean {
   const measure = measureOf(metric);
-  if (measure === undefined || INCIDENTS.includes(measure)) return false;
+  if (measure === undefined || measure.isIncident) return false;
   // A closed loop sends more requests on a faster path, so even the store's size depends on it.
   return measure.isTimed === true || phases.some(({ loop }) => loop.kind === "closed");
 }

@@ -24,7 +24,7 @@ import { isSide, SIDES } from "../model/sides.ts";
 import type { Threshold, ThresholdResult } from "../model/threshold.ts";
 import { median } from "../stats/median.ts";
 import { knownMetrics, type MeasuredPlan, planMetrics, unitOf, whyTooShort } from "./known.ts";
-import { MEASURES, measureOf } from "./measures.ts";
+import { measureOf } from "./measures.ts";
 import { metricsOf } from "./metrics.ts";
 import { samplesNeeded } from "./percentiles.ts";
 import { type Population, type Scope, type Staleness, scopeOf, scopesOf, sentOf } from "./scopes.ts";
@@ -210,12 +210,13 @@ export function evaluateRunThresholds(
   const scopes = scopesOf(samples);
   const results = evaluateThresholds(thresholds, metricsOf(samples, staleness)).map((plain, i): ThresholdResult => {
     const { isLatency, whyMissing } = measureOf(plain.figure) ?? {};
-    const population = scopeOf(plain.figure, scopes)?.population;
+    const scope = scopeOf(plain.figure, scopes);
+    const population = scope?.population;
     if (isLatency && population !== undefined) {
       const result = evaluateLatency(thresholds[i] as Threshold, population);
       return isMissedOnlyInStalls(result, population) ? { ...result, onlyInStalls: true } : result;
     }
-    if (plain.verdict === "missed" && isBeyondTiming(plain, population)) return { ...plain, beyondTiming: true };
+    if (plain.verdict === "missed" && isBeyondTiming(plain, scope)) return { ...plain, beyondTiming: true };
     return plain.value === null && whyMissing !== undefined ? { ...plain, reason: whyMissing } : plain;
   });
   return results.map((result) => ({ ...withLowerBound(result, scopes), ...coverageOf(result, samples) }));
@@ -288,12 +289,11 @@ function notMeasured(threshold: Threshold): ThresholdResult {
 }
 
 /** Whether a missed threshold is also missed without everything that depends on the host's speed. */
-function isBeyondTiming(result: ThresholdResult, requests: Population | undefined): boolean {
-  if (measureOf(result.figure) === MEASURES["memory-rise"]) return true;
-  if (requests === undefined || measureOf(result.figure) !== MEASURES.errors)
-    return result.unit === "bytes" || result.unit === "bytes-per-hour" || result.unit === "count-per-hour";
-  const { ok, failed, unknown, timeouts = 0, backpressure = 0 } = requests;
-  return !meetsThreshold(result, (failed + unknown - timeouts - backpressure) / (ok + failed + unknown));
+function isBeyondTiming(result: ThresholdResult, scope: Scope | undefined): boolean {
+  const { isTimed, readUntimed } = measureOf(result.figure) ?? {};
+  if (!isTimed) return true;
+  const untimed = scope && readUntimed?.(scope);
+  return untimed !== undefined && !meetsThreshold(result, untimed);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Finds the `--set` options with which a plan that was written for etcd runs on a store that refuses it. */
 import { shellWord } from "../../base/shell-word.ts";
 import { knownMetrics } from "../metrics/known.ts";
-import { MEASURES, measureOf } from "../metrics/measures.ts";
+import { measureOf } from "../metrics/measures.ts";
 import { parseThreshold, readThresholds } from "../metrics/thresholds.ts";
 import { EXIT } from "../model/exit.ts";
 import { withNames } from "../model/fault-names.ts";
@@ -24,8 +24,6 @@ import { type LoadedPlan, loadPlanFile, type PlanFileOptions } from "./plan-file
 
 /** What kube-apiserver sends in place of each type of request. */
 const KUBERNETES_CLASSES = { get: "get-linearizable", put: "update", delete: "remove" } as const;
-/** These are read from gauges that only etcd's own members export. */
-const ETCD_GAUGES = [MEASURES["db-size"], MEASURES["db-size-growth"], MEASURES["watchers-growth"]];
 
 /**
  * Like `loadPlanFile`, but if other settings would make the overriding target accept a plan that it refuses, rejects
@@ -174,7 +172,7 @@ class Adaptation {
       const threshold = parseThreshold(text, known);
       const measure = typeof threshold === "string" ? undefined : measureOf(threshold.figure);
       if (measure === undefined) return false;
-      if (ETCD_GAUGES.includes(measure)) return hasEtcdRole;
+      if (measure.isEtcdGauge) return hasEtcdRole;
       return isEtcd || !measure.subjects.includes("cluster");
     });
     if (kept.length === thresholds.length) return;

@@ -1,17 +1,21 @@
 /** Timed runs on a node that other work shares: their measurements are shown, but decide nothing. */
+import { MEASURES } from "../metrics/measures.ts";
 import { parseThreshold } from "../metrics/thresholds.ts";
-import { DEGRADATION_METRIC, type MetricUnit, UNPROVOKED_METRIC } from "../model/metric.ts";
+import { joinMetricName, type MetricUnit, WHOLE_RUN } from "../model/metric.ts";
 import { type Evidence, sourceName } from "../model/outcome.ts";
 import { covers, waive } from "../policy/waivers.ts";
 import type { Attempt } from "./attempt.ts";
 import { outcomeOfEntry } from "./outcome.ts";
 import { type PlanSettings, SELF_CHECKS } from "./suite.ts";
 
-/** A run weighs a threshold on one of these against the measured stalls of its host, so it holds on any node. */
-const STABILITY_METRICS: ReadonlyMap<string, MetricUnit> = new Map([
-  [DEGRADATION_METRIC, "ns"],
-  [UNPROVOKED_METRIC, "count"],
-]);
+/** The metrics whose thresholds hold on any node, although they are timed. */
+const STABILITY_METRICS: ReadonlyMap<string, MetricUnit> = new Map(
+  Object.entries(MEASURES)
+    .filter(([, row]) => row.isWeighedAgainstStalls)
+    .flatMap(([measure, { subjects, unit }]) =>
+      subjects.map((what) => [joinMetricName({ what, where: WHOLE_RUN, measure }), unit] as const),
+    ),
+);
 
 function isOnStability(threshold: string): boolean {
   return typeof parseThreshold(threshold, STABILITY_METRICS) !== "string";

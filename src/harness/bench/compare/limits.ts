@@ -105,13 +105,10 @@ function parseLimit(text: string, known: ReadonlyMap<string, MetricUnit>): Limit
   const [, name, sign, percent] = match as unknown as readonly [string, string, string, string];
   const unit = unitOf(name, known);
   if (unit === undefined) {
-    const close = nearest(
-      name,
-      [...known].flatMap(([one, unit]) => (isComparable(one, unit) ? [one] : [])),
-    );
+    const close = nearest(name, [...known.keys()].filter(isComparable));
     return `this plan has no metric "${name}"${close === null ? "" : `; did you mean ${close}?`}`;
   }
-  if (!isComparable(name, unit)) return `${name} cannot be compared: only latency, CPU, capacity and memory can`;
+  if (!isComparable(name)) return `${name} cannot be compared: only latency, CPU, capacity and memory can`;
   const limit = { text: text.trim(), figure: known.has(name) ? name : standardName(name), required: true };
   const share = Number(percent) / 100;
   if (unit === "per-second")
@@ -123,11 +120,6 @@ function parseLimit(text: string, known: ReadonlyMap<string, MetricUnit>): Limit
   return { ...limit, share };
 }
 
-/** Ratios need a metric that is above zero in every run and is not set by the fixed request rate. */
-function isComparable(name: string, unit: MetricUnit): boolean {
-  return (
-    unit === "bytes" ||
-    (unit === "ns" && !measureOf(name)?.subjects.includes("get-serializable")) ||
-    measureOf(name) === MEASURES.capacity
-  );
+function isComparable(name: string): boolean {
+  return measureOf(name)?.isComparable === true;
 }
