@@ -101,7 +101,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       ? await runSuiteInPods({ ...common, sharesNodes }, await fanOutRuntime(`suite ${suite.name}`, options, context))
       : await runSuite({ ...common, run: (request) => runOnce(request, launcher), probe: probeHost });
     // Publish here, so that the advice after an interrupt is the last line.
-    const exitCode = await publishResult(suiteRunResult(suiteRun, reportsDir), options);
+    const exitCode = await publishResult(suiteRunResult(suiteRun, reportsDir, options.out), options);
     if (context.interruption.by !== null)
       context.progress.log("interrupted: the same command resumes this suite run, and --new starts over");
     return exitCode;

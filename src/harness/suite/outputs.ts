@@ -2,24 +2,38 @@
 
 import { join } from "node:path";
 import { buildText } from "../model/build.ts";
-import { formatDuration, formatMetric } from "../model/format.ts";
+import { isSystemError } from "../model/exit.ts";
+import { formatDuration } from "../model/format.ts";
 import { evidenceOf } from "../model/outcome.ts";
-import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
+import { runSubject, type SuiteRun } from "../model/suite-run.ts";
 import { hostNoiseText } from "../report/dashboard/text.ts";
 import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import { nextStepsOf } from "../report/document/head.ts";
-import type { NextStep, ResultDocument } from "../report/document/result.ts";
-import { withCaveat } from "../report/text/indicative.ts";
+import type { NextStep, ResultDocument, ResultSection } from "../report/document/result.ts";
+import {
+  type BaselineRow,
+  BRIEF_ROWS,
+  baselineBlocks,
+  baselineRows,
+  shownStandings,
+} from "../report/text/baselines.ts";
 import { distinctWarnings } from "../report/text/series-warnings.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
-import { SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
+import { RunFileError } from "../stored/run-file-error.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
 import { continuationsIn, replacedTargetsIn } from "./against-history.ts";
 import { type DecidedSuiteRun, suiteHeadline } from "./outcome.ts";
 
-/** `reportsDir` is the directory that holds the suite history. */
-export function suiteRunResult(suiteRun: DecidedSuiteRun, reportsDir: string): ResultDocument {
+/** GitHub rejects a comment of more than 65,536 characters. */
+const MARKDOWN_ROWS_MAX = 200;
+
+/** `reportsDir` holds the suite run, and `baselineDir` the history with which it was compared. */
+export function suiteRunResult(
+  suiteRun: DecidedSuiteRun,
+  reportsDir: string,
+  baselineDir: string = reportsDir,
+): ResultDocument {
   const { suite, outcome, runs, tookMs, night } = suiteRun;
-  const [columns = [], ...rows] = metricRows(runs);
   const [builds, noise] = [buildsText(suiteRun), hostNoiseText(suiteRun)];
   return {
     name: suite,
@@ -46,7 +60,7 @@ export function suiteRunResult(suiteRun: DecidedSuiteRun, reportsDir: string): R
       },
       // With --verbose, these sentences are among the evidence.
       { verbose: false, blocks: continuationsIn(outcome.notes) },
-      { verbose: true, blocks: [{ columns, rows }] },
+      ...metricSections(baselineRows(shownStandings(suiteRun, historyIn(baselineDir)))),
     ],
   };
 }
@@ -68,21 +82,28 @@ function buildsText({ runs, label }: SuiteRun): string {
   return [...new Set(builds), ...(label === undefined ? [] : [`label ${label}`])].join(", ");
 }
 
-/** A table with a row for each metric and a column for each target. The first row is the header. */
-export function metricRows(runs: readonly SuiteEntry[]): readonly (readonly string[])[] {
-  const metricsOf = ({ figures, noisyFigures }: SuiteEntry): SuiteEntry["figures"] => noisyFigures ?? figures;
-  const targets = [...new Set(runs.flatMap((run) => (metricsOf(run).length > 0 ? [run.target] : [])))];
-  const rows = new Map<string, Map<string, string>>();
-  for (const run of runs)
-    for (const metric of metricsOf(run)) {
-      const { plan, target, noisyFigures } = run;
-      const row = rows.get(`${plan}: ${metric.name}`) ?? new Map<string, string>();
-      // A cell has no room for the caveat's text, which the dashboard gives.
-      const caveat = noisyFigures === undefined ? metric.caveat && "indicative" : "noisy";
-      rows.set(`${plan}: ${metric.name}`, row.set(target, withCaveat(formatMetric(metric), caveat)));
-    }
+/** The largest changes, and the whole table for those who ask. */
+function metricSections(rows: readonly BaselineRow[]): readonly ResultSection[] {
+  const brief = baselineBlocks(rows, BRIEF_ROWS);
+  const isWhole = rows.length <= BRIEF_ROWS;
   return [
-    ["", ...targets],
-    ...[...rows].map(([name, row]) => [name, ...targets.map((target) => row.get(target) ?? "")]),
+    { verbose: false, blocks: brief },
+    { only: ["terminal"], verbose: true, blocks: baselineBlocks(rows, rows.length) },
+    {
+      title: "More metrics",
+      only: ["markdown"],
+      folded: true,
+      blocks: isWhole ? [] : baselineBlocks(rows, MARKDOWN_ROWS_MAX),
+    },
   ];
+}
+
+/** An interrupted suite run or a shard has not read the history before, and must be published even if that fails. */
+function historyIn(folder: string): readonly SuiteRun[] {
+  try {
+    return readSuiteHistory(folder).suiteRuns;
+  } catch (error) {
+    if (isSystemError(error) || error instanceof RunFileError) return [];
+    throw error;
+  }
 }

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
+import { baselineBlocks, baselineRows, shownStandings } from "../../../src/harness/report/text/baselines.ts";
 import { readEvents, readSamples } from "../../../src/harness/stored/run-files.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
-import { metricRows } from "../../../src/harness/suite/outputs.ts";
 
 const STORED = "test/harness/report/measured-suite";
 
@@ -16,12 +16,12 @@ test("a stored run keeps its elections and its warm CPU", () => {
 });
 
 test("a stored suite run keeps the revisions and the caveats of its metrics", () => {
-  const runs = readSuiteHistory(STORED).suiteRuns[0]?.runs ?? [];
-  const [throughput, median, max] = runs.flatMap(({ figures }) => figures);
+  const [suiteRun] = readSuiteHistory(STORED).suiteRuns;
+  const [throughput, median, max] = suiteRun.runs.flatMap(({ figures }) => figures);
   assert.deepEqual([throughput?.revision, median?.revision], [2, undefined]);
   assert.match(max?.caveat ?? "", /scheduling delay/);
   assert.deepEqual(
-    metricRows(runs).map(([, cell]) => cell),
-    ["etcd", "11/s", "28.5 ms", "106 ms (indicative)", "11.5 ms"],
+    baselineBlocks(baselineRows(shownStandings(suiteRun, [])), 10)[0].rows.map(([, value]) => value),
+    ["11/s", "28.5 ms", "~106 ms", "11.5 ms"],
   );
 });

@@ -11,13 +11,13 @@ import { ABOUT_RUN, about, evidenceOf, type Outcome } from "../../../src/harness
 import type { Shard } from "../../../src/harness/model/suite-run.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN as registry } from "../../../src/harness/registry.ts";
+import { baselineBlocks, baselineRows, shownStandings } from "../../../src/harness/report/text/baselines.ts";
 import { type HuntInput, huntInPods } from "../../../src/harness/reproduce/hunt/fan-out.ts";
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import type { Attempt } from "../../../src/harness/suite/attempt.ts";
 import { type RunInput, runSuiteInPods } from "../../../src/harness/suite/fan-out.ts";
 import { mergeFolders } from "../../../src/harness/suite/merge-folders.ts";
-import { metricRows } from "../../../src/harness/suite/outputs.ts";
 import { seedOf } from "../../../src/harness/suite/run-arguments.ts";
 import { jobsOf } from "../../../src/harness/suite/schedule.ts";
 import { UNSHARDED } from "../../../src/harness/suite/shard.ts";
@@ -449,7 +449,7 @@ describe("a suite", () => {
       warnings.map(({ subject }) => subject),
       ["trial on ts", "noisy node"],
     );
-    assert.match(metricRows(suiteRun.runs)[1]?.[1] ?? "", /^900 ms \(noisy\)$/);
+    assert.equal(baselineBlocks(baselineRows(shownStandings(suiteRun, [])), 10)[0].rows[0][1], "~900 ms");
     assert.match(readFileSync(join(reportsDir, "index.html"), "utf8"), /noisy host: its metrics are left out/);
     assert.match((await runSuite(TIMED, () => p99(5e6), { reportsDir })).suiteRun.headline, /no baseline yet/);
     assert.equal((await runSuite(TIMED, () => p99(9e8), { reportsDir, sharesNodes: true })).suiteRun.exitCode, 0);

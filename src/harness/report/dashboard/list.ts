@@ -28,14 +28,14 @@ export function suiteRunList(suiteRuns: readonly SuiteRun[], links: ReportLinks)
 ${older.length === 0 ? null : html`<details><summary>${older.length} earlier suite runs</summary><ol class="suite-runs">${older}</ol></details>`}`;
 }
 
+/** The optional end tag is left out, because a page has hundreds of items. */
 function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden: number, links: ReportLinks): Html {
   const noise = noiseOf(suiteRun);
   return html`<li>${suiteRunBadge(suiteRun)} <b>${labelledTimeOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${durationOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; noisy host: ${noise}`}</span>
 ${suiteRun.exitCode === 0 ? null : html`<p>${suiteRun.outcome === undefined ? suiteRun.headline : headlineOf(suiteRun.outcome, "")}</p>`}${failed.map(
   (run) => html`<p>${runSubject(run)}: ${run.headline} ${reportLink(run, links)}</p><pre>${run.command}</pre>
 `,
-)}${hidden === 0 ? null : html`<p class="soft">${hidden} more in the grid above</p>`}${retriedRuns(suiteRun, links)}</li>
-`;
+)}${hidden === 0 ? null : html`<p class="soft">${hidden} more in the grid above</p>`}${retriedRuns(suiteRun, links)}`;
 }
 
 function retriedRuns({ runs }: SuiteRun, links: ReportLinks): Html | null {

@@ -13,6 +13,7 @@ import { chartId, chartsOf, regressionChart, targetsOf } from "./charts.ts";
 import { dashboardData } from "./data.ts";
 import { runsGrid } from "./grid.ts";
 import { latestSuiteRun } from "./latest.ts";
+import { latestMetrics } from "./latest-metrics.ts";
 import type { ReportLinks } from "./links.ts";
 import { suiteRunList } from "./list.ts";
 import { plottedTrends } from "./plotted.ts";
@@ -72,7 +73,7 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
   const body = html`${suiteLinks(standings)}${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : headers}
 <main>
 ${warnings}
-<h2 id="runs">All runs</h2>
+${latestMetrics(standings, names)}<h2 id="runs">All runs</h2>
 <p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">day</b>noisy host</span></p>
 <p class="hint">The latest suite run is on the right. Select a run to see its result, and a second one to compare them.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}

@@ -24,6 +24,7 @@ export interface SuiteStanding {
   readonly latest: SuiteRun;
   /** Certain regressions before doubtful ones, and the largest first. */
   readonly open: readonly OpenRegression[];
+  readonly all: readonly SeriesStanding[];
   readonly metrics: number;
   /** Number of metrics in which a regression could not have been found. */
   readonly unchecked: number;
@@ -47,7 +48,7 @@ export function suiteStanding(latest: SuiteRun, history: readonly SuiteRun[]): S
   const open = all
     .filter((one): one is OpenRegression => one.regression !== null)
     .sort((a, b) => doubt(a) - doubt(b) || regressionSize(b.regression) - regressionSize(a.regression));
-  return { latest, open, metrics: all.length, unchecked: all.filter(({ isChecked }) => !isChecked).length };
+  return { latest, open, all, metrics: all.length, unchecked: all.filter(({ isChecked }) => !isChecked).length };
 }
 
 /** The subject of a regression's evidence in its suite run's outcome. */

@@ -1,0 +1,95 @@
+/** A suite run's metrics beside their baselines, as a table for the terminal, Markdown and the trend dashboard. */
+
+import { groupBy } from "../../../base/group-by.ts";
+import { findMetric, type SeriesStanding, standingsOf } from "../../metrics/trends/standing.ts";
+import { floorOf } from "../../metrics/trends/trends.ts";
+import { formatChange, formatCount, formatMetric } from "../../model/format.ts";
+import { runSubject, type SuiteMetric, type SuiteRun } from "../../model/suite-run.ts";
+import { median } from "../../stats/median.ts";
+import type { Text, TextBlock } from "../document/result.ts";
+import { MARK } from "./indicative.ts";
+
+/** The rows that leave room for the verdict on a terminal's last screen. */
+export const BRIEF_ROWS = 10;
+
+/** One metric of one plan on one target. */
+export interface BaselineRow {
+  readonly name: string;
+  /** Undefined if the run did not measure it. */
+  readonly measured: SuiteMetric | undefined;
+  /** In the metric's unit. Null if the series has no earlier value. */
+  readonly baseline: number | null;
+  readonly isIndicative: boolean;
+  readonly hasRegressed: boolean;
+}
+
+/** The standings of the metrics that a suite run shows. A value from a noisy node is among them, but is not tested. */
+export function shownStandings(suiteRun: SuiteRun, history: readonly SuiteRun[]): readonly SeriesStanding[] {
+  const runs = suiteRun.runs.map((run) => {
+    const noisy = (run.noisyFigures ?? []).map(({ name }) => name);
+    return { ...run, unmeasured: [...new Set([...noisy, ...(run.unmeasured ?? [])])] };
+  });
+  return standingsOf({ ...suiteRun, runs }, history, suiteRun.gate?.accepted ?? []);
+}
+
+/** A row for each metric, with the targets of a plan's metric next to each other. */
+export function baselineRows(standings: readonly SeriesStanding[]): readonly BaselineRow[] {
+  return [...groupBy(standings, ({ series }) => `${series.plan} ${series.metric}`).values()].flat().map(rowOf);
+}
+
+function rowOf({ run, series, baseline, regression }: SeriesStanding): BaselineRow {
+  const measured = findMetric(run.noisyFigures ?? run.figures, series.metric);
+  const isNoisy = run.noisyFigures !== undefined;
+  // An inherited regression has the baseline of another series.
+  const own = regression?.inheritedAcross === null ? regression : null;
+  return {
+    name: `${series.metric} of ${runSubject(run)}`,
+    measured,
+    baseline: own?.before ?? (baseline.length === 0 ? null : median(baseline)),
+    isIndicative: measured !== undefined && (isNoisy || measured.caveat !== undefined),
+    hasRegressed: own !== null,
+  };
+}
+
+/** The table and its legend. Of more than `rowsMax` rows, it keeps the regressions and then the largest changes. */
+export function baselineBlocks(rows: readonly BaselineRow[], rowsMax: number): readonly TextBlock[] {
+  if (rows.length === 0) return [];
+  const isCut = rows.length > rowsMax;
+  const shown = isCut ? rows.toSorted(byImportance).slice(0, rowsMax) : rows;
+  const which = rows.some((row) => ratioOf(row) !== null) ? "that moved most" : "that are listed first";
+  const notes = [
+    isCut ? `These are the ${rowsMax} of ${formatCount(rows.length)} metrics ${which}.` : "",
+    shown.some(({ isIndicative }) => isIndicative)
+      ? `${MARK} marks a value that the load generator or the host may have distorted.`
+      : "",
+  ];
+  const columns = [{ title: "metric", kind: "name" } as const, "value", "baseline", "change"];
+  return [{ columns, rows: shown.map(cellsOf) }, ...notes.filter((note) => note !== "")];
+}
+
+function byImportance(a: BaselineRow, b: BaselineRow): number {
+  const distance = (row: BaselineRow): number => Math.abs(Math.log(ratioOf(row) ?? 1));
+  return Number(b.hasRegressed) - Number(a.hasRegressed) || distance(b) - distance(a);
+}
+
+/** A baseline's values were raised to their floor, so this value is too. */
+function ratioOf({ measured, baseline }: BaselineRow): number | null {
+  return measured === undefined || baseline === null ? null : Math.max(measured.value, floorOf(measured)) / baseline;
+}
+
+function cellsOf(row: BaselineRow): readonly Text[] {
+  const { name, measured, baseline, isIndicative, hasRegressed } = row;
+  if (measured === undefined) return [name, "no value", "", ""];
+  const value = `${isIndicative ? MARK : ""}${formatMetric(measured)}`;
+  const ratio = ratioOf(row);
+  if (baseline === null || ratio === null) return [name, value, "none yet", ""];
+  // The margin covers the rounding of the logarithm in which a baseline is kept.
+  const bound = baseline < floorOf(measured) * 1.001 ? "≤" : "";
+  const change = formatChange(ratio);
+  return [
+    name,
+    value,
+    bound + formatMetric({ ...measured, value: baseline }),
+    hasRegressed ? { text: change, style: "bad" } : change,
+  ];
+}
