@@ -4,15 +4,16 @@ import { dirname } from "node:path";
 import { shellWords } from "../../base/shell-word.ts";
 import { sum } from "../../base/sum.ts";
 import { amendVerdict } from "../../harness/checks/verdict.ts";
-import { metricsOf } from "../../harness/metrics/metrics.ts";
+import { metricsOf, withTimeouts } from "../../harness/metrics/metrics.ts";
 import type { StopSignal } from "../../harness/model/events.ts";
 import { formatDuration, plural } from "../../harness/model/format.ts";
 import { ABOUT_RUN, interruptEvidence } from "../../harness/model/outcome.ts";
+import type { Plan } from "../../harness/model/plan.ts";
 import { NO_PROXY } from "../../harness/model/proxies.ts";
 import type { Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import { detailedOutcome, metricsSections, sideBlocks } from "../../harness/report/ci/run-result.ts";
-import type { ResultDocument } from "../../harness/report/document/result.ts";
+import type { ExportedMetric, ResultDocument } from "../../harness/report/document/result.ts";
 import { PATH_TEXTS } from "../../harness/report/text/method.ts";
 import { environmentRemarks } from "../../harness/report/text/warnings.ts";
 import type { RunResult } from "../../harness/run/options.ts";
@@ -50,6 +51,21 @@ export function resultOf(
     ],
     json: { samples, verdict, figures: metricsOf(samples, verdict), ...(leases === null ? {} : { leases }) },
   };
+}
+
+/**
+ * A run's metrics for a tracker, which compares runs: so latencies include timeouts, and an interrupted run has none.
+ * `target` is the text of `--target`.
+ */
+export function exportedOfRun(
+  { samples, verdict }: Pick<RunResult, "samples" | "verdict">,
+  plan: Plan,
+  target: string = plan.target.kind,
+): readonly ExportedMetric[] {
+  if (verdict.interrupted) return [];
+  return withTimeouts(metricsOf(samples, verdict), samples, plan)
+    .filter(({ aliasOf }) => aliasOf === undefined)
+    .map((metric) => ({ ...metric, plan: plan.name, target }));
 }
 
 /** How much a run that passed has exercised. */

@@ -40,14 +40,14 @@ import {
   varyOption,
   WORKERS,
 } from "../shared/options.ts";
-import { outputOptions } from "../shared/outputs.ts";
+import { outputOptions, TRACKER_OPTIONS } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { print } from "../shared/print.ts";
 import { DURATION, RATE } from "../shared/scale-options.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { readListenAddress, serveMetrics } from "./metrics-server.ts";
 import { repeatResult, runLines } from "./repeat.ts";
-import { resultOf } from "./result.ts";
+import { exportedOfRun, resultOf } from "./result.ts";
 
 const REPEAT_MAX = 1000;
 
@@ -96,6 +96,7 @@ const OPTIONS = {
     ).notRepeated(),
   }),
   ...outputOptions("print the metrics and verdict as JSON instead of the summary"),
+  ...TRACKER_OPTIONS,
   ...ACCESS_OPTIONS,
   ...PLUGIN_OPTIONS,
   ...KUBE_OPTIONS,
@@ -126,6 +127,8 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   if (vary === undefined && options.budget !== undefined) throw new CommandError("--budget requires --vary");
   if ((vary ?? times) === undefined && options.metric !== undefined)
     throw new CommandError("--metric requires --vary or --repeat");
+  if ((vary ?? times) !== undefined && (options.bencher ?? options.perfdash) !== undefined)
+    throw new CommandError("--bencher and --perfdash take a single run, without --vary or --repeat");
   const variants = await variantsOf(options);
   const [first] = variants as readonly [Runnable];
   const plans = variants.map(({ plan }) => plan);
@@ -168,7 +171,11 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
       const series = { ...scheduleOf(variants, times, options.budget), command: line.repeat({ seed: firstSeed }) };
       return await varyRuns(variants, { ...series, metrics, reportsDir: out, keep, run: runOf }, context);
     }
-    if (times === undefined) return resultOf(await runOf(first, firstSeed), context.interruption.by);
+    if (times === undefined) {
+      const result = await runOf(first, firstSeed);
+      const exported = exportedOfRun(result, first.plan, options.target);
+      return { ...resultOf(result, context.interruption.by), exported };
+    }
     const measured: (readonly Measured[])[] = [];
     const limits: (readonly Limit[])[] = [];
     const repeated = await repeatRuns(

@@ -1,4 +1,4 @@
-/** Publishes a command's outcome wherever the options ask: terminal or JSON, JUnit, Markdown and GitHub annotations. */
+/** Publishes a command's result wherever the options ask: terminal or JSON, files, and GitHub annotations. */
 
 import { appendFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -15,6 +15,7 @@ import {
 } from "../../harness/model/outcome.ts";
 import { annotationsOf } from "../../harness/report/ci/github.ts";
 import { junitOf } from "../../harness/report/ci/junit.ts";
+import { bencherJson, perfdashJson } from "../../harness/report/ci/trackers.ts";
 import { resultMarkdown } from "../../harness/report/document/markdown.ts";
 import { type ResultDocument, withShortTargets } from "../../harness/report/document/result.ts";
 import { redact } from "../../harness/secrets/known.ts";
@@ -37,16 +38,29 @@ export const DETAIL_OPTIONS: Declared<DetailOptions> = {
   quiet: toggle("print only the closing block, without progress or tables").notRepeated(),
 };
 
+interface TrackerOptions {
+  readonly bencher?: string;
+  readonly perfdash?: string;
+}
+
+/** Further outputs, for a command whose result has `exported` metrics. */
+export const TRACKER_OPTIONS: Declared<TrackerOptions> = section("Output:", {
+  bencher: option("<file>", "write the metrics in Bencher's JSON format").notRepeated(),
+  perfdash: option("<file>", "write the metrics in perfdash's JSON format").notRepeated(),
+});
+
 /** The options that select where and how a result is published. */
-interface OutputOptions extends DetailOptions {
+interface OutcomeOptions extends DetailOptions {
   readonly junit?: string;
   readonly markdown?: string;
   readonly github?: true;
   readonly json?: true;
 }
 
+type OutputOptions = OutcomeOptions & TrackerOptions;
+
 /** The options that `publishResult` follows. `jsonHelp` describes `--json`. */
-export function outputOptions(jsonHelp: string): Declared<OutputOptions> {
+export function outputOptions(jsonHelp: string): Declared<OutcomeOptions> {
   return section("Output:", {
     ...DETAIL_OPTIONS,
     json: jsonOption(jsonHelp),
@@ -68,11 +82,17 @@ export function publishUnfinished(name: string, options: OutputOptions): void {
 /** Extracts the output options from a command line, even one that the command's parser has rejected. */
 export function outputOptionsIn(argv: readonly string[]): OutputOptions {
   const file = { type: "string" } as const;
-  const { values } = parseArgs({ args: [...argv], strict: false, options: { junit: file, markdown: file } });
-  const { junit, markdown, github, json } = values;
+  const options = { junit: file, markdown: file, bencher: file, perfdash: file };
+  const { junit, markdown, bencher, perfdash, github, json } = parseArgs({
+    args: [...argv],
+    strict: false,
+    options,
+  }).values;
   return {
     ...(typeof junit === "string" ? { junit } : {}),
     ...(typeof markdown === "string" ? { markdown } : {}),
+    ...(typeof bencher === "string" ? { bencher } : {}),
+    ...(typeof perfdash === "string" ? { perfdash } : {}),
     ...(github === true ? { github } : {}),
     ...(json === true ? { json } : {}),
   };
@@ -133,12 +153,15 @@ function outputError(summary: string): Evidence {
   return { subject: "output", kind: "environment", summary };
 }
 
-/** Writes the JUnit and Markdown files. Returns an error message for each file that could not be written. */
-function writeFiles(summary: ResultDocument, { junit, markdown }: OutputOptions): string[] {
+/** Writes the files that the options name. Returns an error message for each file that could not be written. */
+function writeFiles(summary: ResultDocument, { junit, markdown, bencher, perfdash }: OutputOptions): string[] {
+  const { exported = [] } = summary;
   return [
     // CI systems follow a test case by its name, so JUnit keeps whole targets.
     ...(junit === undefined ? [] : write(junit, junitOf(summary.name, withCommand(summary)))),
     ...(markdown === undefined ? [] : write(markdown, resultMarkdown(summary))),
+    ...(bencher === undefined ? [] : write(bencher, bencherJson(exported))),
+    ...(perfdash === undefined ? [] : write(perfdash, perfdashJson(exported))),
   ];
 }
 

@@ -5,7 +5,7 @@ import { suiteRunResult } from "../../harness/suite/outputs.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
 import { argument, option } from "../shared/option.ts";
 import { outOption, timeBetween } from "../shared/options.ts";
-import { outputOptions } from "../shared/outputs.ts";
+import { outputOptions, TRACKER_OPTIONS } from "../shared/outputs.ts";
 
 const MAX_AGE_MAX_MS = 8760 * 3_600_000;
 
@@ -24,6 +24,7 @@ export const MERGE: Command = defineCommand({
       timeBetween(1000, MAX_AGE_MAX_MS, "must be between 1s and 8760h"),
     ).default("12h"),
     ...outputOptions("print the merged suite run as JSON instead of the table"),
+    ...TRACKER_OPTIONS,
   },
   run: async ({ folders, out, maxAge }) => suiteRunResult(mergeFolders(folders, out, maxAge), out),
 });

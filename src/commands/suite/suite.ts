@@ -20,7 +20,7 @@ import { type Command, type CommandLine, defineCommand, type Printout } from "..
 import { CommandError } from "../shared/exit.ts";
 import { argument, option, repeatable, toggle, type Values } from "../shared/option.ts";
 import { imposedRuntime, LABEL, longBudgetOption, outOption, seedOption } from "../shared/options.ts";
-import { outputOptions, publishResult } from "../shared/outputs.ts";
+import { outputOptions, publishResult, TRACKER_OPTIONS } from "../shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "../shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, registryOf } from "../shared/plugin-options.ts";
 import { programText } from "../shared/program-text.ts";
@@ -45,6 +45,7 @@ const OPTIONS = {
   out: outOption("directory for the suite run's folder and the history"),
   new: toggle("start over instead of resuming an interrupted suite run"),
   ...outputOptions("print the suite run as JSON instead of the table"),
+  ...TRACKER_OPTIONS,
   ...PLUGIN_OPTIONS,
   ...PARALLEL_OPTIONS,
   sharedNodes: toggle("with --runtime kubernetes: do not reserve nodes; timed runs are then marked as noisy").with({

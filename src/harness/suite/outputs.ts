@@ -9,7 +9,7 @@ import { runSubject, type SuiteRun } from "../model/suite-run.ts";
 import { hostNoiseText } from "../report/dashboard/text.ts";
 import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import { nextStepsOf } from "../report/document/head.ts";
-import type { NextStep, ResultDocument, ResultSection } from "../report/document/result.ts";
+import type { ExportedMetric, NextStep, ResultDocument, ResultSection } from "../report/document/result.ts";
 import {
   type BaselineRow,
   BRIEF_ROWS,
@@ -40,6 +40,7 @@ export function suiteRunResult(
     outcome,
     headline: suiteHeadline(runs, outcome, distinctWarnings(outcome.notes).length),
     json: suiteRun,
+    exported: exportedOf(suiteRun),
     targets: [...targetsOfSuiteRun(suiteRun), ...replacedTargetsIn(outcome.notes)],
     evidence: evidenceOf(outcome).filter(({ kind }) => kind !== "pass"),
     next: stepsAfter(suiteRun, reportsDir),
@@ -63,6 +64,13 @@ export function suiteRunResult(
       ...metricSections(baselineRows(shownStandings(suiteRun, historyIn(baselineDir)))),
     ],
   };
+}
+
+/** The runs of a search are left out, because their faults differ. A run on a noisy node has no `figures`. */
+function exportedOf({ runs }: SuiteRun): readonly ExportedMetric[] {
+  return runs
+    .filter(({ part }) => part !== "search")
+    .flatMap(({ plan, target, figures }) => figures.map((metric) => ({ ...metric, plan, target })));
 }
 
 /** The advice for the first reason, and the report of the run that it comes from. */

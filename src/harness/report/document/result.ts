@@ -5,6 +5,7 @@
  *   { name: "bench disk", outcome, headline, json, sections: [{ blocks: [{ columns, rows }, "A remark."] }] }
  */
 
+import type { Metric } from "../../model/metric.ts";
 import type { Evidence, Outcome, Status } from "../../model/outcome.ts";
 import { itemized } from "../text/policy.ts";
 import { TargetNames } from "../text/target-names.ts";
@@ -30,6 +31,8 @@ export interface ResultDocument {
   readonly command?: string;
   /** The object that `--json` prints, with `outcome` added. */
   readonly json: object;
+  /** What `--bencher` and `--perfdash` write. Default: nothing. */
+  readonly exported?: readonly ExportedMetric[];
   readonly sections: readonly ResultSection[];
   /** The targets that the texts name, as the user wrote them. Their paths are shown only once. */
   readonly targets?: readonly string[];
@@ -53,6 +56,12 @@ export interface ResultDocument {
     /** The CSS of the `Html` blocks. */
     readonly style?: string;
   };
+}
+
+/** A metric with the plan and the target that identify its series in a tracker. */
+export interface ExportedMetric extends Pick<Metric, "name" | "value" | "unit" | "interval"> {
+  readonly plan: string;
+  readonly target: string;
 }
 
 export interface NextStep {
