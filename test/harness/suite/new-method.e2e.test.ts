@@ -57,7 +57,9 @@ test("the first suite run after the upgrade says which baselines start again and
   assert.match(output, /Regression in put.steady.p50 .* it was open when the method of measurement changed/);
   assert.match(output, /p50 of calm.yaml: the plan now runs without proxies, and latencies no longer include/);
   assert.match(output, /cpu of calm.yaml: the plan now runs without proxies, so it starts a new series/);
-  assert.doesNotMatch(output, /errors of calm.yaml/);
+  // Its only mention is its row in the table of metrics, where it has kept its baseline.
+  assert.equal(output.match(/errors of calm.yaml/g)?.length, 1, output);
+  assert.match(output, /errors of calm.yaml on ts ~?[\d.]+ % ≤?[\d.]+ %/);
   assert.match(dashboardOf(fake), /1 open regression</);
 });
 
