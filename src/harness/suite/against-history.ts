@@ -63,6 +63,7 @@ export function historyEvidence(
   return [
     ...regressions,
     ...thresholds,
+    ...farValueWarning(tracked),
     ...targetChangeWarnings(tracked),
     ...planChangeWarnings(tracked),
     ...methodChangeWarnings(tracked),
@@ -104,6 +105,23 @@ export function continuationsIn(notes: readonly Evidence[]): readonly string[] {
 /** The targets that those sentences name as replaced. */
 export function replacedTargetsIn(notes: readonly Evidence[]): readonly string[] {
   return continuationsIn(notes).flatMap((sentence) => REPLACED.exec(sentence)?.[1] ?? []);
+}
+
+/** One warning for all values that have moved far from their baselines, because a noisy host moves many. */
+function farValueWarning(tracked: readonly SeriesStanding[]): readonly Evidence[] {
+  const values = tracked
+    .flatMap(({ run, series, farValue }) => (farValue === null ? [] : [{ run, series, farValue }]))
+    .sort((a, b) => regressionSize(b.farValue) - regressionSize(a.farValue))
+    .map(({ run, series, farValue }) => {
+      const levels = `${levelText(farValue, "before")} to ${levelText(farValue, "after")}`;
+      return `${series.metric} of ${runSubject(run)}: ${levels} (${formatChange(farValue.after / farValue.before)})`;
+    });
+  const [largest, ...others] = values;
+  if (largest === undefined) return [];
+  const summary = `Far from its baseline, but not confirmed as a regression yet: ${largest}`;
+  const warning = { subject: "unconfirmed values", kind: "warning" } as const;
+  if (others.length === 0) return [{ ...warning, summary }];
+  return [{ ...warning, summary: `${summary}, and ${plural(others.length, "other metric")}`, details: others }];
 }
 
 /**

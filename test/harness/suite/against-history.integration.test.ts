@@ -24,6 +24,7 @@ const HEAD = "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\n";
 const TRACKED = `${HEAD}metrics: [put.steady.p99]\n`;
 const FAILING = `${TRACKED}regressions: fail\n`;
 const GOOD = [5, 5.1, 4.9, 5, 5.2, 4.8];
+const EARLY_STEP = [1.654, 1.885, 1.844, 1.896, 3.002, 2.937, 2.84, 3.423, 3.034, 2.932, 2.865];
 
 /**
  * Runs the suite once for each p99 in milliseconds, or null for "not measured". Values above 10 come from another
@@ -128,6 +129,46 @@ test("an open regression persists across a change of host until it is accepted",
   const last = results.at(-1) as DecidedSuiteRun;
   assert.match(last.headline, /^Regression .* since 2026-01-07, .* open on another kind of host \(a retired CPU, /);
   assert.deepEqual(exitCodes(await runEach(fake, `${FAILING}${accepting(last)}`, [25])), [0]);
+});
+
+test("a step after four nights fails once enough nights have followed it", async (t) => {
+  const results = await runEach(fakeSuiteRunner(t), FAILING, EARLY_STEP);
+  assert.deepEqual(exitCodes(results), [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
+  assert.match(results[10]?.headline ?? "", /\(1\.86 ms to 2\.93 ms\) since 2026-01-05/);
+});
+
+test("a far value is a warning on its first night only, and several share one", async (t) => {
+  const warningsOf = ({ outcome }: DecidedSuiteRun) => outcome.notes.filter(({ summary }) => /^Far from/.test(summary));
+  const results = await runEach(fakeSuiteRunner(t), FAILING, [...GOOD, 2, 5.5, 9, null, 9]);
+  assert.deepEqual(
+    results.flatMap((result, night) => warningsOf(result).map(() => [night, result.exitCode])),
+    [[8, 0]],
+  );
+  assert.match(
+    terminalText(suiteRunResult(results[8] as DecidedSuiteRun, "")).replace(/\s+/g, " "),
+    /not confirmed as a regression yet: put\.steady\.p99 of steady on ts: 5\.00 ms to 9\.00 ms \(\+80 %\)/,
+  );
+  const ofTwo = await runEach(fakeSuiteRunner(t), `${FAILING}targets: [ts, etcd]\n`, [...GOOD, 9]);
+  const [warning, ...others] = warningsOf(ofTwo.at(-1) as DecidedSuiteRun);
+  assert.match(warning?.summary ?? "", /, and 1 other metric$/);
+  assert.deepEqual([warning?.details?.length, others], [1, []]);
+});
+
+test("an unreported step fails only while its series lasts, unlike one that was a warning", async (t) => {
+  for (const [wasReported, hasEnded, exitCode] of [
+    [false, false, 1],
+    [false, true, 0],
+    [true, true, 3],
+  ] as const) {
+    const fake = fakeSuiteRunner(t);
+    await runEach(fake, TRACKED, EARLY_STEP);
+    const stored = readSuiteHistory(fake.reports).suiteRuns.map((one) =>
+      wasReported ? one : { ...one, outcome: { ...one.outcome, notes: [] } },
+    );
+    writeFileSync(join(fake.reports, SUITE_HISTORY_FILE), stored.map((one) => `${JSON.stringify(one)}\n`).join(""));
+    if (hasEnded) moveHost(fake, { cpu: "a retired CPU" });
+    assert.deepEqual(exitCodes(await runEach(fake, FAILING, [2.9])), [exitCode]);
+  }
 });
 
 test("a host with a baseline from before another host's regression uses its own baseline", async (t) => {

@@ -19,7 +19,8 @@ function withHistory(t: TestContext, count = 9): FakeSuiteRunner {
   const fake = fakeSuiteRunner(t);
   const text = readFileSync(join(RELEASED, "history.jsonl"), "utf8")
     .replaceAll("2026-12-30", "2020-12-30")
-    .replaceAll('"target":"etcd"', '"target":"ts"');
+    .replaceAll('"target":"etcd"', '"target":"ts"')
+    .replaceAll("calm.yaml on etcd", "calm.yaml on ts");
   const machine = { ...inspectMachine(), filesystem: filesystemOf(fake.reports), probes: [] };
   const lines = text.split("\n", count).map((line) => `${JSON.stringify({ ...JSON.parse(line), machine })}\n`);
   writeFileSync(join(fake.reports, "history.jsonl"), lines.join(""));

@@ -1,8 +1,9 @@
 /**
- * Tracks one metric across suite runs: maintains its baseline and confirms regressions against it. The test is
- * sequential, so the result for one suite run never changes with later ones.
+ * Tracks one metric across suite runs: maintains its baseline and confirms regressions against it. This is the one
+ * definition of a regression. It is sequential, so the result for one suite run never changes with later ones.
  */
 import { median, theilSenSlope } from "../../stats/median.ts";
+import { costsOf, type Point, STEP_RUNS, stepScore } from "./step.ts";
 
 /**
  * Maximum baseline size. The baseline is the first values at a level, not a sliding window, which would absorb a
@@ -35,6 +36,12 @@ const SLOWEST: Test = { ...SLOW, runs: 6 };
  * regression.
  */
 const IMPROVEMENT: Test = { ...FAST, runs: 8 };
+/** The `caution` of the test for a step, which is lower because it also knows the noise after the step. */
+const STEP_CAUTION = 2.2;
+/** A value beyond this test's limit is far from the baseline. It confirms nothing. */
+const FAR: Test = { ...FAST, runs: 1, caution: STEP_CAUTION };
+/** Smallest distance that counts as far: 15%. */
+const FAR_MIN = Math.log(1.15);
 /** Smallest change that is reported: 5%, on the logarithmic scale. */
 const SIZE_MIN = Math.log(1.05);
 /**
@@ -73,12 +80,21 @@ export interface ConfirmedRegression {
   readonly driftRuns: number | null;
 }
 
-/**
- * One value of the metric. `cost` is its logarithm, negated if higher is better, so that a higher cost is always worse.
- */
-interface Point {
-  readonly index: number;
-  readonly cost: number;
+/** A confirmed change to a better level: a lasting improvement, or the fix of a regression. */
+type Improvement = Pick<ConfirmedRegression, "since" | "before" | "after">;
+
+/** A value that is far worse than the baseline, which is `before`. Both are in the metric's unit. */
+export interface FarValue {
+  readonly before: number;
+  readonly after: number;
+}
+
+/** Consecutive values that began with a far one, and have neither come back nor confirmed a regression. */
+interface Excursion {
+  readonly first: Point;
+  readonly baseline: number;
+  /** The highest cost that ends it. */
+  readonly endsAt: number;
 }
 
 interface Level {
@@ -90,6 +106,8 @@ interface Level {
 interface Shift {
   readonly level: Level;
   readonly points: readonly Point[];
+  /** The index of the first shifted value, if the test has found it. */
+  readonly since?: number;
 }
 
 interface Episode extends Pick<ConfirmedRegression, "since" | "driftRuns"> {
@@ -106,11 +124,15 @@ interface Episode extends Pick<ConfirmedRegression, "since" | "driftRuns"> {
 export class BaselineTracker {
   readonly #sign: number;
   #added = 0;
-  /** The first values since the metric's last change of baseline, excluding regressions. */
+  /**
+   * The first values since the metric's last change of baseline, excluding regressions. A test takes as its baseline
+   * only those from before the values that it suspects.
+   */
   #first: Point[] = [];
   /** The latest values, excluding regressions. May overlap `#first`. */
   #latest: Point[] = [];
   #episode: Episode | null = null;
+  #excursion: Excursion | null = null;
   /** The levels of the prefixes of `#first`, by their length. Each is used by several tests and values. */
   #levels: Level[] = [];
 
@@ -118,9 +140,10 @@ export class BaselineTracker {
     this.#sign = better === "lower" ? 1 : -1;
   }
 
-  /** The values of the baseline, oldest first. */
+  /** The values of the baseline, oldest first. Far values join it only when the metric comes back. */
   get baseline(): readonly number[] {
-    return this.#first.map(({ cost }) => this.#valueOf(cost));
+    const end = this.#excursion?.first.index ?? this.#added;
+    return this.#first.filter(({ index }) => index < end).map(({ cost }) => this.#valueOf(cost));
   }
 
   /** The open regression; null if none is confirmed or the latest value is back at the baseline. */
@@ -137,39 +160,80 @@ export class BaselineTracker {
     };
   }
 
+  /** The latest value if it is far from the baseline and unconfirmed. Null for those that follow it at that level. */
+  get farValue(): FarValue | null {
+    if (this.#excursion?.first.index !== this.#added - 1) return null;
+    const { baseline, first } = this.#excursion;
+    return { before: this.#valueOf(baseline), after: this.#valueOf(first.cost) };
+  }
+
   /** Discards the baseline, so that the next value begins a new one. This accepts a regression. */
   restart(): void {
     this.#beginLevel([]);
   }
 
-  add(value: number): void {
+  /** Returns the improvement that the value confirms, or null. */
+  add(value: number): Improvement | null {
     const point = { index: this.#added++, cost: this.#sign * Math.log(value) };
-    if (this.#episode !== null) this.#follow(this.#episode, point);
-    else {
-      this.#keep(point);
-      this.#test();
-    }
+    if (this.#episode !== null) return this.#follow(this.#episode, point);
+    this.#keep(point);
+    return this.#test();
   }
 
   #keep(point: Point): void {
+    if (this.#excursion === null || point.cost <= this.#excursion.endsAt) this.#excursion = this.#excursionFrom(point);
     if (this.#first.length < BASELINE_MAX) this.#first.push(point);
     this.#latest.push(point);
     if (this.#latest.length > LATEST_MAX) this.#latest.shift();
   }
 
-  #test(): void {
+  #excursionFrom(first: Point): Excursion | null {
+    const level = this.#levelBefore(first.index);
+    if (level === null) return null;
+    const limit = Math.max(FAR_MIN, limitOf(level, FAR));
+    if (first.cost - level.median <= limit) return null;
+    return { first, baseline: level.median, endsAt: level.median + limit / 2 };
+  }
+
+  #test(): Improvement | null {
     const fast = this.#shift(FAST, 1);
-    const worse = fast !== null && !mayBeSecondMode(fast) ? fast : this.#slowShift();
+    const worse = fast !== null && !mayBeSecondMode(fast) ? fast : (this.#slowShift() ?? this.#step());
     const better = this.#shift(IMPROVEMENT, -1);
     const drift = DRIFTS.reduce<Shift | null>((found, test) => found ?? this.#drift(test), null);
     if (worse !== null) this.#open(worse, null);
-    else if (better !== null) this.#beginLevel(better.points);
-    else if (drift !== null) this.#open(drift, drift.points.length);
+    else if (better !== null) {
+      this.#beginLevel(better.points);
+      return this.#improvement(better.level.median, better.points);
+    } else if (drift !== null) this.#open(drift, drift.points.length);
+    return null;
   }
 
   #slowShift(): Shift | null {
     const slow = this.#shift(SLOW, 1);
     return slow !== null && slow.level.costs.length < BASELINE_MAX ? this.#shift(SLOWEST, 1) : slow;
+  }
+
+  /**
+   * Detects a step, however long ago among the latest values it began. After every suite run, each of them is tested
+   * again as its start, against the baseline as it was before that value.
+   */
+  #step(): Shift | null {
+    const lowest = Math.min(...costsOf(this.#latest.slice(-STEP_RUNS)));
+    let best: (Shift & { readonly score: number }) | null = null;
+    for (let start = 0; start + STEP_RUNS <= this.#latest.length; start++) {
+      const first = this.#latest[start] as Point;
+      const level = this.#levelBefore(first.index);
+      if (level === null) continue;
+      const { length } = level.costs;
+      const sizeMin = Math.max(SIZE_MIN, STEP_CAUTION / length ** 1.5);
+      // This spares most series the test, which sorts their values.
+      if (Math.min(lowest, first.cost) - level.median < sizeMin / 2) continue;
+      const points = this.#latest.slice(start);
+      if (median(costsOf(points)) - level.median <= sizeMin) continue;
+      const score = stepScore(this.#first.slice(0, length), points);
+      if (score !== null && (best === null || score > best.score)) best = { level, points, since: first.index, score };
+    }
+    return best;
   }
 
   /** Detects a drift: returns null unless the latest values rise along a line, and end well above the baseline. */
@@ -179,7 +243,7 @@ export class BaselineTracker {
     const earlier = this.#levelBefore((points[0] as Point).index);
     // A complete baseline from before the drift has the true noise, so the tests for a shift suffice.
     if (earlier?.costs.length === BASELINE_MAX) return null;
-    const costs = points.map(({ cost }) => cost);
+    const costs = costsOf(points);
     const end = Math.min(...costs.slice(-CONFIRMING_RUNS));
     // This also spares most series the fit, which takes quadratic time.
     if (end - median(costs.slice(0, CONFIRMING_RUNS)) < DRIFT_MIN / 2) return null;
@@ -209,15 +273,18 @@ export class BaselineTracker {
   #levelBefore(index: number): Level | null {
     const length = this.#first.findLastIndex((point) => point.index < index) + 1;
     if (length < BASELINE_MIN) return null;
-    this.#levels[length] ??= levelOf(this.#first.slice(0, length).map(({ cost }) => cost));
+    this.#levels[length] ??= levelOf(costsOf(this.#first.slice(0, length)));
     return this.#levels[length];
   }
 
-  #open({ level, points }: Shift, driftRuns: number | null): void {
-    const worse = points.slice(-CONFIRMING_RUNS).map(({ cost }) => cost);
+  #open(shift: Shift, driftRuns: number | null): void {
+    const { level, points } = shift;
+    const worse = costsOf(points.slice(-CONFIRMING_RUNS));
     const size = median(worse) - level.median;
     const midpoint = level.median + size / 2;
-    const since = driftRuns === null ? onsetOf(this.#latest.slice(-ONSET_RUNS), midpoint) : (points[1] as Point).index;
+    const onset = shift.since ?? onsetOf(this.#latest.slice(-ONSET_RUNS), midpoint);
+    const since = driftRuns === null ? onset : (points[1] as Point).index;
+    this.#excursion = null;
     this.#first = this.#first.filter(({ index }) => index < since);
     this.#latest = [];
     this.#levels = [];
@@ -229,19 +296,27 @@ export class BaselineTracker {
    * Updates an open regression with a new value. One good value suspends it, so that a fix shows at once; it takes
    * several to close it.
    */
-  #follow(episode: Episode, point: Point): void {
+  #follow(episode: Episode, point: Point): Improvement | null {
     if (point.cost > episode.fixedAt) {
       episode.worse = [...episode.worse.slice(1), point.cost];
       episode.fixed = [];
     } else if (episode.fixed.push(point) === CONFIRMING_RUNS) {
       this.#episode = null;
       for (const one of episode.fixed) this.#keep(one);
+      return this.#improvement(median(episode.worse), episode.fixed);
     }
+    return null;
+  }
+
+  #improvement(costBefore: number, points: readonly Point[]): Improvement {
+    const since = (points[0] as Point).index;
+    return { since, before: this.#valueOf(costBefore), after: this.#valueOf(median(costsOf(points))) };
   }
 
   #beginLevel(points: readonly Point[]): void {
     this.#first = [...points];
     this.#latest = [...points];
+    this.#excursion = null;
     this.#episode = null;
     this.#levels = [];
   }
@@ -277,7 +352,7 @@ function limitOf({ deviation, costs: { length } }: Level, { deviations, caution 
  * has a similar value, or is too short to show such a mode, only the slow test may confirm the shift.
  */
 function mayBeSecondMode({ level, points }: Shift): boolean {
-  const shifted = median(points.map(({ cost }) => cost));
+  const shifted = median(costsOf(points));
   const size = shifted - level.median;
   if (level.costs.length < MODES_KNOWN_AFTER && size < MODE_SIZE_MAX) return true;
   return level.costs.some((cost) => Math.abs(cost - shifted) < size / 4);

@@ -2,8 +2,9 @@
  * Decides whether a change in a metric is explained by a change in the host's speed, as fixed benchmarks (probes)
  * measure it.
  */
+import { mean, sumOfSquares } from "../../../base/sum.ts";
 import type { SuiteHost } from "../../model/suite-run.ts";
-import { differenceOf } from "../../stats/change-points.ts";
+import { studentPValue } from "../../stats/student-t.ts";
 
 /** The change in a host probe at a metric's change point. */
 export interface HostChange {
@@ -14,9 +15,6 @@ export interface HostChange {
   readonly isCause: boolean;
 }
 
-/**
- * Significance level. A probe is tested at one given point, so this can be looser than in a search for change points.
- */
 const P_VALUE_MAX = 0.01;
 const SIZE_MIN = Math.log(1.03);
 
@@ -34,14 +32,20 @@ export function hostChange(
   const changes = [...names].flatMap((probe) => {
     const [a, b] = [timesOf(before, probe), timesOf(after, probe)];
     if (a.length === 0 || b.length === 0 || a.length + b.length < 3) return [];
-    const difference = differenceOf(a, b);
-    const change = difference.after - difference.before;
-    const isClear = difference.pValue <= P_VALUE_MAX && Math.abs(change) >= SIZE_MIN;
+    const change = mean(b) - mean(a);
+    const isClear = Math.abs(change) >= SIZE_MIN && pValueOf(a, b) <= P_VALUE_MAX;
     return isClear && Math.sign(change) === Math.sign(metricChange) ? [{ probe, change }] : [];
   });
   if (changes.length === 0) return null;
   const { probe, change } = changes.reduce((a, b) => (Math.abs(b.change) > Math.abs(a.change) ? b : a));
   return { probe, ratio: Math.exp(change), isCause: Math.abs(change) >= Math.abs(metricChange) / 2 };
+}
+
+/** Student's t-test with pooled variance. The groups must have different means, and at least 3 values together. */
+function pValueOf(a: Float64Array, b: Float64Array): number {
+  const degrees = a.length + b.length - 2;
+  const variance = (sumOfSquares(a) + sumOfSquares(b)) / degrees;
+  return studentPValue((mean(b) - mean(a)) / Math.sqrt(variance * (1 / a.length + 1 / b.length)), degrees);
 }
 
 /** For each suite run that has the probe, the logarithm of the mean of its two measurements. */

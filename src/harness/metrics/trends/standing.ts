@@ -1,26 +1,27 @@
 /** Compares one metric of a suite run with its history: finds its baseline and any open regression. */
 
 import { standardName } from "../../model/metric.ts";
-import type { Status } from "../../model/outcome.ts";
-import type {
-  Acceptance,
-  BaselineThreshold,
-  PlanFingerprint,
-  SuiteEntry,
-  SuiteMetric,
-  SuiteRun,
+import { evidenceOf, type Status } from "../../model/outcome.ts";
+import {
+  type Acceptance,
+  type BaselineThreshold,
+  type PlanFingerprint,
+  runSubject,
+  type SuiteEntry,
+  type SuiteMetric,
+  type SuiteRun,
 } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
 import { type Method, methodKey } from "../method.ts";
 import { meetsThreshold } from "../thresholds.ts";
-import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS } from "./baseline.ts";
+import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS, type FarValue } from "./baseline.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
 import { changedKeys, planVersionsOf } from "./plan-versions.ts";
 import { Successions, type TargetChange } from "./successions.ts";
-import { comparableGroups, conditionsOf, floorOf, hostKind } from "./trends.ts";
+import { acceptanceCovers, comparableGroups, conditionsOf, floorOf, hostKind } from "./trends.ts";
 
-/** The fields of a suite run that assign its values to a series. */
-export type SeriesRun = Pick<SuiteRun, "suite" | "startedAt" | "machine" | "runs" | "label" | "shard">;
+/** The fields of a suite run that assign its values to a series, and its outcome once it has one. */
+export type SeriesRun = Pick<SuiteRun, "suite" | "startedAt" | "machine" | "runs" | "label" | "shard" | "outcome">;
 
 /** One metric of one plan on one target. */
 export interface MetricSeries {
@@ -82,6 +83,8 @@ interface Standing {
   readonly baseline: readonly number[];
   /** The open regression, taking into account this suite run's value if it has one. */
   readonly regression: Regression | null;
+  /** This suite run's value, if it is the first in a row to be far from the baseline, and unconfirmed. */
+  readonly farValue: (FarValue & Pick<Regression, "first">) | null;
 }
 
 /** Number of suite runs on each side of a regression's start over which the host's probes are compared. */
@@ -130,14 +133,14 @@ export function standingsOf(
       const series = { plan: run.plan, target: run.target, metric };
       const points = pointsOf(earlierEntries, metric);
       const [point] = pointsOf(currentEntries, metric);
-      const restartsMs = ofTarget.filter((one) => covers(one, series)).map(({ since }) => Date.parse(since));
+      const restartsMs = ofTarget.filter((one) => acceptanceCovers(one, series)).map(({ since }) => Date.parse(since));
       const measured: Method = (point ?? points.at(-1))?.measured ?? {};
       const conditions = { suiteRun: current, version, measured };
-      const { baseline, regression } = standingAcross(points, point, conditions, restartsMs);
+      const { baseline, regression, farValue } = standingAcross(points, point, conditions, restartsMs);
       const methodChange = methodChangeOf(points, measured);
       const isChecked = regression !== null || (baseline.length >= BASELINE_MIN && !run.unmeasured?.includes(metric));
       const planChange = planChangeOf(points, version);
-      return { run, series, baseline, regression, isChecked, methodChange, planChange, targetChange };
+      return { run, series, baseline, regression, farValue, isChecked, methodChange, planChange, targetChange };
     });
   });
 }
@@ -173,7 +176,8 @@ function methodChangeOf(earlier: readonly MetricPoint[], after: Method): MethodC
 
 /**
  * The standing in the series of the present conditions. That series inherits a regression that is open on another kind
- * of host, or with another plan or method, if it cannot detect it for lack of a baseline from before it.
+ * of host, or with another plan or method, if it cannot detect it for lack of a baseline from before it. It inherits
+ * none that went unreported, as under an earlier release, because no later value of that series could close it.
  */
 function standingAcross(
   earlier: readonly MetricPoint[],
@@ -189,7 +193,7 @@ function standingAcross(
   const fixesMs: number[] = [];
   for (const points of others) {
     const { regression } = replay(points, undefined, current, restartsMs);
-    if (regression === null) continue;
+    if (regression === null || !points.slice(points.indexOf(regression.first)).some(reportsRegression)) continue;
     const { startedAt } = regression.first.suiteRun;
     if (own.filter((one) => one.suiteRun.startedAt < startedAt).length >= BASELINE_MIN) continue;
     const fix = fixOf(regression, point === undefined ? own : [...own, point]);
@@ -204,6 +208,13 @@ function standingAcross(
   const onSameHost = first.version.id === version.id ? "method" : "plan";
   const inheritedAcross = hostKind(first.suiteRun.machine) === hostKind(current.machine) ? onSameHost : "host";
   return { ...standing, regression: { ...inherited, inheritedAcross } };
+}
+
+/** Whether the suite run of a value reported a regression in its metric, as a failure or under a waiver. */
+function reportsRegression({ suiteRun: { outcome }, run, measured }: MetricPoint): boolean {
+  const subject = `${measured.name} of ${runSubject(run)}`;
+  const evidence = outcome === undefined ? [] : evidenceOf(outcome);
+  return evidence.some((one) => one.subject === subject && (one.waived?.kind ?? one.kind) === "regression");
 }
 
 /**
@@ -245,7 +256,7 @@ function replay(
 ): Standing {
   const points = distinct(earlier);
   const measured = (own ?? points[0])?.measured;
-  if (measured === undefined) return { baseline: [], regression: null };
+  if (measured === undefined) return { baseline: [], regression: null, farValue: null };
   const tracker = new BaselineTracker(measured.better);
   let restarts = restartsMs;
   const reach = ({ startedAt }: SeriesRun): void => {
@@ -263,7 +274,8 @@ function replay(
     points.push(own);
     tracker.add(flooredValue(own.measured));
   }
-  if (tracker.regression === null) return { baseline, regression: null };
+  const farValue = own === undefined || tracker.farValue === null ? null : { ...tracker.farValue, first: own };
+  if (tracker.regression === null) return { baseline, regression: null, farValue };
   const { since, before, after, fixedAt, driftRuns } = tracker.regression;
   const hosts = (from: number, to: number): SeriesRun["machine"][] =>
     points.slice(Math.max(0, from), to).map((one) => one.suiteRun.machine);
@@ -276,6 +288,7 @@ function replay(
   const driftedTo = driftRuns === null ? null : latest;
   return {
     baseline,
+    farValue,
     regression: { last, first, latest, driftedTo, before, after, fixedAt, host, inheritedAcross: null },
   };
 }
@@ -311,11 +324,6 @@ export function findMetric(metrics: readonly SuiteMetric[], wanted: string): Sui
     metrics.find(({ name }) => name === wanted) ??
     metrics.find(({ name }) => standardName(name) === standardName(wanted))
   );
-}
-
-function covers({ plan, metric }: Acceptance, series: MetricSeries): boolean {
-  const isMetric = standardName(metric ?? series.metric) === standardName(series.metric);
-  return isMetric && (plan ?? series.plan) === series.plan;
 }
 
 function flooredValue(metric: SuiteMetric): number {

@@ -1,7 +1,8 @@
-/** Builds the time series of the trend dashboard from the suite history, and finds their change points. */
+/** Builds the dashboard's time series from the suite history, with the change points that the verdict confirms. */
 
-import type { MetricUnit } from "../../model/metric.ts";
+import { type MetricUnit, standardName } from "../../model/metric.ts";
 import {
+  type Acceptance,
   type PlanFingerprint,
   type SuiteEntry,
   type SuiteHost,
@@ -9,10 +10,10 @@ import {
   type SuiteRun,
   testedBuild,
 } from "../../model/suite-run.ts";
-import { type ChangePoint, changePoints } from "../../stats/change-points.ts";
 import { measureOf } from "../measures.ts";
 import { type Method, methodKey } from "../method.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
+import { type LevelChange, levelChanges } from "./level-changes.ts";
 import { planVersionsOf } from "./plan-versions.ts";
 import { Successions } from "./successions.ts";
 
@@ -42,7 +43,9 @@ export interface TrendPoint {
 }
 
 /** A change point of a metric, at or near the two suite runs `last` and `first`. */
-export interface TrendChange extends Omit<ChangePoint, "index"> {
+export interface TrendChange extends Pick<LevelChange, "before" | "after"> {
+  /** Only `withOpenRegression` sets "open", so that the charts show as open what the verdict does. */
+  readonly state: LevelChange["state"] | "open";
   readonly last: TrendPoint;
   readonly first: TrendPoint;
   readonly versions: VersionChange | null;
@@ -101,14 +104,55 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
         points.push({ suiteRun, run, value, measured, caveat, version: versionOf(run) });
       }
     }
-  return [...trends.values()].map((trend) => ({
-    ...trend,
-    lines: [...trend.lines].map(([target, points]) => ({ target, points, steps: stepsOf(points, trend.metric) })),
-  }));
+  const latestRuns = new Map(suiteRuns.map((suiteRun) => [suiteRun.suite, suiteRun]));
+  return [...trends.values()].map((trend) => {
+    const { suite, plan, metric } = trend;
+    const latest = latestRuns.get(suite) as SuiteRun;
+    const accepted = (latest.gate?.accepted ?? []).filter((one) =>
+      acceptanceCovers(one, { plan, metric: metric.name }),
+    );
+    const lines = [...trend.lines].map(([target, points]) => {
+      const restartsMs = accepted
+        .filter((one) => successions.isAcceptedBy(one, { suite, plan, target }))
+        .map(({ since }) => Date.parse(since))
+        .filter((sinceMs) => sinceMs <= Date.parse(latest.startedAt));
+      const groups = [...comparableGroups(countedPoints(points)).values()];
+      return { target, points, steps: groups.flatMap((same) => stepsAmong(same, metric, restartsMs)) };
+    });
+    return { ...trend, lines };
+  });
 }
 
-function stepsOf(points: readonly TrendPoint[], metric: Trend["metric"]): readonly TrendChange[] {
-  return [...comparableGroups(points).values()].flatMap((same) => stepsAmong(same, metric));
+/** The values that the verdict counts: none of a search or a lone shard, and one of a result merged twice. */
+function countedPoints(points: readonly TrendPoint[]): readonly TrendPoint[] {
+  const counted = points.filter(({ run, suiteRun }) => run.part !== "search" && (suiteRun.shard?.of ?? 1) === 1);
+  return [...new Map(counted.map((point) => [point.suiteRun.startedAt, point])).values()];
+}
+
+/** Whether an acceptance is for a plan and metric. Ignores its target. */
+export function acceptanceCovers({ plan, metric }: Acceptance, series: Record<"plan" | "metric", string>): boolean {
+  const isMetric = standardName(metric ?? series.metric) === standardName(series.metric);
+  return isMetric && (plan ?? series.plan) === series.plan;
+}
+
+/** A regression as the verdict of the latest suite run has it. */
+interface OpenChange extends Pick<TrendChange, "before" | "after" | "host"> {
+  readonly last: { readonly suiteRun: Pick<SuiteRun, "startedAt"> };
+  readonly first: OpenChange["last"];
+}
+
+/** The line with a change point for its open regression, unless that began before the line's first point. */
+export function withOpenRegression(line: TrendLine, open: OpenChange): TrendLine {
+  const pointAt = ({ suiteRun }: OpenChange["last"]): TrendPoint | undefined =>
+    line.points.findLast((point) => point.suiteRun.startedAt === suiteRun.startedAt);
+  const last = pointAt(open.last);
+  const first = pointAt(open.first);
+  if (last === undefined || first === undefined) return line;
+  const { before, after, host } = open;
+  const same = line.points.filter((point) => conditionsOf(point) === conditionsOf(first));
+  const versions = versionChange(same, same.indexOf(first));
+  const others = line.steps.filter((step) => step.first !== first);
+  return { ...line, steps: [...others, { last, first, before, after, host, versions, state: "open" }] };
 }
 
 interface Measured {
@@ -144,9 +188,19 @@ export function hostKind({ cpu, cores, node, filesystem }: SuiteHost): string {
   return `${cpu}, ${cores} cores, Node ${node.split(".")[0]}, ${filesystem}`;
 }
 
-function stepsAmong(points: readonly TrendPoint[], { name, unit, better }: Trend["metric"]): readonly TrendChange[] {
-  const found = changePoints(points.map(({ value }) => Math.max(value, floorOf({ name, unit }))));
-  return found.map(({ index, before, after, pValue }, i) => {
+function stepsAmong(
+  points: readonly TrendPoint[],
+  metric: Trend["metric"],
+  restartsMs: readonly number[],
+): readonly TrendChange[] {
+  const { better } = metric;
+  const floor = floorOf(metric);
+  const values = points.map(({ suiteRun, value }) => ({
+    startedAt: suiteRun.startedAt,
+    value: Math.max(value, floor),
+  }));
+  const found = levelChanges(values, better, restartsMs);
+  return found.map(({ index, before, after, state }, i) => {
     const from = found[i - 1]?.index ?? 0;
     const to = found[i + 1]?.index ?? points.length;
     const hostsOf = (some: readonly TrendPoint[]): SuiteHost[] => some.map(({ suiteRun }) => suiteRun.machine);
@@ -156,7 +210,7 @@ function stepsAmong(points: readonly TrendPoint[], { name, unit, better }: Trend
       first: points[index] as TrendPoint,
       before,
       after,
-      pValue,
+      state,
       versions: versionChange(points, index),
       host: hostChange(hostsOf(points.slice(from, index)), hostsOf(points.slice(index, to)), slower),
     };

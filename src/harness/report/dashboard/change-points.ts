@@ -27,10 +27,9 @@ interface Located {
  */
 export function stepsTable(trends: readonly Trend[]): Html {
   const changes = changesOf(trends);
-  if (changes.length === 0)
-    return html`<p>No change points. One needs a shift of at least 3 %, with at least 3 suite runs on each side.</p>`;
+  if (changes.length === 0) return html`<p>No change points: no regression or improvement has been confirmed.</p>`;
   const older = changes.slice(EXPANDED, CHANGES_MAX);
-  return html`<p>Regressions and improvements, including past ones: shifts of at least 3 % that lasted for at least 3 suite runs. Dates are approximate.</p>
+  return html`<p>Confirmed regressions and improvements, including past ones. A regression whose series has ended may be "not open", and then fails nothing. Dates are approximate.</p>
 ${table(changes.slice(0, EXPANDED))}
 ${older.length === 0 ? null : html`<details><summary>${older.length} earlier changes</summary>${table(older)}</details>`}`;
 }
@@ -89,14 +88,20 @@ function row({ trend, target, step }: Located): Row {
     html`<code>${name}</code> ${trend.plan} on ${target}`,
     level(step.before),
     level(step.after),
-    html`<b class="${stepKind(trend, step)}">${formatChange(step.after / step.before)}</b>${hostNote(step)}`,
+    html`<b class="${styleOf(step)}">${formatChange(step.after / step.before)}</b>${stateNote(step)}${hostNote(step)}`,
   ];
 }
 
-/** Classifies a change point as caused by the host, or else as a regression or an improvement. */
-export function stepKind({ metric }: Trend, { before, after, host }: TrendChange): "host" | "worse" | "better" {
+function styleOf({ state, host }: TrendChange): "host" | "worse" | "better" | "soft" {
   if (host?.isCause === true) return "host";
-  return after > before === (metric.better === "lower") ? "worse" : "better";
+  if (state === "improvement") return "better";
+  return state === "open" ? "worse" : "soft";
+}
+
+/** Why a regression fails nothing, as in " (fixed)". Empty for an open one and for an improvement. */
+export function stateNote({ state }: TrendChange): string {
+  if (state === "open" || state === "improvement") return "";
+  return state === "unresolved" ? " (not open)" : ` (${state})`;
 }
 
 /** A note for a host change that is under half the metric's, and so explains only part of it. */

@@ -12,7 +12,7 @@ import { DAY_MS } from "../plot/scale.ts";
 import { withCaveat } from "../text/indicative.ts";
 import { methodChangeText } from "../text/method.ts";
 import { planChangeText } from "../text/regression.ts";
-import { stepKind } from "./change-points.ts";
+import { stateNote } from "./change-points.ts";
 import type { OpenRegression } from "./regressions.ts";
 import { noiseOf, shortLabel } from "./text.ts";
 
@@ -40,7 +40,7 @@ export function targetsOf(trends: readonly Trend[]): readonly string[] {
   return [...new Set(trends.flatMap(({ lines }) => lines.map(({ target }) => target)))];
 }
 
-/** One target's line, with the regression as the gate measured it. Its change point may differ in size and date. */
+/** One target's line, with no change point but its open regression. */
 export function regressionChart(
   trend: Trend,
   { run, regression }: OpenRegression,
@@ -61,9 +61,7 @@ function trendChart(trend: Trend, id: string, targets: readonly string[], ownMar
   const [first, last] = [days[0] ?? 0, days.at(-1) ?? 0];
   const margin = MARGIN * (last - first) || 1;
   // A noisy host moves every line at once.
-  const steps = new Map(
-    lines.flatMap((line) => stepMarks(trend, line)).map((mark) => [`${mark.at} ${mark.label}`, mark]),
-  );
+  const steps = new Map(lines.flatMap(stepMarks).map((mark) => [`${mark.at} ${mark.label}`, mark]));
   const marks = [...editMarks(trend.metric.name, lines), ...steps.values(), ...ownMarks];
   const labels = new Map<number, string>();
   for (const point of points)
@@ -130,15 +128,13 @@ function editMarks(metric: string, lines: readonly TrendLine[]): readonly Mark[]
   return [...edits].map(([at, label]) => ({ at, kind: "note", label }));
 }
 
-/** An alert for each regression, and a note for each improvement and for each change that the host caused. */
-function stepMarks(trend: Trend, { target, steps }: TrendLine): readonly Mark[] {
+/** An alert for each open regression, unless the host caused it, and a note for every other change point. */
+function stepMarks({ target, steps }: TrendLine): readonly Mark[] {
   return steps.map((step) => {
-    const kind = stepKind(trend, step);
-    const label =
-      kind === "host"
-        ? "noisy host"
-        : `${formatChange(step.after / step.before)} ${target}${labelNote(step.first.suiteRun.label)}`;
-    return { at: between(step.last, step.first), kind: kind === "worse" ? "alert" : "note", label };
+    const at = between(step.last, step.first);
+    if (step.host?.isCause === true) return { at, kind: "note", label: "noisy host" };
+    const label = `${formatChange(step.after / step.before)} ${target}${labelNote(step.first.suiteRun.label)}`;
+    return { at, kind: step.state === "open" ? "alert" : "note", label: `${label}${stateNote(step)}` };
   });
 }
 

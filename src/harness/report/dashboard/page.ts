@@ -1,6 +1,6 @@
 /** Assembles the trend dashboard (index.html) from the suite history. */
 
-import { type Trend, trendsOf } from "../../metrics/trends/trends.ts";
+import { type Trend, trendsOf, withOpenRegression } from "../../metrics/trends/trends.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { htmlDocument } from "../document/document.ts";
@@ -48,14 +48,12 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
     return htmlDocument({ title: "faultline: runs", script: null, style: DASHBOARD_STYLE, body });
   }
   const tables = suiteTables(suiteRuns);
-  const trends = trendsOf(suiteRuns);
   const standings = tables.map(({ suite }) =>
     shortenStanding(suiteStanding(history.findLast((one) => one.suite === suite) as SuiteRun, history), names),
   );
-  const trendOf = (suite: string, { series }: OpenRegression): Trend | undefined =>
-    trends.find(
-      (one) => one.suite === suite && one.plan === series.plan && one.metric.name === standardName(series.metric),
-    );
+  const trends = trendsOf(suiteRuns).map((trend) => withOpenRegressions(trend, standings));
+  const trendOf = (suite: string, open: OpenRegression): Trend | undefined =>
+    trends.find((trend) => isTrendOf(trend, suite, open));
   const regressed = standings.flatMap(({ latest, open }) => open.flatMap((one) => trendOf(latest.suite, one) ?? []));
   const plotted = plottedTrends(trends, regressed, CHARTS_MAX);
   const headers = tables.map((table, i) => {
@@ -69,7 +67,7 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
   const metricsNote =
     trends.length === 0
       ? 'No metrics yet. A suite tracks those that its file lists under "metrics".'
-      : "A red line marks a regression. A dashed one marks an improvement, a noisy host or an edit of the plan. A recent point has a halo if it was measured on a noisy host.";
+      : "A red line marks an open regression. A dashed one marks a past regression, an improvement, a noisy host or an edit of the plan. A recent point has a halo if it was measured on a noisy host.";
   const body = html`${suiteLinks(standings)}${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : headers}
 <main>
 ${warnings}
@@ -94,6 +92,19 @@ ${others === null ? null : html`<h2 id="other-runs">Runs outside suites</h2>${ot
     style: DASHBOARD_STYLE,
     body,
   });
+}
+
+function isTrendOf(trend: Trend, suite: string, { series }: OpenRegression): boolean {
+  return trend.suite === suite && trend.plan === series.plan && trend.metric.name === standardName(series.metric);
+}
+
+function withOpenRegressions(trend: Trend, standings: readonly SuiteStanding[]): Trend {
+  const ofTrend = standings.flatMap(({ latest, open }) => open.filter((one) => isTrendOf(trend, latest.suite, one)));
+  const lines = trend.lines.map((line) => {
+    const open = ofTrend.find(({ run }) => run.target === line.target);
+    return open === undefined ? line : withOpenRegression(line, open.regression);
+  });
+  return { ...trend, lines };
 }
 
 /** A regression's `series` keeps its whole target, which the entry that accepts it must name. */

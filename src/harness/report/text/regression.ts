@@ -12,7 +12,10 @@ export function regressionSize({ before, after }: Pick<Regression, "before" | "a
 }
 
 /** The baseline or the current level. */
-export function levelText(regression: Regression, which: "before" | "after"): string {
+export function levelText(
+  regression: Pick<Regression, "first" | "before" | "after">,
+  which: "before" | "after",
+): string {
   const value = regression[which];
   const { measured } = regression.first;
   // Tiny values, such as no errors at all, were raised to their floor, so show them as "at most". The margin

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BaselineTracker, type ConfirmedRegression } from "../../../../src/harness/metrics/trends/baseline.ts";
-import { noisyHistory } from "./noise.ts";
+import { noisyHistory, series } from "./noise.ts";
 
 /** The open regression, if any, after each value. */
 function reported(values: readonly number[], better: "lower" | "higher" = "lower"): (ConfirmedRegression | null)[] {
@@ -69,8 +69,53 @@ test("one good value suspends a regression, and three close it", () => {
   assert.deepEqual(alarms(levels([30, 100], [3, 200], [3, 100], [2, 200])), [32]);
 });
 
-test("a moderate step takes one more value while the baseline is growing", () => {
-  assert.deepEqual(alarms(levels([14, 100], [6, 160])), [19]);
+test("a moderate step takes five values while the baseline is growing, and more if it has shown that level", () => {
+  assert.deepEqual(alarms(levels([14, 100], [6, 160])), [18, 19]);
+  assert.deepEqual(alarms(levels([1, 130], [5, 100], [10, 130])), [15]);
+});
+
+test("a step after a short baseline is found, the larger ones within five values and the others within ten", (t) => {
+  const noises = {
+    "independent values": (seed: number, length: number) => series(seed, length, 0.02),
+    "a shared host": (seed: number, length: number) => noisyHistory(seed, length, [0.02])[0] as number[],
+  };
+  for (const [name, noise] of Object.entries(noises))
+    for (const [good, ratio, within, leastOnSharedHost] of [
+      [3, 2, 5, 0.9],
+      [4, 1.6, 5, 0.9],
+      [5, 1.3, 5, 0.9],
+      [7, 1.2, 10, 0.9],
+      // Finding 9 in 10 of these would take several times the false alarms.
+      [10, 1.1, 10, 0.55],
+    ] as const) {
+      const delays = Array.from({ length: 1000 }, (_, seed) => {
+        const values = noise(700_000 + seed, good + 30).map((value, i) => (i >= good ? value * ratio : value));
+        return (alarms(values).find((i) => i >= good) ?? Number.POSITIVE_INFINITY) - good + 1;
+      });
+      const shareBy = (max: number): number => delays.filter((delay) => delay <= max).length / delays.length;
+      const text = `${ratio} times after ${good} values, ${name}: ${[5, 10, 30].map(shareBy).join(", ")} by 5, 10, 30`;
+      t.diagnostic(text);
+      assert.ok(shareBy(within) >= (name === "a shared host" ? leastOnSharedHost : 0.9), text);
+    }
+});
+
+/** Microseconds of CPU per request of Go etcd 3.4.23, which ran with GOGC=2 from the fifth night. */
+const EARLY_STEP = [1654, 1885, 1844, 1896, 3002, 2937, 2840, 3423, 3034, 2932, 2865];
+
+test("a real step after four nights is reported from the eleventh on, with its start and its levels", () => {
+  const values = [...EARLY_STEP, ...new Array<number[]>(7).fill(EARLY_STEP.slice(4)).flat()];
+  assert.deepEqual(alarms(values), [...values.keys()].slice(10));
+  const { since, before, after } = reported(EARLY_STEP).at(-1) as ConfirmedRegression;
+  assert.deepEqual([since, Math.round(before), Math.round(after)], [4, 1864, 2932]);
+});
+
+test("far values stay out of the baseline until the metric comes back, and only the first is announced", () => {
+  const tracker = new BaselineTracker("lower");
+  const seen = levels([4, 100], [3, 160], [1, 100], [1, 112]).map((value) => {
+    tracker.add(value);
+    return [tracker.baseline.length, Math.round(tracker.farValue?.after ?? 0)].join(" ");
+  });
+  assert.deepEqual(seen, ["1 0", "2 0", "3 0", "4 0", "4 160", "4 0", "4 0", "8 0", "9 0"]);
 });
 
 test("a slow drift is found, since the baseline does not follow it", () => {

@@ -118,6 +118,34 @@ test("the dashboard leads with a regression, and with its chart, until it is fix
   assert.doesNotMatch(young, /No open regression/);
 });
 
+test("a chart has a red line only for an open regression, and says what became of the others", () => {
+  const marksOf = (history: readonly SuiteRun[]): readonly string[] => {
+    const page = indexOf(history);
+    const charts = page.slice(page.indexOf('id="metrics"'), page.indexOf('id="changes"'));
+    const groups = [...charts.matchAll(/class="labels of-(alert|note)s">(.*?)<\/div>/gs)];
+    const marks = groups.flatMap(([, kind, labels = ""]) =>
+      [...labels.matchAll(/<span[^>]*>([^<]*)/g)].map(([, label]) => `${kind}: ${label}`),
+    );
+    assert.equal(page.includes("No open regression"), !marks.some((mark) => mark.startsWith("alert")));
+    return marks;
+  };
+  const early = [2, 2, 2, 2, 3.2, 3.2, 3.2, 3.2, 3.2];
+  assert.deepEqual(marksOf(historyOf(early.slice(0, -1))), []);
+  assert.deepEqual(marksOf(historyOf(early)), ["alert: +60 % ts"]);
+  assert.deepEqual(marksOf(historyOf([...early, 2])), ["note: +60 % ts (fixed)"]);
+  assert.deepEqual(marksOf(historyOf([...early, 1.6, 1.6, 1.6])), ["note: +60 % ts (fixed)", "note: -50 % ts"]);
+  for (const since of ["2026-12-14", "2026-12-18"]) {
+    const gate = { failsOnRegression: true, accepted: [{ since }], thresholds: [] };
+    const accepted = historyOf([...early, 3.2, 3.2, 3.2, 3.2]).map((one) => ({ ...one, gate }));
+    const marks = marksOf(accepted.map((one, i) => ({ ...one, startedAt: `2026-12-${10 + i}T02:00:00.000Z` })));
+    assert.deepEqual(marks, ["note: +60 % ts (accepted)"], since);
+  }
+  const moved = historyOf([...early, 3.2, 3.2, 3.2, 3.2]).map((one, i) =>
+    i < early.length ? one : { ...one, machine: { ...one.machine, cpu: "another CPU" } },
+  );
+  assert.deepEqual(marksOf(moved), ["note: +60 % ts (not open)"]);
+});
+
 test("the head, the grid, the charts and the list show labels, and the grid ends with the latest", () => {
   const history = historyOf([...new Array(10).fill(2), 6, 6, 6, "skipped"]).map((one, i) => ({
     ...one,
