@@ -62,8 +62,9 @@ test("a missed --thresholds entry shows in every output, and gives exit code 1",
   );
   const text = readFileSync(markdown, "utf8");
   assert.match(text, /^### ❌ FAIL: tiny\.yaml on ts: put\.steady\.outage .*; 0 of 1 passed, 1 failed/);
-  const mark = /\| tiny\.yaml: put\.steady\.p50 \| [\d.,]+ [µm]s([^|]*) \|/.exec(text)?.[1];
-  assert.equal(mark, runs[0]?.figures[0]?.caveat === undefined ? "" : " (indicative)");
+  const row = /\| put\.steady\.p50 of tiny\.yaml on ts \| (\S*?)[\d.,]+ [µm]s \| none yet \|/.exec(text);
+  assert.ok(row !== null, text);
+  assert.equal(row[1]?.endsWith("~"), runs[0]?.figures[0]?.caveat !== undefined);
   assert.ok(text.includes(`repeat: ${command}\n\`\`\``), text);
 });
 
